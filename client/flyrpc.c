@@ -13,7 +13,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/redact.h"
 #include "client/command/cluster/doctor.h"
-#include "client/remote/worker.h"
+#include "client/worker/worker.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"
 #include "proto/model/check_worker.h"

@@ -3,7 +3,7 @@
 #   rule_files: [alerts.yml]
 #   scrape_configs: [{job_name: flylight, static_configs: [{targets: ["10.0.0.1:7407", "10.0.0.2:7407"]}]}]
 #
-# tests/e2e/d_alerts.sh asks a Prometheus that watches real nodes for each of these expressions.
+# tests/e2e/monitoring/alerts.sh asks a Prometheus that watches real nodes for each of these expressions.
 groups:
   - name: flylight
     rules:

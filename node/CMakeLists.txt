@@ -1,23 +1,27 @@
-# node/: the peer. slice, replica, catalog, edge, apps, names and agent_core are pure; the journal and the loop are
-# shells.
+# node/: flynode, and the programs in runtime/. The libraries above fly_floating are pure; tests/lint/purity checks them.
 
-fly_library(fly_slice GLOB slice/*/*.c journal/segment/*.c LINK fly_wire)
-fly_library(fly_replica GLOB replica/*.c LINK fly_base PkgConfig::SODIUM)
-fly_library(fly_catalog GLOB catalog/*.c LINK fly_base)
-fly_library(fly_council GLOB council/council.c council/upkeep_plan.c LINK fly_wire)
-fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
-fly_library(fly_standby GLOB standby/*.c LINK fly_wire)
-fly_library(fly_apps GLOB apps/*.c apps/*/*.c LINK fly_standby)
-fly_library(fly_domains GLOB domains/*.c LINK fly_wire)
-fly_library(fly_trust GLOB trust/*.c LINK fly_wire)
-fly_library(fly_agent_core GLOB agent/agent_core.c agent/agent_core_cache.c LINK fly_wire)
-fly_library(fly_names GLOB names/names.c names/plan.c LINK fly_wire)
-set(lan_core lan/mdns.c lan/mdns_packet.c lan/mdns_receive.c lan/mdns_send.c lan/floating.c)
+fly_library(fly_slice GLOB slice/core/*/*.c slice/journal/segment/*.c LINK fly_wire)
+fly_library(fly_replica GLOB etcd/core/*.c LINK fly_base PkgConfig::SODIUM)
+fly_library(fly_catalog GLOB cluster/core/catalog/*.c LINK fly_base)
+set(council_core cluster/managed_etcd/council.c cluster/managed_etcd/upkeep_plan.c)
+fly_library(fly_council GLOB ${council_core} LINK fly_wire)
+fly_library(fly_edge GLOB auth/core/*.c events/core/*.c placement/core/*.c LINK fly_wire)
+fly_library(fly_standby GLOB standby/core/*.c LINK fly_wire)
+fly_library(fly_apps GLOB apps/core/*.c apps/core/*/*.c LINK fly_standby)
+fly_library(fly_domains GLOB domains/core/*.c LINK fly_wire)
+fly_library(fly_schedules GLOB backup/core/*.c monitoring/core/*.c LINK fly_wire)
+fly_library(fly_trust GLOB cluster/core/trust/*.c LINK fly_wire)
+fly_library(fly_images GLOB images/core/*.c LINK fly_wire)
+set(agent_core runtime/agent/agent_core.c runtime/agent/agent_core_cache.c)
+fly_library(fly_agent_core GLOB ${agent_core} LINK fly_wire)
+set(proxy_core net/proxy/names.c net/proxy/plan.c)
+fly_library(fly_names GLOB ${proxy_core} LINK fly_wire)
+set(lan_core net/lan/mdns.c net/lan/mdns_packet.c net/lan/mdns_receive.c net/lan/mdns_send.c net/lan/floating.c)
 fly_library(fly_lan_core GLOB ${lan_core} LINK fly_base)
-fly_library(fly_floating GLOB lan/floating_link.c lan/floating_service.c lan/interface.c
-    LINK fly_lan_core fly_log Threads::Threads)
-fly_library(fly_journal GLOB journal/*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
-fly_library(fly_images GLOB images/sources.c LINK fly_wire)
+
+set(floating net/lan/floating_link.c net/lan/floating_service.c net/lan/interface.c)
+fly_library(fly_floating GLOB ${floating} LINK fly_lan_core fly_log Threads::Threads)
+fly_library(fly_journal GLOB slice/journal/*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
 # A slice's log in etcd.
 fly_proto_messages(etcd_messages ${CMAKE_CURRENT_BINARY_DIR}/gen ROOT ${CMAKE_CURRENT_SOURCE_DIR}/etcd
     PROTOS kv.proto)
@@ -26,17 +30,17 @@ target_include_directories(fly_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_D
 target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sanitize)
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
-fly_library(fly_trash GLOB trash/*.c LINK fly_base)
+fly_library(fly_trash GLOB runtime/trash/*.c LINK fly_base)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/trash/*.c agent/usage/*.c agent/volume/*.c standby/files/layout.c folder/folder.c
-    EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
-    LINK fly_agent_core fly_keeper fly_trash Threads::Threads)
-fly_library(fly_node
-    GLOB *.c backup/*.c notify/*.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
-        history/*.c join/*.c keys/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
-        links/*.c loop/*.c exec/*.c names/*.c ports/*.c tunnel/*.c volumes/*.c
-    EXCEPT node/main.c council/council.c council/upkeep_plan.c folder/folder.c names/names.c names/plan.c
-    LINK fly_trust fly_floating fly_apps fly_domains fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
+fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c runtime/standby/layout.c statedir/folder.c
+    EXCEPT ${agent_core} LINK fly_agent_core fly_keeper fly_trash Threads::Threads)
+# Every other source of a subject.
+set(elsewhere node/main.c node/flyagent.c ${council_core} ${proxy_core} ${lan_core} ${floating} statedir/folder.c)
+list(TRANSFORM elsewhere APPEND $)
+fly_library(fly_node GLOB *.c */*.c */*/*.c
+    EXCEPT ${elsewhere} "/node/[a-z]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/
+    LINK fly_trust fly_floating fly_apps fly_domains fly_schedules fly_slice fly_catalog fly_council fly_edge fly_images
+        fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
         fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
@@ -44,52 +48,52 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
     target_link_libraries(flynode PRIVATE fly_node fly_options fly_sanitize)
 endif()
 
-add_executable(flyagent agent/main.c)
+add_executable(flyagent flyagent.c)
 target_link_libraries(flyagent PRIVATE fly_agent fly_floating fly_options fly_sanitize)
 
 # One process for each VM, and the VM's process 1.
-fly_library(fly_keeper GLOB keeper/*.c keeper/*/*.c guest/user.c EXCEPT keeper/main.c
-    LINK fly_log PkgConfig::JANSSON PkgConfig::SODIUM)
-add_executable(flykeeper keeper/main.c)
+fly_library(fly_keeper GLOB runtime/keeper/*.c runtime/keeper/*/*.c runtime/guest/user.c
+    EXCEPT runtime/keeper/main.c LINK fly_log PkgConfig::JANSSON PkgConfig::SODIUM)
+add_executable(flykeeper runtime/keeper/main.c)
 target_link_libraries(flykeeper PRIVATE fly_keeper fly_options fly_sanitize)
-add_executable(flyinit guest/init.c guest/env.c guest/guard.c guest/options.c guest/session.c guest/told.c
-    guest/user.c)
+add_executable(flyinit runtime/guest/init.c runtime/guest/env.c runtime/guest/guard.c
+    runtime/guest/options.c runtime/guest/session.c runtime/guest/told.c runtime/guest/user.c)
 target_link_libraries(flyinit PRIVATE fly_options)
 target_link_options(flyinit PRIVATE -static-pie)
 
 # Unpacks the layers of images: no other program reads archives of strangers.
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto)
-fly_library(fly_volume_tool GLOB images/volume/*.c images/confine/confine.c
+fly_library(fly_volume_tool GLOB runtime/layer/volume/*.c runtime/layer/confine/confine.c
     LINK fly_wire fly_log fly_trash PkgConfig::ARCHIVE Threads::Threads)
-add_executable(flylayer images/layer.c)
+add_executable(flylayer runtime/layer/layer.c)
 target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_sanitize PkgConfig::ARCHIVE
     PkgConfig::CRYPTO)
 
 # Tracks, copies and switches the volumes that have a standby.
 pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-fly_library(fly_round_file GLOB standby/files/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
-fly_library(fly_standby_tool GLOB standby/tool/*.c standby/files/layout.c EXCEPT standby/tool/main.c
-    LINK fly_standby fly_round_file fly_keeper fly_trash PkgConfig::NBD)
-add_executable(flyvolume standby/tool/main.c)
+fly_library(fly_round_file GLOB runtime/standby/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
+fly_library(fly_standby_tool GLOB runtime/standby/tool/*.c runtime/standby/layout.c
+    EXCEPT runtime/standby/tool/main.c LINK fly_standby fly_round_file fly_keeper fly_trash PkgConfig::NBD)
+add_executable(flyvolume runtime/standby/tool/main.c)
 target_link_libraries(flyvolume PRIVATE fly_standby_tool fly_options fly_sanitize)
 
 # The program of useless machines.
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
-set(page ${CMAKE_CURRENT_SOURCE_DIR}/guest/useless.html)
-add_executable(flyuseless guest/useless.c)
+set(page ${CMAKE_CURRENT_SOURCE_DIR}/runtime/guest/useless.html)
+add_executable(flyuseless runtime/guest/useless.c)
 target_link_libraries(flyuseless PRIVATE fly_options PkgConfig::MICROHTTPD)
-set_source_files_properties(guest/useless.c PROPERTIES
+set_source_files_properties(runtime/guest/useless.c PROPERTIES
     COMPILE_DEFINITIONS FLY_USELESS_PAGE="${page}" OBJECT_DEPENDS ${page})
 
 # What serves a folder that has no program.
-add_executable(flysite guest/site.c)
+add_executable(flysite runtime/guest/site.c)
 target_link_libraries(flysite PRIVATE fly_options PkgConfig::MICROHTTPD)
 
-set(script ${CMAKE_CURRENT_SOURCE_DIR}/agent/volume/volumes.sh)
-set(upgrades ${CMAKE_CURRENT_SOURCE_DIR}/agent/volume/upgrades.sh)
-set_source_files_properties(agent/volume/script.c PROPERTIES
+set(script ${CMAKE_CURRENT_SOURCE_DIR}/runtime/agent/volume/volumes.sh)
+set(upgrades ${CMAKE_CURRENT_SOURCE_DIR}/runtime/agent/volume/upgrades.sh)
+set_source_files_properties(runtime/agent/volume/script.c PROPERTIES
     COMPILE_DEFINITIONS "FLY_VOLUMES_SCRIPT=\"${script}\";FLY_UPGRADES_SCRIPT=\"${upgrades}\""
     OBJECT_DEPENDS "${script};${upgrades}")
 
@@ -111,6 +115,6 @@ function(embeds source)
         set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
     endforeach()
 endfunction()
-file(GLOB volume_scripts agent/volume/*.sh)
-embeds(agent/volume/script.c ${volume_scripts})
+file(GLOB volume_scripts runtime/agent/volume/*.sh)
+embeds(runtime/agent/volume/script.c ${volume_scripts})
 embeds(inventory/inventory_shipped.c ${data}/regions.csv ${data}/machines.csv)

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cluster/join/founding.h"
 #include "node/config/config.h"
-#include "node/host/accept_loss.h"
-#include "node/host/check.h"
-#include "node/host/failpoint.h"
-#include "node/join/founding.h"
 #include "node/node.h"
+#include "node/slice/accept_loss.h"
+#include "node/slice/check.h"
+#include "node/slice/failpoint.h"
 #include "proto/base/check.h"
 #include "proto/base/help.h"
 #include "proto/base/program.h"

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/host/ticket.h"
-#include "node/links/own_address.h"
+#include "node/cluster/peers/own_address.h"
 #include "node/loop/node_parts.h"
 #include "node/loop/node_restart.h"
+#include "node/slice/ticket.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

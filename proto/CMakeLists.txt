@@ -39,7 +39,7 @@ fly_proto_services(services ${generated} ROOT ${CMAKE_CURRENT_SOURCE_DIR} PREFIX
 target_sources(fly_rpc PRIVATE ${services})
 add_library(flylight::rpc ALIAS fly_rpc)
 fly_library(fly_nng GLOB nng/*.c LINK fly_rpc ${NNG_LIBRARY})
-fly_library(fly_door GLOB door/*.c LINK fly_rpc fly_feed)
+fly_library(fly_door GLOB gateway/*.c LINK fly_rpc fly_feed)
 
 # For programs of others: find_package(flylight) or pkg-config (docs/reference/RPC.md).
 if(PROJECT_IS_TOP_LEVEL)

@@ -24,24 +24,26 @@ check_linker_flag(C -fuse-ld=gold FLY_HAS_GOLD)
 target_link_options(fly_everything INTERFACE $<$<BOOL:${FLY_HAS_GOLD}>:-fuse-ld=gold>)
 
 set(vectors ${CMAKE_CURRENT_SOURCE_DIR}/vectors)
-file(GLOB unit_tests CONFIGURE_DEPENDS unit/*/test_*.c)
+file(GLOB unit_tests CONFIGURE_DEPENDS unit/*/test_*.c unit/*/*/test_*.c)
 file(GLOB unit_helpers CONFIGURE_DEPENDS unit/support/oracle_*.c)
 add_library(fly_oracles STATIC ${unit_helpers} unit/support/empty.c)
 target_link_libraries(fly_oracles PUBLIC fly_everything)
 foreach(source ${unit_tests})
     get_filename_component(name ${source} NAME_WE)
+    string(REGEX REPLACE ".*/([^/]+)/[^/]+$" "\\1" subject ${source})
     add_executable(${name} ${source})
     target_link_libraries(${name} PRIVATE fly_oracles fly_everything PkgConfig::CMOCKA)
     target_compile_definitions(${name} PRIVATE FLY_VECTORS="${vectors}"
         FLY_BINARY="${CMAKE_BINARY_DIR}")
     # the test's own code is not worth optimising, and compiles in half the time
     target_compile_options(${name} PRIVATE $<$<NOT:$<BOOL:${FLY_SANITIZE}>>:-O0>)
-    fly_test(NAME unit.${name} COMMAND ${name})
+    fly_test(NAME unit.${subject}.${name} COMMAND ${name})
     # cmocka goes on after a failure, and the threads that the failed test left would hang the next
-    set_tests_properties(unit.${name} PROPERTIES LABELS unit ENVIRONMENT CMOCKA_TEST_ABORT=1)
+    set_tests_properties(unit.${subject}.${name} PROPERTIES LABELS unit ENVIRONMENT CMOCKA_TEST_ABORT=1)
 endforeach()
-set_tests_properties(unit.test_journal unit.test_journal_disk unit.test_segment PROPERTIES COST 50)
-set_tests_properties(unit.test_segment PROPERTIES LABELS "unit;slow") # flips every bit of a log
+set_tests_properties(unit.slice.test_journal unit.slice.test_journal_disk unit.slice.test_segment
+    PROPERTIES COST 50)
+set_tests_properties(unit.slice.test_segment PROPERTIES LABELS "unit;slow") # flips every bit of a log
 foreach(name admin cli hostile image_run program rpc vm_word)
     add_dependencies(test_client_${name} flyrpc)
 endforeach()
@@ -75,13 +77,13 @@ foreach(source ${fuzz_targets})
     set_tests_properties(fuzz.${short} PROPERTIES LABELS fuzz)
 endforeach()
 
-file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
+file(GLOB sim_sources CONFIGURE_DEPENDS sim/launch/*.c)
 if(sim_sources)
     add_executable(sim_run ${sim_sources})
     target_link_libraries(sim_run PRIVATE fly_oracles fly_everything)
 endif()
-foreach(folder unit/plugin unit/example unit/interop sim simapps simservices simdomains simgossip simreplica simstandby
-    simfailover simtrust bench e2e model lint)
+foreach(folder unit/plugin unit/example unit/interop sim/launch sim/homes sim/apps sim/services sim/domains sim/gossip
+    sim/etcd_log sim/standby sim/failover sim/keys bench e2e model lint)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()

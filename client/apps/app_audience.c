@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
-#include "client/spec/cluster_version.h"
 #include "proto/model/software.h"
 
 bool app_is_lan_only(const Fly__V1__AppStatus *status)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/apps/app_departures.h"
-#include "client/spec/cluster_version.h"
+#include "client/cli/cluster_version.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/lib/output/running.h"
 #include "client/lib/output/shape_app.h"
-#include "client/spec/cluster_version.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"

@@ -12,7 +12,7 @@
 #include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/text.h"
-#include "client/spec/vm_sleep.h"
+#include "client/workload/vm_sleep.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 

@@ -7,7 +7,7 @@
 #include "client/backup/restore.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/container/host_access.h"
-#include "proto/model/volume/copy_names.h"
+#include "proto/model/copy_names.h"
 
 struct renamed {
     const char *from;

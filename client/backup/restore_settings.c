@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
-#include "client/redeploy/narrowing.h"
-#include "client/redeploy/publishing.h"
-#include "client/redeploy/record.h"
+#include "client/deploy/kept/narrowing.h"
+#include "client/deploy/kept/publishing.h"
+#include "client/deploy/kept/record.h"
 
 /* For an app that was destroyed after the backup. A history that does not reach back to the backup
  * cannot tell, and counts as a change. */

@@ -8,7 +8,7 @@
 
 #include "client/backup/save.h"
 #include "client/lib/volume/transfer.h"
-#include "proto/model/volume/image_stream.h"
+#include "proto/model/image_stream.h"
 
 enum { PAUSE_LIMIT_MS = 5000, NOTES_MAX = 200 };
 

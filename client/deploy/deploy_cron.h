@@ -5,9 +5,9 @@
 #ifndef FLY_CLIENT_DEPLOY_CRON_H
 #define FLY_CLIENT_DEPLOY_CRON_H
 
-#include "client/app/app.h"
 #include "client/cli/command.h"
-#include "client/spec/variables.h"
+#include "client/source/detect/app.h"
+#include "client/workload/variables.h"
 #include "proto/model/app_cron.h"
 
 /* The user's queue for this app, behind `prefix`. False: their names are too long for one. */

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "client/app/app.h"
 #include "client/deploy/deploy_side.h"
+#include "client/source/detect/app.h"
 #include "proto/auth/token.h"
 #include "proto/base/start_script.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/apps/app_calls.h"
-#include "client/remote/handover.h"
+#include "client/deploy/follow/handover.h"
 #include "proto/base/check.h"
 
 enum {

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "client/deploy/deploy_files.h"
-#include "client/redeploy/attached.h"
-#include "client/redeploy/filled.h"
-#include "client/redeploy/persistent.h"
-#include "client/redeploy/publishing.h"
-#include "client/redeploy/record.h"
+#include "client/deploy/kept/attached.h"
+#include "client/deploy/kept/filled.h"
+#include "client/deploy/kept/persistent.h"
+#include "client/deploy/kept/publishing.h"
+#include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
 
 /* --- whose name it is --- */

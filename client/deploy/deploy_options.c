@@ -5,9 +5,9 @@
 #include <strings.h>
 
 #include "client/apps/app_audience.h"
+#include "client/deploy/kept/publishing.h"
+#include "client/deploy/kept/record.h"
 #include "client/lib/output/shape_audience.h"
-#include "client/redeploy/publishing.h"
-#include "client/redeploy/record.h"
 #include "proto/auth/token_chain.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"

@@ -7,13 +7,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "client/app/detect.h"
 #include "client/cli/arguments.h"
+#include "client/deploy/build/cache.h"
+#include "client/deploy/build/registry.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
-#include "client/deploy/packages/cache.h"
-#include "client/deploy/packages/registry.h"
-#include "client/spec/site_secrets.h"
+#include "client/source/detect/detect.h"
+#include "client/workload/site_secrets.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"

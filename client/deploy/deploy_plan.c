@@ -6,17 +6,17 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
+#include "client/deploy/build/plan_lines.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_target.h"
-#include "client/deploy/packages/plan_lines.h"
+#include "client/deploy/kept/file_settings.h"
+#include "client/deploy/kept/publishing.h"
+#include "client/deploy/kept/record.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/lib/scratch.h"
-#include "client/redeploy/file_settings.h"
-#include "client/redeploy/publishing.h"
-#include "client/redeploy/record.h"
-#include "client/remote/foreign_source.h"
-#include "client/spec/vm_sleep.h"
+#include "client/worker/foreign_source.h"
+#include "client/workload/vm_sleep.h"
 #include "proto/base/check.h"
 
 enum { LIKELY_WORKER_MS = 10000 };

@@ -5,21 +5,21 @@
 #ifndef FLY_CLIENT_DEPLOY_PLAN_H
 #define FLY_CLIENT_DEPLOY_PLAN_H
 
-#include "client/app/app.h"
 #include "client/deploy/deploy_source.h"
-#include "client/spec/launch_options.h"
+#include "client/source/detect/app.h"
+#include "client/workload/launch_options.h"
 
 struct deploy_plan {
-    struct launch_input input;   /* begins with what the command line says */
-    const char *branch;          /* of the repository; NULL: not told */
-    bool isolated;               /* somebody else wrote what it is made of */
-    const char *source_kind;     /* if isolated: "directory" or "image"; NULL: a git URL */
-    json_t *options;             /* given explicitly, now or earlier (client/redeploy/record.h) */
-    json_t *build_args;          /* of --build-arg; NULL: none */
-    json_t *kept;                /* array: what the previous release contributes, for people */
-    json_t *processes;           /* array: the other processes, as --plan --json shows them */
-    bool named;                  /* by --name or by a file, and not after its source */
-    bool renamed;                /* --name differs from the name that it would have had */
+    struct launch_input input; /* begins with what the command line says */
+    const char *branch;        /* of the repository; NULL: not told */
+    bool isolated;             /* somebody else wrote what it is made of */
+    const char *source_kind;   /* if isolated: "directory" or "image"; NULL: a git URL */
+    json_t *options;           /* given explicitly, now or earlier (client/deploy/kept/record.h) */
+    json_t *build_args;        /* of --build-arg; NULL: none */
+    json_t *kept;              /* array: what the previous release contributes, for people */
+    json_t *processes;         /* array: the other processes, as --plan --json shows them */
+    bool named;                /* by --name or by a file, and not after its source */
+    bool renamed;              /* --name differs from the name that it would have had */
     struct fly_error undetected; /* why the files give no way to start it */
     int64_t worker_after_ms;     /* as in deploy_target.h */
     struct deploy_source source;

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/deploy/kept/outline.h"
+#include "client/deploy/kept/publishing.h"
 #include "client/lib/output/shape_size.h"
-#include "client/redeploy/outline.h"
-#include "client/redeploy/publishing.h"
 #include "proto/base/check.h"
 
 enum { VOLUME_TEXT_SIZE = 2 * FLY_NAME_SIZE + APP_TEXT_SIZE };

@@ -8,8 +8,8 @@
 #include <sodium.h>
 
 #include "client/cli/command.h"
-#include "client/spec/launch_options.h"
-#include "client/spec/vm_size.h"
+#include "client/workload/launch_options.h"
+#include "client/workload/vm_size.h"
 #include "fly/v1/apps.pb-c.h"
 #include "proto/model/workload.h"
 

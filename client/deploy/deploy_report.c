@@ -6,12 +6,12 @@
 
 #include "client/apps/app_address.h"
 #include "client/apps/app_audience.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
-#include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_app.h"
-#include "client/spec/cluster_version.h"
+#include "client/workload/launch_wait.h"
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
 

@@ -4,16 +4,16 @@
 #include <string.h>
 
 #include "client/apps/app_audience.h"
+#include "client/apps/standby/protect.h"
+#include "client/apps/trash/databases.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/deploy_report.h"
 #include "client/deploy/deploy_spec.h"
 #include "client/deploy/deploy_stage.h"
 #include "client/deploy/deploy_volumes.h"
 #include "client/deploy/deploy_watch.h"
-#include "client/redeploy/persistent.h"
-#include "client/spec/cluster_version.h"
-#include "client/standby/protect.h"
-#include "client/trash/databases.h"
+#include "client/deploy/kept/persistent.h"
 #include "proto/model/software.h"
 
 enum { CONFLICT_PAUSE_MS = 100 };

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "client/cli/again.h"
-#include "client/command/vm/launch_wait.h"
-#include "client/spec/cluster_version.h"
+#include "client/cli/cluster_version.h"
+#include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"

@@ -5,7 +5,7 @@
 #ifndef FLY_CLIENT_DEPLOY_SIDE_H
 #define FLY_CLIENT_DEPLOY_SIDE_H
 
-#include "client/spec/launch_options.h"
+#include "client/workload/launch_options.h"
 
 enum { DEPLOY_SIDE_WORDS_MAX = 300 };
 

@@ -5,11 +5,11 @@
 #ifndef FLY_CLIENT_DEPLOY_SOURCE_H
 #define FLY_CLIENT_DEPLOY_SOURCE_H
 
-#include "client/app/app.h"
 #include "client/cli/command.h"
-#include "client/context/context.h"
-#include "client/redeploy/origin.h"
-#include "client/spec/variables.h"
+#include "client/deploy/kept/origin.h"
+#include "client/source/detect/app.h"
+#include "client/source/files/context.h"
+#include "client/workload/variables.h"
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 

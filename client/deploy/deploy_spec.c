@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/redeploy/publishing.h"
-#include "client/redeploy/record.h"
+#include "client/deploy/kept/publishing.h"
+#include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/app_cron.h"

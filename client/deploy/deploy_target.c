@@ -6,11 +6,11 @@
 
 #include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
+#include "client/cli/cluster_version.h"
+#include "client/deploy/kept/persistent.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/app_snapshot.h"
 #include "client/lib/output/shape_summary.h"
-#include "client/redeploy/persistent.h"
-#include "client/spec/cluster_version.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -373,7 +373,7 @@ static struct summary_app *describe_wanted(const struct deploy_target *t,
     return app;
 }
 
-/* The secrets of removed services are in no process (client/redeploy/service_secrets.h). */
+/* The secrets of removed services are in no process (client/deploy/kept/service_secrets.h). */
 static void add_forgotten_secrets(const struct deploy_target *t, const struct summary_app *after,
                                   json_t *summary)
 {

@@ -7,11 +7,11 @@
 
 #include "client/apps/app_calls.h"
 #include "client/apps/app_service.h"
+#include "client/apps/trash/merges.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_releases.h"
-#include "client/redeploy/image_volumes.h"
-#include "client/redeploy/service_secrets.h"
-#include "client/trash/merges.h"
+#include "client/deploy/kept/image_volumes.h"
+#include "client/deploy/kept/service_secrets.h"
 #include "proto/model/summary/summary.h"
 
 enum {
@@ -160,7 +160,7 @@ void deploy_target_ignore(struct deploy_target *t, const char *kind, const char 
                           const char *text);
 /* These two return summaries, which the caller owns. The first is that of a DEPLOY request. */
 json_t *deploy_target_summarise(struct deploy_target *t, const Fly__V1__ChangeAppRequest *request);
-/* Completes the process with this index from its live version (client/redeploy/outline.h). */
+/* Completes the process with this index from its live version (client/deploy/kept/outline.h). */
 typedef void deploy_outline(void *user, size_t index, struct summary_process *planned,
                             const struct summary_process *live, json_t *limits);
 json_t *deploy_target_summarise_plan(struct deploy_target *t, deploy_outline *outline, void *user);

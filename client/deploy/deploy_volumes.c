@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/trash/deletion.h"
+#include "client/cli/cluster_version.h"
 #include "client/deploy/deploy_spec.h"
-#include "client/spec/cluster_version.h"
-#include "client/trash/deletion.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -144,7 +144,7 @@ static bool may_have_backups(struct command *command)
     return may;
 }
 
-/* Nodes refuse to replace a lost volume (node/apps/volume_guard.h), but not before 0.14.0. */
+/* Nodes refuse to replace a lost volume (node/apps/core/volume_guard.h), but not before 0.14.0. */
 static int check_missing(const struct deploy_target *t, const Fly__V1__AppProcess *user,
                          const char *volume)
 {

@@ -9,8 +9,8 @@
 #include "client/apps/app_outage.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_report.h"
+#include "client/deploy/follow/branch.h"
 #include "client/lib/logs.h"
-#include "client/remote/branch.h"
 #include "proto/base/clock.h"
 
 enum {

@@ -11,7 +11,7 @@
 #ifndef FLY_ETCD_TXN_H
 #define FLY_ETCD_TXN_H
 
-#include "node/replica/replica.h"
+#include "node/etcd/core/replica.h"
 
 enum { TXN_PREFIX_SIZE = 96 };
 

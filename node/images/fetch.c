@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/images/sources.h"
+#include "node/images/core/sources.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"

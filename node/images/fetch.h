@@ -5,9 +5,9 @@
 #ifndef FLY_IMAGES_FETCH_H
 #define FLY_IMAGES_FETCH_H
 
-#include "node/agent/agent.h"
-#include "node/links/directory.h"
-#include "node/links/links.h"
+#include "node/cluster/peers/directory.h"
+#include "node/cluster/peers/links.h"
+#include "node/runtime/agent/agent.h"
 
 struct fetch;
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/folder/folder.h"
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_parts.h"
+#include "node/statedir/folder.h"
 #include "proto/auth/cluster.h"
 #include "proto/base/id.h"
 

@@ -15,7 +15,7 @@
 #include "node/inventory/inventory_parts.h"
 #include "node/inventory/inventory_sheet.h"
 #include "node/inventory/inventory_sizes.h"
-#include "node/slice/base/limits.h"
+#include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 

@@ -21,7 +21,7 @@
 
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_known.h"
-#include "node/slice/state/state.h"
+#include "node/slice/core/state/state.h"
 
 struct inventory_match;
 

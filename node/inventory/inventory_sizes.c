@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "node/inventory/inventory_sheet.h"
-#include "node/slice/base/limits.h"
+#include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"

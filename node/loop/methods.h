@@ -4,7 +4,7 @@
 #ifndef FLY_NODE_LOOP_METHODS_H
 #define FLY_NODE_LOOP_METHODS_H
 
-#include "node/front/core/method.h"
+#include "node/server/method.h"
 
 /* NULL: the method has no row. Any thread. */
 const struct front_method *node_find_method(const struct rpc_method *method);

@@ -1,6 +1,7 @@
 /*
- * node_agent - the node's loop and the agent of its machine (node/agent): it is made, asked for
- * things, and what it saw comes back as calls to the owner. node_programs.c tells it of the log.
+ * node_agent - the node's loop and the agent of its machine (node/runtime/agent): it is made, asked
+ * for things, and what it saw comes back as calls to the owner. node_programs.c tells it of the
+ * log.
  *
  * There is an agent when the node brings the machine that it runs on, and programs can run there.
  */
@@ -9,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/front/apps/apps.h"
-#include "node/front/reconcile/reconcile.h"
-#include "node/front/storage/storage.h"
-#include "node/host/ticket.h"
+#include "node/apps/apps.h"
+#include "node/apps/reconcile.h"
 #include "node/loop/node_parts.h"
+#include "node/slice/ticket.h"
+#include "node/storage/storage.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"

@@ -28,8 +28,8 @@
 #include "fly/v1/trash.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
 #include "fly/v1/work.rpc.h"
-#include "node/front/core/method.h"
 #include "node/loop/node_parts.h"
+#include "node/server/method.h"
 #include "proto/base/check.h"
 
 /* Of a service only its name and its description count here: the loop answers its calls. */

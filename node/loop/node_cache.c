@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "node/folder/cache_file.h"
 #include "node/loop/node_parts.h"
+#include "node/statedir/cache_file.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"
 

@@ -10,12 +10,12 @@
 #include <sodium.h>
 
 #include "gossip/packet.h"
-#include "node/front/admin/admin.h"
-#include "node/front/core/front_parts.h"
-#include "node/front/watch/event_pub.h"
-#include "node/links/answer.h"
-#include "node/links/hearsay.h"
+#include "node/admin/admin.h"
+#include "node/cluster/peers/answer.h"
+#include "node/cluster/peers/hearsay.h"
+#include "node/events/event_pub.h"
 #include "node/loop/node_parts.h"
+#include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/software.h"

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "dash/dash.h"
-#include "node/folder/sessions.h"
-#include "node/front/admin/admin.h"
-#include "node/front/auth/shared_gate.h"
+#include "node/admin/admin.h"
+#include "node/auth/shared_gate.h"
 #include "node/loop/node_parts.h"
+#include "node/statedir/sessions.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

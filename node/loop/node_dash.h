@@ -9,8 +9,8 @@
 #ifndef FLY_NODE_NODE_DASH_H
 #define FLY_NODE_NODE_DASH_H
 
-#include "node/links/streams.h"
-#include "node/slice/leader/owner.h"
+#include "node/cluster/peers/streams.h"
+#include "node/slice/core/leader/owner.h"
 #include "proto/base/status.h"
 
 struct node;

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "node/catalog/forget.h"
+#include "node/cluster/core/catalog/forget.h"
 #include "proto/rpc/server.h"
 
 struct node;

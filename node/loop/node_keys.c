@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
-#include "node/front/auth/auth.h"
-#include "node/keys/change.h"
-#include "node/keys/exchange.h"
-#include "node/links/peer.h"
+#include "node/auth/auth.h"
+#include "node/cluster/keys/change.h"
+#include "node/cluster/keys/exchange.h"
+#include "node/cluster/peers/peer.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/log.h"
 

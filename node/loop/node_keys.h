@@ -6,8 +6,8 @@
 
 #include <stdatomic.h>
 
-#include "node/keys/sync.h"
-#include "node/keys/worker.h"
+#include "node/cluster/keys/sync.h"
+#include "node/cluster/keys/worker.h"
 
 struct node;
 

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "fly/v1/keys.rpc.h"
-#include "node/front/core/front_parts.h"
-#include "node/keys/change.h"
+#include "node/cluster/keys/change.h"
 #include "node/loop/node_parts.h"
+#include "node/server/handler.h"
 
 static bool is_up(const struct gossip_member *m)
 {

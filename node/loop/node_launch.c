@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
-#include "node/apps/record.h"
-#include "node/front/apps/apps.h"
-#include "node/front/apps/release_fetch.h"
-#include "node/host/ticket.h"
+#include "node/apps/apps.h"
+#include "node/apps/core/record.h"
+#include "node/apps/release_fetch.h"
 #include "node/loop/node_parts.h"
+#include "node/slice/ticket.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/failover.h"

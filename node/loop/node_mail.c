@@ -1,5 +1,5 @@
 /* node_mail - what other threads post to the loop, given to the part that it is for. */
-#include "node/front/auth/auth.h"
+#include "node/auth/auth.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 

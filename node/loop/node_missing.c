@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/folder/late_file.h"
+#include "node/statedir/late_file.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 

@@ -7,10 +7,10 @@
 #ifndef FLY_NODE_LOOP_NODE_MISSING_H
 #define FLY_NODE_LOOP_NODE_MISSING_H
 
-#include "node/catalog/peers.h"
-#include "node/folder/folder.h"
-#include "node/keys/store.h"
-#include "node/links/directory.h"
+#include "node/cluster/core/catalog/peers.h"
+#include "node/cluster/keys/store.h"
+#include "node/cluster/peers/directory.h"
+#include "node/statedir/folder.h"
 
 /* All zero: nobody was forgotten. */
 struct forgotten_members {

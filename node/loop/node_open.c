@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 #include "dash/dash.h"
-#include "node/front/auth/shared_gate.h"
+#include "node/auth/shared_gate.h"
 #include "node/inventory/bring.h"
 #include "node/loop/methods.h"
 #include "node/loop/node_gateways.h"

@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/front/auth/shared_gate.h"
-#include "node/front/monitor/monitor.h"
-#include "node/links/answer.h"
-#include "node/links/peer.h"
+#include "node/auth/shared_gate.h"
+#include "node/cluster/peers/answer.h"
+#include "node/cluster/peers/peer.h"
 #include "node/loop/methods.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
+#include "node/monitoring/monitor.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -2,10 +2,10 @@
  * node_programs - what the agent is told of the slice's log: the VMs in which something runs, and
  * the leases of those that another host would start (proto/model/failover.h).
  */
-#include "node/front/apps/front_failover.h"
-#include "node/front/reconcile/reconcile.h"
-#include "node/host/ticket.h"
+#include "node/apps/front_failover.h"
+#include "node/apps/reconcile.h"
 #include "node/loop/node_parts.h"
+#include "node/slice/ticket.h"
 #include "proto/base/log.h"
 #include "proto/base/sleep_time.h"
 #include "proto/model/failover.h"

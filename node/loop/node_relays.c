@@ -1,8 +1,8 @@
 /* node_relays - RPC methods that the store and the tunnels between VMs answer. */
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/slice.rpc.h"
-#include "node/front/core/front_parts.h"
 #include "node/loop/node_parts.h"
+#include "node/server/handler.h"
 
 static void store(struct front *f, const struct front_request *in)
 {

@@ -1,8 +1,9 @@
-/* node_seating - what the nodes' own etcd (node/council) needs to know of this node. */
+/* node_seating - what the nodes' own etcd (node/cluster/managed_etcd) needs to know of this node.
+ */
 #include <stdlib.h>
 
-#include "node/front/core/front_parts.h"
 #include "node/loop/node_parts.h"
+#include "node/server/handler.h"
 
 static bool leads_root(void *user)
 {

@@ -3,14 +3,14 @@
  * node follows some of them, and leads one while its host is gone.
  *
  * Each slice has two standbys, chosen by all nodes alike from those that live (rendezvous hashing).
- * They agree on nothing else: whoever takes the log has it (node/replica). A host that comes back
+ * They agree on nothing else: whoever takes the log has it (node/etcd/core). A host that comes back
  * takes its own again, unless a person has moved it.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/front/apps/front_failover.h"
-#include "node/links/answer.h"
+#include "node/apps/front_failover.h"
+#include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"

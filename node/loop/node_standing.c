@@ -1,18 +1,18 @@
 /*
  * node_standing - may the slice hosted here speak? Asks the others what they saw (DESIGN 4.10).
  *
- * The machine is node/slice/leader/standing.h; here it gets its members from gossip and the peers
- * file, its answers by RPC, and its verdict goes to the owner.
+ * The machine is node/slice/core/leader/standing.h; here it gets its members from gossip and the
+ * peers file, its answers by RPC, and its verdict goes to the owner.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/front/core/front_parts.h"
-#include "node/host/ticket.h"
-#include "node/links/slice_wire.h"
+#include "node/cluster/peers/slice_wire.h"
 #include "node/loop/node_parts.h"
+#include "node/server/handler.h"
+#include "node/slice/ticket.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-#include "node/front/auth/shared_gate.h"
-#include "node/front/monitor/monitor.h"
+#include "node/auth/shared_gate.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
+#include "node/monitoring/monitor.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

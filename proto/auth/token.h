@@ -6,7 +6,7 @@
  * The signature covers PAE(header, payload, footer, implicit assertion). There is no algorithm to
  * choose and keys of different purpose are different structs, so none can stand in for another
  * ("algorithm lucidity"). Base64url without padding, strict: one text for one run of bytes.
- * Reads no clock and judges no claim: see token_claims.h and node/edge/gate.h.
+ * Reads no clock and judges no claim: see token_claims.h and node/auth/core/gate.h.
  *
  * Source: paseto-spec docs/01-Protocol-Versions/{Common,Version4}.md and
  * docs/02-Implementation-Guide/03-Algorithm-Lucidity.md; PASERK types/{pid,public,secret}.md. Pure.

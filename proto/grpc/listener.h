@@ -1,7 +1,7 @@
 /*
  * listener - serves gRPC over HTTP/2 for an RPC server of this process.
  *
- *   gRPC client ══ HTTP/2, with or without TLS ══▶ listener ── proto/door/door_pool ──▶ server
+ *   gRPC client ══ HTTP/2, with or without TLS ══▶ listener ── proto/gateway/door_pool ──▶ server
  *
  * The server authenticates and authorizes each relayed call, as on its own port. The listener
  * answers only gRPC's reflection protocol itself. nghttp2 does the framing.

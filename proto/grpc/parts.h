@@ -12,7 +12,7 @@
 #include <nghttp2/nghttp2.h>
 #include <stdatomic.h>
 
-#include "proto/door/door_pool.h"
+#include "proto/gateway/door_pool.h"
 #include "proto/grpc/headers.h"
 #include "proto/grpc/listener.h"
 #include "proto/grpc/strand.h"

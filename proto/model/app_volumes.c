@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/start_script.h"
-#include "proto/model/volume/mounts.h"
+#include "proto/model/mounts.h"
 
 bool app_volumes_has_script(const Fly__V1__Workload *w)
 {

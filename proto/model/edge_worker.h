@@ -1,5 +1,5 @@
 /*
- * edge_worker - how a node starts `flyrpc` on a user's behalf (client/remote/worker.h). Pure.
+ * edge_worker - how a node starts `flyrpc` on a user's behalf (client/worker/worker.h). Pure.
  *
  * The only argument is EDGE_WORKER_OPTION. The real arguments may contain secrets, so they are in a
  * file. stdin is a pipe. After a byte on it, the command gets SIGINT, which cancels a rollout. If

@@ -1,8 +1,9 @@
 /*
  * placement - the calls between an edge and the owner of a slice, and their answers, as plain C.
  *
- * DESIGN 4 in types: Open, Commit, Hold, Bind, Close, Done and what may be answered. node/slice
- * decides them, node/edge drives them, neither knows the other's insides. Pure.
+ * DESIGN 4 in types: Open, Commit, Hold, Bind, Close, Done and what may be answered.
+ * node/slice/core decides them, node/placement/core drives them, neither knows the other's insides.
+ * Pure.
  */
 #ifndef FLY_WIRE_PLACEMENT_H
 #define FLY_WIRE_PLACEMENT_H

@@ -7,9 +7,9 @@
 #include "proto/base/id.h"
 #include "proto/model/container/container.h"
 #include "proto/model/health_settings.h"
+#include "proto/model/mounts.h"
 #include "proto/model/placement.h"
-#include "proto/model/service/service.h"
-#include "proto/model/volume/mounts.h"
+#include "proto/model/service.h"
 #include "proto/wire/validate.h"
 
 #define DISK_DEFAULT UINT64_C(1000000000)

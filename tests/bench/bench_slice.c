@@ -13,10 +13,10 @@
 #include <sys/mman.h>
 #include <time.h>
 
-#include "node/catalog/catalog.h"
-#include "node/slice/leader/owner.h"
-#include "node/slice/leader/rooms.h"
-#include "node/slice/state/snapshot.h"
+#include "node/cluster/core/catalog/catalog.h"
+#include "node/slice/core/leader/owner.h"
+#include "node/slice/core/leader/rooms.h"
+#include "node/slice/core/state/snapshot.h"
 #include "proto/base/check.h"
 
 enum { MACHINES = 65536, TAG = 7, BATCH = 200 };

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/context/ignore.h"
-#include "client/dockerfile/features.h"
+#include "client/source/dockerfile/features.h"
+#include "client/source/files/ignore.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

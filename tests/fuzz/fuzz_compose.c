@@ -2,8 +2,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/compose/compose.h"
-#include "client/compose/parts.h"
+#include "client/source/compose/compose.h"
+#include "client/source/compose/parts.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -7,8 +7,8 @@
 #include <sodium.h>
 
 #include "proto/auth/base64.h"
-#include "proto/auth/invite.h"
 #include "proto/base/check.h"
+#include "proto/model/invite.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -12,7 +12,7 @@
 
 #include <sodium.h>
 
-#include "node/join/join.h"
+#include "node/cluster/join/join.h"
 #include "proto/auth/keyfile.h"
 #include "proto/base/check.h"
 

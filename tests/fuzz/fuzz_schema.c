@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/rpc/transcode.h"
+#include "client/command/rpc/transcode.h"
 #include "google/protobuf/descriptor.pb-c.h"
 #include "proto/base/check.h"
 

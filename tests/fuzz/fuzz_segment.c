@@ -5,7 +5,7 @@
  * reached), then files {u8 name length, name, u32 size, bytes}. Whatever is accepted must hand out
  * entries without a gap, say the same twice, and be torn only where nothing is handed out any more.
  */
-#include "node/journal/segment/segment_check.h"
+#include "node/slice/journal/segment/segment_check.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/slice/queue/work_entry.h"
-#include "node/slice/state/snapshot.h"
+#include "node/slice/core/queue/work_entry.h"
+#include "node/slice/core/state/snapshot.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -18,7 +18,7 @@ class NotYet(Violation):
 
 
 def eventually(attempt, seconds=30):
-    """Repeats the function until it raises no NotYet. As in tests/e2e/lib.sh, the limit grows with the load."""
+    """Repeats the function until it raises no NotYet. As in tests/e2e/lib/lib.sh, the limit grows with the load."""
     left, pause = seconds * int(os.environ.get("FLY_SLOW", 1)), 0.03
     while True:
         start = time.monotonic()

@@ -24,8 +24,9 @@ def text_with_sourced(script, seen):
         return ""
     seen.add(script)
     text = re.sub(r"(?m)^\s*#.*", "", script.read_text())
-    for name in set(re.findall(r"(?:tests/e2e|\)\"?)/([\w/]+\.sh)\b", text)):
-        text += text_with_sourced(ROOT / "tests/e2e" / name, seen)
+    for start, name in set(re.findall(r"(tests/e2e|\)\"?)/([\w./]+\.sh)\b", text)):
+        directory = ROOT / start if start == "tests/e2e" else script.parent
+        text += text_with_sourced((directory / name).resolve(), seen)
     return text
 
 

@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "client/apps/app_audience.h"
-#include "client/apps/app_commands.h"
 #include "client/cli/arguments.h"
+#include "client/command/apps/app_commands.h"
 #include "client/deploy/deploy_rollout.h"
-#include "client/redeploy/persistent.h"
-#include "client/redeploy/publishing.h"
-#include "client/redeploy/record.h"
+#include "client/deploy/kept/persistent.h"
+#include "client/deploy/kept/publishing.h"
+#include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/cron.h"

@@ -18,7 +18,7 @@
 #include "proto/base/time.h"
 
 enum { KEY_ROLES = 1, KEY_LIFE, KEY_USES, ROLES_MAX = 4, ROLE_SIZE = 16 };
-enum { USES_MAX = 64 }; /* as many as a node that admits takes (node/keys/admission.h) */
+enum { USES_MAX = 64 }; /* as many as a node that admits takes (node/cluster/keys/admission.h) */
 
 #define LIFE_MAX_MS (INT64_C(30) * 24 * 3600 * 1000)
 

@@ -223,7 +223,7 @@ static const char *share_step(const Fly__V1__ListKeysReply *list,
     return node->has_ca_key && node->has_token_key ? NULL : "copying the keys to the node";
 }
 
-/* The summary is that of node/council/replicas.c. */
+/* The summary is that of node/cluster/managed_etcd/replicas.c. */
 static bool tolerates_failure(struct command *command)
 {
     const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;

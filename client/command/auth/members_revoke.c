@@ -5,8 +5,8 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/auth/key_change.h"
+#include "client/command/volume/suspension.h"
 #include "client/lib/output/shape.h"
-#include "client/standby/suspension.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/check.h"
 

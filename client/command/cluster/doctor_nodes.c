@@ -61,7 +61,7 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
                    m->name, slice, m->name);
 }
 
-/* The summary is that of node/council/replicas.c. */
+/* The summary is that of node/cluster/managed_etcd/replicas.c. */
 bool doctor_lacks_quorum(const Fly__V1__MembersReply *all)
 {
     static const char start[] = "Slices are unavailable";

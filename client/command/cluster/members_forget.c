@@ -9,7 +9,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/standby/suspension.h"
+#include "client/command/volume/suspension.h"
 #include "fly/v1/admin.rpc.h"
 
 static bool has_role(const Fly__V1__Member *member, const char *role)

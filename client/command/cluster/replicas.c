@@ -6,10 +6,10 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/command/volume/suspension.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
-#include "client/standby/suspension.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
 

@@ -9,7 +9,7 @@
 #include "client/command/domains/domain_list.h"
 #include "client/command/domains/domain_wait.h"
 #include "client/lib/output/shape_domain.h"
-#include "client/spec/variables.h"
+#include "client/workload/variables.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"

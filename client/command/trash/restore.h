@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_TRASH_RESTORE_H
 #define FLY_CLIENT_COMMAND_TRASH_RESTORE_H
 
-#include "client/trash/calls.h"
+#include "client/apps/trash/calls.h"
 
 /* Waits for the host. `name` is that of a new volume, or "". Returns the exit code, and has shown
  * any failure. */

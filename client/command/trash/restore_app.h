@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_TRASH_RESTORE_APP_H
 #define FLY_CLIENT_COMMAND_TRASH_RESTORE_APP_H
 
-#include "client/trash/calls.h"
+#include "client/apps/trash/calls.h"
 
 /* Prints the result as a deploy does. Returns the exit code, and has shown any failure. */
 int trash_restore_app(struct command *command, const Fly__V1__TrashEntry *entry);

@@ -14,7 +14,7 @@
 #include "client/lib/output/text.h"
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/volume/mounts.h"
+#include "proto/model/mounts.h"
 
 #define NO_REASON FLY__V1__REASON__REASON_NONE
 #define SUBJECT_OPTION                                                                             \

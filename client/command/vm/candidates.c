@@ -8,7 +8,7 @@
 #include "client/cli/print.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
-#include "client/spec/launch_options.h"
+#include "client/workload/launch_options.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

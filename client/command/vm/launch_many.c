@@ -5,8 +5,8 @@
 
 #include "client/cli/print.h"
 #include "client/cli/vm_table.h"
-#include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape.h"
+#include "client/workload/launch_wait.h"
 #include "proto/base/check.h"
 #include "proto/model/key.h"
 

@@ -5,7 +5,7 @@
 #define FLY_CLIENT_LAUNCH_MANY_H
 
 #include "client/lib/launching.h"
-#include "client/spec/launch_options.h"
+#include "client/workload/launch_options.h"
 
 /* With --wait, when all their programs have started, or one has failed. The exit code. */
 int launch_many_put(struct command *command, const struct launch_input *input,

@@ -13,10 +13,10 @@
 #include "client/cli/vm_word.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
-#include "client/spec/launch_options.h"
+#include "client/workload/launch_options.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/candidates/placing.h"
+#include "proto/model/placing.h"
 #include "proto/model/software.h"
 
 enum {

@@ -12,8 +12,8 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape.h"
+#include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
 

@@ -10,7 +10,7 @@
 
 #include "client/lib/config/settings.h"
 #include "client/lib/session/session.h"
-#include "proto/auth/invite.h"
+#include "proto/model/invite.h"
 
 /* What a person has afterwards. */
 struct signed_in {

@@ -10,7 +10,7 @@
 
 #include "fly/v1/volume_transfers.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/volume/image_stream.h"
+#include "proto/model/image_stream.h"
 
 enum {
     CHUNK_BYTES = 512 << 10,

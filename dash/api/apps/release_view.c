@@ -55,7 +55,7 @@ static bool reveals(const struct release_view *release, const char *text)
     return false;
 }
 
-/* Whether a secret of any length fills the process's command (client/redeploy/filled.h). */
+/* Whether a secret of any length fills the process's command (client/deploy/kept/filled.h). */
 static bool has_secret_command(const Fly__V1__Workload *all)
 {
     bool found = false;

@@ -1,4 +1,4 @@
-/* Words about VMs: the same as flyrpc's, which tests/unit/client/test_client_running.c holds. */
+/* Words about VMs: the same as flyrpc's, which tests/unit/client/lib/test_client_running.c holds. */
 import { expect, test } from 'vitest'
 import { vmOf } from '../src/lib/api'
 import { word } from '../src/lib/format'

@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <string.h>
 
-#define ENV_SERVICE_RECORD "FLYLIGHT_SERVICE" /* client/redeploy/filled.h */
-#define ENV_SECRETS_RECORD "FLYLIGHT_SECRETS" /* client/redeploy/service_secrets.h */
+#define ENV_SERVICE_RECORD "FLYLIGHT_SERVICE" /* client/deploy/kept/filled.h */
+#define ENV_SECRETS_RECORD "FLYLIGHT_SECRETS" /* client/deploy/kept/service_secrets.h */
 
 /* These hold the secret parts of a service's command and files. Since SOFTWARE_ACCESS_ENDS. The
- * keeper and flyinit have their own copies of the names, in node/guest/env.h. */
+ * keeper and flyinit have their own copies of the names, in node/runtime/guest/env.h. */
 #define ENV_SEALED_PREFIX "FLYLIGHT_SEALED_"
 /* Followed by a place. An argument that is exactly "${NAME}" stands for the variable's value. */
 #define ENV_SEALED_WORD ENV_SEALED_PREFIX "WORD_"

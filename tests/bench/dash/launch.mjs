@@ -2,7 +2,7 @@
  * launch - from the click on "Launch near me" to the page of a started VM, painted (row 9), and from
  * a commit at its owner to the frame in which the browser paints it (row 3), on a real cluster.
  *
- *   launch.mjs [--clicks N]     DASH_URL, DASH_TOKEN as tests/e2e/web/lib.mjs
+ *   launch.mjs [--clicks N]     DASH_URL, DASH_TOKEN as tests/e2e/lib/web/lib.mjs
  *
  * The click is one of the page's own element, so that the debugger's way to the browser is not in
  * it; the end is a task after the animation frame in which the VM's page says "started". The
@@ -12,7 +12,7 @@
  * the event's own time, and fleet.drawnMs, when the canvas had just been written: the pixels come to
  * the screen in between. Both clocks are this machine's.
  */
-import { browser, check, page, signIn, token, url } from '../../e2e/web/lib.mjs'
+import { browser, check, page, signIn, token, url } from '../../e2e/lib/web/lib.mjs'
 
 const at = process.argv.indexOf('--clicks')
 const clicks = at > 0 ? Number(process.argv[at + 1]) : 200

@@ -1,6 +1,6 @@
 #!/bin/bash
 # launch.sh [--clicks N] - rows 3 and 9 on a cluster of four processes: two peers, an edge, a dash.
-. "$(dirname "${BASH_SOURCE[0]}")/../../e2e/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../e2e/lib/lib.sh"
 
 machines=$root/data/machines.csv
 read -ra peer_args <<<"${PEER_ARGS:-}" # such as --flush-interval=10ms

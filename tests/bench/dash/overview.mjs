@@ -2,7 +2,7 @@
  * overview - the browser's part of ./overview. DASH_CLUSTERS is "APPS URL TOKEN APPS URL TOKEN", with the control first.
  */
 import { loadavg } from 'node:os'
-import { browser } from '../../e2e/web/lib.mjs'
+import { browser } from '../../e2e/lib/web/lib.mjs'
 
 const RATIO_MAX = 1.5
 const words = process.env.DASH_CLUSTERS.split(' ')

@@ -14,7 +14,7 @@ while [ $# -gt 0 ]; do
     *) sed -n '2,7s/^# \{0,1\}//p' "$0" >&2; exit 64 ;;
     esac
 done
-. "$(dirname "${BASH_SOURCE[0]}")/../../e2e/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../e2e/lib/lib.sh"
 
 {
     echo name,region,address,cores,memory_bytes,status

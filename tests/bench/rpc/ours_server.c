@@ -15,7 +15,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "node/links/mailbox.h"
+#include "node/cluster/peers/mailbox.h"
 #include "proto/base/check.h"
 #include "proto/rpc/server.h"
 #include "tests/bench/rpc/answer.h"

@@ -1,8 +1,9 @@
 #!/bin/bash
 # nginx and PHP-FPM share two volumes: the site, which PHP's image fills and nginx only reads, and PHP's socket. What PHP
 # writes survives a redeploy, a rollback and a power cut.
-. "$(dirname "$0")/../lib.sh"
-. "$root/tests/e2e/compose/stack.sh"
+# Labels: long
+. "$(dirname "$0")/../lib/lib.sh"
+. "$root/tests/e2e/lib/compose/stack.sh"
 
 notes=$tmp/notes
 
@@ -45,7 +46,7 @@ push_php
 push_nginx
 
 step "the project is deployed unchanged, and nginx serves the files of PHP's image"
-cp -r "$root/tests/e2e/compose/notes" "$notes"
+cp -r "$root/tests/e2e/lib/compose/notes" "$notes"
 echo RELEASE=r1 >"$notes/.env"
 stack_deploy "$notes"
 wait_for 60 "the image's page" page_is /index.html "from the image"

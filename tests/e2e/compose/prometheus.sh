@@ -1,8 +1,9 @@
 #!/bin/bash
 # Prometheus with a mounted configuration, from a Compose file: its samples survive a redeploy, a rollback and a power
 # cut, and the configuration follows the release.
-. "$(dirname "$0")/../lib.sh"
-. "$root/tests/e2e/compose/stack.sh"
+# Labels: long
+. "$(dirname "$0")/../lib/lib.sh"
+. "$root/tests/e2e/lib/compose/stack.sh"
 
 stack_hosts_up
 image_begin prometheus prometheus
@@ -11,7 +12,7 @@ image_push prom/prometheus:v2 --config.entrypoint prometheus --config.user nobod
     --config.exposedports 9090/tcp
 image_begin node-exporter prometheus-node-exporter
 image_push prom/node-exporter:v1 --config.entrypoint prometheus-node-exporter --config.user nobody
-cp -r "$root/tests/e2e/compose/prometheus" "$tmp"
+cp -r "$root/tests/e2e/lib/compose/prometheus" "$tmp"
 
 query() { at "$laptop" curl -sSf --max-time 20 http://10.74.0.2:9090/api/v1/query --data-urlencode "query=$1" >"$out" 2>"$err"; }
 has_word() { query "count_over_time(word{text=\"$1\"}[1h])" && jq -e '.data.result != []' "$out" >/dev/null; }

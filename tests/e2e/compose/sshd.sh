@@ -1,8 +1,9 @@
 #!/bin/bash
 # OpenSSH under runit, which refuses to run unless it is process 1. sshd confines each connection with chroot.
+# Labels: long
 # shellcheck disable=SC2016,SC2317
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-. "$root/tests/e2e/compose/stack.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/compose/stack.sh"
 
 # put_script PATH TEXT - into the image
 put_script() {
@@ -50,7 +51,7 @@ has_log() { fly logs shell 2>/dev/null </dev/null | grep -F "$1" >/dev/null; }
 stack_hosts_up
 make_image
 project=$tmp/shell
-cp -r "$root/tests/e2e/compose/sshd" "$project"
+cp -r "$root/tests/e2e/lib/compose/sshd" "$project"
 expect_exit 0 ssh-keygen -q -t ed25519 -N "" -f "$tmp/key"
 echo "AUTHORIZED_KEY='$(cat "$tmp/key.pub")'" >"$project/.env"
 

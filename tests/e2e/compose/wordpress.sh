@@ -1,7 +1,8 @@
 #!/bin/bash
 # WordPress with MariaDB, from a Compose file: comments and files survive a redeploy, a rollback and a power cut.
-. "$(dirname "$0")/../lib.sh"
-. "$root/tests/e2e/compose/stack.sh"
+# Labels: long
+. "$(dirname "$0")/../lib/lib.sh"
+. "$root/tests/e2e/lib/compose/stack.sh"
 
 push_mariadb() {
     image_begin mariadb mariadb-server-core mariadb-client-core libaio1 libnuma1 liburing2 libedit2 libncurses6
@@ -81,7 +82,7 @@ edit_project() { sed -i 's/TZ: UTC/TZ: Etc\/UTC/' "$tmp/wordpress/compose.yaml";
 stack_hosts_up
 push_mariadb
 push_wordpress
-cp -r "$root/tests/e2e/compose/wordpress" "$tmp"
+cp -r "$root/tests/e2e/lib/compose/wordpress" "$tmp"
 
 step "WordPress installs itself into MariaDB"
 stack_deploy "$tmp/wordpress"

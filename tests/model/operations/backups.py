@@ -22,7 +22,7 @@ def set_up_backups(t):
     t.model.backup_settings = (t.model.backup_settings or DEFAULTS) | {option: value}
     names_repository = is_first or t.chance("names_repository", 2)
     if is_first:
-        output_of(sys.executable, Path(__file__).parents[2] / "e2e/quick_repository.py", repository, "hush-restic")
+        output_of(sys.executable, Path(__file__).parents[2] / "e2e/lib/quick_repository.py", repository, "hush-restic")
         t.cluster.hand_over(repository)
     t.send(["backup", "setup", *[repository] * names_repository, f"--{option}", value])
     if is_first:  # otherwise the schedule would begin one in the middle of a later step

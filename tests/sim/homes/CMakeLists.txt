@@ -7,7 +7,7 @@ target_link_libraries(sim_homes PRIVATE sim_homes_world)
 fly_test(NAME sim.homes COMMAND sim_homes)
 set_tests_properties(sim.homes PROPERTIES LABELS sim)
 
-set(core ${CMAKE_SOURCE_DIR}/node/slice/queue/home.c)
+set(core ${CMAKE_SOURCE_DIR}/node/slice/core/queue/home.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${core})
 
 # If `right` is no longer in the core, the mutant has no bug and its test fails.

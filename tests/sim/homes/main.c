@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/slice/queue/home.h"
+#include "node/slice/core/queue/home.h"
 #include "proto/base/rng.h"
 
 enum { SLICES = 5, EDGES = 4, STEPS = 1500, JOB_KEYS = 6, SCHEDULES = 2, LIMIT = 4 };

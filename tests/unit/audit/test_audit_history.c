@@ -10,11 +10,11 @@
 
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
-#include "tests/e2e/audit_history.h"
+#include "tests/e2e/tools/audit_history.h"
 
 /* the auditor is a program of its own; its parts are tested here */
-#include "tests/e2e/audit_history.c"
-#include "tests/e2e/audit_ledger.c"
+#include "tests/e2e/tools/audit_history.c"
+#include "tests/e2e/tools/audit_ledger.c"
 
 /* K1: runs as V1. K2: was V2, destroyed. K3, K4: nothing came of them. V9: nobody. */
 #define K1 "000000000000000000000000000000a1"

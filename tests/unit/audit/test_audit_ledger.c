@@ -9,10 +9,10 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "tests/e2e/audit_ledger.h"
+#include "tests/e2e/tools/audit_ledger.h"
 
 /* the auditor is a program of its own; its ledger is tested here */
-#include "tests/e2e/audit_ledger.c"
+#include "tests/e2e/tools/audit_ledger.c"
 
 /* What one event says; key 0: the event is no launch's. */
 struct row {

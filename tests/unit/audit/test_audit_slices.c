@@ -14,8 +14,8 @@
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 /* the programs of tests/e2e are no library */
-#include "tests/e2e/audit_history.c"
-#include "tests/e2e/audit_ledger.c"
+#include "tests/e2e/tools/audit_history.c"
+#include "tests/e2e/tools/audit_ledger.c"
 
 enum { A = 0x00000a, B = 0x00000b, ROOT = 0x0000ff, STEPS_MAX = 12, MINTED_S = 1790000000 };
 

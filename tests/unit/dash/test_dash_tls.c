@@ -6,7 +6,7 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
-#include "node/folder/x509.h"
+#include "node/statedir/x509.h"
 #include "proto/base/clock.h"
 
 enum { CONNECTIONS_MAX = 4 };

@@ -1,4 +1,4 @@
-/* gossip: one machine against words made by hand. Many machines together: tests/simgossip. */
+/* gossip: one machine against words made by hand. Many machines together: tests/sim/gossip. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -8,7 +8,7 @@
 
 #include <sys/resource.h>
 
-#include "node/host/descriptor_shares.h"
+#include "node/slice/descriptor_shares.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
 

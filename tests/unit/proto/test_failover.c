@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/agent/agent_core.h"
+#include "node/runtime/agent/agent_core.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
 #include "proto/model/vmid.h"

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "proto/auth/invite.h"
 #include "proto/base/check.h"
+#include "proto/model/invite.h"
 
 static struct token_secret_key issuer_of(uint8_t seed)
 {

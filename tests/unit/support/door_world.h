@@ -14,8 +14,8 @@
 
 #include "fly/v1/nng.pb-c.h"
 #include "proto/base/check.h"
-#include "proto/door/door.h"
 #include "proto/feed/sp.h"
+#include "proto/gateway/door.h"
 #include "proto/rpc/builtin.h"
 #include "proto/rpc/server.h"
 

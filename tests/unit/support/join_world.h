@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "node/join/join.h"
+#include "node/cluster/join/join.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

@@ -5,7 +5,7 @@
 #ifndef FLY_TESTS_JOURNAL_FOLDER_H
 #define FLY_TESTS_JOURNAL_FOLDER_H
 
-#include "node/journal/segment/segment_check.h"
+#include "node/slice/journal/segment/segment_check.h"
 #include "tests/unit/support/journal_room.h"
 
 enum { FILES_MAX = 64 };

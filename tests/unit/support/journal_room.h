@@ -5,7 +5,7 @@
 #ifndef FLY_TESTS_JOURNAL_ROOM_H
 #define FLY_TESTS_JOURNAL_ROOM_H
 
-#include "node/journal/journal.h"
+#include "node/slice/journal/journal.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 

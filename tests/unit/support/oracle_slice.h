@@ -7,7 +7,7 @@
 #ifndef FLY_TESTS_ORACLE_SLICE_H
 #define FLY_TESTS_ORACLE_SLICE_H
 
-#include "node/slice/state/state.h"
+#include "node/slice/core/state/state.h"
 
 struct oracle_record {
     struct slice_record r;

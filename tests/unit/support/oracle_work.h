@@ -1,12 +1,12 @@
 /*
  * oracle_work - a slice's queues, done naively: plain arrays, linear search, an order as a number.
- * Only the decoder of entries is shared with node/slice/queue/work*.c, and the calendar, which has
- * a test of its own.
+ * Only the decoder of entries is shared with node/slice/core/queue/work*.c, and the calendar, which
+ * has a test of its own.
  */
 #ifndef FLY_TESTS_ORACLE_WORK_H
 #define FLY_TESTS_ORACLE_WORK_H
 
-#include "node/slice/queue/work_entry.h"
+#include "node/slice/core/queue/work_entry.h"
 
 enum { ORACLE_TEXT = 160 };
 

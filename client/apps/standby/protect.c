@@ -1,0 +1,323 @@
+/* flyrpc protect - makes an app survive the loss of a host. */
+#include "client/apps/standby/protect.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/apps/app_calls.h"
+#include "client/apps/standby/group.h"
+#include "client/apps/standby/options.h"
+#include "client/cli/arguments.h"
+#include "client/cli/cluster_version.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/lib/output/shape_app.h"
+#include "proto/base/clock.h"
+#include "proto/model/software.h"
+
+enum { KEY_OFF = 0x200, KEY_INTERVAL, KEY_FAILOVER, KEY_NO_WAIT };
+enum { SAY_MS = 5000, RETRY_MS = 30000, DEPLOY_RETRY_MS = 3000, PREPARE_MS = 120000 };
+
+struct input {
+    Fly__V1__AppProtection protection;
+    bool off;
+    bool no_wait;
+};
+
+static void take(int key, const char *value, void *user)
+{
+    struct input *in = user;
+
+    if (key == KEY_INTERVAL) {
+        in->protection.interval_ms = standby_read_interval(value);
+    } else if (key == KEY_FAILOVER) {
+        in->protection.failover_s = standby_read_failover(value);
+    } else {
+        *(key == KEY_OFF ? &in->off : &in->no_wait) = true;
+    }
+}
+
+/* `protection` NULL turns it off. */
+static int change(struct command *command, const Fly__V1__App *app,
+                  const Fly__V1__AppProtection *protection)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.name = app->name;
+    request.owner = app->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT;
+    request.any_revision = true;
+    request.protection = (Fly__V1__AppProtection *)(uintptr_t)protection;
+    const int code = app_change(command, &request, &reply);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static int fail_for_now(struct command *command, const char *message, const char *hint)
+{
+    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
+
+    (void)snprintf(failure.message, sizeof failure.message, "%s", message);
+    (void)snprintf(failure.hint, sizeof failure.hint, "%s", hint);
+    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
+}
+
+/* --- waiting --- */
+
+struct wait {
+    struct command *command;
+    bool for_copy; /* otherwise only for the restart */
+    char activity[16];
+    int64_t since_ms; /* when that activity began */
+    int64_t said_ms;
+};
+
+static bool is_at(const struct wait *w, const char *activity)
+{
+    return strcmp(w->activity, activity) == 0;
+}
+
+static void say_progress(struct wait *w, const Fly__V1__AppSurvival *survival, int64_t now_ms)
+{
+    if (now_ms - w->said_ms < SAY_MS) {
+        return;
+    }
+    w->said_ms = now_ms;
+    if (is_at(w, "copying")) {
+        command_say(w->command, "%s: %u%%", survival->cause, survival->percent);
+    } else {
+        command_say(w->command, "waiting: %s", survival->cause);
+    }
+}
+
+static bool has_arrived(void *user, const Fly__V1__AppStatus *status)
+{
+    struct wait *w = user;
+    const Fly__V1__AppSurvival *survival = status->survival;
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    if (status->app->protection == NULL || (survival == NULL && status->app->rollout == NULL)) {
+        return true;
+    }
+    if (survival == NULL || status->app->rollout != NULL) {
+        w->since_ms = now_ms;
+        return !w->for_copy;
+    }
+    if (!is_at(w, survival->activity)) {
+        (void)fly_copy_string(w->activity, sizeof w->activity, survival->activity);
+        w->since_ms = now_ms;
+    }
+    const int64_t waited_ms = now_ms - w->since_ms;
+    const int64_t start_ms = app_start_limit_ms(status->app);
+    if (is_at(w, "preparing")  ? waited_ms < start_ms + PREPARE_MS
+        : is_at(w, "retrying") ? waited_ms < (w->for_copy ? RETRY_MS : DEPLOY_RETRY_MS)
+                               : w->for_copy && !is_at(w, "")) {
+        say_progress(w, survival, now_ms);
+        return false;
+    }
+    return status->healthy >= status->desired || status->app->n_standbys == 0 ||
+           waited_ms >= start_ms || (status->n_unreachable > 0 && status->settled);
+}
+
+static int await(struct command *command, struct app_view *view, bool for_copy)
+{
+    struct wait w = {command, for_copy, "", fly_clock_boot_ms(), fly_clock_boot_ms()};
+    const struct app_wait wait = {.done = has_arrived, .user = &w};
+    const int code = app_wait(command, view->app->owner, view->app->name, &wait, view);
+
+    if (code == EXIT_INTERRUPTED) {
+        command_say(command, "interrupted: the cluster continues");
+    }
+    return code;
+}
+
+/* Each group returns to the direct path by itself. */
+static int await_direct(struct command *command, const Fly__V1__App *before)
+{
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < before->n_standbys && code == EXIT_DONE; i++) {
+        const Fly__V1__AppStandby *entry = before->standbys[i];
+        struct group_view group = {
+            .command = command, .volume = entry->volumes[0], .owner = before->owner};
+        code = entry->standby != 0 ? group_read(&group) : code;
+        if (code == EXIT_DONE && group.group != NULL && group.group->reachable) {
+            code = group_await_direct(&group);
+        }
+        if (group.vanished) {
+            code = EXIT_DONE;
+        } else if (group.why[0] != '\0') {
+            (void)command_fail_text(command, group.why);
+        }
+        group_view_fini(&group);
+    }
+    return code;
+}
+
+/* --- the command --- */
+
+static bool has_standby(const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (app->standbys[i]->standby != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void put_result(const struct command *command, const Fly__V1__AppStatus *status)
+{
+    char text[RPC_TEXT_SIZE];
+
+    if (command->json) {
+        command_put_json(shape_app_summary(status));
+        return;
+    }
+    command_put_line("app", status->app->name);
+    command_put_line("protect", shape_app_protection_text(status->app, text, sizeof text));
+    if (status->survival != NULL) {
+        command_put_line("survives", shape_app_survival_text(status, text, sizeof text));
+    }
+}
+
+static int conclude(struct command *command, const Fly__V1__AppStatus *status, bool must_survive)
+{
+    const Fly__V1__AppSurvival *survival = status->survival;
+    char text[2 * RPC_TEXT_SIZE];
+
+    if (survival != NULL && survival->note[0] != '\0') {
+        command_say(command, "%s", survival->note);
+    }
+    if (must_survive && status->app->protection == NULL) {
+        return command_fail_text(command, "another change has ended the protection");
+    }
+    if (must_survive && (survival == NULL || !survival->survives)) {
+        (void)snprintf(text, sizeof text, "protection is on, but %.63s would not survive yet: %s",
+                       status->app->name, survival != NULL ? survival->cause : "it has no release");
+        return fail_for_now(command, text,
+                            "the cluster completes the protection once that cause is gone");
+    }
+    if (must_survive && status->healthy < status->desired) {
+        command_say(command, "warning: %.63s is %.20s: %s", status->app->name, status->state,
+                    status->cause);
+    }
+    put_result(command, status);
+    return EXIT_DONE;
+}
+
+static int protect(struct command *command, const struct input *in, const Fly__V1__App *app)
+{
+    struct app_view view = {0};
+    const bool is_off = app->protection == NULL && !has_standby(app);
+    int code =
+        in->off && is_off ? EXIT_DONE : change(command, app, in->off ? NULL : &in->protection);
+
+    code = code == EXIT_DONE ? app_get(command, app->owner, app->name, &view) : code;
+    if (code == EXIT_DONE &&
+        (in->off ? has_standby(app)
+                 : view.status->survival != NULL &&
+                       strcmp(view.status->survival->activity, "preparing") == 0)) {
+        command_say(command, "the processes of %.63s that have volumes restart once", app->name);
+    }
+    if (code == EXIT_DONE && !in->no_wait) {
+        code = in->off ? await_direct(command, app) : await(command, &view, true);
+    }
+    if (code == EXIT_DONE && !in->no_wait && in->off) {
+        code = app_get(command, app->owner, app->name, &view);
+    }
+    code = code == EXIT_DONE ? conclude(command, view.status, !in->off && !in->no_wait) : code;
+    app_view_fini(&view);
+    return code;
+}
+
+COMMAND_MAIN(command_protect)
+{
+    static const struct argp_option options[] = {
+        {"interval", KEY_INTERVAL, "TIME", 0, "Time between two updates of the standby", 0},
+        {"failover", KEY_FAILOVER, "TIME", 0,
+         "Promote the standby when the volumes' host has been unreachable for this long [15s]", 0},
+        {"off", KEY_OFF, NULL, 0, "End the protection, and remove all standbys of the app", 0},
+        {"no-wait", KEY_NO_WAIT, NULL, 0, "Return once the change is accepted", 0},
+        {0},
+    };
+    struct input in = {.protection = FLY__V1__APP_PROTECTION__INIT};
+    const struct command_spec spec = {
+        .name = "flyrpc protect",
+        .args_doc = "APP",
+        .doc = "Makes an app survive the loss of any one host.\v"
+               "The cluster keeps a copy of all volumes on a second host, including those that "
+               "later deploys add, and restarts the app's services elsewhere when their host dies. "
+               "Processes with volumes restart once. Failover needs three peers. Exit code 75 "
+               "means that protection is on but incomplete. Needs a token with scope run; only the "
+               "owner or an admin may use --off.",
+        .words_min = 1,
+        .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = &in,
+    };
+    struct command command;
+    struct app_view view = {0};
+
+    command_begin(&command, &spec, argc, argv);
+    const char *name = command_plain(command.words[0]);
+    if (in.off && (in.protection.interval_ms != 0 || in.protection.failover_s != 0)) {
+        command_usage("--off contradicts the other options");
+    }
+    int code = app_get(&command, "", name, &view);
+    if (code == EXIT_DONE && !app_exists(view.app)) {
+        code = app_fail_without_record(&command, name);
+    } else if (code == EXIT_DONE && cluster_version_below(&command, SOFTWARE_PROTECTION)) {
+        code =
+            fail_for_now(&command, "protection requires 0.14.0 on every node; nothing was changed",
+                         "finish the upgrade, or use `flyrpc volume standby`");
+    } else if (code == EXIT_DONE) {
+        code = protect(&command, &in, view.app);
+    }
+    app_view_fini(&view);
+    return command_end(&command, code);
+}
+
+int protect_after_deploy(struct command *command, const char *owner, const char *name,
+                         const Fly__V1__AppProtection *wanted, bool waits)
+{
+    struct app_view view = {0};
+    const bool json = command->json;
+
+    command->json = false; /* the deploy has printed its result */
+    int code = app_get(command, owner, name, &view);
+    const bool begins =
+        code == EXIT_DONE && app_exists(view.app) && wanted != NULL && view.app->protection == NULL;
+    if (begins && cluster_version_below(command, SOFTWARE_PROTECTION)) {
+        code = fail_for_now(command,
+                            "the app is deployed, but protection requires 0.14.0 on every node",
+                            "finish the upgrade, and deploy again");
+    } else if (begins) {
+        code = change(command, view.app, wanted);
+        code = code == EXIT_DONE ? app_get(command, owner, name, &view) : code;
+    }
+    const Fly__V1__AppSurvival *survival = code == EXIT_DONE ? view.status->survival : NULL;
+    if (waits && survival != NULL && view.app->protection != NULL &&
+        survival->activity[0] != '\0') {
+        if (strcmp(survival->activity, "preparing") == 0) {
+            command_say(command, "protecting new volumes: the processes with volumes restart once");
+        }
+        code = await(command, &view, false);
+        survival = code == EXIT_DONE ? view.status->survival : NULL;
+    }
+    if (begins && code == EXIT_DONE) {
+        command_say(command, "protection is on");
+    }
+    if (waits && survival != NULL && view.app->protection != NULL && !survival->survives) {
+        command_say(command, "%.63s would not survive the loss of a host yet: %s", name,
+                    survival->cause);
+    }
+    if (survival != NULL && view.app->protection != NULL && survival->note[0] != '\0') {
+        command_say(command, "%s", survival->note);
+    }
+    command->json = json;
+    app_view_fini(&view);
+    return code;
+}

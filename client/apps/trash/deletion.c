@@ -1,0 +1,232 @@
+#include "client/apps/trash/deletion.h"
+
+#include <string.h>
+
+#include "client/cli/confirm.h"
+#include "proto/base/clock.h"
+
+#define CHANGE(name) FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_##name
+#define KIND(name) FLY__V1__TRASH_KIND__TRASH_KIND_##name
+
+enum { APP_WAIT_MS = 5000 /* for the hosts to act on the record */, ACTION_SIZE = 64 };
+
+/* `slice` 0: any node counts. */
+static void note_outdated(struct deletion *d, const Fly__V1__TrashReply *told, uint32_t slice)
+{
+    for (size_t i = 0; told != NULL && i < told->n_outdated; i++) {
+        if (slice == 0 || told->outdated[i]->slice == slice) {
+            (void)snprintf(d->outdated, sizeof d->outdated, "node %.63s", told->outdated[i]->node);
+        }
+    }
+}
+
+static bool confirm(struct command *command, const struct deletion *d, const char *action,
+                    const char *name)
+{
+    if (d->yes) {
+        return true;
+    }
+    if (d->purge) {
+        return command_confirm(command, "%s %s permanently?", action, name);
+    }
+    if (d->outdated[0] != '\0') {
+        return command_confirm(command,
+                               "%s %s permanently? There is no trash: %s is older than 0.14.0.",
+                               action, name, d->outdated);
+    }
+    return command_confirm(command, "%s %s? The trash keeps it for up to 7 days.", action, name);
+}
+
+static void say_entry(const struct command *command, struct deletion *d, const char *what,
+                      const Fly__V1__TrashEntry *entry)
+{
+    if (entry->evicted_ms != 0) {
+        command_say(command,
+                    "warning: the %s cannot be restored, because machine %s needed its disk space",
+                    what, entry->machine);
+        return;
+    }
+    (void)fly_copy_string(d->id, sizeof d->id, entry->id);
+    command_say(command, "the %s is in the trash for up to 7 days: flyrpc trash restore %s", what,
+                entry->id);
+}
+
+static void say_unknown(const struct command *command, const char *what, enum fly_status status)
+{
+    command_say(command, "warning: it is not known whether the %s is in the trash, because %s",
+                what,
+                status == FLY_UNIMPLEMENTED       ? "the edge is older than 0.14.0"
+                : status == FLY_PERMISSION_DENIED ? "the token lacks the scope read"
+                                                  : "no answer came: see `flyrpc trash list`");
+}
+
+/* --- volumes --- */
+
+enum fly_status deletion_begin(struct command *command, struct deletion *d, const char *name,
+                               uint32_t slice)
+{
+    struct rpc_reply reply = {0};
+    enum fly_status status = FLY_OK;
+    const Fly__V1__TrashReply *told =
+        d->purge ? NULL : trash_look(command, d->owner, &reply, &status);
+    const Fly__V1__TrashEntry *earlier = trash_newest(told, d->kind, name);
+
+    (void)fly_copy_string(d->earlier_id, sizeof d->earlier_id, earlier != NULL ? earlier->id : "");
+    note_outdated(d, told, slice);
+    rpc_reply_fini(&reply);
+    return status;
+}
+
+bool deletion_confirm_volume(struct command *command, struct deletion *d,
+                             const Fly__V1__HostVolume *volume,
+                             const Fly__V1__ChangeVolumeRequest *change)
+{
+    const bool restores = change->change == CHANGE(RESTORE);
+    const bool whole = !restores && change->snapshot == 0;
+    char action[ACTION_SIZE] = "Remove volume";
+
+    if (!restores && change->change != CHANGE(REMOVE)) {
+        return true;
+    }
+    if (restores) {
+        (void)snprintf(action, sizeof action, "Replace the present data of volume");
+    } else if (!whole) {
+        (void)snprintf(action, sizeof action, "Remove snapshot %u of volume", change->snapshot);
+    }
+    d->has_data = volume->size_bytes != 0;
+    d->kind = whole ? KIND(VOLUME) : KIND(SNAPSHOT);
+    d->what = whole ? "volume" : restores ? DELETION_REPLACED : "snapshot";
+    (void)fly_copy_string(d->owner, sizeof d->owner, volume->subject);
+    if (deletion_begin(command, d, volume->name, volume->slice) == FLY_UNIMPLEMENTED) {
+        return d->yes || command_confirm(command,
+                                         "%s %s? This may be permanent: the edge is older than "
+                                         "0.14.0.",
+                                         action, volume->name);
+    }
+    return confirm(command, d, action, volume->name);
+}
+
+bool deletion_volume_is_gone(const Fly__V1__VolumesReply *before, const Fly__V1__VolumesReply *now)
+{
+    bool gone = now->n_volumes == 0;
+
+    for (size_t i = 0; gone && i < now->n_unreachable; i++) {
+        gone = false;
+        for (size_t k = 0; !gone && k < before->n_unreachable; k++) {
+            gone = strcmp(now->unreachable[i], before->unreachable[k]) == 0;
+        }
+    }
+    return gone;
+}
+
+void deletion_report_volume(struct command *command, struct deletion *d, const char *name)
+{
+    struct rpc_reply reply = {0};
+    enum fly_status status = FLY_OK;
+
+    if (d->purge || !d->has_data) {
+        return;
+    }
+    const Fly__V1__TrashReply *told = trash_look(command, d->owner, &reply, &status);
+    const Fly__V1__TrashEntry *entry = trash_newest(told, d->kind, name);
+    if (d->outdated[0] != '\0') {
+        command_say(command, "warning: the %s cannot be restored, because %s is older than 0.14.0",
+                    d->what, d->outdated);
+    } else if (entry != NULL && strcmp(entry->id, d->earlier_id) != 0) {
+        say_entry(command, d, d->what, entry);
+    } else if (told == NULL || told->n_unreachable > 0) {
+        say_unknown(command, d->what, status);
+    } else {
+        command_say(command,
+                    "warning: the %s cannot be restored, because its host could not "
+                    "write to its trash; the disk may be full",
+                    d->what);
+    }
+    for (size_t i = 0; d->id[0] == '\0' && told != NULL && i < told->n_unreachable; i++) {
+        command_say(command, "host %s does not answer", told->unreachable[i]);
+    }
+    rpc_reply_fini(&reply);
+}
+
+void deletion_recall_volume(struct command *command, const char *owner, const char *name)
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__TrashEntry *entry =
+        trash_newest(trash_look(command, owner, &reply, NULL), KIND(VOLUME), name);
+
+    if (entry != NULL && entry->evicted_ms == 0) {
+        command_say(command,
+                    "warning: the new volume lacks the data of the removed volume '%s', which is "
+                    "in the trash: flyrpc trash restore %s --name NAME",
+                    name, entry->id);
+    }
+    rpc_reply_fini(&reply);
+}
+
+/* --- apps --- */
+
+bool deletion_confirm_app(struct command *command, struct deletion *d, const Fly__V1__App *app)
+{
+    struct rpc_reply reply = {0};
+    enum fly_status status = FLY_OK;
+
+    if (command_asks(command) && !d->yes && !d->purge) {
+        note_outdated(d, trash_look(command, app->owner, &reply, &status), 0);
+        rpc_reply_fini(&reply);
+    }
+    if (status == FLY_UNIMPLEMENTED) {
+        (void)fly_copy_string(d->outdated, sizeof d->outdated, "the edge");
+    }
+    return confirm(command, d, "Destroy the app", app->name);
+}
+
+static const Fly__V1__TrashEntry *find_app(const Fly__V1__TrashReply *told,
+                                           const Fly__V1__App *destroyed)
+{
+    const Fly__V1__TrashEntry *entry = trash_newest(told, KIND(APP), destroyed->name);
+
+    return entry != NULL && entry->deleted_ms == destroyed->destroyed_ms ? entry : NULL;
+}
+
+void deletion_report_app(struct command *command, struct deletion *d, const Fly__V1__App *destroyed)
+{
+    const bool noted =
+        destroyed->trashed != NULL && destroyed->trashed->destroyed_ms == destroyed->destroyed_ms;
+    const int64_t until_ms = fly_clock_boot_ms() + APP_WAIT_MS;
+    struct rpc_reply reply = {0};
+    enum fly_status status = FLY_OK;
+    const Fly__V1__TrashReply *told = NULL;
+
+    do {
+        told = trash_look(command, destroyed->owner, &reply, &status);
+    } while (noted && !d->purge && told != NULL && find_app(told, destroyed) == NULL &&
+             fly_clock_boot_ms() < until_ms && session_pause(TRASH_PAUSE_MS));
+    note_outdated(d, told, 0);
+    if (status == FLY_UNIMPLEMENTED) {
+        (void)fly_copy_string(d->outdated, sizeof d->outdated, "the edge");
+    }
+    if (find_app(told, destroyed) != NULL) {
+        say_entry(command, d, "app", find_app(told, destroyed));
+    } else if (!d->purge && !noted && d->outdated[0] != '\0') {
+        command_say(command, "warning: the app cannot be restored, because %s is older than 0.14.0",
+                    d->outdated);
+    } else if (!d->purge && told == NULL) {
+        say_unknown(command, "app", status);
+    } else if (!d->purge) {
+        command_say(command, "warning: no reachable host has put the app into its trash; their "
+                             "disks may be full");
+    }
+    for (size_t i = 0; d->id[0] == '\0' && told != NULL && i < told->n_unreachable; i++) {
+        command_say(command, "host %s does not answer: if it stores the app, it %s when it is back",
+                    told->unreachable[i],
+                    d->purge ? "deletes the app" : "keeps the app in its trash");
+    }
+    rpc_reply_fini(&reply);
+}
+
+json_t *deletion_shape(const struct deletion *d, json_t *result)
+{
+    (void)json_object_set_new(result, "trash_id",
+                              d->id[0] != '\0' ? json_string(d->id) : json_null());
+    return result;
+}

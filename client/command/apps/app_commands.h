@@ -1,0 +1,12 @@
+/* app_commands - the subcommands of `flyrpc apps` that change an app. */
+#ifndef FLY_CLIENT_COMMAND_APPS_APP_COMMANDS_H
+#define FLY_CLIENT_COMMAND_APPS_APP_COMMANDS_H
+
+#include "client/cli/dispatch.h"
+
+command_main apps_destroy_main;
+command_main apps_set_main;
+command_main apps_share_main;
+command_main apps_unshare_main;
+
+#endif

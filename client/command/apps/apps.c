@@ -1,0 +1,205 @@
+/* flyrpc apps, apps show and ps - desired against healthy replicas, with the cause. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/apps/app_address.h"
+#include "client/apps/app_list.h"
+#include "client/apps/app_outage.h"
+#include "client/apps/app_print.h"
+#include "client/apps/app_service.h"
+#include "client/cli/arguments.h"
+#include "client/cli/print.h"
+#include "client/command/apps/app_commands.h"
+#include "client/lib/output/shape_app.h"
+#include "client/lib/output/text.h"
+#include "proto/base/check.h"
+
+static const char *ps_service; /* NULL: all processes */
+
+/* Runs a command that prints all apps, or the app that its argument names. */
+static int show_apps(const struct command_spec *spec, int argc, char **argv,
+                     int (*put)(struct command *command, const struct app_list *list))
+{
+    struct command command;
+    struct app_list list = {0};
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    command_begin(&command, spec, argc, argv);
+    ps_service = strcmp(spec->name, "flyrpc ps") == 0 ? app_service_take(&command, NULL) : NULL;
+    const char *name = command.word_count > 0 ? command_plain(command.words[0]) : NULL;
+    if (name != NULL && name[0] == '\0') {
+        command_usage("the app's name is empty");
+    }
+    if ((name != NULL ? app_list_named(&command, name, &list, &failure)
+                      : app_list_all(&command, &list, &failure)) != FLY_OK) {
+        code = command_fail(&command, &failure);
+    } else if (name != NULL && list.count == 0 && list.missing[0] == '\0') {
+        code = app_fail_missing(&command, name);
+    } else {
+        code = put(&command, &list);
+    }
+    if (code == EXIT_DONE && list.missing[0] != '\0') {
+        command_say(&command, "incomplete result: slice %s does not answer", list.missing);
+        code = EXIT_TRY_AGAIN;
+    }
+    failure_fini(&failure);
+    app_list_fini(&list);
+    return command_end(&command, code);
+}
+
+static void add_row(struct table *table, struct command *command, const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__AppRelease *live = shape_app_release(status->app);
+    char address[APP_ADDRESS_SIZE];
+    char state[RPC_TEXT_SIZE];
+    char release[16];
+    char replicas[32];
+    char survives[RPC_TEXT_SIZE];
+
+    (void)snprintf(release, sizeof release, "%u", live != NULL ? live->number : 0);
+    (void)snprintf(replicas, sizeof replicas, "%u/%u", status->healthy, status->desired);
+    app_state_text(status, state);
+    app_address(command, status, address);
+    FLY_CHECK(table_add(
+        table, (const char *const[]){status->app->name, release, replicas, state, address,
+                                     shape_app_survival_text(status, survives, sizeof survives)}));
+}
+
+static int put_list(struct command *command, const struct app_list *list)
+{
+    static const struct table_column columns[] = {
+        {"NAME", false},  {"RELEASE", true},  {"HEALTHY", true},
+        {"STATE", false}, {"ADDRESS", false}, {"SURVIVES HOST LOSS", false}};
+
+    if (command->json) {
+        for (size_t i = 0; i < list->count; i++) {
+            command_put_json_element(
+                app_json_with_url(command, list->apps[i], shape_app_summary(list->apps[i])), i);
+        }
+        command_end_json_elements(list->count);
+        return EXIT_DONE;
+    }
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    for (size_t i = 0; i < list->count; i++) {
+        add_row(table, command, list->apps[i]);
+    }
+    table_finish(table, stdout);
+    return EXIT_DONE;
+}
+
+static int put_details(struct command *command, const struct app_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (command->json) {
+            command_put_json(
+                app_json_with_url(command, list->apps[i], shape_app_status(list->apps[i])));
+        } else {
+            app_put_details(command, list->apps[i]);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static int put_replicas(struct command *command, const struct app_list *list)
+{
+    char health[RPC_TEXT_SIZE];
+    size_t count = 0;
+    int code = EXIT_DONE;
+
+    if (command->json) {
+        for (size_t i = 0; i < list->count; i++) {
+            for (size_t k = 0; k < list->apps[i]->n_replicas; k++) {
+                if (list->apps[i]->replicas[k]->vm != NULL) {
+                    command_put_json_element(shape_app_replica(list->apps[i]->replicas[k]),
+                                             count++);
+                }
+            }
+        }
+        command_end_json_elements(count);
+    } else {
+        app_put_replicas(list->apps, list->count);
+    }
+    (void)fflush(stdout);
+    for (size_t i = 0; i < list->count; i++) {
+        const Fly__V1__AppStatus *status = list->apps[i];
+        if (!command->json) {
+            app_health_text(status, health);
+            command_say(command, "%s%s%s has %s", status->app->name, ps_service != NULL ? "/" : "",
+                        ps_service != NULL ? ps_service : "", health);
+        }
+        if (app_outage_hides_replicas(status)) {
+            command_say(command, "incomplete result: host %s does not answer",
+                        status->unreachable[0]);
+            code = EXIT_TRY_AGAIN;
+        }
+    }
+    return code;
+}
+
+static int put_chosen_replicas(struct command *command, const struct app_list *list)
+{
+    if (ps_service == NULL || list->count == 0) {
+        return put_replicas(command, list);
+    }
+    app_service_require(list->apps[0]->app, ps_service);
+    const Fly__V1__AppStatus own = app_service_status(list->apps[0], ps_service);
+    const Fly__V1__AppStatus *apps[] = {&own};
+    return put_replicas(command, &(struct app_list){.apps = apps, .count = 1});
+}
+
+COMMAND_MAIN(command_ps)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc ps",
+        .args_doc = "APP[/SERVICE]",
+        .doc = "Lists the replicas of an app, and says how many of the desired ones are healthy.\v"
+               "Exit code 75 means that a host does not answer, so its replicas are unknown.",
+        .words_min = 1,
+        .words_max = 1,
+    };
+
+    return show_apps(&spec, argc, argv, put_chosen_replicas);
+}
+
+static int show_main(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc apps show",
+        .example = "shop",
+        .args_doc = "APP",
+        .doc = "Shows an app's state, processes, replicas, rollout and recent events.",
+        .words_min = 1,
+        .words_max = 1,
+    };
+
+    return show_apps(&spec, argc, argv, put_details);
+}
+
+COMMAND_MAIN(command_apps)
+{
+    static const struct {
+        const char *name;
+        command_main *run;
+    } subcommands[] = {{"show", show_main},
+                       {"set", apps_set_main},
+                       {"destroy", apps_destroy_main},
+                       {"share", apps_share_main},
+                       {"unshare", apps_unshare_main}};
+    const struct command_spec spec = {
+        .name = "flyrpc apps",
+        .doc = "Lists apps with their healthy and desired replicas.\v"
+               "'flyrpc apps show APP' shows one app in detail.\n"
+               "'flyrpc apps set APP OPTION...' changes ports, schedules or volumes.\n"
+               "'flyrpc apps share APP [USER...]' lists or adds collaborators.\n"
+               "'flyrpc apps unshare APP USER...' removes collaborators.\n"
+               "'flyrpc apps destroy APP' destroys an app and its replicas.",
+    };
+
+    for (size_t i = 0; argc > 1 && i < FLY_ARRAY_COUNT(subcommands); i++) {
+        if (strcmp(argv[1], subcommands[i].name) == 0) {
+            return subcommands[i].run(argc - 1, argv + 1);
+        }
+    }
+    return show_apps(&spec, argc, argv, put_list);
+}

@@ -1,0 +1,164 @@
+/* flyrpc apps destroy - marks an app's record as destroyed, and waits for its replicas to stop. */
+#include "client/apps/app_calls.h"
+#include "client/apps/trash/databases.h"
+#include "client/apps/trash/deletion.h"
+#include "client/cli/arguments.h"
+#include "client/cli/cluster_version.h"
+#include "client/cli/confirm.h"
+#include "client/cli/print.h"
+#include "client/cli/summary_print.h"
+#include "client/command/apps/app_commands.h"
+#include "client/lib/app_snapshot.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/model/software.h"
+
+enum { KEY_PURGE = 0x200, KEY_YES };
+
+static bool replicas_are_gone(void *user, const Fly__V1__AppStatus *status)
+{
+    if (app_exists(status->app) || status->settled) {
+        return true; /* an app that exists was deployed again meanwhile */
+    }
+    app_say_stopping(user, status);
+    return false;
+}
+
+static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *before)
+{
+    struct app_progress progress = {.command = command};
+    const struct app_wait wait = {replicas_are_gone, &progress,
+                                  .timeout_ms = command->timeout_given_ms};
+    struct app_view view = {0};
+    const int code = app_wait(command, before->app->owner, before->app->name, &wait, &view);
+
+    if (code == EXIT_DEADLINE || code == EXIT_INTERRUPTED) {
+        command_say(command,
+                    "the app is destroyed, and the cluster is still stopping its replicas");
+    }
+    for (size_t i = 0; code == EXIT_DONE && i < before->n_replicas; i++) {
+        app_say_killed(command, before->replicas[i]->vm);
+    }
+    for (size_t i = 0; i < before->n_unreachable; i++) {
+        command_say(command, "host %s is unreachable: its replicas may run until the host is back",
+                    before->unreachable[i]);
+    }
+    app_view_fini(&view);
+    return code == EXIT_DEADLINE ? EXIT_TRY_AGAIN : code;
+}
+
+static int destroy_record(struct command *command, const Fly__V1__AppStatus *status,
+                          struct deletion *deletion, json_t **summary)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct rpc_reply databases = {0};
+
+    if (!deletion_confirm_app(command, deletion, status->app)) {
+        return EXIT_ERROR;
+    }
+    databases_find(command, deletion->purge ? NULL : status, &databases);
+    struct app_snapshot *before = app_snapshot_create(status->app);
+    app_snapshot_read(before, &command->session);
+    request.name = status->app->name;
+    request.owner = status->app->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
+    request.any_revision = true;
+    request.purge = deletion->purge;
+    int code = app_change(command, &request, &reply);
+    if (code == EXIT_DONE) {
+        const Fly__V1__App *destroyed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
+        command_did(command, "the app %s is destroyed", status->app->name);
+        *summary = app_snapshot_compare_destroyed(before, destroyed);
+        summary_say(command, *summary);
+        databases_warn(command, &databases, status->app->current, NULL, *summary);
+        code = wait_for_replicas(command, status);
+        if (code == EXIT_DONE && destroyed != NULL) {
+            deletion_report_app(command, deletion, destroyed);
+        }
+    }
+    app_snapshot_destroy(before);
+    rpc_reply_fini(&databases);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+/* Hosts may still store the settings and secrets of an app that lost its replicas before 0.13.0. */
+static int destroy_releases(struct command *command, const char *name,
+                            const struct deletion *deletion)
+{
+    Fly__V1__ReleasesRequest list = FLY__V1__RELEASES_REQUEST__INIT;
+    Fly__V1__DropReleasesRequest drop = FLY__V1__DROP_RELEASES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    list.app = drop.app = (char *)(uintptr_t)name;
+    const bool stored =
+        !cluster_version_below(command, SOFTWARE_APPS) &&
+        command_try(command, &rpc_edge_releases, &list.base, &reply, NULL) == FLY_OK &&
+        ((const Fly__V1__ReleasesReply *)reply.message)->n_releases > 0;
+    rpc_reply_fini(&reply);
+    if (!stored) {
+        return app_fail_without_record(command, name);
+    }
+    if (!deletion->yes && !command_confirm(command, "Destroy the app %s permanently?", name)) {
+        return EXIT_ERROR;
+    }
+    if (!deletion->purge) {
+        command_say(command, "the app has no record, so the trash cannot keep it");
+    }
+    (void)command_call(command, &rpc_edge_drop_releases, &drop.base, true, &reply, &code);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static void take(int key, const char *value, void *user)
+{
+    struct deletion *deletion = user;
+
+    (void)value;
+    *(key == KEY_PURGE ? &deletion->purge : &deletion->yes) = true;
+}
+
+int apps_destroy_main(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        DELETION_PURGE_OPTION(KEY_PURGE), CONFIRM_OPTION(KEY_YES), {0}};
+    struct deletion deletion = {.purge = false};
+    const struct command_spec spec = {
+        .name = "flyrpc apps destroy",
+        .example = "shop",
+        .args_doc = "NAME",
+        .doc = "Destroys an app with its releases, secrets and schedules. Volumes are kept.\v"
+               "For 7 days, 'flyrpc trash restore' brings back the last release with its secrets. "
+               "The replicas stop gracefully, and the command waits for them. An unreachable host "
+               "stops its replicas when it returns.",
+        .words_min = 1,
+        .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = &deletion,
+    };
+    struct command command;
+    struct app_view view = {0};
+    json_t *summary = NULL;
+
+    command_begin(&command, &spec, argc, argv);
+    const char *name = command_plain(command.words[0]);
+    int code = app_get(&command, "", name, &view);
+    if (code == EXIT_DONE && app_exists(view.app)) {
+        code = destroy_record(&command, view.status, &deletion, &summary);
+    } else if (code == EXIT_DONE) {
+        code = view.app->revision == 0 ? destroy_releases(&command, name, &deletion)
+                                       : app_fail_missing(&command, name);
+    }
+    if (code == EXIT_DONE && command.json) {
+        json_t *result =
+            json_pack("{s:s,s:i}", "name", name, "destroyed", (int)view.status->n_replicas);
+        command_put_json(shape_summary_into(deletion_shape(&deletion, result), summary));
+    } else if (code == EXIT_DONE) {
+        command_put_line("destroyed", name);
+    }
+    json_decref(summary);
+    app_view_fini(&view);
+    return command_end(&command, code);
+}

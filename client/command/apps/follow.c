@@ -1,0 +1,287 @@
+/*
+ * flyrpc follow - the git branch that the cluster deploys for an app.
+ *
+ * `status` and `stop` are for users. Nodes run the other subcommands (node/apps/deploys/).
+ */
+#include <string.h>
+
+#include "client/apps/app_calls.h"
+#include "client/cli/arguments.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/deploy/follow/handover.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/check.h"
+#include "proto/base/text.h"
+#include "proto/model/git_source.h"
+
+/* AppFollow.failure begins with this while the commit will be tried again. */
+#define RETRYING "retrying: "
+
+enum { KEY_APP = 0x200, KEY_BRANCH, FAILURE_SIZE = 200, OPTION_SIZE = 320 };
+
+static struct command command;
+static struct app_view view;
+
+static int end(int code)
+{
+    app_view_fini(&view);
+    return command_end(&command, code);
+}
+
+static int get_app(const char *name)
+{
+    const int code = app_get(&command, "", name, &view);
+
+    return code == EXIT_DONE && !app_exists(view.app) ? app_fail_missing(&command, name) : code;
+}
+
+/* NULL stops following. */
+static int set_follow(Fly__V1__AppFollow *follow)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.name = view.app->name;
+    request.owner = view.app->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW;
+    request.any_revision = true;
+    request.follow = follow;
+    const int code = app_change(&command, &request, &reply);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+/* --- for users --- */
+
+/* Why the cluster does not poll the branch; NULL: it does. */
+static const char *pause_cause(const Fly__V1__App *app)
+{
+    bool member = strcmp(app->owner, app->follow->by) == 0;
+
+    for (size_t i = 0; i < app->n_collaborators; i++) {
+        member = member || strcmp(app->collaborators[i], app->follow->by) == 0;
+    }
+    return strcmp(app->follow->failure, GIT_FOLLOW_REVOKED) == 0 ? GIT_FOLLOW_REVOKED
+           : !member      ? "the user who began following is not the owner or a collaborator"
+           : app->stopped ? "the app is stopped"
+                          : NULL;
+}
+
+static const char *or_null(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
+static void put_status(const Fly__V1__App *app, const Fly__V1__AppFollow *follow)
+{
+    const char *paused = follow != NULL ? pause_cause(app) : NULL;
+
+    if (command.json) {
+        json_t *details =
+            follow == NULL
+                ? json_null()
+                : json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?}", "url", follow->url, "branch",
+                            follow->branch, "by", follow->by, "commit", or_null(follow->commit),
+                            "failure", or_null(follow->failure), "paused", paused);
+        command_put_json(json_pack("{s:s,s:o}", "name", app->name, "follow", details));
+        return;
+    }
+    if (follow == NULL) {
+        (void)printf("%s follows no branch\n", app->name);
+        return;
+    }
+    command_put_line("url", follow->url);
+    command_put_line("branch", follow->branch);
+    command_put_line("as", follow->by);
+    command_put_line("commit", follow->commit[0] != '\0' ? follow->commit : "none yet");
+    if (paused != NULL) {
+        command_put_line("paused", paused);
+    } else if (follow->failure[0] != '\0') {
+        command_put_line("failure", follow->failure);
+    }
+}
+
+static int begin_for_user(const char *name, const char *doc, int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = name, .args_doc = "APP", .doc = doc, .words_min = 1, .words_max = 1};
+
+    command_begin(&command, &spec, argc, argv);
+    return get_app(command_plain(command.words[0]));
+}
+
+static int status(int argc, char **argv)
+{
+    const int code = begin_for_user(
+        "flyrpc follow status",
+        "Shows the branch that the cluster deploys for an app, and the last commit.", argc, argv);
+
+    if (code == EXIT_DONE) {
+        put_status(view.app, view.app->follow);
+    }
+    return end(code);
+}
+
+static int stop(int argc, char **argv)
+{
+    int code =
+        begin_for_user("flyrpc follow stop",
+                       "Stops deploying an app's branch. The app keeps running.", argc, argv);
+
+    if (code == EXIT_DONE && view.app->follow != NULL) {
+        code = set_follow(NULL);
+    }
+    if (code == EXIT_DONE) {
+        put_status(view.app, NULL);
+    }
+    return end(code);
+}
+
+/* --- for nodes --- */
+
+static const char *app_name = "";
+static const char *branch_name = "";
+
+static void take(int key, const char *value, void *user)
+{
+    (void)user;
+    *(key == KEY_APP ? &app_name : &branch_name) = value;
+}
+
+static void begin_for_node(int words, int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        {"app", KEY_APP, "NAME", 0, "The app", 0},
+        {"branch", KEY_BRANCH, "NAME", 0, "The branch to record", 0},
+        {0}};
+    const struct command_spec spec = {.name = "flyrpc follow",
+                                      .doc = "Nodes run this command to follow a branch.",
+                                      .options = options,
+                                      .take = take,
+                                      .words_min = words,
+                                      .words_max = words};
+
+    command_begin(&command, &spec, argc, argv);
+}
+
+static int record(int argc, char **argv)
+{
+    char why[RPC_TEXT_SIZE];
+
+    begin_for_node(1, argc, argv);
+    const struct branch branch = {command.words[0], branch_name, true};
+    if (!handover_record(&command, &branch, app_name, why)) {
+        return end(command_fail_text(&command, why));
+    }
+    command_say(&command, "the cluster now follows branch %s", branch_name);
+    return end(EXIT_DONE);
+}
+
+/* Reads the app. Its `follow` is the caller's if the result is EXIT_DONE. */
+static int get_own_follow(void)
+{
+    struct token_claims claims = {0};
+    const int code = get_app(app_name);
+
+    (void)token_claims_peek(command.settings.token, &claims);
+    return code == EXIT_DONE &&
+                   (view.app->follow == NULL || strcmp(view.app->follow->by, claims.subject) != 0)
+               ? command_fail_text(&command, "the app follows no branch for this user")
+               : code;
+}
+
+/* Updates the `follow` that was read. The cluster refuses if a user has stopped or replaced it in
+ * the meantime. `commit` NULL: it stays. */
+static int store(const char *commit, const char *failure)
+{
+    const Fly__V1__AppFollow *old = view.app->follow;
+    Fly__V1__AppFollow follow = *old;
+    char text[FAILURE_SIZE];
+
+    fly_text_copy(failure, text, sizeof text, FLY_TEXT_LINE);
+    follow.commit = commit != NULL ? (char *)(uintptr_t)commit : follow.commit;
+    follow.failure = text;
+    return strcmp(follow.commit, old->commit) != 0 || strcmp(text, old->failure) != 0
+               ? set_follow(&follow)
+               : EXIT_DONE;
+}
+
+/* Exits 0 after a broken commit too, because only a temporary failure makes the node back off. */
+static int deploy_commit(const struct branch *branch, const char *commit)
+{
+    char name[OPTION_SIZE];
+    char option[OPTION_SIZE];
+    char text[2 * RPC_TEXT_SIZE];
+
+    (void)snprintf(name, sizeof name, "--name=%s", view.app->name);
+    (void)snprintf(option, sizeof option, "--branch=%s", branch->name);
+    const char *const argv[] = {"flyrpc", "deploy", "--json",    "--isolated",
+                                name,     option,   branch->url, NULL};
+    struct branch_outcome outcome = branch_deploy(&command, branch, argv, true);
+    if (outcome.exit_code != EXIT_DONE && outcome.error[0] == '\0') {
+        (void)snprintf(outcome.error, sizeof outcome.error, "flyrpc deploy exited with code %d",
+                       outcome.exit_code);
+    }
+    if (!outcome.temporary) {
+        return store(commit, outcome.error);
+    }
+    (void)snprintf(text, sizeof text, RETRYING "commit %.*s: %s", BRANCH_SHORT_COMMIT, commit,
+                   outcome.error);
+    (void)store(NULL, text);
+    command_say(&command, "%s", text);
+    return EXIT_TRY_AGAIN;
+}
+
+static int sync_branch(const Fly__V1__AppFollow *follow)
+{
+    static const char unreadable[] =
+        RETRYING "cannot read the branch: check the URL, and that the key holders have git";
+    const struct branch branch = {follow->url, follow->branch, true};
+    const bool retrying = strncmp(follow->failure, RETRYING, strlen(RETRYING)) == 0;
+    char commit[BRANCH_COMMIT_SIZE];
+
+    if (!git_url_is_public(branch.url) || !git_branch_ok(branch.name)) {
+        return store(NULL, "the cluster cannot follow this URL or branch");
+    }
+    if (!branch_head(&branch, commit)) {
+        if (retrying || follow->failure[0] == '\0') { /* a broken commit's failure stays */
+            (void)store(NULL, unreadable);
+        }
+        command_say(&command, "%s", unreadable);
+        return EXIT_TRY_AGAIN;
+    }
+    if (strcmp(commit, follow->commit) != 0) {
+        return deploy_commit(&branch, commit);
+    }
+    return retrying ? store(NULL, "") : EXIT_DONE;
+}
+
+static int sync_once(int argc, char **argv)
+{
+    begin_for_node(0, argc, argv);
+    const int code = get_own_follow();
+    return end(code == EXIT_DONE ? sync_branch(view.app->follow) : code);
+}
+
+static int revoked(int argc, char **argv)
+{
+    begin_for_node(0, argc, argv);
+    const int code = get_own_follow();
+    return end(code == EXIT_DONE ? store(NULL, GIT_FOLLOW_REVOKED) : code);
+}
+
+COMMAND_MAIN(command_follow)
+{
+    static const struct command_entry commands[] = {
+        {"status", status, "Show the branch and its last commit", "shop"},
+        {"stop", stop, "Stop following the branch", "shop"},
+        {"record", record, NULL, NULL},
+        {"sync", sync_once, NULL, NULL},
+        {"revoked", revoked, NULL, NULL},
+    };
+
+    return command_dispatch("flyrpc follow",
+                            "Manages the git branch that the cluster deploys for an app.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
+}

@@ -1,0 +1,264 @@
+#include "client/command/apps/rollback_keeps.h"
+
+#include <string.h>
+
+#include "client/deploy/kept/filled.h"
+#include "client/deploy/kept/narrowing.h"
+#include "client/deploy/kept/persistent.h"
+#include "client/deploy/kept/record.h"
+#include "proto/model/container/env_names.h"
+
+#define COMPLETED FLY__V1__SERVICE_CONDITION__SERVICE_CONDITION_COMPLETED
+
+void rollback_say(const struct deploy_target *t, const json_t *notes)
+{
+    for (size_t i = 0; i < json_array_size(notes); i++) {
+        command_say(t->command, "%s", json_string_value(json_array_get(notes, i)));
+    }
+}
+
+void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, json_t *notes)
+{
+    Fly__V1__Workload *w = &p->program->workload;
+    const Fly__V1__Variable *record = variables_get(&p->program->variables, RECORD_VARIABLE);
+
+    if (!narrowing_apply(t->live, w, p == &t->processes[0], notes) || w->service != NULL) {
+        return; /* a service's digest covers its workload */
+    }
+    deploy_release_mix(&t->of, "narrowed", strlen("narrowed"));
+    if (record != NULL && w->unpublished) {
+        Fly__V1__Variable changed = *record;
+        changed.value = narrowing_private_record(record->value);
+        variables_replace(&p->program->variables, &changed);
+    }
+}
+
+/* --- variables --- */
+
+static void replace_persistent(struct variables *earlier, json_t *current, bool restores_env)
+{
+    json_t *wanted = persistent_hold(json_copy(current));
+    const char *name = NULL;
+    const json_t *variable = NULL;
+
+    if (!restores_env) {
+        persistent_clear(earlier);
+    }
+    for (size_t i = earlier->count; i > 0; i--) {
+        if (earlier->list[i - 1]->secret) {
+            (void)variables_drop(earlier, earlier->list[i - 1]->name);
+        }
+    }
+    json_object_foreach(current, name, variable)
+    {
+        if (restores_env && !json_is_true(json_array_get(variable, 1))) {
+            (void)json_object_del(wanted, name);
+        }
+    }
+    persistent_from_json(earlier, wanted);
+}
+
+/* `current` has the form of persistent_to_json. */
+static void keep_variables(struct command *command, struct program *earlier, json_t *current,
+                           bool restores_env, json_t *notes)
+{
+    const json_t *old = filled_secrets(&earlier->variables);
+    const char *name = NULL;
+    const json_t *kind = NULL;
+
+    filled_clear(earlier);
+    replace_persistent(&earlier->variables, current, restores_env);
+    (void)filled_apply(earlier, command);
+    const json_t *now = filled_secrets(&earlier->variables);
+    json_t *files = json_object_get(filled_read(&earlier->variables), "files");
+    json_object_foreach(files, name, kind)
+    {
+        const json_t *value = json_object_get(now, name);
+        if (value != json_object_get(old, name) && !json_equal(value, json_object_get(old, name)) &&
+            earlier->workload.service != NULL) {
+            (void)json_array_append_new(
+                notes, json_sprintf("warning: a file that %s mounts has the earlier value of the "
+                                    "secret %s until the next deploy",
+                                    earlier->workload.service->process, name));
+        }
+    }
+}
+
+/* Names the places that a secret fills in the live service, and no longer in the earlier one. */
+static void check_filled(const struct program *earlier, const struct program *now, json_t *notes)
+{
+    const json_t *record = filled_read(&now->variables);
+    json_t *lost = persistent_hold(json_object());
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    json_object_foreach(json_object_get(record, "filled"), name, value)
+    {
+        const Fly__V1__Variable *variable = variables_get(&earlier->variables, name);
+        if (variable != NULL && !variable->secret) {
+            (void)json_object_set_new(lost, name, json_true());
+        }
+    }
+    if (json_object_get(record, "secret_command") != NULL &&
+        json_object_get(filled_read(&earlier->variables), "secret_command") == NULL) {
+        (void)json_object_set_new(lost, "the command", json_true());
+    }
+    if (json_object_size(lost) > 0) {
+        (void)json_array_append_new(
+            notes, json_sprintf("warning: in the earlier version of %s, no secret fills %s",
+                                now->workload.service->process, service_secrets_list(lost)));
+    }
+}
+
+static void copy_variable(struct variables *to, const struct variables *from, const char *name)
+{
+    const Fly__V1__Variable *variable = variables_get(from, name);
+
+    (void)variables_drop(to, name);
+    if (variable != NULL) {
+        variables_replace(to, variable);
+    }
+}
+
+/* A service's place in the project: its dependencies, and the records of the whole release. */
+static void take_place(struct program *program, const struct program *of)
+{
+    Fly__V1__Service *service = deploy_allocate(sizeof *service);
+
+    *service = *program->workload.service;
+    service->depends_on = of->workload.service->depends_on;
+    service->n_depends_on = of->workload.service->n_depends_on;
+    program->workload.service = service;
+    copy_variable(&program->variables, &of->variables, RECORD_VARIABLE);
+    copy_variable(&program->variables, &of->variables, ENV_SECRETS_RECORD);
+}
+
+void rollback_keep_in_service(struct command *command, struct program *earlier,
+                              const struct program *now, bool restores_env, json_t *notes)
+{
+    keep_variables(command, earlier, filled_persistent(&now->variables), restores_env, notes);
+    check_filled(earlier, now, notes);
+    take_place(earlier, now);
+}
+
+/* --- services that run to completion --- */
+
+/* Whether a service of the wanted release waits for this one to complete. With `excuse`, such
+ * services also start after it has failed. */
+static bool is_awaited(const struct deploy_target *t, const char *name, bool excuse)
+{
+    bool awaited = false;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        const Fly__V1__Service *service = t->processes[i].program->workload.service;
+        for (size_t k = 0; service != NULL && k < service->n_depends_on; k++) {
+            Fly__V1__ServiceDependency *on = service->depends_on[k];
+            if (strcmp(on->process, name) == 0) {
+                awaited = awaited || on->condition == COMPLETED;
+                on->optional = on->optional || excuse;
+            }
+        }
+    }
+    return awaited;
+}
+
+/* NULL: the live release has no such service. */
+static struct program *find_live(const struct deploy_target *t, const struct secrets_process *live,
+                                 const char *name)
+{
+    const bool project = t->current != NULL && app_service_is_project(t->live);
+
+    for (size_t i = 0; project && i < t->live->n_processes; i++) {
+        if (strcmp(live[i].name, name) == 0 && live[i].program->workload.service != NULL) {
+            return live[i].program;
+        }
+    }
+    return NULL;
+}
+
+/* A service that has exited only in the live release may be the reason for the rollback. */
+static bool is_job(const struct deploy_target *t, const char *name, const struct program *now,
+                   uint32_t number)
+{
+    const json_int_t ends =
+        json_integer_value(json_object_get(filled_read(&now->variables), "ends"));
+
+    return deploy_target_live(t, name)->completed &&
+           (is_awaited(t, name, false) || (ends > 0 && ends <= number));
+}
+
+static bool is_unchanged(const struct deploy_target *t, const struct deploy_process *p)
+{
+    const Fly__V1__Release *stored = p->program->workload.release;
+
+    return stored != NULL && strcmp(stored->digest, deploy_target_live(t, p->name)->digest) == 0;
+}
+
+static void keep_job(struct deploy_target *t, struct deploy_process *p, struct program *now,
+                     uint32_t number)
+{
+    if (now == NULL && is_awaited(t, p->name, false)) {
+        (void)is_awaited(t, p->name, true);
+        command_say(t->command,
+                    "the one-shot service %s returns; the rollback continues if it fails", p->name);
+    } else if (now != NULL && !is_unchanged(t, p) && is_job(t, p->name, now, number)) {
+        struct program *kept = deploy_allocate(sizeof *kept);
+        program_init(kept);
+        kept->workload = now->workload;
+        kept->arch = now->arch;
+        kept->given = true;
+        variables_copy(&kept->variables, &now->variables);
+        take_place(kept, p->program);
+        p->program = p->files = kept;
+        p->rests = !t->view.app->stopped;
+        t->record_changes = true; /* the next rollback must not choose this release again */
+        command_say(t->command,
+                    "the one-shot service %s keeps its current version, because the data stays as "
+                    "it is; `flyrpc rollback %s/%s %u` runs the earlier one",
+                    p->name, t->name, p->name, number);
+    }
+}
+
+/* --- a whole release --- */
+
+int rollback_keep_in_release(struct deploy_target *t, uint32_t number, bool restores_env,
+                             bool keeps_jobs)
+{
+    static struct secrets_process live[DEPLOY_PROCESSES_MAX];
+    struct secrets_process wanted[DEPLOY_PROCESSES_MAX];
+    struct service_secrets secrets;
+    const struct secrets_change change = {.app = t->name,
+                                          .processes = wanted,
+                                          .count = t->process_count,
+                                          .rolls_back = t->current != NULL,
+                                          .notes = persistent_hold(json_array())};
+    const int code = deploy_target_read_secrets(t, &secrets, live);
+
+    if (code != EXIT_DONE || t->process_count == 0) {
+        return code;
+    }
+    for (size_t i = 0; i < t->process_count; i++) {
+        struct deploy_process *p = &t->processes[i];
+        if (keeps_jobs && p->program->workload.service != NULL) {
+            keep_job(t, p, find_live(t, live, p->name), number);
+        }
+        wanted[i] = (struct secrets_process){.name = p->name, .program = p->program};
+    }
+    service_secrets_assign(&secrets, &change);
+    for (size_t i = 0; i < t->process_count; i++) {
+        struct program *program = wanted[i].program;
+        const struct program *now = find_live(t, live, wanted[i].name);
+        keep_variables(t->command, program,
+                       program->workload.service == NULL
+                           ? filled_persistent(&t->previous->variables)
+                           : wanted[i].variables,
+                       restores_env, change.notes);
+        if (now != NULL && program->workload.service != NULL) {
+            check_filled(program, now, change.notes);
+        }
+    }
+    t->record_changes =
+        service_secrets_write(&secrets, wanted, t->process_count) || t->record_changes;
+    rollback_say(t, change.notes);
+    return EXIT_DONE;
+}

@@ -1,0 +1,485 @@
+/* flyrpc secrets, env - the environment variables that all later releases of an app keep. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/arguments.h"
+#include "client/cli/cluster_version.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/apps/secret_references.h"
+#include "client/deploy/deploy_rollout.h"
+#include "client/deploy/kept/filled.h"
+#include "client/deploy/kept/persistent.h"
+#include "proto/base/check.h"
+#include "proto/model/container/env_names.h"
+#include "proto/model/software.h"
+
+enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, KEY_DETACH };
+
+static struct deploy_target target;
+static struct command command;
+static struct variables given;
+static struct secrets_process processes[DEPLOY_PROCESSES_MAX];
+static struct service_secrets owners;
+static const char *named_service; /* of `unset`, for which it may be a removed one */
+static const struct argp_option secret_options[] = {DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
+                                                    DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
+                                                    DEPLOY_DETACH_OPTION(KEY_DETACH),
+                                                    {0}};
+static const struct argp_option env_options[] = {
+    DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME), DEPLOY_DETACH_OPTION(KEY_DETACH), {0}};
+
+static void take(int key, const char *value, void *user)
+{
+    (void)value;
+    (void)user;
+    *(key == KEY_DETACH     ? &target.detaches
+      : key == KEY_DOWNTIME ? &target.allow_downtime
+                            : &target.allow_single_host) = true;
+}
+
+static void begin(const struct command_spec *spec, int argc, char **argv)
+{
+    command_begin(&command, spec, argc, argv);
+    deploy_target_init_word(&target, &command, NULL);
+}
+
+/* After deploy_target_load. */
+static void read_owners(struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        processes[i] = (struct secrets_process){.name = t->processes[i].name,
+                                                .program = t->processes[i].program};
+    }
+    service_secrets_read(&owners, t->name, processes, t->process_count);
+}
+
+/* --- list --- */
+
+/* Reads the chosen process. */
+static int read_app(void)
+{
+    int code = deploy_target_read(&target, DEPLOY_TO_READ);
+
+    code = code == EXIT_DONE ? deploy_target_require(&target) : code;
+    if (code == EXIT_DONE && target.service == NULL && !app_service_is_project(target.live)) {
+        target.process_count = 1;
+    }
+    return code == EXIT_DONE ? deploy_target_load(&target) : code;
+}
+
+static void put_variable(const struct variables *variables, const Fly__V1__Variable *one,
+                         size_t index)
+{
+    if (one->secret && command.json) {
+        command_put_json_element(json_string(one->name), index);
+    } else if (one->secret) {
+        (void)puts(one->name);
+    } else if (command.json) {
+        command_put_json_element(json_pack("{s:s,s:s,s:b}", "name", one->name, "value", one->value,
+                                           "persistent", persistent_has(variables, one->name)),
+                                 index);
+    } else {
+        (void)printf("%s=", one->name);
+        command_put_log_line(stdout, one->value, strlen(one->value));
+    }
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp((*(Fly__V1__Variable *const *)a)->name, (*(Fly__V1__Variable *const *)b)->name);
+}
+
+/* The secrets of a whole Compose project are those of all its services. */
+static struct variables *listed_variables(bool secrets)
+{
+    struct variables *own = &deploy_target_chosen(&target)->program->variables;
+
+    for (size_t i = 1; secrets && target.service == NULL && i < target.process_count; i++) {
+        const struct variables *other = &target.processes[i].program->variables;
+        for (size_t k = 0; k < other->count; k++) {
+            if (other->list[k]->secret) {
+                variables_replace(own, other->list[k]);
+            }
+        }
+    }
+    return own;
+}
+
+static void say_removed_services(void)
+{
+    const char *name = NULL;
+    const json_t *entry = NULL;
+
+    read_owners(&target);
+    json_object_foreach(owners.removed, name, entry)
+    {
+        json_t *variables = service_secrets_of_removed(&owners, name);
+        if (json_object_size(variables) > 0) {
+            command_say(&command, "kept for the removed service %s: %s", name,
+                        service_secrets_list(variables));
+        }
+    }
+    if (json_object_size(owners.defaults) > 0) {
+        command_say(&command, "kept for new services: %s", service_secrets_list(owners.defaults));
+    }
+}
+
+static int list(const struct command_spec *spec, int argc, char **argv, bool secrets)
+{
+    size_t count = 0;
+
+    begin(spec, argc, argv);
+    const int code = read_app();
+    if (code == EXIT_DONE && secrets && target.service == NULL) {
+        say_removed_services();
+    }
+    struct variables *variables = code == EXIT_DONE ? listed_variables(secrets) : &given;
+    qsort((void *)variables->list, variables->count, sizeof(Fly__V1__Variable *), by_name);
+    for (size_t i = 0; code == EXIT_DONE && i < variables->count; i++) {
+        const Fly__V1__Variable *one = variables->list[i];
+        if (secrets ? one->secret && !env_is_withheld(one->name) && !env_is_sealed(one->name)
+                    : !one->secret && !persistent_is_internal(one->name)) {
+            put_variable(variables, one, count++);
+        }
+    }
+    if (code == EXIT_DONE && command.json) {
+        command_end_json_elements(count);
+    }
+    return command_end(&command, code);
+}
+
+/* --- set and unset --- */
+
+static void refuse_secret(const struct deploy_target *t, const char *name)
+{
+    for (size_t i = 0; i < t->process_count && !t->secrets_change; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        const Fly__V1__Variable *old = variables_get(&p->program->variables, name);
+        if (old != NULL && old->secret && deploy_target_includes(t, p)) {
+            command_usage("%.64s is a secret of %s: change it with `flyrpc secrets`", name,
+                          t->name);
+        }
+    }
+}
+
+static void refuse_internal(const char *name)
+{
+    if (env_is_withheld(name) || env_is_sealed(name) ||
+        (!target.secrets_change && persistent_is_internal(name))) {
+        command_usage("environment variable %.64s: names that begin with FLYLIGHT_ are reserved",
+                      name);
+    }
+}
+
+/* The processes of other apps share their variables, and the next deploy would restore that. */
+static int load(struct deploy_target *t)
+{
+    if (t->service != NULL && !app_service_is_project(t->live)) {
+        command_usage("only the services of a Compose project have variables of their own");
+    }
+    const int code = deploy_target_load(t);
+    if (code == EXIT_DONE) {
+        read_owners(t);
+    }
+    return code;
+}
+
+static void clear_filled(const struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        filled_clear(t->processes[i].program);
+    }
+}
+
+/* Fills the services again, and records which secrets belong to single services. */
+static void finish(struct deploy_target *t)
+{
+    const size_t count = given.count > 0 ? given.count : (size_t)command.word_count - 1;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        const json_t *seen = filled_apply(t->processes[i].program, t->command);
+        for (size_t k = 0; k < count && t->secrets_change; k++) {
+            secret_references_say(t, &t->processes[i], seen,
+                                  given.count > 0 ? given.list[k]->name : command.words[k + 1],
+                                  given.count > 0);
+        }
+    }
+    t->record_changes = service_secrets_write(&owners, processes, t->process_count);
+}
+
+static void share(const struct deploy_target *t, const char *name)
+{
+    const bool was_own = json_object_get(owners.own, name) != NULL;
+
+    if (service_secrets_share(&owners, name) || was_own) {
+        command_say(t->command,
+                    "%s now applies to all services, and replaces the values that were set for "
+                    "single services",
+                    name);
+    }
+}
+
+static void separate(const struct deploy_target *t, const char *name)
+{
+    const bool is_shared = json_object_get(owners.shared, name) != NULL;
+
+    owners.may_keep = is_shared && !cluster_version_below(t->command, SOFTWARE_DATA_SAFETY);
+    if (is_shared && !owners.may_keep) {
+        command_say(t->command,
+                    "warning: not every node runs 0.14 yet, so services that are added later do "
+                    "not get %s",
+                    name);
+    }
+    service_secrets_separate(&owners, name);
+}
+
+static int apply_set(struct deploy_target *t, void *user)
+{
+    const int code = load(t);
+
+    (void)user;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    for (size_t i = 0; i < given.count; i++) {
+        refuse_secret(t, given.list[i]->name);
+    }
+    clear_filled(t);
+    for (size_t i = 0; i < given.count; i++) {
+        if (t->service != NULL) {
+            separate(t, given.list[i]->name);
+        } else {
+            share(t, given.list[i]->name);
+        }
+        for (size_t k = 0; k < t->process_count; k++) {
+            if (deploy_target_includes(t, &t->processes[k])) {
+                persistent_set(&t->processes[k].program->variables, given.list[i]);
+            }
+        }
+    }
+    finish(t);
+    return EXIT_DONE;
+}
+
+static _Noreturn void refuse_missing(const struct deploy_target *t, const char *name)
+{
+    command_usage("%s has no %s %.64s: see `flyrpc %s list %s`", t->name,
+                  t->secrets_change ? "secret" : "environment variable", name,
+                  t->secrets_change ? "secrets" : "env", t->name);
+}
+
+static void unset_one(struct deploy_target *t, const char *name)
+{
+    bool found = t->service == NULL && service_secrets_share(&owners, name);
+    const char *filled = NULL;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        struct variables *variables = &t->processes[i].program->variables;
+        if (!deploy_target_includes(t, &t->processes[i])) {
+            continue;
+        }
+        if (filled_has(filled_read(variables), name)) {
+            filled = t->processes[i].name;
+        } else {
+            found = persistent_unset(variables, name) || found;
+        }
+    }
+    if (!found && filled != NULL) {
+        command_usage("the Compose file fills %.64s of %s with another secret: unset that secret, "
+                      "or change the file",
+                      name, filled);
+    }
+    if (!found) {
+        refuse_missing(t, name);
+    }
+    if (t->service != NULL) {
+        separate(t, name);
+    }
+}
+
+static void unset_removed(struct deploy_target *t, json_t *variables)
+{
+    for (int i = 1; i < command.word_count; i++) {
+        if (json_object_del(variables, command.words[i]) != 0) {
+            refuse_missing(t, command.words[i]);
+        }
+    }
+    t->record_changes = service_secrets_write(&owners, processes, t->process_count);
+    t->service = t->processes[0].name; /* it stores the record */
+}
+
+static int apply_unset(struct deploy_target *t, void *user)
+{
+    (void)user;
+    t->service = named_service;
+    const int code = load(t);
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    json_t *removed = t->service != NULL ? service_secrets_of_removed(&owners, t->service) : NULL;
+    if (removed != NULL) {
+        unset_removed(t, removed);
+        return EXIT_DONE;
+    }
+    if (t->service != NULL) {
+        app_service_require(t->view.app, t->service);
+    }
+    for (int i = 1; i < command.word_count; i++) {
+        refuse_internal(command.words[i]);
+        refuse_secret(t, command.words[i]);
+        unset_one(t, command.words[i]);
+    }
+    clear_filled(t);
+    finish(t);
+    return EXIT_DONE;
+}
+
+/* The arguments, or else the lines of stdin as --env-file takes them. */
+static void read_variables(bool secrets)
+{
+    for (int i = 1; i < command.word_count; i++) {
+        secrets ? variables_take_secret(&given, command.words[i])
+                : variables_take(&given, command.words[i]);
+    }
+    if (command.word_count == 1) {
+        if (isatty(STDIN_FILENO) == 1) {
+            (void)fputs("Enter one NAME=VALUE per line, then press Ctrl-D\n", stderr);
+        }
+        variables_take_file(&given, "/dev/stdin");
+    }
+    if (given.count == 0) {
+        command_usage("no %s given: pass NAME=VALUE after %s, or on stdin",
+                      secrets ? "secrets" : "environment variables", target.name);
+    }
+    for (size_t i = 0; i < given.count; i++) {
+        refuse_internal(given.list[i]->name);
+        given.list[i]->secret = secrets;
+    }
+}
+
+/* `spec` has the command's texts. */
+static int change(struct command_spec spec, int argc, char **argv, bool secrets, bool sets)
+{
+    spec.args_doc = sets ? "APP[/SERVICE] [NAME[=VALUE]...]" : "APP[/SERVICE] NAME...";
+    spec.options = secrets ? secret_options : env_options;
+    spec.take = take;
+    spec.words_min = sets ? 1 : 2;
+    spec.words_max = COMMAND_VARIABLE_WORDS_MAX;
+    begin(&spec, argc, argv);
+    target.secrets_change = secrets;
+    (void)snprintf(target.what, sizeof target.what, "%s changed",
+                   secrets ? "secrets" : "environment variables");
+    if (sets) {
+        read_variables(secrets);
+    } else {
+        named_service = target.service;
+        target.service = NULL;
+    }
+    const int code = deploy_rollout_change(&target, sets ? apply_set : apply_unset, NULL);
+    if (code == EXIT_ERROR && secrets && sets && target.view.app != NULL && target.live == NULL) {
+        command_say(&command,
+                    "hint: give the secrets of a first release with `flyrpc deploy --secret NAME`");
+    }
+    return command_end(&command, code);
+}
+
+/* --- the commands --- */
+
+static int secrets_list(int argc, char **argv)
+{
+    const struct command_spec spec = {.name = "flyrpc secrets list",
+                                      .args_doc = "APP[/SERVICE]",
+                                      .doc = "Lists the names of an app's secrets.",
+                                      .words_min = 1,
+                                      .words_max = 1};
+
+    return list(&spec, argc, argv, true);
+}
+
+static int secrets_set(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc secrets set",
+        .doc = "Sets secrets of an app and replaces its replicas to apply the change.\v"
+               "NAME without a value takes the value from your environment, and NAME=- reads the "
+               "value from stdin. Without names, reads the secrets from stdin, as in: flyrpc "
+               "secrets set shop <.env"};
+
+    return change(spec, argc, argv, true, true);
+}
+
+static int secrets_unset(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc secrets unset",
+        .doc = "Removes secrets from an app and replaces its replicas to apply the change."};
+
+    return change(spec, argc, argv, true, false);
+}
+
+static int env_list(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc env list",
+        .args_doc = "APP[/SERVICE]",
+        .doc = "Lists the environment variables of an app's main process, except its secrets.",
+        .words_min = 1,
+        .words_max = 1};
+
+    return list(&spec, argc, argv, false);
+}
+
+static int env_set(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc env set",
+        .doc = "Sets environment variables of an app and replaces its replicas to apply the "
+               "change.\v"
+               "Later deploys and rollbacks keep the variables. NAME without a value takes the "
+               "value from your environment. Without names, reads NAME=VALUE lines from stdin."};
+
+    return change(spec, argc, argv, false, true);
+}
+
+static int env_unset(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc env unset",
+        .doc = "Removes environment variables from an app and replaces its replicas to apply the "
+               "change.\v"
+               "A variable that [env] or the image sets returns with the next deploy."};
+
+    return change(spec, argc, argv, false, false);
+}
+
+COMMAND_MAIN(command_secrets)
+{
+    static const struct command_entry commands[] = {
+        {"list", secrets_list, "List the names of secrets", "shop"},
+        {"ls", secrets_list, NULL, NULL},
+        {"set", secrets_set, "Set secrets", "shop API_KEY=abc"},
+        {"unset", secrets_unset, "Remove secrets", "shop API_KEY"},
+    };
+
+    return command_dispatch(
+        "flyrpc secrets",
+        "Manages secrets: environment variables shared by all releases of an app.", commands,
+        FLY_ARRAY_COUNT(commands), argc, argv);
+}
+
+COMMAND_MAIN(command_env)
+{
+    static const struct command_entry commands[] = {
+        {"list", env_list, "List environment variables", "shop"},
+        {"ls", env_list, NULL, NULL},
+        {"set", env_set, "Set environment variables", "shop LOG=debug"},
+        {"unset", env_unset, "Remove environment variables", "shop LOG"},
+    };
+
+    return command_dispatch("flyrpc env",
+                            "Manages the environment variables that later releases of an app keep.",
+                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+}

@@ -1,0 +1,11 @@
+/* cluster - what the translation of a project needs to know about the cluster. */
+#ifndef FLY_CLIENT_DEPLOY_COMPOSE_CLUSTER_H
+#define FLY_CLIENT_DEPLOY_COMPOSE_CLUSTER_H
+
+#include "client/deploy/compose/stack.h"
+
+/* Sets stack->volumes and stack->may_publish_https, after a first translation. Returns an exit
+ * code, and has shown any failure. */
+int cluster_describe(struct stack *stack, struct deploy_target *t);
+
+#endif

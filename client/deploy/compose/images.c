@@ -1,0 +1,326 @@
+#include "client/deploy/compose/images.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "client/deploy/compose/local_path.h"
+#include "client/deploy/compose/values.h"
+#include "client/deploy/deploy_source.h"
+#include "client/source/dockerfile/build.h"
+#include "client/workload/host_arch.h"
+
+struct loading {
+    const struct stack *stack;
+    struct command *command;
+    const char *arch;
+    json_t *build_args;
+    struct deploy_target *target;
+    const char *pull; /* overrides each service's pull_policy; may be NULL */
+};
+
+/* In the order of loading: a later service may use the image of an earlier one. */
+enum source {
+    SOURCE_BUILD,
+    SOURCE_TAG,   /* whatever the tag names now */
+    SOURCE_LIVE,  /* the image that the service already has */
+    SOURCE_OTHER, /* another service's image of the same name, or else the tag */
+    SOURCE_COUNT,
+};
+
+static const char *ask_hosts(void *command)
+{
+    return host_arch_find(command);
+}
+
+/* "arm64" for "linux/arm64/v8". NULL: any. */
+static const char *arch_of(const struct loading *l, const struct stack_service *service)
+{
+    const char *platform = value_member(service->config, "platform");
+    const char *name = platform + (strncmp(platform, "linux/", 6) == 0 ? 6 : 0);
+
+    name = stack_format("%.*s", (int)strcspn(name, "/"), name);
+    if (name[0] == '\0' || strcmp(name, "linux") == 0) {
+        return l->arch;
+    }
+    return strcmp(name, "x86_64") == 0 ? "amd64" : strcmp(name, "aarch64") == 0 ? "arm64" : name;
+}
+
+/* Where a build's context and Dockerfile are; NULL: missing. */
+struct build_paths {
+    const char *context;
+    const char *file;
+};
+
+static const char *context_text(const struct stack_service *service)
+{
+    return value_text(stack_get(SERVICE_KEY(service, "build", "context")));
+}
+
+static bool has_git_context(const struct stack_service *service)
+{
+    return strstr(context_text(service), "://") != NULL ||
+           strncmp(context_text(service), "git@", strlen("git@")) == 0;
+}
+
+/* `place` gives the directory that `context` starts at, and the limits of the search. */
+static struct build_paths find_paths(const struct stack_service *service, const struct stack *place,
+                                     const char *context)
+{
+    const char *file = value_text(stack_get(SERVICE_KEY(service, "build", "dockerfile")));
+    struct build_paths paths = {local_path_find(place, context[0] != '\0' ? context : ".").real,
+                                NULL};
+
+    file = file[0] != '\0' ? file : "Dockerfile";
+    if (paths.context != NULL &&
+        stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")) != NULL) {
+        paths.file = "dockerfile_inline";
+    } else if (paths.context != NULL) {
+        paths.file = local_path_find(
+                         place, file[0] == '/' ? file : stack_format("%s/%s", paths.context, file))
+                         .real;
+    }
+    return paths;
+}
+
+/* The context is URL[#[BRANCH][:DIRECTORY]]. */
+static struct build_paths clone_context(const struct stack_service *service)
+{
+    const char *text = context_text(service);
+    const char *rest = text + strcspn(text, "#");
+    const char *url = stack_format("%.*s", (int)(rest - text), text);
+
+    rest += *rest == '#';
+    const size_t size = strcspn(rest, ":");
+    const char *branch = size > 0 ? stack_format("%.*s", (int)size, rest) : NULL;
+    struct stack clone = {.root = NULL};
+    if (service->stack->root != NULL && !deploy_source_is_open(url)) {
+        command_usage("%s: a cloned project can build only from https URLs without a password: "
+                      "deploy it from a local clone",
+                      service->name);
+    }
+    clone.directory = local_path_find(&clone, deploy_source_clone(url, false, branch)).real;
+    clone.root = clone.directory;
+    return find_paths(service, &clone, rest + size + (rest[size] == ':'));
+}
+
+static bool can_build(const struct stack_service *service)
+{
+    return has_git_context(service) ||
+           find_paths(service, service->stack, context_text(service)).file != NULL;
+}
+
+/* A project that names an image too may come without its sources. */
+static bool is_built(const struct stack_service *service)
+{
+    if (stack_get(SERVICE_KEY(service, "build")) == NULL || !service->stack->builds) {
+        return false;
+    }
+    return value_member(service->config, "image")[0] == '\0' ||
+           (can_build(service) &&
+            strcmp(value_member(service->config, "pull_policy"), "always") != 0);
+}
+
+/* A variable without a value leaves the Dockerfile's default. The caller frees the object. */
+static json_t *collect_arguments(const struct loading *l, const struct stack_service *service)
+{
+    json_t *all = json_object();
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    json_object_foreach(stack_get(SERVICE_KEY(service, "build", "args")), name, value)
+    {
+        if (!json_is_null(value)) {
+            (void)json_object_set_new(all, name, json_string(value_text(value)));
+        }
+    }
+    (void)json_object_update(all, l->build_args);
+    return all;
+}
+
+static char *make_tag(const struct stack_service *service)
+{
+    char *tag = stack_format("%.40s-%.40s-image", service->stack->app, service->name);
+
+    for (char *at = tag; *at != '\0'; at++) {
+        *at = (char)(isalnum((unsigned char)*at) ? tolower((unsigned char)*at) : '-');
+    }
+    return tag;
+}
+
+static enum fly_status build(const struct loading *l, const struct stack_service *service,
+                             struct image *image, struct fly_error *error)
+{
+    const json_t *settings = stack_get(SERVICE_KEY(service, "build"));
+    const char *target = value_member(settings, "target");
+    const char *text = json_string_value(json_object_get(settings, "dockerfile_inline"));
+    const char *arch = arch_of(l, service);
+    const struct build_paths paths =
+        has_git_context(service) ? clone_context(service)
+                                 : find_paths(service, service->stack, context_text(service));
+
+    if (paths.file == NULL) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the repository lacks the Dockerfile");
+    }
+    const struct dockerfile_build job = {
+        .context = paths.context,
+        .file = paths.file,
+        .text = text,
+        .target = target[0] != '\0' ? target : NULL,
+        .args = collect_arguments(l, service),
+        .arch = arch != NULL ? arch : host_arch_find(l->command),
+        .name = make_tag(service),
+        .cloned = service->stack->root != NULL || has_git_context(service),
+        .no_cache = value_is_true(json_object_get(settings, "no_cache"))};
+
+    command_say(l->command, "%s: building the image", service->name);
+    const char *file = dockerfile_build(&job, error);
+    json_decref(job.args);
+    if (file == NULL) {
+        return error->status;
+    }
+    const enum fly_status status = image_read(image, file, arch, error);
+    image->name = stack_format("%s-%s", service->stack->app, service->name);
+    return status == FLY_OK ? status : fly_error_wrap(error, "the built image");
+}
+
+/* `manifest` is the digest of the image to keep; NULL: the tag decides. */
+static enum fly_status pull(const struct loading *l, const struct stack_service *service,
+                            const char *manifest, struct image *image, struct fly_error *error)
+{
+    const char *name = value_member(service->config, "image");
+    struct fly_error why = {0};
+
+    command_say(l->command,
+                manifest != NULL ? "%s: keeping its version of %s; '--pull always' updates it"
+                                 : "%s: looking up %s",
+                service->name, name);
+    const enum fly_status status =
+        image_read_registry(image, manifest != NULL ? stack_format("%s@%s", name, manifest) : name,
+                            arch_of(l, service), &why);
+    image->name = name;
+    return status == FLY_OK ? status : fly_error_set(error, status, "%.100s %s", name, why.text);
+}
+
+static bool same_value(const struct stack_service *a, const struct stack_service *b,
+                       const char *key)
+{
+    const json_t *first = json_object_get(a->config, key);
+    const json_t *second = json_object_get(b->config, key);
+
+    return first == second || json_equal(first, second);
+}
+
+/* Another service may build the image that this one names. NULL: none has it yet. */
+static const struct image *find_loaded(const struct stack_service *service, bool built)
+{
+    for (size_t i = 0; i < service->stack->count; i++) {
+        const struct stack_service *other = &service->stack->services[i];
+        if (other->image != NULL && same_value(service, other, "platform") &&
+            same_value(service, other, built ? "build" : "image")) {
+            return other->image;
+        }
+    }
+    return NULL;
+}
+
+/* The project builds the image, or an edge pulls it in place of a build. */
+static bool is_own_image(const struct stack_service *service)
+{
+    for (size_t i = 0; i < service->stack->count; i++) {
+        const struct stack_service *other = &service->stack->services[i];
+        const bool builds = service->stack->builds ? is_built(other)
+                                                   : stack_get(SERVICE_KEY(other, "build")) != NULL;
+        if (builds && same_value(service, other, "platform") &&
+            same_value(service, other, "image")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* As under Docker, a tag that has moved changes no service unless the user asks for that. Sets
+ * `manifest` only for SOURCE_LIVE. */
+static int choose_source(const struct loading *l, const struct stack_service *service,
+                         enum source *source, const char **manifest)
+{
+    const char *policy = l->pull != NULL ? l->pull : value_member(service->config, "pull_policy");
+    const char *name = value_member(service->config, "image");
+    const char *arch = arch_of(l, service);
+    const Fly__V1__AppProcess *live = deploy_target_live(l->target, service->name);
+    struct deploy_process before = {.count = 0};
+
+    *source = is_built(service)               ? SOURCE_BUILD
+              : strcmp(policy, "always") == 0 ? SOURCE_TAG
+                                              : SOURCE_OTHER;
+    if (*source != SOURCE_OTHER || live == NULL || l->target->current == NULL ||
+        strchr(name, '@') != NULL || is_own_image(service)) {
+        return EXIT_DONE;
+    }
+    const int code = deploy_target_load_live(l->target, &before, live);
+    const Fly__V1__Image *image = code == EXIT_DONE ? before.program->workload.image : NULL;
+    if (image != NULL && image->manifest[0] != '\0' && strcmp(image->name, name) == 0 &&
+        (arch == NULL || strcmp(arch, live->arch) == 0)) {
+        *source = SOURCE_LIVE;
+        *manifest = image->manifest;
+    }
+    return code;
+}
+
+static int load(const struct loading *l, struct stack_service *service, bool built,
+                const char *manifest)
+{
+    struct failure failure = {.connected = true};
+    struct fly_error error = {0};
+
+    service->image = manifest == NULL ? find_loaded(service, built) : NULL;
+    if (service->image != NULL) {
+        return EXIT_DONE;
+    }
+    struct image *image = deploy_allocate(sizeof *image);
+    failure.status =
+        built ? build(l, service, image, &error) : pull(l, service, manifest, image, &error);
+    if (failure.status == FLY_OK) {
+        service->image = image;
+        return EXIT_DONE;
+    }
+    (void)snprintf(failure.message, sizeof failure.message, "%.150s: %s",
+                   stack_origin(SERVICE_KEY(service, built ? "build" : "image")), error.text);
+    return command_fail_as(l->command, &failure,
+                           session_interrupted()                             ? EXIT_INTERRUPTED
+                           : built || failure.status == FLY_INVALID_ARGUMENT ? EXIT_USAGE
+                                                                             : EXIT_ERROR);
+}
+
+int images_load(const struct stack *stack, struct deploy *d)
+{
+    const struct loading l = {stack,      &d->command, d->plan.input.arch, d->plan.build_args,
+                              &d->target, d->pull};
+    enum source sources[DEPLOY_PROCESSES_MAX];
+    const char *manifests[DEPLOY_PROCESSES_MAX] = {NULL};
+    bool builds = false;
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < stack->count; i++) {
+        const struct stack_service *service = &stack->services[i];
+        if (is_built(service) && !can_build(service)) {
+            command_usage("%s: the context or its Dockerfile does not exist",
+                          stack_origin(SERVICE_KEY(service, "build")));
+        }
+        builds = builds || is_built(service);
+    }
+    if (l.build_args != NULL && !builds) {
+        command_usage("--build-arg requires a service that is built");
+    }
+    image_prefer_arch(ask_hosts, l.command);
+    for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
+        code = choose_source(&l, &stack->services[i], &sources[i], &manifests[i]);
+    }
+    for (enum source source = SOURCE_BUILD; source < SOURCE_COUNT; source++) {
+        for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
+            if (sources[i] == source) {
+                code = load(&l, &stack->services[i], source == SOURCE_BUILD, manifests[i]);
+            }
+        }
+    }
+    return code;
+}

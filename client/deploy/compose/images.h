@@ -1,0 +1,12 @@
+/* images - reads the services' images from their registries, or builds them on this machine. */
+#ifndef FLY_CLIENT_DEPLOY_COMPOSE_IMAGES_H
+#define FLY_CLIENT_DEPLOY_COMPOSE_IMAGES_H
+
+#include "client/deploy/compose/stack.h"
+#include "client/deploy/deploy_options.h"
+
+/* Sets `image` of every service, and reads or builds each image once. The app must have been read.
+ * Returns an exit code, and has shown any failure. */
+int images_load(const struct stack *stack, struct deploy *d);
+
+#endif

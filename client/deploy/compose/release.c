@@ -1,0 +1,141 @@
+#include "client/deploy/compose/release.h"
+
+#include <string.h>
+
+#include "client/deploy/compose/secrets.h"
+#include "client/deploy/compose/summary.h"
+#include "client/deploy/compose/values.h"
+#include "client/deploy/kept/record.h"
+#include "client/lib/output/shape_summary.h"
+#include "proto/base/check.h"
+
+/* A recorded selection also lists the services whose file stated these, by name. */
+#define STATED_MEMORY "memory"
+#define STATED_COUNT "count"
+
+static bool stated(const json_t *earlier, const char *what, const char *service)
+{
+    return json_object_get(json_object_get(earlier, what), service) != NULL;
+}
+
+static void keep_size(struct stack_service *service, const Fly__V1__AppProcess *live,
+                      const json_t *earlier)
+{
+    struct deploy_process *p = &service->process;
+    const struct reservation reserved = VM_SIZE_RESERVED_OF(live);
+
+    p->cores = live->cores;
+    p->reserved.millicores = reserved.millicores;
+    if (!service->states_count && !stated(earlier, STATED_COUNT, p->name)) {
+        p->count = live->count;
+    }
+    if (!service->states_memory && !stated(earlier, STATED_MEMORY, p->name) &&
+        live->memory_bytes >= p->reserved.memory_bytes) {
+        p->memory_bytes = live->memory_bytes;
+        if (reserved.memory_bytes == 0) { /* `flyrpc scale --memory` reserves all of it */
+            p->reserved.memory_bytes = 0;
+        }
+    }
+}
+
+int release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier)
+{
+    struct host_memory memory;
+    const int code = deploy_host_memory(t->command, t->of.region, &memory);
+
+    for (size_t i = 0; i < stack->count; i++) {
+        struct stack_service *service = &stack->services[i];
+        struct deploy_process *p = &service->process;
+        const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
+        if (!service->states_memory && memory.usual_bytes >= p->reserved.memory_bytes) {
+            p->memory_bytes = memory.usual_bytes;
+        } else if (p->memory_bytes > memory.largest_bytes &&
+                   memory.largest_bytes > p->reserved.memory_bytes) {
+            p->memory_bytes = memory.largest_bytes; /* a higher limit would never be reached */
+        }
+        if (live != NULL && live->service != NULL) {
+            keep_size(service, live, earlier);
+        }
+        /* The digest depends on this form, which a size from the app's record also has. */
+        p->reserved = vm_size_reserved(p->reserved, p->memory_bytes);
+    }
+    return code;
+}
+
+/* --- the release --- */
+
+/* Returns the previous digest. */
+static uint8_t *swap_folder(const struct stack_service *service, uint8_t *digest)
+{
+    uint8_t *previous = stack_workload(service)->folder.data;
+
+    stack_workload(service)->folder.data = digest;
+    return previous;
+}
+
+/* Sets `made_of`, before the services have their secrets. */
+static void identify(const struct stack *stack, struct deploy_release *of)
+{
+    struct deploy_release code = {.number = 0};
+    uint8_t *uploaded[DEPLOY_PROCESSES_MAX] = {NULL};
+
+    for (size_t i = 0; i < stack->count; i++) {
+        struct deploy_release own = {.number = 0};
+        uploaded[i] = swap_folder(&stack->services[i], stack->services[i].files_digest);
+        deploy_release_mark_code(own.made_of, stack_workload(&stack->services[i]));
+        deploy_release_mix(&code, own.made_of, sizeof own.made_of);
+    }
+    /* deploy_release_mix leaves the first bytes, which identify the code */
+    memcpy(of->made_of, code.made_of + sizeof code.made_of / 2, sizeof code.made_of / 2);
+    for (size_t i = 0; i < stack->count; i++) {
+        const struct fly_bytes bytes = program_bytes(stack->services[i].process.program);
+        deploy_release_mix(of, bytes.data, bytes.size);
+        (void)swap_folder(&stack->services[i], uploaded[i]);
+    }
+}
+
+static void write_record(const struct stack *stack, struct deploy *d, const json_t *selection)
+{
+    json_t *own = json_deep_copy(selection);
+    json_t *memory = json_object();
+    json_t *count = json_object();
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < stack->count; i++) {
+        const struct stack_service *service = &stack->services[i];
+        (void)json_array_append_new(names, json_string(service->name));
+        (void)json_object_set_new(memory, service->name,
+                                  service->states_memory ? json_true() : NULL);
+        (void)json_object_set_new(count, service->name, service->states_count ? json_true() : NULL);
+    }
+    (void)json_object_set_new(own, STATED_MEMORY, memory);
+    (void)json_object_set_new(own, STATED_COUNT, count);
+    json_t *options = json_pack("{s:o}", RECORD_COMPOSE, own);
+    json_t *earlier = record_read(&d->target.previous->variables);
+    d->target.record_changes = !json_equal(options, json_object_get(earlier, "options"));
+    json_decref(earlier);
+    record_write(&stack->services[0].process.program->variables, options, d->plan.source.origin,
+                 d->plan.source.repository, names);
+    json_decref(options);
+    json_decref(names);
+}
+
+int release_make(const struct stack *stack, struct deploy *d, const json_t *selection)
+{
+    struct deploy_target *t = &d->target;
+
+    deploy_describe_source(d);
+    identify(stack, &t->of);
+    write_record(stack, d, selection);
+    secrets_give(stack, d);
+    t->process_count = stack->count;
+    for (size_t i = 0; i < stack->count; i++) {
+        t->processes[i] = stack->services[i].process;
+    }
+    deploy_choose_failover(d);
+    const json_t *protect = stack_get(STACK_KEY(stack, "x-flylight", "protect"));
+    deploy_choose_protection(d, json_is_true(protect), json_is_false(protect));
+    deploy_choose_public(d, stack_public(stack));
+    shape_summary_extend(t->ignored, stack->ignored);
+    return EXIT_DONE;
+}

@@ -1,0 +1,216 @@
+/* translate_program - a service's settings over those of its image, as `docker run` merges them. */
+#include <signal.h>
+#include <string.h>
+
+#include "client/deploy/compose/translate_parts.h"
+#include "client/deploy/compose/values.h"
+#include "client/workload/vm_stop.h"
+#include "proto/model/env.h"
+
+enum { DOCKER_INTERVAL_MS = 30000, DOCKER_TIMEOUT_MS = 30000, NS_PER_MS = 1000000 };
+
+/* A setting of the image, such as "Cmd"; NULL: the image lacks it, or has not been read. */
+static json_t *image_setting(const struct stack_service *service, const char *name)
+{
+    const json_t *config = service->image != NULL ? service->image->config : NULL;
+
+    return json_object_get(json_object_get(config, "config"), name);
+}
+
+/* An entry point of the service also removes the image's command. */
+static void translate_command(struct stack_service *service)
+{
+    Fly__V1__Workload *w = stack_workload(service);
+    const json_t *entrypoint = stack_get(SERVICE_KEY(service, "entrypoint"));
+    const json_t *command = stack_get(SERVICE_KEY(service, "command"));
+    size_t first_count = 0;
+    size_t rest_count = 0;
+
+    if (json_array_size(command) == 0 && entrypoint == NULL) {
+        command = image_setting(service, "Cmd");
+    }
+    char **first = value_texts(
+        entrypoint != NULL ? entrypoint : image_setting(service, "Entrypoint"), &first_count);
+    char **rest = value_texts(command, &rest_count);
+    first_count -= first_count == 1 && first[0][0] == '\0';
+    w->n_command = first_count + rest_count;
+    w->command = (char **)deploy_allocate(w->n_command * sizeof(char *));
+    for (size_t i = 0; i < w->n_command; i++) {
+        w->command[i] = i < first_count ? first[i] : rest[i - first_count];
+    }
+    if (w->n_command == 0 && service->image != NULL) {
+        stack_refuse(SERVICE_KEY(service, "command"),
+                     "neither the service nor its image has a command");
+    } else if (w->n_command > WORKLOAD_WORDS_MAX) {
+        stack_refuse(SERVICE_KEY(service, "command"), "a command is limited to %d arguments",
+                     WORKLOAD_WORDS_MAX);
+    }
+}
+
+/* Leaves room for the variables that a deploy adds. */
+static void add_variable(struct stack_service *service, const char *name, char *value)
+{
+    const struct stack_key key = SERVICE_KEY(service, "environment", name);
+    struct variables *variables = &service->process.program->variables;
+    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
+    struct fly_error error = {0};
+
+    if (strncmp(name, "FLY_", 4) == 0) {
+        stack_note(key, "has no effect: names that begin with FLY_ are reserved");
+    } else if (env_check_syntax(name, &error) != FLY_OK) {
+        (stack_get(key) != NULL ? stack_refuse : stack_note)(key, "%s", error.text);
+    } else if (variables->count + 3 >= WORKLOAD_VARIABLES_MAX) {
+        stack_refuse(SERVICE_KEY(service, "environment"),
+                     "a service is limited to %d environment variables",
+                     WORKLOAD_VARIABLES_MAX - 3);
+    } else {
+        variable.name = (char *)(uintptr_t)name;
+        variable.value = value;
+        variables_replace(variables, &variable);
+    }
+}
+
+/* A variable without a value also removes the image's. */
+static void translate_environment(struct stack_service *service)
+{
+    json_t *own = stack_get(SERVICE_KEY(service, "environment"));
+    const char *name = NULL;
+    json_t *value = NULL;
+    size_t count = 0;
+    char **inherited = value_texts(image_setting(service, "Env"), &count);
+
+    for (size_t i = 0; i < count; i++) {
+        const size_t size = strcspn(inherited[i], "=");
+        name = stack_format("%.*s", (int)size, inherited[i]);
+        if (json_object_get(own, name) == NULL && inherited[i][size] == '=') {
+            add_variable(service, name, inherited[i] + size + 1);
+        }
+    }
+    json_object_foreach(own, name, value)
+    {
+        if (!json_is_null(value)) {
+            add_variable(service, name, value_text(value));
+        }
+    }
+}
+
+static char *own_or_image(const struct stack_service *service, const char *key, const char *setting)
+{
+    char *own = value_member(service->config, key);
+
+    return own[0] != '\0' ? own : value_text(image_setting(service, setting));
+}
+
+static void translate_image(struct stack_service *service)
+{
+    struct program *program = service->process.program;
+    const char *directory = own_or_image(service, "working_dir", "WorkingDir");
+    const char *own = value_member(service->config, "working_dir");
+
+    if (own[0] != '\0' && own[0] != '/') {
+        stack_refuse(SERVICE_KEY(service, "working_dir"), "'%.80s' is not an absolute path", own);
+    }
+    if (service->image == NULL) {
+        return;
+    }
+    program->image = *service->image;
+    program->image_from = service->image->name;
+    program->arch = service->image->arch;
+    program->workload.image = program_describe_image(program);
+    const char *at = strchr(program->image.origin, '@');
+    program->workload.image->manifest = stack_format("%s", at != NULL ? at + 1 : "");
+    program->workload.image->user = own_or_image(service, "user", "User");
+    program->workload.image->folder = value_clean_path(stack_format("/%s", directory));
+}
+
+static void translate_stop(struct stack_service *service)
+{
+    Fly__V1__Workload *w = stack_workload(service);
+    const struct stack_key key = SERVICE_KEY(service, "stop_signal");
+    const char *name = own_or_image(service, "stop_signal", "StopSignal");
+
+    if (name[0] != '\0' && !vm_stop_parse_signal(name, &w->stop_signal)) {
+        (stack_get(key) != NULL ? stack_refuse : stack_note)(key, "unknown signal '%.40s'", name);
+    }
+    w->stop_timeout_ms = value_ms(SERVICE_KEY(service, "stop_grace_period"));
+}
+
+/* The service's time, or else the image's, or else `otherwise`. A time of 0 is not a setting. */
+static uint32_t check_time(const struct stack_service *service, const char *key,
+                           const char *setting, uint32_t otherwise)
+{
+    const uint32_t own = value_ms(SERVICE_KEY(service, "healthcheck", key));
+    const json_int_t inherited =
+        json_integer_value(json_object_get(image_setting(service, "Healthcheck"), setting)) /
+        NS_PER_MS;
+
+    if (own > 1) {
+        return own;
+    }
+    return inherited > 0 && inherited <= HEALTH_SETTINGS_TIME_MAX_MS ? (uint32_t)inherited
+                                                                     : otherwise;
+}
+
+/* A test is ["NONE"], ["CMD", PROGRAM, ARGUMENT...] or ["CMD-SHELL", SCRIPT]. */
+static void take_test(const struct stack_service *service, Fly__V1__HealthSettings *check)
+{
+    const struct stack_key key = SERVICE_KEY(service, "healthcheck", "test");
+    const json_t *inherited = json_object_get(image_setting(service, "Healthcheck"), "Test");
+    size_t count = 0;
+    char **test =
+        value_texts(json_array_size(stack_get(key)) > 0 ? stack_get(key) : inherited, &count);
+
+    if (count == 0 || strcmp(test[0], "NONE") == 0 ||
+        value_is_true(stack_get(SERVICE_KEY(service, "healthcheck", "disable")))) {
+        return;
+    }
+    if (count < 2 || count + 1 > HEALTH_SETTINGS_WORDS_MAX ||
+        !value_is_one_of(test[0], "CMD CMD-SHELL")) {
+        stack_refuse(key, "the test must be NONE, or CMD or CMD-SHELL with a command");
+        return;
+    }
+    check->command = (char **)deploy_allocate((count + 1) * sizeof(char *));
+    if (strcmp(test[0], "CMD-SHELL") == 0) {
+        check->command[check->n_command++] = stack_format("/bin/sh");
+        check->command[check->n_command++] = stack_format("-c");
+    }
+    for (size_t i = 1; i < count; i++) {
+        check->command[check->n_command++] = test[i];
+    }
+}
+
+/* As under Docker, nothing checks a port, and a failed check restarts nothing. */
+static void translate_health(struct stack_service *service)
+{
+    Fly__V1__Workload *w = stack_workload(service);
+    Fly__V1__HealthSettings *check = deploy_allocate(sizeof *check);
+    const double own_retries = value_number(SERVICE_KEY(service, "healthcheck", "retries"), 1e18);
+    const double retries =
+        own_retries > 0
+            ? own_retries
+            : json_number_value(json_object_get(image_setting(service, "Healthcheck"), "Retries"));
+
+    fly__v1__health_settings__init(check);
+    take_test(service, check);
+    check->interval_ms = check_time(service, "interval", "Interval", DOCKER_INTERVAL_MS);
+    if (check->interval_ms < HEALTH_SETTINGS_INTERVAL_MIN_MS) {
+        check->interval_ms = HEALTH_SETTINGS_INTERVAL_MIN_MS;
+    }
+    check->timeout_ms = check_time(service, "timeout", "Timeout", DOCKER_TIMEOUT_MS);
+    check->start_period_ms = check_time(service, "start_period", "StartPeriod", 0);
+    check->retries = retries > HEALTH_SETTINGS_RETRIES_MAX ? HEALTH_SETTINGS_RETRIES_MAX
+                     : retries > 0                         ? (uint32_t)retries
+                                                           : 0;
+    check->no_restart = true;
+    w->health = stack_format("none");
+    w->check = check->n_command > 0 ? check : NULL;
+}
+
+void translate_program(struct stack_service *service)
+{
+    translate_command(service);
+    translate_environment(service);
+    translate_image(service);
+    translate_stop(service);
+    translate_health(service);
+}

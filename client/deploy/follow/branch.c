@@ -1,0 +1,113 @@
+#include "client/deploy/follow/branch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/cli/again.h"
+#include "client/cli/print.h"
+#include "proto/base/check.h"
+
+enum { UNTRUSTED_MS = 20000, COMMIT_MIN = 40 };
+
+static int wait_for(pid_t child)
+{
+    int status = 0;
+
+    while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
+    }
+    return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_TRY_AGAIN;
+}
+
+static pid_t spawn_ls_remote(const struct branch *branch, int output)
+{
+    posix_spawn_file_actions_t files;
+    char *ref = NULL;
+    pid_t child = -1;
+
+    /* other protocols may run a program that the URL names */
+    FLY_CHECK(asprintf(&ref, "refs/heads/%s", branch->name) > 0 &&
+              setenv("GIT_ALLOW_PROTOCOL", branch->untrusted ? "https" : "file:git:http:https:ssh",
+                     1) == 0);
+    const char *const argv[] = {"git", "ls-remote", "--", branch->url, ref, NULL};
+    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0 &&
+              posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO) == 0 &&
+              posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) ==
+                  0);
+    if (posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ) != 0) {
+        child = -1;
+    }
+    (void)posix_spawn_file_actions_destroy(&files);
+    free(ref);
+    return child;
+}
+
+bool branch_head(const struct branch *branch, char commit[static BRANCH_COMMIT_SIZE])
+{
+    int ends[2];
+
+    memset(commit, 0, BRANCH_COMMIT_SIZE);
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return false;
+    }
+    const pid_t child = spawn_ls_remote(branch, ends[1]);
+    struct pollfd from = {.fd = ends[0], .events = POLLIN};
+    (void)close(ends[1]);
+    const bool answered = poll(&from, 1, branch->untrusted ? UNTRUSTED_MS : -1) > 0 &&
+                          read(ends[0], commit, BRANCH_COMMIT_SIZE - 1) > 0;
+    (void)close(ends[0]);
+    if (child > 0) {
+        (void)kill(child, SIGTERM);
+        (void)wait_for(child);
+    }
+    commit[strspn(commit, "0123456789abcdef")] = '\0';
+    return answered && strlen(commit) >= COMMIT_MIN;
+}
+
+/* Passes the JSON on. True: it describes a failure of the network or the cluster. */
+static bool read_error(int fd, bool print, char error[static RPC_TEXT_SIZE])
+{
+    json_t *result = lseek(fd, 0, SEEK_SET) == 0 ? json_loadfd(fd, 0, NULL) : NULL;
+    const json_t *details = json_object_get(result, "error");
+    const char *message = json_string_value(json_object_get(details, "message"));
+    const bool retryable = json_is_true(json_object_get(details, "retryable"));
+
+    (void)snprintf(error, RPC_TEXT_SIZE, "%s", message != NULL ? message : "");
+    if (result != NULL && print) {
+        command_put_json(result);
+        (void)fflush(stdout);
+    } else {
+        json_decref(result);
+    }
+    return retryable || strstr(error, "git cannot clone") == error ||
+           strstr(error, "cannot be fetched") != NULL;
+}
+
+struct branch_outcome branch_deploy(const struct command *command, const struct branch *branch,
+                                    const char *const *argv, bool json)
+{
+    FLY_CHECK(setenv(BRANCH_DEPLOY_VARIABLE, "1", 1) == 0);
+    const int output = json ? memfd_create("result", MFD_CLOEXEC) : -1;
+    const pid_t child = command_again(command, argv, output);
+    struct branch_outcome outcome = {.exit_code = child > 0 ? wait_for(child) : EXIT_TRY_AGAIN};
+    const int code = outcome.exit_code;
+    char commit[BRANCH_COMMIT_SIZE];
+
+    if (output >= 0) {
+        outcome.temporary = read_error(output, command->json, outcome.error);
+        (void)close(output);
+    }
+    outcome.temporary =
+        code != EXIT_DONE &&
+        (outcome.temporary || code == EXIT_NO_PLACEMENT || code == EXIT_NO_EDGE ||
+         code == EXIT_TRY_AGAIN || code == EXIT_DEADLINE || code == EXIT_INTERRUPTED ||
+         (code == EXIT_USAGE && !branch_head(branch, commit))); /* the clone failed */
+    return outcome;
+}

@@ -1,0 +1,130 @@
+#include "client/deploy/kept/file_settings.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/cli/command.h"
+#include "client/workload/vm_stop.h"
+#include "proto/base/check.h"
+
+/* "fly.toml:12: internal_port"; NULL: no file has the setting. */
+static const char *place_of(const struct app *app, const char *option)
+{
+    return json_string_value(json_object_get(app->places, option));
+}
+
+static void note_override(struct app *app, const char *option)
+{
+    const char *place = place_of(app, option);
+
+    if (place != NULL) {
+        (void)json_array_append_new(
+            app->notes,
+            strcmp(option, "command") == 0
+                ? json_sprintf("%s is ignored: the command after -- overrides it", place)
+                : json_sprintf("%s is ignored: --%s overrides it", place, option));
+    }
+}
+
+void file_settings_note_overrides(struct app *app, const json_t *options,
+                                  const struct launch_input *input)
+{
+    static const char *const of_server[] = {"port",           "health",
+                                            "health-header",  "health-interval",
+                                            "health-timeout", "health-start-period",
+                                            "sleep"};
+    const uint32_t port = input->program.workload.port;
+    const struct {
+        const char *option;
+        bool overrides;
+    } others[] = {
+        {"name", app->name[0] != '\0' && strcmp(input->name, app->name) != 0},
+        {"region", input->region[0] != '\0' && strcasecmp(input->region, app->region) != 0},
+        {"count", input->count != 0 && input->count != app->count},
+        {"cores", input->cores != 0 && app->cores != 0},
+        {"memory", input->memory_bytes != 0 && app->memory_bytes != 0 &&
+                       input->memory_bytes != app->memory_bytes},
+        {"command", app->command != NULL && app->process[0] == '\0'},
+        {"stop-timeout", json_object_get(options, "stop-timeout") != NULL},
+        {"stop-signal", json_object_get(options, "stop-signal") != NULL},
+    };
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
+        if (others[i].overrides) {
+            note_override(app, others[i].option);
+        }
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(of_server); i++) {
+        const char *place = place_of(app, of_server[i]);
+        const bool same = strcmp(of_server[i], "port") == 0 && port == app->port;
+        if (place != NULL && app->worker) {
+            (void)json_array_append_new(
+                app->notes, json_sprintf("%s is ignored: the main process is a worker", place));
+        } else if (json_object_get(options, of_server[i]) != NULL && !same) {
+            note_override(app, of_server[i]);
+        }
+    }
+}
+
+void file_settings_take_stop(const struct app *app, Fly__V1__Workload *workload)
+{
+    if (workload->stop_timeout_ms == 0 && app->kill_timeout[0] != '\0' &&
+        !vm_stop_parse_timeout(app->kill_timeout, &workload->stop_timeout_ms)) {
+        command_usage("%s: invalid time '%s': must be 0 to 24h, such as 30 or \"5m\"",
+                      place_of(app, "stop-timeout"), app->kill_timeout);
+    }
+    if (workload->stop_signal == 0 && app->kill_signal[0] != '\0' &&
+        !vm_stop_parse_signal(app->kill_signal, &workload->stop_signal)) {
+        command_usage("%s: unknown signal '%s': use a name such as \"SIGINT\"",
+                      place_of(app, "stop-signal"), app->kill_signal);
+    }
+}
+
+void file_settings_take_variables(const struct app *app, struct variables *variables,
+                                  const struct command *command)
+{
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    json_object_foreach(app->env, name, value)
+    {
+        struct fly_error error = {0};
+        const Fly__V1__Variable *given = variables_get(variables, name);
+        char setting[APP_TEXT_SIZE];
+        char *text = NULL;
+        (void)snprintf(setting, sizeof setting, "env %s", name);
+        const char *place = place_of(app, setting);
+        if (place != NULL && given != NULL && strcmp(given->value, json_string_value(value)) != 0) {
+            command_say(command,
+                        "%s is ignored: an option, a secret or 'flyrpc env set' overrides it",
+                        place);
+        }
+        FLY_CHECK(asprintf(&text, "%s=%s", name, json_string_value(value)) > 0);
+        if (!variables_take_image(variables, text, &error)) {
+            command_say(command, "ignored: %s", error.text);
+        }
+        free(text);
+    }
+}
+
+static const char *or_null(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
+json_t *file_settings_describe(const struct app *app)
+{
+    const struct app_check *check = &app->check;
+    json_t *settings =
+        json_pack("{s:s?,s:s?,s:s?,s:b,s:O,s:O,s:O,s:{s:I,s:I,s:I,s:O?}}", "primary_region",
+                  or_null(app->region), "kill_timeout", or_null(app->kill_timeout), "kill_signal",
+                  or_null(app->kill_signal), "http2", app->http2, "env", app->env, "cron",
+                  app->cron, "mounts", app->mounts, "check", "interval_ms",
+                  (json_int_t)check->interval_ms, "timeout_ms", (json_int_t)check->timeout_ms,
+                  "grace_period_ms", (json_int_t)check->grace_period_ms, "headers", check->headers);
+
+    FLY_CHECK(settings != NULL);
+    return settings;
+}

@@ -1,0 +1,215 @@
+#include "client/deploy/kept/record.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/output/text.h"
+#include "proto/base/check.h"
+#include "proto/model/word_list.h"
+
+bool record_keeps(const char *option)
+{
+    char word[WORD_LIST_WORD_SIZE];
+
+    for (const char *at = RECORD_OPTIONS; word_list_next(&at, word);) {
+        if (strcmp(word, option) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void record_set(json_t *options, const char *option, const char *value)
+{
+    if (json_object_set_new(options, option, json_string(value != NULL ? value : "")) != 0) {
+        command_usage("--%s: the value is not UTF-8 text", option);
+    }
+}
+
+void record_set_command(json_t *options, char *const *words, size_t count)
+{
+    json_t *list = json_array();
+
+    FLY_CHECK(json_object_set_new(options, "command", list) == 0);
+    if (count > WORKLOAD_WORDS_MAX) {
+        command_usage(
+            "the command has %zu arguments; the limit is %d: put the command into a script", count,
+            WORKLOAD_WORDS_MAX);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (json_array_append_new(list, json_string(words[i])) != 0) {
+            command_usage("the command after -- is not UTF-8 text");
+        }
+    }
+}
+
+void record_note(json_t *options, int key, const char *value)
+{
+    if (key == PROGRAM_NO_HEALTHCHECK) {
+        record_set(options, "health", "none");
+        return;
+    }
+    if (key == PROGRAM_CHECK + VM_HEALTH_HEADER) { /* repeatable, so its value is an array */
+        if (json_object_get(options, "health-header") == NULL) {
+            FLY_CHECK(json_object_set_new(options, "health-header", json_array()) == 0);
+        }
+        (void)json_array_append_new(json_object_get(options, "health-header"), json_string(value));
+        return;
+    }
+    for (const struct argp_option *o = launch_options; o->name != NULL; o++) {
+        if (o->key == key && record_keeps(o->name)) {
+            record_set(options, o->name, value);
+        }
+    }
+}
+
+void record_apply(json_t *options, struct launch_input *input, struct command *command)
+{
+    static char *words[WORKLOAD_WORDS_MAX + 1];
+    const json_t *list = json_object_get(options, "command");
+    const json_t *headers = json_object_get(options, "health-header");
+
+    for (size_t i = 0; json_is_string(json_array_get(headers, i)); i++) {
+        launch_take(PROGRAM_CHECK + VM_HEALTH_HEADER, json_string_value(json_array_get(headers, i)),
+                    input);
+    }
+    for (const struct argp_option *o = launch_options; o->name != NULL; o++) {
+        const char *value = json_string_value(json_object_get(options, o->name));
+        if (value != NULL && record_keeps(o->name)) {
+            launch_take(o->key, value, input);
+        }
+    }
+    for (size_t i = 0; i < WORKLOAD_WORDS_MAX && json_is_string(json_array_get(list, i)); i++) {
+        words[i] = (char *)(uintptr_t)json_string_value(json_array_get(list, i));
+        command->program = words;
+        command->program_count = i + 1;
+    }
+}
+
+char *record_shell_text(const json_t *words)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+
+    FLY_CHECK(out != NULL);
+    for (size_t i = 0; json_is_string(json_array_get(words, i)); i++) {
+        (void)fputs(i > 0 ? " " : "", out);
+        text_put_shell_word(out, json_string_value(json_array_get(words, i)));
+    }
+    FLY_CHECK(fclose(out) == 0);
+    return text;
+}
+
+void record_describe(json_t *options, json_t *lines)
+{
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    json_object_foreach(options, name, value)
+    {
+        char *words = record_shell_text(value);
+        (void)json_array_append_new(
+            lines, strcmp(name, "command") == 0 ? json_sprintf("the command %s", words)
+                   : json_string_length(value) == 0
+                       ? json_sprintf("--%s", name)
+                       : json_sprintf("--%s %s", name, json_string_value(value)));
+        free(words);
+    }
+}
+
+json_t *record_read(const struct variables *variables)
+{
+    const Fly__V1__Variable *variable = variables_get(variables, RECORD_VARIABLE);
+
+    return variable != NULL ? json_loads(variable->value, 0, NULL) : NULL;
+}
+
+void record_write(struct variables *variables, json_t *options, const char *origin,
+                  const char *repository, json_t *processes)
+{
+    static char *text; /* `variables` borrows it */
+    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
+    json_t *record =
+        json_pack("{s:O,s:s,s:s*,s:O}", "options", options, "origin", origin, "repository",
+                  repository[0] != '\0' ? repository : NULL, "processes", processes);
+
+    (void)variables_drop(variables, RECORD_VARIABLE);
+    free(text);
+    variable.name = (char *)(uintptr_t)RECORD_VARIABLE;
+    variable.value = text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
+    FLY_CHECK(variable.value != NULL);
+    if (variables->count < WORKLOAD_VARIABLES_MAX) { /* else the next deploy infers the options */
+        variables_take_over(variables, &variable);
+    }
+    json_decref(record);
+}
+
+/* --- releases without a record --- */
+
+/* The inverse of record_shell_text. NULL: `text` did not come from a command line. */
+static json_t *split_shell_text(const char *text)
+{
+    json_t *words = json_array();
+    char word[APP_TEXT_SIZE];
+    size_t size = 0;
+    bool quoted = false;
+
+    for (const char *at = text; size < sizeof word; at++) {
+        if (*at == '\0' || (*at == ' ' && !quoted)) {
+            (void)json_array_append_new(words, json_stringn(size > 0 ? word : "", size));
+            size = 0;
+        } else if (*at == '\'') {
+            quoted = !quoted;
+        } else {
+            at += !quoted && at[0] == '\\' && at[1] == '\'';
+            word[size++] = *at;
+        }
+        if (*at == '\0') {
+            break;
+        }
+    }
+    char *again = record_shell_text(words);
+    if (strcmp(again, text) != 0) {
+        json_decref(words);
+        words = NULL;
+    }
+    free(again);
+    return words;
+}
+
+json_t *record_infer(const Fly__V1__Workload *workload, const struct app *detected)
+{
+    json_t *options = json_object();
+    const char *health = workload->health;
+    const bool image = workload->image != NULL;
+    const char *start =
+        !image && workload->n_command == 3 ? app_script_command(workload->command[2]) : NULL;
+    /* a program without a known port got the health check "any" */
+    const bool any_port = strcmp(health, "any") == 0 && (image || workload->port == APP_PORT);
+    const bool default_port = !image && detected->port == 0 && workload->port == APP_PORT &&
+                              (health[0] != '\0' || workload_is_site(workload));
+    char number[32];
+
+    if (workload->port != 0 && workload->port != detected->port && !any_port && !default_port) {
+        (void)snprintf(number, sizeof number, "%u", workload->port);
+        record_set(options, "port", number);
+    }
+    if (health[0] != '\0' && !any_port && strcmp(health, detected->health) != 0) {
+        record_set(options, "health", health);
+    }
+    if (start != NULL && strcmp(start, detected->start) != 0 &&
+        (strcmp(start, APP_OLD_DJANGO_START) != 0 || strcmp(detected->why, "manage.py") != 0)) {
+        (void)json_object_set_new(options, "command", split_shell_text(start));
+    }
+    if (workload->disk_bytes != 0) {
+        (void)snprintf(number, sizeof number, "%lluMB",
+                       (unsigned long long)(workload->disk_bytes + 999999) / 1000000);
+        record_set(options, "disk", number);
+    }
+    if (workload->open) {
+        record_set(options, "open", NULL);
+    }
+    return options;
+}

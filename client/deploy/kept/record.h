@@ -1,0 +1,50 @@
+/*
+ * record - what a release remembers of its deploy: the origin, and the options that were given
+ * explicitly. The next deploy repeats those options, and detects everything else again.
+ *
+ * The record is JSON in an environment variable, which nodes and clients of 0.12 carry unchanged:
+ *   {"options":{"command":["node","jobs.js"],"port":"3000","open":""},"origin":"/srv/shop"}
+ */
+#ifndef FLY_CLIENT_DEPLOY_KEPT_RECORD_H
+#define FLY_CLIENT_DEPLOY_KEPT_RECORD_H
+
+#include <jansson.h>
+
+#include "client/source/detect/app.h"
+#include "client/workload/launch_options.h"
+
+#define RECORD_VARIABLE "FLYLIGHT_DEPLOY"
+/* The option with the files and profiles of a Compose project (client/deploy/compose/project.h). */
+#define RECORD_COMPOSE "compose"
+/* The options that later deploys keep. */
+#define RECORD_OPTIONS                                                                             \
+    "command, entrypoint, port, health, worker, disk, open, arch, spread, stop-timeout, "          \
+    "stop-signal, sleep, health-cmd, health-header, health-interval, health-timeout, "             \
+    "health-start-period, health-retries, health-restart-after, publish, private, http2, "         \
+    "build-target, pid1"
+
+bool record_keeps(const char *option);
+/* Adds an option; `value` is NULL for a flag. Calls command_usage unless the text is UTF-8. */
+void record_set(json_t *options, const char *option, const char *value);
+void record_set_command(json_t *options, char *const *words, size_t count);
+/* The same by the key of a launch option, if it is one that is kept. */
+void record_note(json_t *options, int key, const char *value);
+/* Acts as if the options were on the command line. Borrows their values. */
+void record_apply(json_t *options, struct launch_input *input, struct command *command);
+/* Appends "--port 3000" and so on to the array `lines`. */
+void record_describe(json_t *options, json_t *lines);
+
+/* The caller frees it. NULL: the release has none. */
+json_t *record_read(const struct variables *variables);
+/* `repository` is "" unless the origin is a git checkout. `processes` is an array of the release's
+ * process names, with the main process first. */
+void record_write(struct variables *variables, json_t *options, const char *origin,
+                  const char *repository, json_t *processes);
+/* The options of a release without a record: whatever `detected`, from the app's files, does not
+ * explain. The command of an image is left out. The caller frees them. */
+json_t *record_infer(const Fly__V1__Workload *workload, const struct app *detected);
+
+/* An array of words as a shell reads it. The caller frees the text. */
+char *record_shell_text(const json_t *words);
+
+#endif

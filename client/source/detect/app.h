@@ -1,0 +1,130 @@
+/*
+ * app - how the program of a folder is started, as the files in it say (docs/guides/DEPLOY.md has
+ * the order in which they are looked at).
+ *
+ * `flyrpc deploy` asks for no file of its own: most folders tell already.
+ */
+#ifndef FLY_CLIENT_SOURCE_DETECT_APP_H
+#define FLY_CLIENT_SOURCE_DETECT_APP_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "fly/v1/apps.pb-c.h"
+#include "proto/base/status.h"
+#include "proto/model/placement.h"
+#include "proto/model/ports/published.h"
+
+enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
+enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
+
+enum { APP_PROCESSES_MAX = 32, APP_PROCESS_NAME_SIZE = 33 };
+#define APP_RELEASE_PROCESS "release" /* the name under which hosts store the release command */
+
+enum app_kind {
+    APP_UNKNOWN,
+    APP_PROGRAM, /* `start` */
+    APP_SITE,    /* the files of `site` */
+    APP_IMAGE,   /* `image` */
+    APP_BUILD,   /* an image that is made from `build` */
+};
+
+/* The details of a check in fly.toml; 0 or NULL: not given. */
+struct app_check {
+    int64_t interval_ms;
+    int64_t timeout_ms;
+    int64_t grace_period_ms;
+    json_t *headers; /* "Name: value" */
+};
+
+struct app {
+    enum app_kind kind;
+    char why[APP_WORD_SIZE];       /* "package.json: scripts.start" */
+    char start[APP_TEXT_SIZE];     /* for a shell, in the folder; in place of an image's CMD */
+    char npm[APP_TEXT_SIZE];       /* likewise, once before it: installs its packages; "": none */
+    char build_npm[APP_TEXT_SIZE]; /* then makes of them what runs; "": that is there */
+    char pip[APP_TEXT_SIZE];       /* the same of Python's */
+    char release[APP_TEXT_SIZE];   /* likewise, once before a new release takes over; "": nothing */
+    char site[APP_WORD_SIZE];      /* below the folder; "": that itself */
+    char image[APP_WORD_SIZE];
+    char build[APP_WORD_SIZE]; /* a Dockerfile below the folder */
+
+    char exports[APP_WORD_SIZE * 4]; /* shell commands that set variables before `start` */
+    bool installs_own;               /* the installation reads source files, so it is not cached */
+    bool single_page;                /* a built site answers unknown paths with index.html */
+    const char *dockerfile;          /* of a refused app: one to start from; NULL: none */
+
+    char name[FLY_NAME_SIZE]; /* what follows is "" or 0 where nobody said */
+    char region[8];
+    char health[APP_WORD_SIZE]; /* "/path" */
+    struct app_check check;
+    uint32_t port;
+    struct published published;
+    bool raw_port; /* `port` belongs to a published service without the handler http */
+    bool unpublished;
+    bool http2;
+    uint32_t cores;
+    uint32_t millicores; /* that it reserves; 0: it shares the CPU */
+    uint64_t memory_bytes;
+    uint32_t count;
+    uint32_t sleep_ms;
+    bool protects; /* `protect` is true; at most one of these two is set */
+    bool declines_protection;
+    Fly__V1__AppPublic public_ports; /* the key `public` */
+    char kill_timeout[32];           /* as fly.toml has them */
+    char kill_signal[32];
+    const char *command;         /* input: the command after --, as shell text; NULL: none */
+    char process[FLY_NAME_SIZE]; /* a declared process with that command, other than the web one */
+    char main[APP_PROCESS_NAME_SIZE]; /* the declared name of the main process; "": none */
+    /* The other processes by name. Each may have "command", "image", "count", "cores" and
+     * "memory_bytes". Empty if `command` is set. */
+    json_t *processes;
+    /* Inputs for reading the files again, once `processes` is known; NULL: not given. */
+    const json_t *others; /* that result: tables for these processes do not apply to the main one */
+    const char *wanted;   /* read the size and volumes of this process instead */
+    bool worker;          /* it answers no requests */
+    /* Keys of [build], each as {"value", "place"}: args, build-target, ignorefile. May be NULL. */
+    json_t *build_settings;
+    bool release_uses_entrypoint; /* `release` comes from a fly.toml */
+    json_t *env;                  /* texts by name */
+    json_t *cron;                 /* by name: "TIMES\nCOMMAND" */
+    json_t *mounts;               /* of volumes: "NAME:/PATH:SIZE" */
+    json_t *notes;                /* "fly.toml:12: …": what is not as the files want it */
+    /* Where a setting is written, such as "fly.toml:12: internal_port". The key is the option that
+     * overrides the setting, "env NAME" or "process NAME". */
+    json_t *places;
+};
+
+void app_init(struct app *app);
+void app_fini(struct app *app);
+
+/* INVALID_ARGUMENT: a file is wrong, "fly.toml:12: …"; NOT_FOUND: nothing says how to start it. */
+enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error);
+/* Adds notes about the configuration files in the directory that app_find does not read. */
+void app_note_other_files(struct app *app, const char *folder);
+
+/* The start command that versions before 0.14.0 detected for Django. */
+#define APP_OLD_DJANGO_START "python3 manage.py runserver --noreload 0.0.0.0:$PORT"
+
+/* Where in its folder an app has the packages of Python. */
+#define APP_PYTHON_PACKAGES ".packages"
+/* Its package manager, and the warnings of its installation. */
+#define APP_TOOLS ".flylight-tools"
+#define APP_WARNINGS APP_TOOLS "/warnings"
+
+/* Whether packages are installed, or anything is built, before the app starts. */
+bool app_has_steps(const struct app *app);
+
+/* What a shell runs in a new VM: copies the folder to its disk, installs the packages there unless
+ * they are in it, and becomes the program, or another one that is told behind the script. */
+enum { APP_SCRIPT_SIZE = 6 * APP_TEXT_SIZE };
+void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT_SIZE]);
+/* The start command in a script of this or an earlier version; NULL: it is no such script. */
+const char *app_script_command(const char *script);
+/* What stands before a command that runs beside the program, in a VM where that does. */
+void app_script_beside(char out[static APP_SCRIPT_SIZE]);
+/* The middle of it: " && npm ci …". */
+void app_script_install(const struct app *app, char out[static APP_SCRIPT_SIZE]);
+
+#endif

@@ -1,0 +1,87 @@
+/* detect - recognizes an app's language and framework, and writes the shell steps that build it. */
+#ifndef FLY_CLIENT_SOURCE_DETECT_DETECT_H
+#define FLY_CLIENT_SOURCE_DETECT_DETECT_H
+
+#include <stddef.h>
+
+#include "client/source/detect/app_parts.h"
+
+/* A step is a subshell in the app's directory. Its downloads and temporary files go to the disk,
+ * outside that directory, and are removed afterwards. */
+#define STEP_BEGIN                                                                                 \
+    "(mkdir -p /data/.build " APP_TOOLS "/bin && export TMPDIR=/data/.build "                      \
+    "XDG_CACHE_HOME=/data/.build XDG_DATA_HOME=/data/.build npm_config_cache=/data/.build/npm "    \
+    "PATH=\"$PWD/" APP_TOOLS "/bin:$PATH\" && "                                                    \
+    "run() { echo \"+ $*\" >&2; \"$@\"; } && "                                                     \
+    "need() { command -v $1 >/dev/null || { echo \"the host has no $1: install the package $2 on " \
+    "the hosts, or add a Dockerfile\" >&2; false; }; } && "
+#define STEP_END " && rm -rf /data/.build)"
+/* Follows a command whose output is a warning. A deploy from the cache repeats the warning. */
+#define STEP_WARN " | tee -a " APP_WARNINGS " >&2"
+
+#define PYTHON_PIP_TARGET                                                                          \
+    "run python3 -m pip install --no-cache-dir --disable-pip-version-check "                       \
+    "--root-user-action=ignore --target "
+
+/* Appends a step to app->build_npm. */
+void detect_add_build(struct app *app, const char *commands);
+/* Writes `text` as one shell word. False: it does not fit. */
+bool detect_quote(const char *text, char *out, size_t max);
+/* Whether the file exists and contains `text`. */
+bool detect_contains(const char *folder, const char *name, const char *text);
+
+/* *package is NULL if there is no package.json. The caller frees it. */
+enum fly_status node_read(const char *folder, json_t **package, struct fly_error *error);
+bool node_depends_on(const json_t *package, const char *name);
+/* NULL: the script is missing or empty. */
+const char *node_script(const json_t *package, const char *name);
+/* Takes scripts.start, unless that is a development server. NOT_FOUND: it is one, and there is no
+ * build to deploy instead. */
+enum fly_status node_find_start(struct app *app, const char *folder, const json_t *package,
+                                struct fly_error *error);
+/* Takes `main`, or a file with a usual name. */
+void node_find_file(struct app *app, const char *folder, const json_t *package);
+/* Writes the steps that install and build, once the start command is known. */
+enum fly_status node_find_steps(struct app *app, const char *folder, const json_t *package,
+                                struct fly_error *error);
+
+/* These two return NOT_FOUND, with the cause, for a project that cannot run here. */
+enum fly_status frontend_find(struct app *app, const char *folder, const json_t *package,
+                              struct fly_error *error);
+enum fly_status go_find(struct app *app, const char *folder, struct fly_error *error);
+/* Takes a site generator's output as a site, or a bundler's as a single-page app. */
+void frontend_find_bundler(struct app *app, const json_t *package);
+
+struct python_lock {
+    const char *name;
+    const char *manifest;             /* the file that lists the dependencies */
+    const char *install;              /* shell commands for a step */
+    const char *install_with_project; /* these also install the app itself as a package */
+};
+/* NULL: no lock file applies. Each lock file that is not used gets a note. */
+const struct python_lock *python_choose_lock(struct app *app, const char *folder,
+                                             bool has_requirements);
+
+/* Starts a Django project with DEBUG off. `needs` is the text that lists its dependencies. */
+void python_start_django(struct app *app, const char *needs);
+/* Takes a Python file with a usual name. NOT_FOUND: the file starts a debugger. */
+enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error);
+/* Whether the Python code starts a server with a call such as app.run(debug=True). */
+bool python_starts_debugger(const char *text);
+/* NOT_FOUND: the settings that manage.py names set DEBUG = True. */
+enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
+                                           struct fly_error *error);
+
+/* NOT_FOUND: the directory is the source of a site generator. */
+enum fly_status site_source_refuse_generator(struct app *app, const char *folder,
+                                             struct fly_error *error);
+/* NOT_FOUND: the directory contains a Compose file, at any depth. */
+enum fly_status site_source_refuse_compose(const char *folder, struct fly_error *error);
+
+/* NOT_FOUND, with app->dockerfile set: the app needs a language that Flylight does not build. */
+enum fly_status languages_refuse(struct app *app, const char *folder, struct fly_error *error);
+/* NOT_FOUND: the directory of a static site contains a page that a server must execute. */
+enum fly_status languages_check_site(struct app *app, const char *directory,
+                                     struct fly_error *error);
+
+#endif

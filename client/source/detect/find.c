@@ -1,0 +1,340 @@
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+
+/* Reads a manifest in TOML; NOT_FOUND: there is none. */
+static enum fly_status read_toml(struct app_file *file, const char *folder, const char *name)
+{
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error why = {0};
+
+    FLY_CHECK(text != NULL);
+    file->name = name;
+    enum fly_status status = app_read(folder, name, text, file->error);
+    if (status == FLY_OK && toml_read(&file->toml, text, &why) != FLY_OK) {
+        status = fly_error_set(file->error, FLY_INVALID_ARGUMENT, "%s:%s", name, why.text);
+    } else if (status == FLY_OK && file->toml.nul_line != 0) {
+        status = app_refuse(file, file->toml.nul_line, "a setting cannot contain \\u0000");
+        toml_fini(&file->toml);
+    }
+    free(text);
+    return status;
+}
+
+static bool has_release_command(const struct app_file *file)
+{
+    return json_object_get(json_object_get(file->toml.root, "deploy"), "release_command") != NULL;
+}
+
+/* flylight.toml takes the place of fly.toml, whose release command must not be lost unnoticed. */
+static enum fly_status check_hidden_release(const char *folder, struct fly_error *error)
+{
+    struct fly_error ignored = {0};
+    struct app_file file = {.error = &ignored};
+
+    if (read_toml(&file, folder, "fly.toml") != FLY_OK) {
+        return FLY_OK;
+    }
+    const bool hidden = has_release_command(&file);
+    toml_fini(&file.toml);
+    return hidden ? fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                  "fly.toml has a release_command, but only flylight.toml is read: "
+                                  "copy it to [deploy] there, or set it to \"\" there")
+                  : FLY_OK;
+}
+
+static enum fly_status find_fly(struct app *app, const char *folder, struct fly_error *error)
+{
+    struct app_file file = {.app = app, .error = error};
+    enum fly_status status = read_toml(&file, folder, "flylight.toml");
+    const bool may_hide = status == FLY_OK && !has_release_command(&file);
+
+    status = status == FLY_NOT_FOUND ? read_toml(&file, folder, "fly.toml") : status;
+    if (status == FLY_OK) {
+        status = fly_toml_read(&file);
+        toml_fini(&file.toml);
+    }
+    if (status == FLY_OK && may_hide && app->release[0] == '\0') {
+        status = check_hidden_release(folder, error);
+    }
+    if (status == FLY_OK && app->kind == APP_PROGRAM && app_has(folder, "Dockerfile")) {
+        app->kind = APP_BUILD; /* its processes run there */
+        (void)snprintf(app->build, sizeof app->build, "Dockerfile");
+    }
+    return status;
+}
+
+static enum fly_status find_site(struct app *app, const char *folder, struct fly_error *error)
+{
+    static const char *const folders[] = {"", "public", "dist"};
+    char *text = calloc(1, APP_FILE_MAX);
+    char page[APP_WORD_SIZE];
+
+    FLY_CHECK(text != NULL);
+    enum fly_status status = app_read(folder, "Staticfile", text, error);
+    if (status == FLY_OK) {
+        const char *line = strstr(text, "\nroot:");
+        const char *root = strncmp(text, "root:", 5) == 0 ? text : line != NULL ? line + 1 : NULL;
+        app->kind = APP_SITE;
+        (void)snprintf(app->why, sizeof app->why, "Staticfile");
+        if (root != NULL) {
+            root += 5 + strspn(root + 5, " \t");
+            (void)snprintf(app->site, sizeof app->site, "%.*s", (int)strcspn(root, " \t\r\n"),
+                           root);
+        }
+    }
+    free(text);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(folders) && app->kind == APP_UNKNOWN; i++) {
+        (void)snprintf(page, sizeof page, "%s%sindex.html", folders[i], i > 0 ? "/" : "");
+        if (app_has(folder, page)) {
+            app->kind = APP_SITE;
+            (void)snprintf(app->why, sizeof app->why, "%s", page);
+            (void)snprintf(app->site, sizeof app->site, "%s", folders[i]);
+        }
+    }
+    return status == FLY_NOT_FOUND ? FLY_OK : status;
+}
+
+/* Kraken's file, with what it did for each language. */
+static enum fly_status find_shipwreck(struct app *app, const char *folder, struct fly_error *error)
+{
+    struct app_file file = {.app = app, .error = error};
+    char lang[APP_WORD_SIZE];
+    enum fly_status status = read_toml(&file, folder, "shipwreck.toml");
+
+    if (status != FLY_OK) {
+        return status;
+    }
+    status = shipwreck_toml_read(&file, lang);
+    toml_fini(&file.toml);
+    if (status == FLY_OK && app->kind == APP_UNKNOWN && strcmp(lang, "static") == 0) {
+        status = find_site(app, folder, error);
+        if (app->kind == APP_UNKNOWN) { /* `deploy` will say that it has no page */
+            app->kind = APP_SITE;
+            (void)snprintf(app->why, sizeof app->why, "%s: config.lang", file.name);
+        }
+    }
+    return status;
+}
+
+static enum fly_status find_procfile(struct app *app, const char *folder, struct fly_error *error)
+{
+    struct app_file file = {.app = app, .name = "Procfile", .error = error};
+    char *text = malloc(APP_FILE_MAX);
+
+    FLY_CHECK(text != NULL);
+    enum fly_status status = app_read(folder, "Procfile", text, error);
+    status = status == FLY_OK ? procfile_read(&file, text) : status;
+    free(text);
+    return status;
+}
+
+static enum fly_status find_dockerfile(struct app *app, const char *folder)
+{
+    if (!app_has(folder, "Dockerfile")) {
+        return FLY_NOT_FOUND;
+    }
+    app->kind = APP_BUILD;
+    (void)snprintf(app->why, sizeof app->why, "Dockerfile");
+    (void)snprintf(app->build, sizeof app->build, "Dockerfile");
+    return FLY_OK;
+}
+
+/* As in an archive that was made with a prefix. */
+static bool has_only_a_subdirectory(const char *folder)
+{
+    DIR *dir = opendir(folder);
+    size_t directories = 0;
+    size_t others = 0;
+
+    if (dir == NULL) {
+        return false;
+    }
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        if (entry->d_name[0] != '.') {
+            directories += entry->d_type == DT_DIR;
+            others += entry->d_type != DT_DIR;
+        }
+    }
+    (void)closedir(dir);
+    return directories == 1 && others == 0;
+}
+
+/* Files of other platforms that nothing here reads, and what does instead. */
+static enum fly_status say_nothing_found(const char *folder, struct fly_error *error)
+{
+    static const char *const others[] = {"captain-definition", "config/deploy.yml"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
+        if (app_has(folder, others[i])) {
+            return fly_error_set(error, FLY_NOT_FOUND,
+                                 "%s is not supported: add a Procfile with a line such as web: "
+                                 "python3 app.py, or deploy the app's image by name",
+                                 others[i]);
+        }
+    }
+    if (has_only_a_subdirectory(folder)) {
+        return fly_error_set(error, FLY_NOT_FOUND,
+                             "cannot detect a start command: the app's files must be at the top "
+                             "level of the directory or archive, not in a subdirectory");
+    }
+    return fly_error_set(error, FLY_NOT_FOUND,
+                         "cannot detect a start command: give the command after --, or add a "
+                         "Procfile with a line such as web: ./server");
+}
+
+/* Whether the directory is a server whose start command was not found, rather than a site. */
+static bool is_server(const char *folder, const json_t *package)
+{
+    static const char *const servers[] = {"express", "fastify", "koa", "hono", "@nestjs/core"};
+    static const char *const python[] = {"lask", "jango", "fastapi", "FastAPI"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
+        if (json_object_get(json_object_get(package, "dependencies"), servers[i]) != NULL) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(python); i++) {
+        if (detect_contains(folder, "requirements.txt", python[i]) ||
+            detect_contains(folder, "pyproject.toml", python[i]) ||
+            detect_contains(folder, "Pipfile", python[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A server's framework comes before the tools that only build its assets. */
+static enum fly_status find_start(struct app *app, const char *folder, const json_t *package,
+                                  struct fly_error *error)
+{
+    const bool declared_site = app_has(folder, "Staticfile");
+    const bool server = !declared_site && is_server(folder, package);
+
+    const enum fly_status started = node_find_start(app, folder, package, error);
+    enum fly_status status = python_find(app, folder, error);
+    status = status == FLY_OK && app->kind == APP_UNKNOWN ? started : status;
+    if (status == FLY_OK && !declared_site) {
+        status = go_find(app, folder, error);
+    }
+    status = status == FLY_OK ? frontend_find(app, folder, package, error) : status;
+    if (status == FLY_OK && !declared_site && app->command == NULL &&
+        (app->kind != APP_UNKNOWN || !(server || app_has(folder, "server.js") ||
+                                       app_has(folder, "app.py") || app_has(folder, "main.py")))) {
+        status = languages_refuse(app, folder, error);
+    }
+    if (status != FLY_OK) {
+        return status;
+    }
+    if (!server && !declared_site && !app_has(folder, "server.js")) {
+        frontend_find_bundler(app, package);
+    }
+    node_find_file(app, folder, package);
+    if (python_find_file(app, folder, error) != FLY_OK) {
+        return FLY_NOT_FOUND;
+    }
+    if (app->kind == APP_UNKNOWN && !declared_site && node_depends_on(package, "@types/bun")) {
+        app->dockerfile = "FROM oven/bun:1\nWORKDIR /app\nCOPY . .\nRUN bun install\n"
+                          "CMD [\"bun\", \"run\", \"src/index.ts\"]\n";
+        return fly_error_set(error, FLY_NOT_FOUND, "package.json: Bun apps need a Dockerfile");
+    }
+    return app->kind == APP_UNKNOWN && !server ? find_site(app, folder, error) : FLY_OK;
+}
+
+/* An index.html alone does not say that all files beside it are public. A Staticfile does. */
+static enum fly_status find_start_or_refuse(struct app *app, const char *folder,
+                                            const json_t *package, struct fly_error *error)
+{
+    const enum fly_status status = find_start(app, folder, package, error);
+    const bool builds =
+        node_script(package, "build") != NULL || node_script(package, "heroku-postbuild") != NULL;
+    const bool guessed =
+        status == FLY_OK && app->kind == APP_SITE && !builds && strcmp(app->why, "index.html") == 0;
+    const bool nothing = app->kind == APP_UNKNOWN &&
+                         (status == FLY_OK || (status == FLY_NOT_FOUND && app->dockerfile != NULL &&
+                                               app_has(folder, "_config.yml")));
+
+    if ((guessed || nothing) && site_source_refuse_generator(app, folder, error) != FLY_OK) {
+        app->kind = APP_UNKNOWN;
+        return FLY_NOT_FOUND;
+    }
+    if (guessed && site_source_refuse_compose(folder, error) != FLY_OK) {
+        app->kind = APP_UNKNOWN;
+        return FLY_NOT_FOUND;
+    }
+    return status;
+}
+
+static enum fly_status find_language(struct app *app, const char *folder, struct fly_error *error)
+{
+    char later[APP_TEXT_SIZE];
+    json_t *package = NULL;
+    enum fly_status status = node_read(folder, &package, error);
+    const enum fly_status found =
+        status == FLY_OK ? find_start_or_refuse(app, folder, package, error) : status;
+
+    if (found != FLY_OK && found != FLY_NOT_FOUND) {
+        json_decref(package);
+        return found;
+    }
+    /* assets are built before the server that embeds or collects them */
+    (void)fly_copy_string(later, sizeof later, app->build_npm);
+    app->build_npm[0] = '\0';
+    status = node_find_steps(app, folder, package, error);
+    const size_t size = strlen(app->build_npm);
+    FLY_CHECK((size_t)snprintf(app->build_npm + size, sizeof app->build_npm - size, "%s%s",
+                               size > 0 && later[0] != '\0' ? " && " : "",
+                               later) < sizeof app->build_npm - size);
+    json_decref(package);
+    return status == FLY_OK ? found : status;
+}
+
+static enum fly_status check_site(struct app *app, const char *folder, struct fly_error *error)
+{
+    char directory[PATH_MAX];
+
+    if (app_leaves(folder, app->site)) {
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "%.64s refers to the directory %.200s, which is not in the app's directory", app->why,
+            app->site);
+    }
+    if (app->build_npm[0] != '\0') { /* the build's output is checked instead */
+        return FLY_OK;
+    }
+    app->npm[0] = app->pip[0] = '\0';
+    (void)snprintf(directory, sizeof directory, "%s/%s", folder, app->site);
+    return languages_check_site(app, directory, error);
+}
+
+enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error)
+{
+    enum fly_status status = find_fly(app, folder, error);
+
+    status = status == FLY_NOT_FOUND ? find_shipwreck(app, folder, error) : status;
+    status = status == FLY_NOT_FOUND ? FLY_OK : status;
+    if (status == FLY_OK && app->kind == APP_UNKNOWN) {
+        status = find_dockerfile(app, folder);
+    }
+    if (status == FLY_OK || status == FLY_NOT_FOUND) { /* its release command always counts */
+        status = find_procfile(app, folder, error);
+        status = status == FLY_NOT_FOUND ? FLY_OK : status;
+    }
+    if (status == FLY_OK && app->kind != APP_IMAGE && app->kind != APP_BUILD) {
+        status = find_language(app, folder, error);
+    }
+    if (status == FLY_OK && app->kind == APP_SITE) {
+        status = check_site(app, folder, error);
+    }
+    if (status == FLY_NOT_FOUND) { /* only a command after -- can start it */
+        app->kind = APP_UNKNOWN;
+    }
+    status = status == FLY_OK ? app_check_processes(app, error) : status;
+    return status == FLY_OK && app->kind == APP_UNKNOWN ? say_nothing_found(folder, error) : status;
+}

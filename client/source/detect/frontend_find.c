@@ -1,0 +1,126 @@
+/* frontend_find - decides whether a web framework's build is a static site or a server. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "proto/base/check.h"
+
+static void take_site(struct app *app, const char *framework)
+{
+    app->kind = APP_SITE;
+    (void)snprintf(app->why, sizeof app->why, "package.json: %s", framework);
+}
+
+static bool config_contains(const char *folder, const char *stem, const char *text)
+{
+    static const char *const endings[] = {"js", "mjs", "ts", "mts", "cjs"};
+    char name[APP_WORD_SIZE];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(endings); i++) {
+        (void)snprintf(name, sizeof name, "%s.config.%s", stem, endings[i]);
+        if (detect_contains(folder, name, text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Refuses an adapter that builds for another platform. */
+static enum fly_status check_adapter(const json_t *package, const char *prefix,
+                                     struct fly_error *error)
+{
+    static const char *const platforms[] = {"vercel", "netlify", "cloudflare", "deno"};
+    char name[APP_WORD_SIZE];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(platforms); i++) {
+        (void)snprintf(name, sizeof name, "%s%s", prefix, platforms[i]);
+        if (node_depends_on(package, name)) {
+            return fly_error_set(error, FLY_NOT_FOUND,
+                                 "package.json: %.60s builds for another platform: use %snode",
+                                 name, prefix);
+        }
+    }
+    return FLY_OK;
+}
+
+static bool uses_svelte_adapter(const char *folder, const json_t *package, const char *adapter)
+{
+    return node_depends_on(package, adapter) &&
+           (config_contains(folder, "svelte", adapter) || config_contains(folder, "vite", adapter));
+}
+
+static enum fly_status find_sveltekit(struct app *app, const char *folder, const json_t *package,
+                                      struct fly_error *error)
+{
+    if (uses_svelte_adapter(folder, package, "@sveltejs/adapter-static")) {
+        take_site(app, "SvelteKit");
+        app->single_page = config_contains(folder, "svelte", "index.html") ||
+                           config_contains(folder, "vite", "index.html");
+        return FLY_OK;
+    }
+    if (!uses_svelte_adapter(folder, package, "@sveltejs/adapter-node") &&
+        !uses_svelte_adapter(folder, package, "@sveltejs/adapter-auto")) {
+        return fly_error_set(error, FLY_NOT_FOUND,
+                             "SvelteKit needs @sveltejs/adapter-node, adapter-static or "
+                             "adapter-auto in its configuration and in package.json");
+    }
+    /* Without the header, SvelteKit assumes HTTPS and rejects forms that are sent over HTTP. */
+    app_start(app, "package.json: SvelteKit",
+              "PROTOCOL_HEADER=${PROTOCOL_HEADER-x-forwarded-proto} node build");
+    return FLY_OK;
+}
+
+enum fly_status frontend_find(struct app *app, const char *folder, const json_t *package,
+                              struct fly_error *error)
+{
+    const bool next = node_depends_on(package, "next");
+
+    if (node_script(package, "build") == NULL) {
+        return FLY_OK;
+    }
+    /* `next start` refuses an exported site */
+    if (next && (app->kind == APP_UNKNOWN || strcmp(app->start, "next start") == 0) &&
+        (config_contains(folder, "next", "output: 'export'") ||
+         config_contains(folder, "next", "output: \"export\""))) {
+        app->start[0] = '\0';
+        take_site(app, "Next.js");
+    }
+    if (app->kind != APP_UNKNOWN) {
+        return FLY_OK;
+    }
+    if (next) {
+        app_start(app, "package.json: Next.js", "next start");
+    } else if (node_depends_on(package, "nuxt")) {
+        app_start(app, "package.json: Nuxt", "node .output/server/index.mjs");
+    } else if (node_depends_on(package, "@sveltejs/kit")) {
+        return find_sveltekit(app, folder, package, error);
+    } else if (node_depends_on(package, "@astrojs/node")) {
+        app_start(app, "package.json: Astro", "HOST=0.0.0.0 node dist/server/entry.mjs");
+    } else if (node_depends_on(package, "astro")) {
+        if (check_adapter(package, "@astrojs/", error) != FLY_OK) {
+            return FLY_NOT_FOUND;
+        }
+        take_site(app, "Astro");
+    }
+    return FLY_OK;
+}
+
+void frontend_find_bundler(struct app *app, const json_t *package)
+{
+    static const char *const bundlers[] = {"vite",   "react-scripts", "@vue/cli-service",
+                                           "parcel", "@angular/cli",  "webpack-dev-server"};
+    static const char *const generators[] = {"@11ty/eleventy", "@docusaurus/core", "gatsby", "hexo",
+                                             "vitepress"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(generators) && app->kind == APP_UNKNOWN; i++) {
+        if (node_depends_on(package, generators[i]) && node_script(package, "build") != NULL) {
+            take_site(app, generators[i]);
+        }
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(bundlers) && app->kind == APP_UNKNOWN; i++) {
+        if (node_depends_on(package, bundlers[i]) && node_script(package, "build") != NULL) {
+            take_site(app, bundlers[i]);
+            app->single_page = true;
+        }
+    }
+}

@@ -1,0 +1,109 @@
+/* go_find - builds a Go module, and finds its main package. */
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "proto/base/check.h"
+
+#define GO_ENVIRONMENT                                                                             \
+    "export PATH=$PATH:/usr/local/go/bin GOPATH=/data/.build/go "                                  \
+    "GOFLAGS=\"-modcacherw -buildvcs=false $GOFLAGS\" && "
+
+static bool is_main_package(const char *folder, const char *package)
+{
+    char path[PATH_MAX];
+    bool found = false;
+
+    (void)snprintf(path, sizeof path, "%s/%s", folder, package);
+    DIR *dir = opendir(path);
+    for (const struct dirent *entry; dir != NULL && !found && (entry = readdir(dir)) != NULL;) {
+        const char *ending = strrchr(entry->d_name, '.');
+        found = ending != NULL && strcmp(ending, ".go") == 0 &&
+                detect_contains(path, entry->d_name, "\nfunc main()") &&
+                !detect_contains(path, entry->d_name, "go:build ignore");
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    return found;
+}
+
+/* The module's root, a command with a server's usual name, or the only command. */
+static bool find_main(const char *folder, char out[static APP_WORD_SIZE])
+{
+    static const char *const usual[] = {".", "./cmd/server", "./cmd/web", "./cmd/api", "./cmd"};
+    char path[PATH_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(usual); i++) {
+        if (is_main_package(folder, usual[i])) {
+            (void)snprintf(out, APP_WORD_SIZE, "%s", usual[i]);
+            return true;
+        }
+    }
+    (void)snprintf(path, sizeof path, "%s/cmd", folder);
+    DIR *dir = opendir(path);
+    for (const struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+        if (entry->d_name[0] != '.' && is_main_package(path, entry->d_name)) {
+            (void)snprintf(out, APP_WORD_SIZE, "./cmd/%s", entry->d_name);
+            count++;
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    return count == 1;
+}
+
+/* Installs all commands into bin/. A program that the user has built elsewhere stays as it is. */
+static void add_install(struct app *app, const char *folder, const char *command)
+{
+    const struct app_file file = {.app = app, .name = "go.mod"};
+    char program[APP_WORD_SIZE / 8];
+    char word[APP_WORD_SIZE];
+    char commands[APP_TEXT_SIZE];
+
+    (void)snprintf(program, sizeof program, "%.*s", (int)strcspn(command, " \t"), command);
+    if (strchr(program, '/') != NULL && strstr(program, "bin/") == NULL &&
+        app_has(folder, program)) {
+        app_note(&file, 0, "the module is not built, because %s already exists", program);
+        return;
+    }
+    FLY_CHECK(detect_quote(program, word, sizeof word));
+    (void)snprintf(commands, sizeof commands,
+                   "%sif ! command -v go >/dev/null && command -v %s >/dev/null; then "
+                   "echo 'warning: the module is not built, because the host has no go' >&2; else "
+                   "need go golang-go && export GOBIN=$PWD/bin && run go install ./... && "
+                   "for f in bin/*; do ln -sf ../../$f " APP_TOOLS "/bin; done; fi",
+                   GO_ENVIRONMENT, word);
+    detect_add_build(app, commands);
+}
+
+enum fly_status go_find(struct app *app, const char *folder, struct fly_error *error)
+{
+    const char *command = app->command != NULL ? app->command : app->start;
+    char package[APP_WORD_SIZE];
+    char word[APP_WORD_SIZE];
+    char commands[APP_TEXT_SIZE];
+
+    if (!app_has(folder, "go.mod") || app->kind == APP_SITE ||
+        strncmp(app->why, "package.json", strlen("package.json")) == 0) {
+        return FLY_OK;
+    }
+    if (command[0] != '\0') {
+        add_install(app, folder, command);
+        return FLY_OK;
+    }
+    if (!find_main(folder, package) || !detect_quote(package, word, sizeof word)) {
+        return fly_error_set(error, FLY_NOT_FOUND,
+                             "go.mod: cannot tell which main package to start: add a Procfile with "
+                             "a line such as web: bin/server");
+    }
+    (void)snprintf(commands, sizeof commands, "%sneed go golang-go && run go build -o bin/app %s",
+                   GO_ENVIRONMENT, word);
+    detect_add_build(app, commands);
+    app_start(app, "go.mod", "bin/app");
+    return FLY_OK;
+}

@@ -1,0 +1,248 @@
+/* node_steps - installs and builds a Node.js project with the project's own package manager. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "proto/base/check.h"
+
+enum { VERSION_SIZE = 64 };
+
+struct manager {
+    const char *name;
+    char version[VERSION_SIZE]; /* "": the host's npm */
+    bool locked;
+};
+
+/* Node.js trusts the host's certificate authorities only if it is told to. */
+#define NODE_ENVIRONMENT                                                                           \
+    "export NODE_EXTRA_CA_CERTS=${NODE_EXTRA_CA_CERTS:-/etc/ssl/certs/ca-certificates.crt} "       \
+    "npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false "               \
+    "YARN_NODE_LINKER=node-modules YARN_ENABLE_TELEMETRY=0 YARN_GLOBAL_FOLDER=/data/.build/yarn "  \
+    "NEXT_TELEMETRY_DISABLED=1 ASTRO_TELEMETRY_DISABLED=1 NUXT_TELEMETRY_DISABLED=1"
+
+/* Uses the semver library that npm brings. */
+static const char check_engines[] =
+    " && NODE_PATH=$(readlink -f $(command -v npm) | sed 's,/bin/[^/]*$,,')/node_modules node -e '"
+    "const want = require(\"./package.json\").engines.node; "
+    "if (!require(\"semver\").satisfies(process.version, want)) console.log(`warning: "
+    "package.json requires Node.js ${want}, but the host has ${process.version}`)'" STEP_WARN;
+
+static bool is_berry(const struct manager *m)
+{
+    return strcmp(m->name, "yarn") == 0 && strcmp(m->version, "1") != 0 &&
+           strncmp(m->version, "1.", 2) != 0;
+}
+
+/* The major version of pnpm that writes this lock file. */
+static const char *pnpm_version(const char *folder, const json_t *package)
+{
+    if (detect_contains(folder, "pnpm-lock.yaml", "lockfileVersion: 5")) {
+        return "7";
+    }
+    if (detect_contains(folder, "pnpm-lock.yaml", "lockfileVersion: '6")) {
+        return "8";
+    }
+    return app_has(folder, "pnpm-workspace.yaml") || json_object_get(package, "pnpm") != NULL ? "10"
+                                                                                              : "9";
+}
+
+static enum fly_status take_declared(struct manager *m, const char *declared,
+                                     struct fly_error *error)
+{
+    static const char *const names[] = {"npm", "pnpm", "yarn"};
+    const size_t name = strcspn(declared, "@");
+    const char *version = declared + name + (declared[name] == '@');
+    const size_t size = strspn(version, "0123456789.-abcdefghijklmnopqrstuvwxyz");
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        if (strlen(names[i]) == name && strncmp(declared, names[i], name) == 0 && size > 0 &&
+            size < VERSION_SIZE && (version[size] == '\0' || version[size] == '+')) {
+            m->name = names[i];
+            (void)snprintf(m->version, sizeof m->version, "%.*s", (int)size, version);
+            return FLY_OK;
+        }
+    }
+    return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                         "package.json: packageManager '%.60s' is not supported: use npm, pnpm or "
+                         "yarn with a version, such as pnpm@9.15.0, or add a Dockerfile",
+                         declared);
+}
+
+static enum fly_status find_manager(struct manager *m, const struct app_file *file,
+                                    const char *folder, const json_t *package)
+{
+    const char *declared = json_string_value(json_object_get(package, "packageManager"));
+    const char *const locks[][2] = {
+        {"pnpm", "pnpm-lock.yaml"}, {"npm", "package-lock.json"}, {"npm", "npm-shrinkwrap.json"},
+        {"yarn", "yarn.lock"},      {"bun", "bun.lock"},          {"bun", "bun.lockb"}};
+
+    *m = (struct manager){.name = "npm"};
+    if (declared != NULL) {
+        if (take_declared(m, declared, file->error) != FLY_OK) {
+            return FLY_INVALID_ARGUMENT;
+        }
+    } else if (app_has(folder, "package-lock.json")) {
+        m->name = "npm";
+    } else if (app_has(folder, "pnpm-lock.yaml") || app_has(folder, "pnpm-workspace.yaml")) {
+        m->name = "pnpm";
+        (void)snprintf(m->version, sizeof m->version, "%s", pnpm_version(folder, package));
+    } else if (app_has(folder, "yarn.lock")) {
+        const bool berry =
+            app_has(folder, ".yarnrc.yml") || detect_contains(folder, "yarn.lock", "\n__metadata:");
+        m->name = "yarn";
+        (void)snprintf(m->version, sizeof m->version, "%s", berry ? "4" : "1");
+    } else if (json_object_get(json_object_get(package, "engines"), "pnpm") != NULL) {
+        const char *range =
+            json_string_value(json_object_get(json_object_get(package, "engines"), "pnpm"));
+        const char *major = range != NULL ? strpbrk(range, "123456789") : NULL;
+        m->name = "pnpm";
+        (void)snprintf(m->version, sizeof m->version, "%.*s",
+                       major != NULL ? (int)strspn(major, "0123456789") : 1,
+                       major != NULL ? major : "9");
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(locks); i++) {
+        if (app_has(folder, locks[i][1]) && strcmp(locks[i][0], m->name) == 0) {
+            m->locked = true;
+        } else if (app_has(folder, locks[i][1])) {
+            app_note(file, 0, "%s is ignored, because %s installs the packages", locks[i][1],
+                     m->name);
+        }
+    }
+    return FLY_OK;
+}
+
+static const char *install_command(const struct manager *m, bool dev)
+{
+    static const char *const commands[][2][2] = {
+        {{"npm install --omit=dev", "npm install --include=dev"},
+         {"npm ci --omit=dev", "npm ci --include=dev"}},
+        {{"pnpm install --prod", "pnpm install --prod=false"},
+         {"pnpm install --frozen-lockfile --prod", "pnpm install --frozen-lockfile --prod=false"}},
+        {{"yarn install --production", "yarn install --production=false"},
+         {"yarn install --frozen-lockfile --production",
+          "yarn install --frozen-lockfile --production=false"}},
+        {{"yarn install", "yarn install"},
+         {"yarn install --immutable", "yarn install --immutable"}}};
+    const size_t row = m->name[0] == 'n' ? 0 : m->name[0] == 'p' ? 1 : is_berry(m) ? 3 : 2;
+
+    return commands[row][m->locked][dev];
+}
+
+static bool has_lifecycle_script(const char *folder, const json_t *package)
+{
+    static const char *const names[] = {"preinstall", "install", "postinstall", "prepublish",
+                                        "preprepare", "prepare", "postprepare", "dependencies"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        if (node_script(package, names[i]) != NULL) {
+            return true;
+        }
+    }
+    return app_has(folder, "binding.gyp");
+}
+
+/* Whether the installation reads any of the app's files other than its manifests. */
+static bool reads_own_files(const char *folder, const json_t *package)
+{
+    static const char *const keys[] = {"dependencies",
+                                       "devDependencies",
+                                       "optionalDependencies",
+                                       "peerDependencies",
+                                       "overrides",
+                                       "resolutions",
+                                       "pnpm"};
+    static const char *const signs[] = {"file:", "link:", "portal:", "patch",
+                                        ":\".",  ":\"/",  ".tgz",    ".tar"};
+    bool own = app_has(folder, ".pnpmfile.cjs") || app_has(folder, ".yarnrc.yml") ||
+               app_has(folder, ".yarnrc");
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(keys); i++) {
+        char *text = json_dumps(json_object_get(package, keys[i]), JSON_COMPACT);
+        for (size_t k = 0; text != NULL && k < FLY_ARRAY_COUNT(signs); k++) {
+            own = own || strstr(text, signs[k]) != NULL;
+        }
+        free(text);
+    }
+    return own;
+}
+
+/* As in "start": "tsx server.ts". */
+static bool starts_with_dev_package(const struct app *app, const json_t *package)
+{
+    const char *name = NULL;
+    const json_t *version = NULL;
+
+    json_object_foreach(json_object_get(package, "devDependencies"), name, version)
+    {
+        if (strstr(app->start, name) != NULL || strstr(app->release, name) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_build(struct app *app, const struct manager *m, const json_t *package,
+                      const char *script)
+{
+    /* With this variable, SvelteKit's default adapter builds a server for Node.js. */
+    const bool automatic = node_depends_on(package, "@sveltejs/adapter-auto");
+    char commands[APP_TEXT_SIZE];
+
+    (void)snprintf(commands, sizeof commands, "%s%s && run %s run %s && rm -rf .next/cache",
+                   NODE_ENVIRONMENT, automatic ? " GCP_BUILDPACKS=1" : "", m->name, script);
+    detect_add_build(app, commands);
+}
+
+enum fly_status node_find_steps(struct app *app, const char *folder, const json_t *package,
+                                struct fly_error *error)
+{
+    const struct app_file file = {.app = app, .name = "package.json", .error = error};
+    const char *build = node_script(package, "heroku-postbuild") != NULL ? "heroku-postbuild"
+                        : node_script(package, "build") != NULL          ? "build"
+                                                                         : NULL;
+    const bool workspaces =
+        json_object_get(package, "workspaces") != NULL || app_has(folder, "pnpm-workspace.yaml");
+    const bool dev = build != NULL || workspaces || has_lifecycle_script(folder, package);
+    const bool tools = starts_with_dev_package(app, package);
+    const bool installs = dev || tools ||
+                          json_object_size(json_object_get(package, "dependencies")) > 0 ||
+                          json_object_size(json_object_get(package, "optionalDependencies")) > 0;
+    const bool engines =
+        json_is_string(json_object_get(json_object_get(package, "engines"), "node"));
+    char fetch[APP_WORD_SIZE] = "";
+    struct manager m;
+
+    if (app->kind == APP_SITE && build == NULL) {
+        return FLY_OK;
+    }
+    if (!installs) {
+        if (engines && !app_has(folder, "node_modules")) {
+            (void)snprintf(app->npm, sizeof app->npm,
+                           "%s{ ! command -v npm >/dev/null || { :%s; }; }%s", STEP_BEGIN,
+                           check_engines, STEP_END);
+        }
+        return FLY_OK;
+    }
+    if (!workspaces && detect_contains(folder, "package.json", "\"workspace:")) {
+        return app_refuse(&file, 0,
+                          "the app depends on other packages of its workspace: deploy the "
+                          "workspace's root directory, with a Procfile that starts the app");
+    }
+    if (find_manager(&m, &file, folder, package) != FLY_OK) {
+        return FLY_INVALID_ARGUMENT;
+    }
+    if (m.version[0] != '\0') {
+        (void)snprintf(fetch, sizeof fetch,
+                       " && run npm install --global --prefix " APP_TOOLS " %s@%s && hash -r",
+                       is_berry(&m) ? "@yarnpkg/cli-dist" : m.name, m.version);
+    }
+    (void)snprintf(app->npm, sizeof app->npm, "%sneed npm npm && %s%s%s && run %s%s", STEP_BEGIN,
+                   NODE_ENVIRONMENT, engines ? check_engines : "", fetch,
+                   install_command(&m, dev || tools), STEP_END);
+    app->installs_own = app->installs_own || dev || reads_own_files(folder, package);
+    if (build != NULL) {
+        add_build(app, &m, package, build);
+    }
+    return FLY_OK;
+}

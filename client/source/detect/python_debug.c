@@ -1,0 +1,172 @@
+/* python_debug - keeps the debug pages of Python apps, which show their source, from visitors. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "proto/base/check.h"
+
+/* The size of a call's arguments, which begin at `text`. */
+static size_t arguments_size(const char *text)
+{
+    size_t size = 0;
+
+    for (int depth = 1; text[size] != '\0'; size++) {
+        depth += (text[size] == '(') - (text[size] == ')');
+        if (depth == 0) {
+            break;
+        }
+    }
+    return size;
+}
+
+/* Only the literal False is known to turn the debugger off. */
+static bool passes_debug(const char *arguments)
+{
+    const char *end = arguments + arguments_size(arguments);
+
+    for (const char *at = strstr(arguments, "debug"); at != NULL && at < end;
+         at = strstr(at + 1, "debug")) {
+        const char *sign = at + strspn(at, "debuggr ");
+        if (*sign == '=' && strncmp(sign + 1 + strspn(sign + 1, " "), "False", 5) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool python_starts_debugger(const char *text)
+{
+    static const char *const calls[] = {"run(", "run_server(", "run_simple("};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(calls); i++) {
+        for (const char *at = strstr(text, calls[i]); at != NULL; at = strstr(at + 1, calls[i])) {
+            const char *line = at;
+            while (line > text && line[-1] != '\n') {
+                line--;
+            }
+            const size_t size = (size_t)(at - line);
+            if (memchr(line, '#', size) == NULL && memmem(line, size, "asyncio.", 8) == NULL &&
+                memmem(line, size, "def ", 4) == NULL && passes_debug(at + strlen(calls[i]))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* "shop/settings.py" for the module shop.settings. False: manage.py names no module. */
+static bool find_settings(const struct app *app, const char *manage, char out[static APP_WORD_SIZE])
+{
+    static const char variable[] = "DJANGO_SETTINGS_MODULE";
+    const char *module = json_string_value(json_object_get(app->env, variable));
+    const char *at = strstr(manage, variable);
+
+    if (module == NULL && at == NULL) {
+        return false;
+    }
+    if (module == NULL) {
+        module = at + strlen(variable) + strspn(at + strlen(variable), "'\", \r\n]=");
+    }
+    const size_t size = strcspn(module, "'\"\n");
+    (void)snprintf(out, APP_WORD_SIZE, "%.*s.py", (int)(size < 200 ? size : 200), module);
+    for (char *dot = strchr(out, '.'); dot != strrchr(out, '.'); dot = strchr(dot, '.')) {
+        *dot = '/';
+    }
+    return true;
+}
+
+/* Whether the last assignment to DEBUG is an unconditional True. */
+static bool sets_debug(const char *settings)
+{
+    bool on = false;
+
+    for (const char *line = settings; *line != '\0'; line += strcspn(line, "\n")) {
+        line += strspn(line, "\n");
+        const char *name = line + strspn(line, " \t");
+        if (strncmp(name, "DEBUG", 5) == 0 && name[5 + strspn(name + 5, " ")] == '=') {
+            const char *value = name + 5 + strspn(name + 5, " =");
+            on = name == line && strncmp(value, "True", 4) == 0 &&
+                 strchr("#\r\n", value[4 + strspn(value + 4, " \t")]) != NULL;
+        }
+    }
+    return on;
+}
+
+enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
+                                           struct fly_error *error)
+{
+    char *text = malloc(APP_FILE_MAX);
+    char settings[APP_WORD_SIZE];
+    struct fly_error ignored = {0};
+
+    FLY_CHECK(text != NULL);
+    const bool debug = app_read(folder, "manage.py", text, &ignored) == FLY_OK &&
+                       find_settings(app, text, settings) &&
+                       app_read(folder, settings, text, &ignored) == FLY_OK && sets_debug(text);
+    free(text);
+    return debug ? fly_error_set(error, FLY_NOT_FOUND,
+                                 "%.80s sets DEBUG = True, which shows visitors the app's source: "
+                                 "set it to False and set ALLOWED_HOSTS, or give a start command",
+                                 settings)
+                 : FLY_OK;
+}
+
+/* Only the running app knows the value of DEBUG, so this program runs manage.py and steps in once
+ * the settings are loaded. It keeps the static files, media URLs and local host names that DEBUG
+ * enables. Its arguments are the server and the address. */
+static const char django_program[] =
+    "import runpy, sys\n"
+    "_, server, address = sys.argv\n"
+    "def execute(self, *args, **options):\n"
+    " from django.conf import settings as s\n"
+    " if \"use_reloader\" in options:\n"
+    "  if s.DEBUG:\n"
+    "   print(\"warning: DEBUG would show visitors the source code, so Flylight turned it off\")\n"
+    "   __import__(s.ROOT_URLCONF)\n"
+    "   if \"insecure_serving\" in options:\n"
+    "    from django.contrib.staticfiles.storage import staticfiles_storage as files\n"
+    "    options[\"insecure_serving\"] = not hasattr(files, \"hashed_name\")\n"
+    "   s.DEBUG = False\n"
+    "   s.ALLOWED_HOSTS = s.ALLOWED_HOSTS or [\".localhost\", \"127.0.0.1\", \"[::1]\"]\n"
+    "  if server == \"gunicorn\":\n"
+    "   serve(self.get_handler(**options))\n"
+    " return original(self, *args, **options)\n"
+    "def serve(handler):\n"
+    " try:\n"
+    "  from gunicorn.app.base import BaseApplication\n"
+    " except ImportError:\n"
+    "  return print(\"warning: gunicorn is not installed, so the built-in server runs\")\n"
+    " class Server(BaseApplication):\n"
+    "  def load_config(self):\n"
+    "   for pair in (\"bind\", address), (\"threads\", 32), (\"accesslog\", \"-\"):\n"
+    "    self.cfg.set(*pair)\n"
+    "  def load(self):\n"
+    "   return handler\n"
+    " from django.db import connections\n"
+    " connections.close_all()\n"
+    " sys.exit(Server().run())\n"
+    "try:\n"
+    " from django.core.management.base import BaseCommand\n"
+    " original, BaseCommand.execute = BaseCommand.execute, execute\n"
+    "except ImportError:\n"
+    " pass\n"
+    "sys.argv = [\"manage.py\", \"runserver\", \"--noreload\", address]\n"
+    "runpy.run_path(\"manage.py\", run_name=\"__main__\")\n";
+
+void python_start_django(struct app *app, const char *needs)
+{
+    /* these two replace runserver with a server that also handles WebSockets */
+    const bool asgi = strcasestr(needs, "daphne") != NULL || strcasestr(needs, "channels") != NULL;
+    const bool gunicorn = !asgi && strcasestr(needs, "gunicorn") != NULL;
+
+    FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "manage_without_debug='%s'; ",
+                               django_program) < sizeof app->exports);
+    app_start(app, "manage.py", "python3 -c \"$manage_without_debug\" %s 0.0.0.0:$PORT",
+              gunicorn ? "gunicorn" : "runserver");
+    if (!gunicorn && !asgi && app->command == NULL) {
+        app_note(&(struct app_file){.app = app, .name = "manage.py"}, 0,
+                 "Django's built-in server is not meant for production, and runs with DEBUG off: "
+                 "add gunicorn to the dependencies to use that server instead");
+    }
+}

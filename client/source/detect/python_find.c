@@ -1,0 +1,319 @@
+/* python_find - how a program in Python is started, and where its packages come from. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+
+#define PIP_INSTALL "need pip3 python3-pip && " PYTHON_PIP_TARGET APP_PYTHON_PACKAGES
+
+/* Its arguments are a file's name and a version specifier. */
+static const char check_version[] =
+    "python3 -c 'import platform, sys\n"
+    "from pip._vendor.packaging.specifiers import SpecifierSet\n"
+    "have = platform.python_version()\n"
+    "if have not in SpecifierSet(sys.argv[2]): print(f\"warning: {sys.argv[1]} requires Python "
+    "{sys.argv[2]}, but the host has {have}\")' 2>/dev/null";
+
+static const char *const files[] = {"main.py", "app.py", "server.py"};
+
+enum { NAME_MAX_SIZE = 64 };
+
+/* The name of what `text` makes with CALL: "shop" of "shop = Flask(__name__)". */
+static bool find_made(const char *text, const char *call, char out[static NAME_MAX_SIZE])
+{
+    for (const char *at = strstr(text, call); at != NULL; at = strstr(at + 1, call)) {
+        const char *line = at;
+        while (line > text && line[-1] != '\n') {
+            line--;
+        }
+        const size_t size = strcspn(line, " \t=(:");
+        const char *equals = strchr(line, '=');
+        if (size > 0 && size < NAME_MAX_SIZE && equals != NULL && equals < at) {
+            (void)snprintf(out, NAME_MAX_SIZE, "%.*s", (int)size, line);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The Flask app of a module: a variable, or the call of a factory. */
+static bool find_flask(const char *text, const char *needs, char out[static NAME_MAX_SIZE])
+{
+    if (find_made(text, "Flask(", out)) {
+        return true;
+    }
+    if (strstr(text, "Flask(") == NULL && strcasestr(needs, "flask") == NULL) {
+        return false;
+    }
+    if (find_made(text, "create_app(", out) || find_made(text, "make_app(", out)) {
+        return true;
+    }
+    (void)snprintf(out, NAME_MAX_SIZE, "'create_app()'");
+    return strstr(text, "def create_app(") != NULL;
+}
+
+/* A framework's app is run by its server, which a file alone would not start. */
+static void find_framework(struct app *app, const char *folder, const char *needs, char *text)
+{
+    static const char *const modules[][2] = {{"main.py", "main"},       {"app.py", "app"},
+                                             {"server.py", "server"},   {"wsgi.py", "wsgi"},
+                                             {"asgi.py", "asgi"},       {"app/main.py", "app.main"},
+                                             {"app/__init__.py", "app"}};
+    struct fly_error unread = {0};
+    char name[NAME_MAX_SIZE];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(modules) && app->kind == APP_UNKNOWN; i++) {
+        const char *file = modules[i][0];
+        const char *module = modules[i][1];
+        if (app_read(folder, file, text, &unread) != FLY_OK) {
+            continue;
+        }
+        if (find_made(text, "FastAPI(", name) ||
+            (strstr(text, "FastAPI(") != NULL && find_made(text, "create_app(", name))) {
+            app_start(app, file, "python3 -m uvicorn %s:%s --host 0.0.0.0 --port $PORT", module,
+                      name);
+        } else if (!find_flask(text, needs, name)) {
+            continue;
+        } else if (strcasestr(needs, "gunicorn") != NULL) {
+            app_start(app, file, "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module, name);
+        } else if (strstr(text, "__main__") == NULL || python_starts_debugger(text)) {
+            app_start(app, file,
+                      "python3 -m flask --app %s:%s run -h 0.0.0.0 -p $PORT --no-debugger", module,
+                      name);
+            if (strstr(text, "__main__") != NULL) {
+                app_note(&(struct app_file){.app = app, .name = file}, 0,
+                         "the __main__ block does not run, because it would publish the debugger");
+            }
+        }
+    }
+}
+
+/* Shell commands, joined by &&. */
+struct commands {
+    char text[APP_TEXT_SIZE - sizeof STEP_BEGIN - sizeof STEP_END];
+    bool full;
+};
+
+static void add_text(struct commands *c, const char *text)
+{
+    const size_t size = strlen(c->text);
+
+    c->full = c->full || !fly_copy_string(c->text + size, sizeof c->text - size, text);
+}
+
+static void add_command(struct commands *c, const char *text)
+{
+    add_text(c, c->text[0] != '\0' ? " && " : "");
+    add_text(c, text);
+}
+
+static void add_word(struct commands *c, const char *text)
+{
+    char word[APP_TEXT_SIZE];
+
+    c->full = c->full || !detect_quote(text, word, sizeof word);
+    add_text(c, " ");
+    add_text(c, c->full ? "" : word);
+}
+
+static void add_version_check(struct commands *c, const char *file, const char *specifier)
+{
+    add_command(c, check_version);
+    add_word(c, file);
+    add_word(c, specifier);
+    add_text(c, STEP_WARN);
+}
+
+/* Only the major and minor version must match. */
+static void check_pinned_version(struct commands *c, const char *folder, char *text)
+{
+    static const char *const names[] = {".python-version", "runtime.txt"};
+    struct fly_error ignored = {0};
+    char specifier[NAME_MAX_SIZE];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        const char *at = app_read(folder, names[i], text, &ignored) == FLY_OK ? text : "";
+        at += strncmp(at, "python-", strlen("python-")) == 0 ? strlen("python-") : 0;
+        if ((at[0] == '2' || at[0] == '3') && at[1] == '.') {
+            (void)snprintf(specifier, sizeof specifier, "==%.*s.*",
+                           2 + (int)strspn(at + 2, "0123456789"), at);
+            add_version_check(c, names[i], specifier);
+        }
+    }
+}
+
+/* Whether a requirement is anything but a name with versions: a path, a URL or an option. */
+static bool names_files(const char *requirements)
+{
+    for (const char *at = requirements; *at != '\0'; at += strcspn(at, "\n")) {
+        at += strspn(at, " \t\r\n");
+        const size_t size = strcspn(at, "#\n");
+        if (at[0] == '.' || (at[0] == '-' && strncmp(at, "--hash", strlen("--hash")) != 0) ||
+            strcspn(at, "/@$") < size || memmem(at, size, ".whl", 4) != NULL ||
+            memmem(at, size, ".tar", 4) != NULL || memmem(at, size, ".zip", 4) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Such a project can be imported, or has its commands, only once it is installed. */
+static bool needs_installation(const char *folder, const json_t *root, const json_t *project)
+{
+    return project != NULL && json_object_get(root, "build-system") != NULL &&
+           (app_has(folder, "src") || json_object_get(project, "scripts") != NULL);
+}
+
+static void add_lock(struct commands *c, const struct python_lock *lock, const char *folder,
+                     const json_t *root)
+{
+    const json_t *tool = json_object_get(root, "tool");
+    const json_t *poetry = json_object_get(tool, "poetry");
+    const bool is_package =
+        !json_is_false(json_object_get(poetry, "package-mode")) &&
+        !json_is_false(json_object_get(json_object_get(tool, "pdm"), "distribution")) &&
+        (needs_installation(folder, root, json_object_get(root, "project")) ||
+         needs_installation(folder, root, poetry));
+
+    add_command(c, is_package ? lock->install_with_project : lock->install);
+}
+
+static void add_project(struct app *app, struct commands *c, const char *folder, const json_t *root)
+{
+    const json_t *project = json_object_get(root, "project");
+    const json_t *list = json_object_get(project, "dependencies");
+    const json_t *poetry = json_object_get(json_object_get(root, "tool"), "poetry");
+    const json_t *one = NULL;
+    size_t i = 0;
+
+    if (needs_installation(folder, root, project) ||
+        (json_object_get(root, "build-system") != NULL && list == NULL &&
+         json_object_get(project, "dynamic") != NULL)) {
+        add_command(c, PIP_INSTALL " .");
+        app->installs_own = true;
+    } else if (json_array_size(list) > 0) {
+        add_command(c, PIP_INSTALL);
+        json_array_foreach(list, i, one)
+        {
+            const char *requirement = json_is_string(one) ? json_string_value(one) : "";
+            add_word(c, requirement);
+            app->installs_own = app->installs_own || names_files(requirement);
+        }
+    } else if (json_object_get(poetry, "dependencies") != NULL) {
+        app_note(&(struct app_file){.app = app, .name = "pyproject.toml"}, 0,
+                 "Poetry's dependencies are not installed without poetry.lock: run poetry lock");
+    }
+}
+
+/* Leaves the text that lists the dependencies in `needs`. `text` is scratch space. */
+static enum fly_status find_packages(struct app *app, struct commands *c, const char *folder,
+                                     char *needs, char *text, struct fly_error *error)
+{
+    const enum fly_status listed = app_read(folder, "requirements.txt", needs, error);
+    const enum fly_status declared = app_read(folder, "pyproject.toml", text, error);
+    const bool has_requirements = listed == FLY_OK && needs[strspn(needs, " \t\r\n")] != '\0';
+    struct fly_error why = {0};
+    struct toml toml = {0};
+
+    if (listed == FLY_INVALID_ARGUMENT || declared == FLY_INVALID_ARGUMENT) {
+        return FLY_INVALID_ARGUMENT;
+    }
+    const struct python_lock *lock = python_choose_lock(app, folder, has_requirements);
+    if (lock != NULL && app_read(folder, lock->manifest, needs, error) != FLY_OK) {
+        return FLY_INVALID_ARGUMENT;
+    }
+    if (declared == FLY_OK && listed != FLY_OK && lock == NULL) {
+        (void)fly_copy_string(needs, APP_FILE_MAX, text);
+    }
+    if (declared == FLY_OK && toml_read(&toml, text, &why) != FLY_OK) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "pyproject.toml:%s", why.text);
+    }
+    const char *version = json_string_value(
+        json_object_get(json_object_get(toml.root, "project"), "requires-python"));
+    if (version != NULL) {
+        add_version_check(c, "pyproject.toml", version);
+    }
+    check_pinned_version(c, folder, text);
+    if (lock != NULL) {
+        add_lock(c, lock, folder, toml.root);
+        app->installs_own = true;
+    } else if (has_requirements) {
+        add_command(c, PIP_INSTALL " -r requirements.txt");
+        app->installs_own = app->installs_own || names_files(needs);
+    } else if (declared == FLY_OK) {
+        add_project(app, c, folder, toml.root);
+    }
+    if (lock == NULL && !has_requirements && app_has(folder, "Pipfile")) {
+        app_note(&(struct app_file){.app = app, .name = "Pipfile"}, 0,
+                 "its packages are not installed without Pipfile.lock: run pipenv lock");
+    }
+    if (declared == FLY_OK) {
+        toml_fini(&toml);
+    }
+    return c->full ? fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                   "pyproject.toml: the dependency list is too long: move the "
+                                   "dependencies to requirements.txt")
+                   : FLY_OK;
+}
+
+enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error)
+{
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error ignored = {0};
+    enum fly_status status = FLY_OK;
+
+    FLY_CHECK(text != NULL);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN && status == FLY_OK;
+         i++) {
+        if (!app_has(folder, files[i])) {
+            continue;
+        }
+        const bool read = app_read(folder, files[i], text, &ignored) == FLY_OK;
+        if (read && python_starts_debugger(text)) {
+            status = fly_error_set(error, FLY_NOT_FOUND,
+                                   "%s starts its server in debug mode, which shows visitors the "
+                                   "app's source: pass debug=False, or give a start command",
+                                   files[i]);
+        } else { /* the variable overrides .flaskenv and the app's own configuration */
+            const bool flask = (read && strcasestr(text, "flask") != NULL) ||
+                               detect_contains(folder, "requirements.txt", "lask");
+            app_start(app, files[i], "%spython3 %s", flask ? "FLASK_DEBUG=0 " : "", files[i]);
+        }
+    }
+    free(text);
+    return status;
+}
+
+enum fly_status python_find(struct app *app, const char *folder, struct fly_error *error)
+{
+    char *needs = calloc(1, APP_FILE_MAX);
+    char *text = malloc(APP_FILE_MAX);
+
+    FLY_CHECK(needs != NULL && text != NULL);
+    struct commands commands = {0};
+    enum fly_status status = find_packages(app, &commands, folder, needs, text, error);
+    if (status == FLY_OK && commands.text[0] != '\0') {
+        (void)snprintf(app->pip, sizeof app->pip, "%s%s%s", STEP_BEGIN, commands.text, STEP_END);
+    }
+    /* WhiteNoise serves only collected files. The settings may need secrets, which builds lack. */
+    if (app_has(folder, "manage.py") && strcasestr(needs, "whitenoise") != NULL) {
+        detect_add_build(app, "export PYTHONPATH=$PWD/" APP_PYTHON_PACKAGES " && "
+                              "{ run python3 manage.py collectstatic --noinput || echo 'warning: "
+                              "collectstatic failed, so static files may be missing' >&2; }");
+    }
+    if (status == FLY_OK && app->kind == APP_UNKNOWN) {
+        status = python_refuse_django_debug(app, folder, error);
+    }
+    if (status == FLY_OK && app->kind == APP_UNKNOWN && app_has(folder, "manage.py")) {
+        python_start_django(app, needs);
+    }
+    if (status == FLY_OK) {
+        find_framework(app, folder, needs, text);
+    }
+    free(needs);
+    free(text);
+    return status;
+}

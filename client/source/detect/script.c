@@ -1,0 +1,68 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "client/source/detect/app.h"
+#include "proto/base/start_script.h"
+
+/* Follows the copy and the install steps, so that a restart of the same VM skips them. */
+static const char copied[] = " && echo \"$FLY_VM\" >$d/vm || exit 1; fi; cd $d/app; ";
+
+/* dash removes environment variables with names such as discovery.type, and bash passes them on.
+ * If there are any, the script starts again in bash, which skips the finished copy. */
+#define KEEP_ALL_VARIABLES                                                                         \
+    "if [ -z \"${BASH:-}\" ] && grep -qszv '^[A-Za-z0-9_]*=' /proc/$$/environ && "                 \
+    "command -v bash >/dev/null; then "                                                            \
+    "fly_quote() { LC_ALL=C sed -z \"$1; s/'/'\\\\\\\\''/g; s/.*/'&' /\" /proc/$$/$2 | tr -d "     \
+    "'\\0'; }; "                                                                                   \
+    "eval \"exec env $(fly_quote '/^[A-Za-z0-9_]*=/d' environ) bash $(fly_quote 1d cmdline)\"; "   \
+    "fi; "
+
+/* What programs find elsewhere: Debian has no `python`. What stands behind the script runs in place
+ * of the program. */
+static const char around[] =
+    KEEP_ALL_VARIABLES "command -v python >/dev/null || ln -sf /usr/bin/python3 $d/bin/python; "
+                       "export HOME=/data PYTHONPATH=\"$d/app/" APP_PYTHON_PACKAGES
+                       "${PYTHONPATH:+:$PYTHONPATH}\" PYTHONUNBUFFERED=1 "
+                       "NODE_ENV=\"${NODE_ENV:-production}\" "
+                       "PATH=\"$d/app/node_modules/.bin:$d/app/" APP_PYTHON_PACKAGES
+                       "/bin:$d/app/" APP_TOOLS "/bin:$PATH:$d/bin\"; ";
+static const char arguments[] = "[ $# -eq 0 ] || exec \"$@\"; ";
+
+bool app_has_steps(const struct app *app)
+{
+    return app->npm[0] != '\0' || app->pip[0] != '\0' || app->build_npm[0] != '\0';
+}
+
+void app_script_install(const struct app *app, char out[static APP_SCRIPT_SIZE])
+{
+    const char *const steps[] = {app->npm, app->pip, app->build_npm};
+    size_t size = 0;
+
+    out[0] = '\0';
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        if (steps[i][0] != '\0') {
+            size += (size_t)snprintf(out + size, APP_SCRIPT_SIZE - size, " && %s", steps[i]);
+        }
+    }
+}
+
+void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT_SIZE])
+{
+    char steps[APP_SCRIPT_SIZE] = "";
+    /* one command takes the shell's place, so that it gets the signals itself */
+    const bool one =
+        strpbrk(app->start, ";&|<>(){}\n") == NULL && strncmp(app->start, "exec ", 5) != 0;
+
+    if (installs) {
+        app_script_install(app, steps);
+    }
+    const int size = snprintf(out, APP_SCRIPT_SIZE, "%s%s%s", start_script_copy, steps, copied);
+    (void)snprintf(out + size, APP_SCRIPT_SIZE - (size_t)size, "%s%s%s%s%s", around, app->exports,
+                   arguments, one ? "exec env " : "", app->start);
+}
+
+void app_script_beside(char out[static APP_SCRIPT_SIZE])
+{
+    (void)snprintf(out, APP_SCRIPT_SIZE, START_SCRIPT_PREFIX "cd $d/app || exit; %s%s", around,
+                   arguments);
+}

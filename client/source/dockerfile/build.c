@@ -1,0 +1,336 @@
+#include "client/source/dockerfile/build.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/lib/scratch.h"
+#include "client/source/detect/app.h"
+#include "client/source/dockerfile/features.h"
+#include "client/source/files/context.h"
+#include "client/source/files/tool.h"
+#include "client/source/toml/toml.h"
+#include "proto/base/check.h"
+
+enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64 };
+
+struct job {
+    const struct dockerfile_build *build;
+    struct fly_error *error;
+    bool docker;
+    char directory[SCRATCH_PATH_SIZE]; /* for temporary files */
+    char context[PATH_SIZE];
+    char file[PATH_SIZE];
+    char image[PATH_SIZE];
+    struct job *earlier;
+};
+
+static struct job *jobs; /* their directories are removed at exit */
+
+static void remove_directories(void)
+{
+    for (const struct job *job = jobs; job != NULL; job = job->earlier) {
+        scratch_remove(job->directory);
+    }
+}
+
+/* The caller frees the text. NULL: see errno. */
+static char *read_text(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return NULL;
+    }
+    char *text = calloc(APP_FILE_MAX + 1, 1);
+    FLY_CHECK(text != NULL);
+    const size_t size = fread(text, 1, APP_FILE_MAX, file);
+    const int problem = ferror(file) != 0 ? errno : size == APP_FILE_MAX ? EFBIG : 0;
+
+    (void)fclose(file);
+    if (problem != 0) {
+        free(text);
+        errno = problem;
+        return NULL;
+    }
+    return text;
+}
+
+static enum fly_status write_text(struct job *job, const char *name, const char *first,
+                                  const char *second)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", job->directory, name);
+    FILE *file = fopen(path, "we");
+    const bool written = file != NULL && fputs(first, file) >= 0 && fputs(second, file) >= 0;
+    if (file == NULL || fclose(file) != 0 || !written) {
+        return fly_error_set(job->error, FLY_UNAVAILABLE, "cannot write %.200s: %s", path,
+                             strerror(errno));
+    }
+    return FLY_OK;
+}
+
+/* 128 for buildah 1.28; 0: it is not installed. */
+static unsigned find_buildah(void)
+{
+    const char *const argv[] = {"buildah", "--version", NULL};
+    char line[128];
+    char *end = NULL;
+
+    tool_ask_line(argv, line, sizeof line);
+    const unsigned long major = strtoul(line + strcspn(line, "0123456789"), &end, 10);
+    return *end == '.' ? (unsigned)(major * 100 + strtoul(end + 1, NULL, 10)) : 0;
+}
+
+static bool docker_works(void)
+{
+    const char *const argv[] = {"docker", "version", NULL}; /* fails without a daemon */
+    FILE *output = tool_ask(argv);
+
+    if (output != NULL) {
+        (void)fclose(output);
+    }
+    return output != NULL;
+}
+
+static enum fly_status choose_builder(struct job *job, const char *text)
+{
+    const unsigned version = find_buildah();
+    struct dockerfile_feature feature = {.line = 0};
+
+    job->docker = version == 0 || dockerfile_find_unsupported(text, version, &feature);
+    if (job->docker && docker_works()) {
+        FLY_CHECK(version == 0 || setenv("DOCKER_BUILDKIT", "1", 1) == 0);
+        return FLY_OK;
+    }
+    if (version == 0) {
+        return fly_error_set(job->error, FLY_FAILED_PRECONDITION,
+                             "building %.200s requires buildah or a running Docker: apt install "
+                             "buildah",
+                             job->build->file);
+    }
+    if (job->docker) {
+        return fly_error_set(job->error, FLY_FAILED_PRECONDITION,
+                             "%.120s:%u: buildah %u.%u does not support %s, and Docker is not "
+                             "available: start Docker, or rewrite the instruction",
+                             job->build->file, feature.line, version / 100, version % 100,
+                             feature.name);
+    }
+    return FLY_OK;
+}
+
+/* The registries.conf that buildah would read. The caller frees the text. NULL: there is none. */
+static char *read_registries(void)
+{
+    const char *chosen = getenv("CONTAINERS_REGISTRIES_CONF");
+    const char *home = getenv("HOME");
+    char path[PATH_SIZE];
+
+    if (chosen != NULL && chosen[0] != '\0') {
+        return read_text(chosen);
+    }
+    (void)snprintf(path, sizeof path, "%s/.config/containers/registries.conf",
+                   home != NULL ? home : "");
+    return read_text(access(path, F_OK) == 0 ? path : "/etc/containers/registries.conf");
+}
+
+/* Docker resolves "golang:1.22" at Docker Hub. Debian gives buildah no registry for short names, so
+ * the build uses the user's settings plus that default. */
+static enum fly_status write_registries(struct job *job)
+{
+    char *text = read_registries();
+    struct fly_error ignored = {0};
+    struct toml toml;
+    bool configured = false;
+
+    if (text != NULL && toml_read(&toml, text, &ignored) == FLY_OK) {
+        configured = json_object_get(toml.root, "unqualified-search-registries") != NULL ||
+                     json_object_get(toml.root, "registries") != NULL; /* the older format */
+        toml_fini(&toml);
+    }
+    const enum fly_status status =
+        write_text(job, "registries.conf",
+                   configured ? "" : "unqualified-search-registries = [\"docker.io\"]\n",
+                   text != NULL ? text : "");
+    free(text);
+    return status;
+}
+
+/* An ARG, or an ONBUILD instruction of a base image, can name an image too. So buildah itself must
+ * reject local files: it gets the user's signature policy with that addition. */
+static enum fly_status write_policy(struct job *job)
+{
+    const char *home = getenv("HOME");
+    char path[PATH_SIZE];
+    json_error_t cause;
+
+    (void)snprintf(path, sizeof path, "%s/.config/containers/policy.json",
+                   home != NULL ? home : "");
+    const char *own = access(path, F_OK) == 0 ? path : "/etc/containers/policy.json";
+    json_t *policy = json_load_file(own, 0, &cause);
+    if (policy == NULL) {
+        return fly_error_set(job->error, FLY_FAILED_PRECONDITION, "%.100s: %.120s", own,
+                             cause.text);
+    }
+    json_t *transports = json_object();
+    (void)json_object_update(transports, json_object_get(policy, "transports"));
+    for (const char *const *name = dockerfile_local_transports; *name != NULL; name++) {
+        if (strcmp(*name, "containers-storage") != 0) { /* buildah keeps each step there */
+            (void)json_object_set_new(transports, *name,
+                                      json_pack("{s:[{s:s}]}", "", "type", "reject"));
+        }
+    }
+    (void)json_object_set_new(policy, "transports", transports);
+    char *text = json_dumps(policy, 0);
+    FLY_CHECK(text != NULL);
+    const enum fly_status status = write_text(job, "policy.json", text, "");
+    free(text);
+    json_decref(policy);
+    return status;
+}
+
+static enum fly_status refuse_local_image(const struct job *job, const char *text)
+{
+    struct dockerfile_feature found;
+
+    return job->build->cloned && dockerfile_find_local_image(text, &found)
+               ? fly_error_set(job->error, FLY_INVALID_ARGUMENT,
+                               "%.100s:%u: a repository can name only registry images, and '%s' "
+                               "reads this computer: deploy from a local clone",
+                               job->build->file, found.line, found.name)
+               : FLY_OK;
+}
+
+/* The builder gets a filtered copy and an empty ignore file, because builders differ in which
+ * ignore files they read and in how they match patterns. */
+static enum fly_status prepare_context(struct job *job, const char *text)
+{
+    const struct dockerfile_build *build = job->build;
+    struct context context = {
+        .root = build->context, .dockerfile = build->file, .ignorefile = build->ignorefile};
+    enum fly_status status = context_load(&context, job->error);
+
+    (void)snprintf(job->file, sizeof job->file, "%s/Dockerfile", job->directory);
+    (void)snprintf(job->context, sizeof job->context, "%s", build->context);
+    if (status == FLY_OK && context.ignore.count > 0) {
+        (void)snprintf(job->context, sizeof job->context, "%s/context", job->directory);
+        status = context_copy(&context, job->context, job->error);
+    }
+    context_fini(&context);
+    status = status == FLY_OK ? write_text(job, "Dockerfile", text, "") : status;
+    return status == FLY_OK ? write_text(job, "Dockerfile.dockerignore", "# none\n", "") : status;
+}
+
+static void add_word(json_t *words, const char *first, const char *second, const char *third)
+{
+    char *word = NULL;
+
+    FLY_CHECK(asprintf(&word, "%s%s%s", first, second, third) >= 0);
+    FLY_CHECK(json_array_append_new(words, json_string_nocheck(word)) == 0);
+    free(word);
+}
+
+/* The caller frees the array. */
+static json_t *make_command(const struct job *job, const char *tag)
+{
+    const struct dockerfile_build *build = job->build;
+    json_t *words = job->docker ? json_pack("[ss]", "docker", "build")
+                                : json_pack("[sssss]", "buildah", "bud", "--isolation=chroot",
+                                            "--layers", "--format=docker");
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    if (!job->docker) {
+        add_word(words, "--registries-conf=", job->directory, "/registries.conf");
+        add_word(words, "--ignorefile=", job->file, ".dockerignore");
+    }
+    if (!job->docker && build->cloned) {
+        add_word(words, "--signature-policy=", job->directory, "/policy.json");
+    }
+    add_word(words, "--file=", job->file, "");
+    add_word(words, "--tag=", tag, "");
+    if (build->arch != NULL) {
+        add_word(words, "--platform=linux/", build->arch, "");
+    }
+    if (build->no_cache) {
+        add_word(words, "--no-cache", "", "");
+    }
+    if (build->target != NULL) {
+        add_word(words, "--target=", build->target, "");
+    }
+    json_object_foreach(build->args, name, value)
+    {
+        add_word(words, "--build-arg", "", "");
+        add_word(words, name, json_is_string(value) ? "=" : "",
+                 json_is_string(value) ? json_string_value(value) : "");
+    }
+    add_word(words, job->context[0] == '-' ? "./" : "", job->context, "");
+    return words;
+}
+
+static enum fly_status run_builder(struct job *job)
+{
+    const struct dockerfile_build *build = job->build;
+    char tag[128];
+    char archive[PATH_SIZE + 16];
+    const char *const push[] = {"buildah", "push", "--quiet", tag, archive, NULL};
+    const char *const save[] = {"docker", "save", "--output", job->image, tag, NULL};
+
+    (void)snprintf(tag, sizeof tag, "localhost/flyrpc-%s", build->name);
+    (void)snprintf(job->image, sizeof job->image, "%s/image.tar", job->directory);
+    (void)snprintf(archive, sizeof archive, "docker-archive:%s", job->image);
+    json_t *words = make_command(job, tag);
+    const char **argv = (const char **)calloc(json_array_size(words) + 1, sizeof *argv);
+    FLY_CHECK(argv != NULL);
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        argv[i] = json_string_value(json_array_get(words, i));
+    }
+    const bool built = tool_run(argv) == 0 && tool_run(job->docker ? save : push) == 0;
+    free((void *)argv);
+    json_decref(words);
+    if (built) {
+        return FLY_OK;
+    }
+    return fly_error_set(job->error, FLY_FAILED_PRECONDITION,
+                         "%.120s could not be built%s%.16s: nothing was changed%s", build->file,
+                         build->arch != NULL ? " for " : "", build->arch != NULL ? build->arch : "",
+                         build->arch != NULL ? "; after an 'exec format error', install an "
+                                               "emulator: apt install qemu-user-static"
+                         : build->cloned && !job->docker
+                             ? "; 'rejected by policy' means that the repository names an image "
+                               "on this computer"
+                             : "");
+}
+
+const char *dockerfile_build(const struct dockerfile_build *build, struct fly_error *error)
+{
+    char *text = build->text != NULL ? strdup(build->text) : read_text(build->file);
+    if (text == NULL) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "%.200s: %s", build->file,
+                            strerror(errno));
+        return NULL;
+    }
+    struct job *job = malloc(sizeof *job);
+    FLY_CHECK(job != NULL);
+    *job = (struct job){.build = build, .error = error, .earlier = jobs};
+    if (!scratch_folder(job->directory)) {
+        (void)fly_error_set(error, FLY_UNAVAILABLE,
+                            "cannot create a temporary directory: %s; set $TMPDIR to a directory "
+                            "with free space",
+                            strerror(errno));
+        free(job);
+        free(text);
+        return NULL;
+    }
+    FLY_CHECK(jobs != NULL || atexit(remove_directories) == 0);
+    jobs = job;
+    enum fly_status status = refuse_local_image(job, text);
+    status = status == FLY_OK ? choose_builder(job, text) : status;
+    status = status == FLY_OK ? prepare_context(job, text) : status;
+    status = status == FLY_OK && !job->docker ? write_registries(job) : status;
+    status = status == FLY_OK && !job->docker && build->cloned ? write_policy(job) : status;
+    status = status == FLY_OK ? run_builder(job) : status;
+    free(text);
+    return status == FLY_OK ? job->image : NULL;
+}

@@ -1,0 +1,16 @@
+/* tool - runs a program of this machine, such as git or buildah, and waits for it. */
+#ifndef FLY_CLIENT_SOURCE_FILES_TOOL_H
+#define FLY_CLIENT_SOURCE_FILES_TOOL_H
+
+#include <stdio.h>
+
+enum { TOOL_MISSING = -1 };
+
+/* Returns the exit code, or TOOL_MISSING. All output goes to stderr as it is written. */
+int tool_run(const char *const *argv);
+/* Returns the program's stdout, which the caller closes. NULL: it is missing, or it failed. */
+FILE *tool_ask(const char *const *argv);
+/* The first line of that, cut to out[max]; "": there is none. */
+void tool_ask_line(const char *const *argv, char *out, size_t max);
+
+#endif

@@ -1,0 +1,14 @@
+/*
+ * layout - an image on this machine: an OCI layout, or what `docker save` wrote, as a folder or as
+ * a tar archive.
+ */
+#ifndef FLY_CLIENT_SOURCE_IMAGE_LAYOUT_H
+#define FLY_CLIENT_SOURCE_IMAGE_LAYOUT_H
+
+#include "client/source/image/manifest.h"
+
+/* As image_read. */
+enum fly_status layout_read(struct image *image, const char *path, const struct manifest_wish *wish,
+                            struct fly_error *error);
+
+#endif

@@ -1,0 +1,159 @@
+/* manifest_choose - which image of an index is wanted: by tag, then by architecture. */
+#include <string.h>
+
+#include "client/source/image/manifest.h"
+
+enum { CHOICES_SIZE = 160 };
+
+const char *manifest_text(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+
+    return text != NULL ? text : "";
+}
+
+static const char *tag_of(const json_t *one)
+{
+    const json_t *notes = json_object_get(one, "annotations");
+    const char *whole = manifest_text(notes, "io.containerd.image.name");
+
+    return whole[0] != '\0' ? whole : manifest_text(notes, "org.opencontainers.image.ref.name");
+}
+
+static const char *arch_of(const json_t *one)
+{
+    return manifest_text(json_object_get(one, "platform"), "architecture");
+}
+
+/* "app:v1" and "v1" mean docker.io/library/app:v1. */
+static bool has_tag(const json_t *one, const char *tag)
+{
+    const char *name = tag_of(one);
+    size_t size = strlen(name);
+    size_t tag_size = strlen(tag);
+
+    return size >= tag_size && strcmp(name + size - tag_size, tag) == 0 &&
+           (size == tag_size || strchr(":/", name[size - tag_size - 1]) != NULL);
+}
+
+/* How an image was built stands beside it, as one for the architecture "unknown". */
+static bool is_note(const json_t *one)
+{
+    return strcmp(arch_of(one), "unknown") == 0;
+}
+
+static bool is_for_linux(const json_t *one)
+{
+    const char *os = manifest_text(json_object_get(one, "platform"), "os");
+
+    return os[0] == '\0' || strcmp(os, "linux") == 0;
+}
+
+struct choice {
+    const json_t *first;
+    bool more; /* another one than the first fits too */
+};
+
+/* NULL: any. */
+static struct choice choose(const json_t *index, const char *tag, const char *arch)
+{
+    struct choice choice = {0};
+    const json_t *one = NULL;
+    size_t i = 0;
+
+    json_array_foreach(json_object_get(index, "manifests"), i, one)
+    {
+        if (is_note(one) || !is_for_linux(one) || (tag != NULL && !has_tag(one, tag)) ||
+            (arch != NULL && arch_of(one)[0] != '\0' && strcmp(arch_of(one), arch) != 0)) {
+            continue;
+        }
+        if (choice.first == NULL) {
+            choice.first = one;
+        }
+        choice.more = choice.more || strcmp(manifest_text(one, "digest"),
+                                            manifest_text(choice.first, "digest")) != 0;
+    }
+    return choice;
+}
+
+/* Whether another one before it is called the same. */
+static bool is_known(const json_t *index, size_t at, const char *(*name_of)(const json_t *one))
+{
+    const json_t *list = json_object_get(index, "manifests");
+    size_t i = 0;
+
+    while (strcmp(name_of(json_array_get(list, i)), name_of(json_array_get(list, at))) != 0) {
+        i++;
+    }
+    return i < at;
+}
+
+/* What there is, for a refusal. */
+static void put_names(const json_t *index, const char *(*name_of)(const json_t *one),
+                      char out[static CHOICES_SIZE])
+{
+    const json_t *one = NULL;
+    size_t size = 0;
+    size_t i = 0;
+
+    out[0] = '\0';
+    json_array_foreach(json_object_get(index, "manifests"), i, one)
+    {
+        const char *name = name_of(one);
+        if (name[0] == '\0' || is_note(one) || is_known(index, i, name_of)) {
+            continue;
+        }
+        if (size + strlen(name) + sizeof ", , ..." > CHOICES_SIZE) {
+            (void)snprintf(out + size, CHOICES_SIZE - size, "%s...", size > 0 ? ", " : "");
+            return;
+        }
+        size +=
+            (size_t)snprintf(out + size, CHOICES_SIZE - size, "%s%s", size > 0 ? ", " : "", name);
+    }
+}
+
+const json_t *manifest_choose(const json_t *index, const struct manifest_wish *wish,
+                              struct fly_error *error)
+{
+    struct choice any = choose(index, wish->tag, NULL);
+    const json_t *first = json_array_get(json_object_get(index, "manifests"), 0);
+    char names[CHOICES_SIZE];
+
+    if (any.first == NULL && wish->tag == NULL && !is_note(first) && !is_for_linux(first)) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, but VMs run linux",
+                            manifest_text(json_object_get(first, "platform"), "os"));
+        return NULL;
+    }
+    if (any.first == NULL && wish->tag != NULL) {
+        put_names(index, tag_of, names);
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "has no image '%.64s'; it contains %s",
+                            wish->tag, names[0] != '\0' ? names : "only unnamed images");
+        return NULL;
+    }
+    if (any.first == NULL) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "has no image: save the image again");
+        return NULL;
+    }
+    if (!any.more) {
+        return any.first;
+    }
+    const char *preferred = wish->preferred != NULL && arch_of(any.first)[0] != '\0'
+                                ? wish->preferred(wish->user)
+                                : NULL;
+    const char *arch = preferred != NULL ? preferred : wish->arch;
+    const struct choice fit = choose(index, wish->tag, arch);
+    if (fit.first == NULL) {
+        put_names(index, arch_of, names);
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
+                            "is not for %.32s, but for %s: choose one with --arch", arch, names);
+        return NULL;
+    }
+    /* variants of one architecture have no names: the first is the most common */
+    if (fit.more && wish->tag == NULL && tag_of(fit.first)[0] != '\0') {
+        put_names(index, tag_of, names);
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
+                            "has several images: append a colon and one of these names: %s", names);
+        return NULL;
+    }
+    return fit.first;
+}

@@ -1,0 +1,16 @@
+/*
+ * unpack - unpacks a stranger's tar or tar.gz archive.
+ *
+ * No entry is written through a symlink. Symlinks lead only into the archive or to /usr, owners and
+ * modes other than "executable" are dropped, and .git is omitted. The limits are those of an app's
+ * directory (proto/model/archive.h).
+ */
+#ifndef FLY_CLIENT_WORKER_UNPACK_H
+#define FLY_CLIENT_WORKER_UNPACK_H
+
+#include "proto/base/status.h"
+
+/* Creates `directory`. INVALID_ARGUMENT: the archive is at fault. UNAVAILABLE: this machine is. */
+enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *error);
+
+#endif

@@ -1,0 +1,305 @@
+#include "node/admin/front_settings.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "node/admin/admin.h"
+#include "node/auth/auth.h"
+#include "node/config/config.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/log.h"
+#include "proto/model/ports/audience.h"
+#include "proto/model/software.h"
+#include "proto/wire/validate.h"
+
+enum { ARENA_SIZE = 1024 };
+
+/* A node that was away for longer brings back a quota that was removed. */
+#define REMOVED_MS (INT64_C(31) * 24 * 3600 * 1000)
+
+/* Until the next one; NULL: it was taken back, or makes no sense. */
+static const ProtobufCMessage *unpack(const struct token_note *note,
+                                      const ProtobufCMessageDescriptor *type)
+{
+    static _Alignas(16) uint8_t memory[ARENA_SIZE]; /* the loop's thread only */
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+
+    if (note == NULL || note->setting_size == 0) {
+        return NULL;
+    }
+    const struct fly_bytes bytes = {note->setting, note->setting_size};
+    return validate_message(type, bytes, sizeof memory, NULL, NULL) == FLY_OK
+               ? validate_unpack(type, bytes, &arena)
+               : NULL;
+}
+
+bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max)
+{
+    const struct token_book *book = f->config.gate.book;
+    const Fly__V1__Use *use =
+        token_book_settings_version(book) == 0
+            ? NULL
+            : (const Fly__V1__Use *)unpack(token_book_find(book, TOKEN_NOTE_QUOTA, subject),
+                                           &fly__v1__use__descriptor);
+
+    if (use != NULL) {
+        const uint64_t cores = use->cores < UINT32_MAX ? use->cores : UINT32_MAX;
+        *max = (struct slice_use){use->vms, cores * MILLICORES, use->memory_bytes};
+    }
+    return use != NULL;
+}
+
+/* --- the audience of automatic ports --- */
+
+#define AUDIENCE_SUBJECT "automatic-ports"
+#define LAN_ONLY_FILE "lan-only"
+
+static const struct token_note *find_audience(const struct front *f)
+{
+    const struct token_book *book = f->config.gate.book;
+
+    return token_book_settings_version(book) == 0
+               ? NULL
+               : token_book_find(book, TOKEN_NOTE_AUDIENCE, AUDIENCE_SUBJECT);
+}
+
+static void note_audience(enum audience audience, struct token_note *note)
+{
+    const char *name = audience_name(audience);
+
+    note->kind = TOKEN_NOTE_AUDIENCE;
+    (void)fly_copy_string(note->value, sizeof note->value, AUDIENCE_SUBJECT);
+    note->setting_size = (uint8_t)strlen(name);
+    memcpy(note->setting, name, note->setting_size);
+}
+
+/* A value from a later version counts as the LAN. */
+bool front_lan_only(const struct front *f)
+{
+    const struct token_note *note = find_audience(f);
+    const char *open = audience_name(AUDIENCE_EVERYONE);
+
+    if (note == NULL) {
+        return f->remembers_lan_only;
+    }
+    return note->setting_size != strlen(open) ||
+           memcmp(note->setting, open, note->setting_size) != 0;
+}
+
+Fly__V1__AudienceSetting *front_audience_tell(const struct front *f, Fly__V1__AudienceSetting *out)
+{
+    const struct token_note *note = find_audience(f);
+
+    if (note == NULL) {
+        return NULL;
+    }
+    fly__v1__audience_setting__init(out);
+    out->lan_only = front_lan_only(f);
+    out->set_ms = note->set_ms;
+    return out;
+}
+
+void front_audience_learn(struct front *f, const Fly__V1__AudienceSetting *setting)
+{
+    if (setting != NULL && setting->set_ms > 0 && setting->set_ms < INT64_MAX / 2) {
+        struct token_note note = {.set_ms = setting->set_ms, .expires_ms = INT64_MAX};
+        note_audience(setting->lan_only ? AUDIENCE_LAN : AUDIENCE_EVERYONE, &note);
+        front_tokens_learn(f, &note);
+    }
+}
+
+static const struct folder *state_directory(const struct front *f)
+{
+    const struct identity *identity = f->config.identity;
+
+    return identity != NULL && identity->folder.fd > 0 ? &identity->folder : NULL;
+}
+
+void front_settings_load(struct front *f)
+{
+    f->remembers_lan_only =
+        state_directory(f) != NULL && folder_has(state_directory(f), LAN_ONLY_FILE);
+}
+
+/* A node starts without a book that it cannot read, which must not open any port. */
+static void remember_lan_only(struct front *f)
+{
+    const struct folder *directory = state_directory(f);
+    const bool lan_only = front_lan_only(f);
+    struct fly_error error;
+
+    if (directory == NULL || lan_only == f->remembers_lan_only) {
+        return;
+    }
+    if ((lan_only ? folder_write(directory, LAN_ONLY_FILE, "", 0, &error)
+                  : folder_remove(directory, LAN_ONLY_FILE, &error)) == FLY_OK) {
+        f->remembers_lan_only = lan_only;
+    } else {
+        fly_log_warn("audience.not_stored", F_STR("error", error.text));
+    }
+}
+
+/* --- regions --- */
+
+static bool has_control(const char *text)
+{
+    for (; *text != '\0'; text++) {
+        if ((uint8_t)*text < ' ' || *text == 0x7f) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What is wrong with it; NULL: nothing. */
+static const char *read_region(const Fly__V1__Region *r, struct catalog_region *out)
+{
+    static const char *const statuses[] = {"operational", "degraded", "maintenance", "offline"};
+    bool known = false;
+
+    *out = (struct catalog_region){
+        .latitude = r->latitude, .longitude = r->longitude, .has_position = r->has_position};
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(statuses); i++) {
+        known = known || strcmp(r->status, statuses[i]) == 0;
+    }
+    if (!config_take_code(r->code, out->code) || strcmp(r->code, out->code) != 0 ||
+        region_is_any(r->code)) {
+        return "a region code must be 2 to 8 letters and digits, and cannot be ANY";
+    }
+    if (!fly_copy_string(out->city, sizeof out->city, r->city) || has_control(r->city) ||
+        !fly_copy_string(out->country, sizeof out->country, r->country) ||
+        has_control(r->country)) {
+        return "a region's name and country must each be one line of at most 63 bytes";
+    }
+    if (!known || !fly_copy_string(out->status, sizeof out->status, r->status)) {
+        return "region status must be operational, degraded, maintenance or offline";
+    }
+    return fabs(r->latitude) <= 90 && fabs(r->longitude) <= 180
+               ? NULL
+               : "latitude must be from -90 to 90, and longitude from -180 to 180";
+}
+
+void front_settings_turn(struct front *f)
+{
+    const struct token_book *book = f->config.gate.book;
+    struct catalog_region region;
+
+    if (f->settings_taken == token_book_settings_version(book)) {
+        return;
+    }
+    f->settings_taken = token_book_settings_version(book);
+    remember_lan_only(f);
+    for (size_t i = 0; i < token_book_count(book); i++) {
+        const struct token_note *note = token_book_at(book, i);
+        const ProtobufCMessage *set =
+            note->kind == TOKEN_NOTE_REGION ? unpack(note, &fly__v1__region__descriptor) : NULL;
+        if (set != NULL && read_region((const Fly__V1__Region *)set, &region) == NULL &&
+            catalog_put_region(f->config.catalog, &region) != FLY_OK) {
+            fly_log_warn("catalog.full", F_STR("region", region.code));
+        }
+    }
+}
+
+uint64_t front_regions_version(const struct front *f)
+{
+    return f->settings_taken;
+}
+
+/* --- Set --- */
+
+static void pack(struct token_note *note, const char *value, const ProtobufCMessage *setting)
+{
+    FLY_CHECK(fly_copy_string(note->value, sizeof note->value, value) &&
+              protobuf_c_message_get_packed_size(setting) <= sizeof note->setting);
+    note->setting_size = (uint8_t)protobuf_c_message_pack(setting, note->setting);
+}
+
+static const char *note_quota(const Fly__V1__Quota *q, struct token_note *note)
+{
+    Fly__V1__Use max = FLY__V1__USE__INIT;
+
+    if (!fly_name_ok(q->subject)) {
+        return "a subject must be 1 to 63 characters from a-z, 0-9 and -";
+    }
+    if (q->max != NULL) {
+        max.vms = q->max->vms;
+        max.cores = q->max->cores;
+        max.memory_bytes = q->max->memory_bytes;
+    }
+    note->kind = TOKEN_NOTE_QUOTA;
+    pack(note, q->subject, &max.base);
+    return NULL;
+}
+
+static const char *note_region(const Fly__V1__Region *r, struct token_note *note)
+{
+    Fly__V1__Region set = FLY__V1__REGION__INIT;
+    struct catalog_region region;
+    const char *wrong = read_region(r, &region);
+
+    if (wrong == NULL) {
+        set.code = region.code;
+        set.city = region.city;
+        set.country = region.country;
+        set.status = region.status;
+        set.latitude = region.latitude;
+        set.longitude = region.longitude;
+        set.has_position = region.has_position;
+        note->kind = TOKEN_NOTE_REGION;
+        pack(note, region.code, &set.base);
+    }
+    return wrong;
+}
+
+static const char *note_request(const Fly__V1__SetRequest *q, struct token_note *note)
+{
+    if ((q->quota != NULL) + (q->region != NULL) + (q->automatic_ports[0] != '\0') != 1) {
+        return "the request must set either a quota or a region, or automatic_ports";
+    }
+    if (q->quota != NULL || q->region != NULL) {
+        return q->quota != NULL ? note_quota(q->quota, note) : note_region(q->region, note);
+    }
+    for (enum audience audience = AUDIENCE_LAN; audience <= AUDIENCE_EVERYONE; audience++) {
+        if (strcmp(q->automatic_ports, audience_name(audience)) == 0) {
+            note_audience(audience, note);
+            return NULL;
+        }
+    }
+    return "automatic_ports must be lan or everyone";
+}
+
+static void front_set(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__SetRequest *q = in->message;
+    const struct gate_peer by = *in->user;
+    struct token_note note = {.set_ms = front_wall_ms(f, in->now)};
+    const char *wrong = note_request(q, &note);
+    const bool sets_audience = note.kind == TOKEN_NOTE_AUDIENCE;
+
+    if (wrong != NULL) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, "%s", wrong);
+        return;
+    }
+    const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);
+    note.expires_ms = note.setting_size > 0 ? INT64_MAX : note.set_ms + REMOVED_MS;
+    if (before != NULL && before->set_ms >= note.set_ms) { /* by a clock that was ahead */
+        note.set_ms = before->set_ms + 1;
+    }
+    if (front_hosts_agree(f, in->call, sets_audience ? SOFTWARE_ACCESS_ENDS : SOFTWARE_SETTINGS) &&
+        front_tokens_note(f, in->call, &note, in->now)) {
+        fly_log_info(sets_audience                   ? "audience.set"
+                     : note.kind == TOKEN_NOTE_QUOTA ? "quota.set"
+                                                     : "region.set",
+                     F_STR("of", sets_audience ? q->automatic_ports : note.value),
+                     F_STR("by", by.subject));
+        front_settings_turn(f);
+    }
+}
+
+const struct front_method setting_methods[] = {
+    {&rpc_edge_set, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .handle = front_set},
+    {.method = NULL},
+};

@@ -1,0 +1,25 @@
+/*
+ * front_settings - what admins set for the whole cluster: quotas, regions, and who reaches
+ * automatic ports. It lies in the book that all nodes have (node/auth/core/token_book.h).
+ */
+#ifndef FLY_NODE_ADMIN_FRONT_SETTINGS_H
+#define FLY_NODE_ADMIN_FRONT_SETTINGS_H
+
+#include "fly/v1/app_nodes.pb-c.h"
+#include "node/server/handler.h"
+
+/* Call it once, before the other functions. */
+void front_settings_load(struct front *f);
+/* Regions that were set come into the catalog. */
+void front_settings_turn(struct front *f);
+/* A subject's limits, 0 for any. False: it has none. */
+bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max);
+
+/* Whether the cluster limits automatic ports to the LAN. */
+bool front_lan_only(const struct front *f);
+/* Fills and returns `out`, for another node. NULL: no admin has set the audience. */
+Fly__V1__AudienceSetting *front_audience_tell(const struct front *f, Fly__V1__AudienceSetting *out);
+/* Takes another node's setting if it is newer. `setting` may be NULL. */
+void front_audience_learn(struct front *f, const Fly__V1__AudienceSetting *setting);
+
+#endif

@@ -1,0 +1,308 @@
+#include "node/apps/core/decide/host.h"
+
+#include "node/apps/core/adopt.h"
+#include "node/apps/core/services/depends.h"
+#include "node/apps/core/services/stop_order.h"
+#include "node/apps/core/snapshots.h"
+#include "node/apps/core/standby/groups.h"
+#include "proto/model/failover.h"
+
+enum { STANDBY_WAIT_MS = 5000 }; /* a node that only restarts stops its replicas itself */
+
+size_t app_all_processes(const Fly__V1__App *app,
+                         const Fly__V1__AppProcess *out[static APP_ALL_PROCESSES_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        out[count++] = app->current->processes[i];
+    }
+    for (size_t i = 0; app->rollout != NULL && i < app->rollout->release->n_processes; i++) {
+        if (!app_is_kept(app, app->rollout->release->processes[i])) {
+            out[count++] = app->rollout->release->processes[i];
+        }
+    }
+    if (app->rollout != NULL && app->rollout->command != NULL) {
+        out[count++] = app->rollout->command;
+    }
+    return count;
+}
+
+bool app_host_revives(const Fly__V1__App *stored, const Fly__V1__App *app, uint32_t slice)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    const size_t count = app_all_processes(app, all);
+
+    if (app->run_revision != (stored != NULL ? stored->run_revision : 0) ||
+        (stored != NULL && stored->stopped && !app->stopped)) { /* a stop was superseded */
+        return true;
+    }
+    /* The host may have begun to stop a replica whose slot has now come back. */
+    for (size_t i = 0; i < count && stored != NULL && !stored->unmanaged; i++) {
+        if (app_slots(app, all[i], slice, SLOTS_RUNNING) >
+                app_slots(stored, all[i], slice, SLOTS_RUNNING) &&
+            (app_release_of(app, all[i]) == app->current ||
+             app_process_of(stored, all[i]->release, all[i]->digest) != NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool app_host_keeps(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice)
+{
+    return app_release_of(app, p) == app_target(app) &&
+           (p->slice == slice || ((app_is_keeper(app, slice) || groups_stand_by(app, p, slice)) &&
+                                  !app_is_command(app, p)));
+}
+
+static bool add(struct app_actions *out, enum app_action_kind kind, const Fly__V1__AppProcess *p,
+                const Fly__V1__AppReplica *replica)
+{
+    if (out->count == APP_ACTIONS_MAX) {
+        out->revived = false;
+        return false;
+    }
+    out->list[out->count++] = (struct app_action){kind, p, replica};
+    return true;
+}
+
+/* Lower ranks keep their slot. */
+static int rank_of(const Fly__V1__Vm *vm)
+{
+    return app_vm_given_up(vm)                          ? 20
+           : vm->want == FLY__V1__VM_WANT__VM_WANT_STOP ? 10
+                                                        : (int)app_vm_state(vm);
+}
+
+static bool is_replaced(const struct app_share *s, const Fly__V1__AppReplica *r)
+{
+    return app_vm_given_up(r->vm) && app_has_replaced(s->app, r->vm->id);
+}
+
+/* A standby keeps the evidence that a lease has ended until the coordinator has used it. A host
+ * that was only cut off keeps serving until the coordinator has seen a healthy replacement. */
+static bool keeps_lost(const struct app_share *s, const Fly__V1__AppProcess *p,
+                       const Fly__V1__AppReplica *r)
+{
+    if (app_is_leased(s->app, p)) {
+        return s->standby;
+    }
+    return !s->standby && s->serves && p->web && app_vm_state(r->vm) == APP_REPLICA_HEALTHY;
+}
+
+/* The record's process if the replica fills a slot; NULL: the replica is surplus. */
+static const Fly__V1__AppProcess *slot_of(const struct app_share *s, size_t index)
+{
+    const Fly__V1__AppReplica *r = s->replicas[index];
+    const Fly__V1__AppProcess *p = app_process_of(s->app, r->release, r->digest);
+    const int rank = rank_of(r->vm);
+    uint32_t better = 0;
+
+    if (p == NULL || is_replaced(s, r)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < s->replica_count; i++) {
+        const Fly__V1__AppReplica *other = s->replicas[i];
+        const int its = rank_of(other->vm);
+        better += (its < rank || (its == rank && i < index)) &&
+                  app_process_is(p, other->release, other->digest) && !is_replaced(s, other);
+    }
+    return better < app_slots(s->app, p, s->slice, keeps_lost(s, p, r) ? SLOTS_ALL : SLOTS_RUNNING)
+               ? p
+               : NULL;
+}
+
+static void retire(const struct app_share *s, const Fly__V1__AppReplica *r, bool leased,
+                   struct app_actions *out)
+{
+    out->retires = true;
+    if (s->standby) {
+        if (app_vm_given_up(r->vm) || (!leased && s->away_ms >= STANDBY_WAIT_MS)) {
+            (void)add(out, APP_DESTROY, NULL, r);
+        }
+    } else if (app_vm_exited(r->vm)) {
+        (void)add(out, APP_DESTROY, NULL, r);
+    } else if (r->vm->want != FLY__V1__VM_WANT__VM_WANT_STOP && !stop_order_holds(s->app, r)) {
+        (void)add(out, APP_STOP, NULL, r);
+    }
+}
+
+/* A service that has exited stays so, unless the record lists its replica for a restart. */
+static void keep_service(const struct app_share *s, const Fly__V1__AppProcess *p,
+                         const Fly__V1__AppReplica *r, struct app_actions *out)
+{
+    const bool wants_stop = r->vm->want == FLY__V1__VM_WANT__VM_WANT_STOP;
+    const bool completed = app_vm_state(r->vm) == APP_REPLICA_STOPPED;
+
+    if (!app_restarts_vm(s->app, r->vm) && !(s->revives && wants_stop && !p->completed)) {
+        out->attention = out->attention || app_vm_interrupted(r->vm) ||
+                         (!wants_stop && completed != (p->completed != 0));
+    } else if (p->waiting) {
+        out->revived = out->revived && !wants_stop;
+    } else {
+        (void)add(out, APP_RESTART, p, r);
+    }
+}
+
+static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
+                 const Fly__V1__AppReplica *r, struct app_actions *out)
+{
+    const enum app_replica_state state = app_vm_state(r->vm);
+    const bool wants_stop = r->vm->want == FLY__V1__VM_WANT__VM_WANT_STOP;
+
+    if (app_vm_given_up(r->vm)) {
+        out->attention = true;
+    } else if (s->standby || app_is_command(s->app, p)) {
+        return;
+    } else if (app_is_stopped(s->app, p)) {
+        if (!wants_stop && !stop_order_holds(s->app, r)) {
+            (void)add(out, APP_STOP, p, r);
+        }
+        out->busy = out->busy || !app_vm_exited(r->vm);
+    } else if (p->service != NULL) {
+        keep_service(s, p, r, out);
+    } else if (s->revives &&
+               (wants_stop || (app_release_of(s->app, p) == s->app->current &&
+                               state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING))) {
+        (void)add(out, APP_RESTART, p, r);
+    }
+}
+
+static Fly__V1__AppSnapshotResult result_of(const struct app_share *s,
+                                            const Fly__V1__AppSnapshot *snapshot)
+{
+    const Fly__V1__AppSnapshotReport *report =
+        snapshots_find_report(s->snapshots, s->snapshot_count, snapshot);
+
+    return report != NULL ? report->result : SNAPSHOT_RESULT(WORKING);
+}
+
+/* The host acts on its agent's answer, so that the downtime does not depend on the coordinator. */
+static bool awaits_snapshot(const struct app_share *s, const Fly__V1__AppProcess *p)
+{
+    if (app_release_of(s->app, p) == s->app->current) {
+        return false;
+    }
+    for (size_t i = 0; i < s->app->rollout->n_snapshots; i++) {
+        const Fly__V1__AppSnapshot *snapshot = s->app->rollout->snapshots[i];
+        const Fly__V1__AppSnapshotResult result = result_of(s, snapshot);
+        if (snapshot->slice == s->slice && snapshot_is_mounted_by(snapshot, p) &&
+            snapshot_is_due(s->app, snapshot) &&
+            (snapshot->source != 0 ? result != SNAPSHOT_RESULT(DONE)
+                                   : result == SNAPSHOT_RESULT(WORKING))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_late(const struct app_share *s, const Fly__V1__AppSnapshot *snapshot)
+{
+    for (size_t i = 0; i < s->replica_count; i++) {
+        const Fly__V1__AppReplica *r = s->replicas[i];
+        const Fly__V1__AppProcess *p = app_process_of(s->app, r->release, r->digest);
+        if (p != NULL && snapshot_precedes(s->app, snapshot, p)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The replicas that retire may still be writing. */
+static void order_snapshots(const struct app_share *s, struct app_actions *out)
+{
+    const Fly__V1__AppRollout *rollout = s->app->rollout;
+
+    for (size_t i = 0; rollout != NULL && i < rollout->n_snapshots; i++) {
+        const Fly__V1__AppSnapshot *snapshot = rollout->snapshots[i];
+        if (snapshot->slice != s->slice || !snapshot_is_due(s->app, snapshot) ||
+            result_of(s, snapshot) > SNAPSHOT_RESULT(COPIED)) {
+            continue;
+        }
+        out->busy = true;
+        if (!out->retires && out->order_count < APP_ORDERS_MAX) {
+            out->orders[out->order_count++] = (struct app_order){snapshot, is_late(s, snapshot)};
+        }
+    }
+}
+
+struct room {
+    uint32_t millicores;
+    uint64_t memory_bytes;
+    size_t launches;
+};
+
+static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32_t present,
+                 struct room *room, struct app_actions *out)
+{
+    const uint32_t slots =
+        app_is_stopped(s->app, p) ? 0 : app_slots(s->app, p, s->slice, SLOTS_RUNNING);
+
+    out->busy = out->busy || (present > slots && !app_is_stopped(s->app, p));
+    if (present >= slots && !app_host_keeps(s->app, p, s->slice)) {
+        return;
+    }
+    const enum app_stock stock = s->stock(s->user, p);
+    if (stock == APP_STOCK_UNKNOWN) {
+        (void)add(out, APP_FETCH, p, NULL);
+    }
+    out->attention = out->attention || (present < slots && p->completed &&
+                                        depends_is_replaced(app_release_of(s->app, p), p));
+    const bool failed =
+        app_rollout_has_failed(s->app) && app_release_of(s->app, p) != s->app->current;
+    if (present >= slots || p->waiting || p->completed || failed) {
+        return;
+    }
+    out->attention = out->attention || stock == APP_STOCK_REFUSED;
+    out->busy = out->busy || stock != APP_STOCK_REFUSED;
+    if (awaits_snapshot(s, p)) {
+        return;
+    }
+    for (; stock == APP_STOCK_STORED && present < slots && room->launches > 0; present++) {
+        const struct reservation needs = RESERVED_PB(p);
+        const bool fits =
+            room->millicores >= needs.millicores && room->memory_bytes >= needs.memory_bytes;
+        /* A retiring replica may hold the volume or the capacity. */
+        if ((out->retires && (app_is_pinned(p) || !fits)) || !add(out, APP_LAUNCH, p, NULL)) {
+            return;
+        }
+        room->millicores -= fits ? needs.millicores : 0;
+        room->memory_bytes -= fits ? needs.memory_bytes : 0;
+        room->launches--;
+    }
+}
+
+void app_host_step(const struct app_share *s, struct app_actions *out)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    uint32_t present[APP_ALL_PROCESSES_MAX] = {0};
+    const size_t count = app_all_processes(s->app, all);
+    struct room room = {s->millicores_free, s->memory_free_bytes, APP_LAUNCHES_MAX};
+
+    out->count = out->order_count = 0;
+    out->busy = out->retires = out->attention = false;
+    out->revived = !s->standby;
+    if (app_is_unmanaged(s->app)) {
+        out->attention = s->replica_count > 0;
+        return;
+    }
+    for (size_t i = 0; i < s->replica_count; i++) {
+        const Fly__V1__AppProcess *p = slot_of(s, i);
+        if (p == NULL) {
+            retire(s, s->replicas[i], failover_seconds(s->replicas[i]->vm->labels) != 0, out);
+            continue;
+        }
+        keep(s, p, s->replicas[i], out);
+        for (size_t k = 0; k < count; k++) {
+            present[k] += all[k] == p;
+        }
+    }
+    out->busy = out->busy || out->retires || out->count > 0;
+    for (size_t i = 0; i < count && !s->standby; i++) {
+        fill(s, all[i], present[i], &room, out);
+    }
+    if (!s->standby) {
+        order_snapshots(s, out);
+    }
+}

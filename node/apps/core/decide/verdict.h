@@ -1,0 +1,29 @@
+/*
+ * verdict - whether the new replicas of a rollout are good, bad, or not known yet. Pure.
+ */
+#ifndef FLY_NODE_APPS_CORE_DECIDE_VERDICT_H
+#define FLY_NODE_APPS_CORE_DECIDE_VERDICT_H
+
+#include "node/apps/core/draft.h"
+#include "node/apps/core/timers.h"
+#include "node/apps/core/view.h"
+
+enum { VERDICT_NO_RESPONSE = 1 }; /* as in AppReplica.http_status */
+
+struct verdict {
+    bool deployed;       /* all replicas that were due are good */
+    bool waits;          /* a service still waits for its dependencies */
+    bool lacks_replicas; /* some have not been launched */
+    Fly__V1__AppFailure failure;
+    const char *vm;
+    char cause[2 * APP_TEXT_SIZE];
+};
+
+/* The previous release's status for GET /; 0: a replica has yet to answer. */
+uint32_t verdict_baseline(const Fly__V1__App *app, const struct app_view *v);
+/* `overdue_ms` is the time waited if that exceeds the limit, or else 0. May change the rollout's
+ * `compares` and the draft's warning. */
+void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdue_ms,
+                   struct app_timers *timers, struct verdict *out);
+
+#endif

@@ -1,0 +1,79 @@
+#include "node/apps/core/standby/hosts.h"
+
+#include <string.h>
+
+#include "node/apps/core/place.h"
+#include "node/apps/core/standby/groups.h"
+
+const char *hosts_obstacle(const struct host_search *s, const struct app_host *host)
+{
+    const Fly__V1__AppRelease *release = app_target(s->app);
+    const Fly__V1__AppHostReport *up = host->up;
+    uint64_t millicores = 0;
+    uint64_t memory_bytes = 0;
+
+    if (up == NULL) {
+        return "is unreachable";
+    }
+    if (up->cordoned || up->evacuating) {
+        return "is cordoned or shutting down";
+    }
+    if (place_region_rank(release->region, up->region) == PLACE_NO_REGION ||
+        (s->region[0] != '\0' && strcmp(s->region, up->region) != 0)) {
+        return "is outside the app's regions";
+    }
+    for (size_t i = 0; i < release->n_processes; i++) {
+        Fly__V1__AppProcess p = *release->processes[i];
+        if (!groups_include(s->entry, &p)) {
+            continue;
+        }
+        if (p.arch[0] != '\0' && strcmp(p.arch, up->arch) != 0) {
+            return "has another architecture";
+        }
+        millicores += (uint64_t)RESERVED_PB(&p).millicores * p.count;
+        memory_bytes += RESERVED_PB(&p).memory_bytes * p.count;
+        p.slice = 0;
+        if (s->needs_capacity && p.count > 0 && !place_fits(s->app, s->v, &p, host)) {
+            return "has no capacity for the app, or cannot run it";
+        }
+    }
+    return s->needs_capacity &&
+                   (millicores > up->millicores_free || memory_bytes > up->memory_free_bytes)
+               ? "has no capacity for the app"
+               : NULL;
+}
+
+/* Higher is better. The app's volumes stay together, also after a drain or a failover. */
+static uint64_t rate(const struct host_search *s, const struct app_host *host)
+{
+    bool has_standby = false;
+
+    for (size_t i = 0; i < s->app->n_standbys; i++) {
+        has_standby = has_standby || s->app->standbys[i]->standby == host->slice;
+    }
+    return (uint64_t)(host->slice == s->entry->standby) << 63 |
+           (uint64_t)place_has_volumes(s->app, host->slice) << 62 | (uint64_t)has_standby << 61 |
+           host->up->memory_free_bytes >> 3;
+}
+
+const struct app_host *hosts_best(const struct host_search *s)
+{
+    const struct app_host *best = NULL;
+
+    for (size_t i = 0; i < s->v->host_count; i++) {
+        const struct app_host *host = &s->v->hosts[i];
+        if (host->slice != s->entry->primary && hosts_obstacle(s, host) == NULL &&
+            (best == NULL || rate(s, host) > rate(s, best))) {
+            best = host;
+        }
+    }
+    return best;
+}
+
+const struct app_host *hosts_for_standby(const Fly__V1__App *app, const struct app_view *v,
+                                         const Fly__V1__AppStandby *entry, const char *region)
+{
+    const struct app_host *best = hosts_best(&(struct host_search){app, v, entry, region, true});
+
+    return best != NULL ? best : hosts_best(&(struct host_search){app, v, entry, region, false});
+}

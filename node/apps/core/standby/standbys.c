@@ -1,0 +1,223 @@
+#include "node/apps/core/standby/standbys.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/apps/core/services/services.h"
+#include "node/apps/core/standby/groups.h"
+#include "node/apps/core/standby/hosts.h"
+#include "node/standby/core/entry.h"
+
+#define ABANDONED "abandoned the move of volume %s: "
+
+enum { WITNESSES_MAX = 16, EVACUATION_TRIES = 3, EVACUATION_MS = 120000 };
+
+static bool is_away(const struct app_view *v, uint32_t slice)
+{
+    const struct app_host *host = view_host(v, slice);
+
+    return host->away_ms > 0 || host->forgotten;
+}
+
+bool standbys_have_spare_host(const struct app_view *v, uint32_t primary)
+{
+    for (size_t i = 0; i < v->host_count; i++) {
+        if (v->hosts[i].slice != primary && !is_away(v, v->hosts[i].slice)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A node that has just started does not know the other members yet, so even a departed host gets a
+ * moment. */
+static bool needs_new_standby(const struct app_view *v, const Fly__V1__AppStandby *entry)
+{
+    const struct app_host *host = view_host(v, entry->standby);
+
+    return entry->interval_ms != 0 && entry->move == 0 && entry->fence == 0 &&
+           !is_away(v, entry->primary) && standbys_have_spare_host(v, entry->primary) &&
+           (host->forgotten || host->away_ms >= (host->departed ? APP_HEAL_MS : STANDBYS_LOST_MS));
+}
+
+bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (!entry_is_steady(app->standbys[i], is_away(v, app->standbys[i]->primary)) ||
+            !entry_suits_store(app->standbys[i], v->store) ||
+            needs_new_standby(v, app->standbys[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+const Fly__V1__StandbyReport *standbys_report(const struct app_host *host, uint64_t id)
+{
+    for (size_t i = 0; host->report != NULL && i < host->report->n_standbys; i++) {
+        if (host->report->standbys[i]->id == id) {
+            return host->report->standbys[i];
+        }
+    }
+    return NULL;
+}
+
+static void repoint(struct app_draft *d, const Fly__V1__AppStandby *entry, Fly__V1__AppProcess *p)
+{
+    if (!groups_include(entry, p)) {
+        return;
+    }
+    p->slice = entry->primary;
+    for (size_t i = 0; i < d->app.n_slots; i++) {
+        if (app_process_is(p, d->slots[i].release, d->slots[i].digest)) {
+            d->slots[i].slice = entry->primary;
+        }
+    }
+}
+
+void standbys_repoint(struct app_draft *d, const Fly__V1__AppStandby *entry)
+{
+    const Fly__V1__App *app = &d->app;
+
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        Fly__V1__AppProcess *p = &d->current.processes[i];
+        repoint(d, entry, p);
+        if (groups_include(entry, p)) {
+            services_hold(d, p);
+        }
+    }
+    for (size_t i = 0; app->rollout != NULL && i < app->rollout->release->n_processes; i++) {
+        repoint(d, entry, &d->next.processes[i]);
+    }
+    if (app->rollout != NULL && app->rollout->command != NULL) {
+        repoint(d, entry, &d->command);
+    }
+    d->changed = true;
+}
+
+static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
+                              const Fly__V1__AppStandby *entry)
+{
+    char prefix[APP_TEXT_SIZE];
+    size_t count = 0;
+
+    (void)snprintf(prefix, sizeof prefix, ABANDONED, entry->volumes[0]);
+    for (size_t i = 0; i < app->n_history; i++) {
+        count += app->history[i]->time_ms > v->wall_ms - EVACUATION_MS &&
+                 strncmp(app->history[i]->text, prefix, strlen(prefix)) == 0;
+    }
+    return count;
+}
+
+void standbys_keep_copied(Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
+{
+    const size_t count = report != NULL ? groups_copied(entry, report) : 0;
+
+    entry->n_volumes = count > 0 ? count : entry->n_volumes;
+}
+
+bool standbys_need_consent(const Fly__V1__App *app, const Fly__V1__AppStandby *entry,
+                           const Fly__V1__StandbyReport *report)
+{
+    const size_t count = groups_copied(entry, report);
+
+    return report->stale || count == 0 || groups_left_behind(app, entry, count) != NULL;
+}
+
+static void replace_standby(struct app_draft *d, const struct app_view *v,
+                            Fly__V1__AppStandby *entry)
+{
+    const struct app_host *lost = view_host(v, entry->standby);
+    const struct app_host *host = hosts_for_standby(&d->app, v, entry, "");
+
+    if (host != NULL) {
+        entry_pair(entry, host->slice, v->step_id);
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          "put the standby of volume %s on %s, because host %s is gone",
+                          entry->volumes[0], host->name, lost->name);
+    }
+}
+
+/* A failover would lose the last interval, so a primary that shuts down hands over first. */
+static bool evacuates(const struct app_draft *d, const struct app_view *v,
+                      const Fly__V1__AppStandby *entry)
+{
+    const Fly__V1__AppHostReport *primary = view_host(v, entry->primary)->up;
+    const struct app_host *standby = view_host(v, entry->standby);
+    const Fly__V1__StandbyReport *report = standbys_report(standby, entry->id);
+
+    return groups_evacuate(entry) && entry->move == 0 && d->app.rollout == NULL &&
+           primary != NULL && primary->evacuating && standby->up != NULL &&
+           !standby->up->evacuating && report != NULL && entry_can_promote(entry, report) &&
+           recent_failures(&d->app, v, entry) < EVACUATION_TRIES &&
+           groups_left_behind(&d->app, entry, entry->n_volumes) == NULL;
+}
+
+static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry)
+{
+    struct entry_witness witnesses[WITNESSES_MAX];
+    Fly__V1__StandbyReport reports[WITNESSES_MAX];
+    struct entry_view view = {.witnesses = witnesses,
+                              .primary_away = is_away(v, entry->primary),
+                              .random = v->step_id,
+                              .store = v->store};
+    const struct app_host *former = view_host(v, entry->primary);
+    const char *from = former->name;
+
+    for (size_t i = 0; i < v->host_count && view.count < WITNESSES_MAX; i++) {
+        const struct app_host *host = &v->hosts[i];
+        const Fly__V1__StandbyReport *report = standbys_report(host, entry->id);
+        if (report != NULL) {
+            reports[view.count] = *report;
+            reports[view.count].stale = standbys_need_consent(&d->app, entry, report);
+            witnesses[view.count] =
+                (struct entry_witness){host->slice, host_acts(host, &d->app), &reports[view.count]};
+            view.count++;
+        }
+    }
+    const enum entry_change change = entry_plan(entry, &view);
+    const char *to = view_host(v, entry->primary)->name;
+    d->changed = d->changed || change != ENTRY_UNCHANGED;
+    if (change == ENTRY_UNCHANGED && evacuates(d, v, entry)) {
+        entry->move = v->step_id;
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          "began to move volume %s, because %s is shutting down", entry->volumes[0],
+                          from);
+    } else if (change == ENTRY_SUSPENDED || change == ENTRY_RESUMED) {
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          change == ENTRY_RESUMED
+                              ? "resumed the failover of volume %s"
+                              : "suspended the failover of volume %s, until three nodes use etcd",
+                          entry->volumes[0]);
+    } else if (change == ENTRY_UNCHANGED && app_exists(&d->app) && needs_new_standby(v, entry)) {
+        replace_standby(d, v, entry);
+    } else if (change == ENTRY_MOVE_FAILED) {
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          ABANDONED "%s", entry->volumes[0], entry->failure);
+    } else if (change == ENTRY_MOVED || change == ENTRY_PROMOTED) {
+        standbys_keep_copied(entry, standbys_report(former, entry->id));
+        standbys_keep_copied(entry, standbys_report(view_host(v, entry->primary), entry->id));
+        standbys_repoint(d, entry);
+        (void)draft_event(
+            d, FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED, v->wall_ms, "",
+            change == ENTRY_MOVED
+                ? "moved volume %s to %s from %s"
+                : "promoted the standby of volume %s on %s, because %s is unreachable",
+            entry->volumes[0], to, from);
+    }
+}
+
+void standbys_plan(struct app_draft *d, const struct app_view *v)
+{
+    for (size_t i = 0; i < d->app.n_standbys; i++) {
+        plan_entry(d, v, &d->standbys[i]);
+    }
+}
+
+void standbys_end(struct app_draft *d)
+{
+    for (size_t i = 0; i < d->app.n_standbys; i++) {
+        entry_turn_off(&d->standbys[i]);
+    }
+    d->app.protection = NULL;
+}

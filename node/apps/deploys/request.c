@@ -1,0 +1,425 @@
+#include "node/apps/deploys/request.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/reservation.h"
+#include "proto/model/edge_worker.h"
+#include "proto/model/env.h"
+#include "proto/model/git_source.h"
+#include "proto/model/mounts.h"
+
+enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16 };
+enum { TEXT_MAX = 1000, OTHER_ARGUMENTS_MAX = 64 };
+
+_Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MAX + SETTINGS_MAX +
+                       2 * COMPOSE_VALUES_MAX + OTHER_ARGUMENTS_MAX <=
+                   EDGE_WORKER_ARGUMENTS_MAX,
+               "the command takes every request that passes the checks");
+
+#define INVALID(...) fly_error_set(error, FLY_INVALID_ARGUMENT, __VA_ARGS__)
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define SETTINGS                                                                                   \
+    " archive_size image git_url branch env secrets volumes count cores memory_bytes port health"  \
+    " region failover command worker millicores allow_downtime compose_files profiles"             \
+    " public_ports "
+
+static const struct action {
+    const char *command;
+    const char *subcommand; /* NULL: none */
+    const char *fields;     /* that it accepts, besides `action` and `app` */
+} actions[] = {
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {"deploy", NULL, SETTINGS "follow "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {"deploy", "--plan", SETTINGS},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] =
+        {"rollback", NULL, " release restore_env with_data allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] =
+        {"scale", NULL, " count cores millicores memory_bytes region process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set",
+                                                       " env process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {"env", "unset",
+                                                         " names process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS] = {"secrets", "set",
+                                                           " secrets process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {"secrets", "unset",
+                                                             " names process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"restart", NULL, ""},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] =
+        {"apps", "set", " settings process allow_downtime public_ports "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {"trash", "restore",
+                                                             " trash_id trash_name "},
+};
+
+static bool has_source(const Fly__V1__StartDeployRequest *q)
+{
+    return q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY ||
+           q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
+}
+
+/* --- checks --- */
+
+static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    const uint8_t *base = (const uint8_t *)message;
+    const void *value = base + field->offset;
+
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+        return *(const size_t *)(const void *)(base + field->quantifier_offset) > 0;
+    }
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        return *(void *const *)value != NULL;
+    }
+    if (field->type == PROTOBUF_C_TYPE_STRING) {
+        return (*(char *const *)value)[0] != '\0';
+    }
+    return field->type == PROTOBUF_C_TYPE_UINT64 ? *(const uint64_t *)value != 0
+                                                 : *(const uint32_t *)value != 0;
+}
+
+static enum fly_status check_fields(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    const ProtobufCMessageDescriptor *type = q->base.descriptor;
+    size_t given = 0;
+
+    for (unsigned i = 0; i < type->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &type->fields[i];
+        char word[64];
+        if (strcmp(field->name, "action") == 0 || strcmp(field->name, "app") == 0 ||
+            !is_set(&q->base, field)) {
+            continue;
+        }
+        (void)snprintf(word, sizeof word, " %s ", field->name);
+        if (strstr(actions[q->action].fields, word) == NULL) {
+            return INVALID("%s does not apply to this action", field->name);
+        }
+        given += strcmp(field->name, "allow_downtime") != 0 && strcmp(field->name, "process") != 0;
+    }
+    if (q->cores != 0 && q->millicores != 0) {
+        return INVALID("cores and millicores cannot be combined");
+    }
+    if ((unsigned)q->public_ports > FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF) {
+        return INVALID("public_ports has an unknown value");
+    }
+    if (q->follow && q->allow_downtime) {
+        return INVALID("follow and allow_downtime cannot be combined");
+    }
+    if (given == 0 && actions[q->action].subcommand != NULL && !has_source(q)) {
+        return INVALID("no %s are given",
+                       strcmp(actions[q->action].command, "apps") == 0 ? "settings" : "variables");
+    }
+    return q->base.n_unknown_fields == 0
+               ? FLY_OK
+               : INVALID("this edge does not know field %u of the request: upgrade the edge",
+                         q->base.unknown_fields[0].tag);
+}
+
+static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    const bool git = q->git_url[0] != '\0';
+    const bool image = q->image[0] != '\0';
+
+    if (git + image + (q->archive_size != 0) != 1) {
+        return INVALID("give exactly one source: an archive, an image or a git URL");
+    }
+    if (q->archive_size > DEPLOY_ARCHIVE_MAX) {
+        return INVALID("archive_size exceeds the limit of %d MiB", DEPLOY_ARCHIVE_MAX >> 20);
+    }
+    if (image && (strspn(q->image, ALPHANUMERIC) == 0 || strlen(q->image) > TEXT_MAX ||
+                  q->image[strspn(q->image, ALPHANUMERIC "._-/:@")] != '\0' ||
+                  strstr(q->image, "..") != NULL || strstr(q->image, "//") != NULL)) {
+        return INVALID("image must name an image in a registry, such as nginx:1.27");
+    }
+    if (git && !git_url_is_public(q->git_url)) {
+        return INVALID("the git URL must be an https URL without a user name or password");
+    }
+    if (q->branch[0] != '\0' && (!git || !git_branch_ok(q->branch))) {
+        return INVALID("%s", git ? "branch is not a valid branch name" : "branch needs a git URL");
+    }
+    if (q->n_compose_files > COMPOSE_VALUES_MAX || q->n_profiles > COMPOSE_VALUES_MAX) {
+        return INVALID("compose_files and profiles: the limit for each is %d", COMPOSE_VALUES_MAX);
+    }
+    for (size_t i = 0; i < q->n_compose_files; i++) {
+        const char *path = q->compose_files[i];
+        if (path[0] == '\0' || path[0] == '/' || path[0] == '-' || strstr(path, "..") != NULL) {
+            return INVALID("compose_files must be relative paths inside the source");
+        }
+    }
+    if (q->follow && q->n_compose_files + q->n_profiles > 0) {
+        return INVALID("follow cannot be combined with compose_files or profiles");
+    }
+    if (q->follow && q->branch[0] == '\0') {
+        return INVALID("follow needs a git URL and a branch");
+    }
+    if (q->follow && q->n_env > 0) {
+        return INVALID("follow cannot be combined with env, which applies to one release only: set "
+                       "the variables after the deploy, or in flylight.toml");
+    }
+    return FLY_OK;
+}
+
+static enum fly_status check_variables(const char *field, Fly__V1__DeployVariable *const *list,
+                                       size_t count, struct fly_error *error)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (env_check_name(list[i]->name, error) != FLY_OK) {
+            return fly_error_wrap(error, "%s", field);
+        }
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(list[k]->name, list[i]->name) == 0) {
+                return INVALID("%s: %.64s is given twice", field, list[i]->name);
+            }
+        }
+        /* for flyrpc, NAME=- means stdin */
+        if (strcmp(field, "secrets") == 0 && strcmp(list[i]->value, "-") == 0) {
+            return INVALID("secrets: the value of %.64s cannot be a single hyphen", list[i]->name);
+        }
+        bytes += strlen(list[i]->name) + strlen(list[i]->value);
+    }
+    return bytes <= ENV_BYTES_MAX
+               ? FLY_OK
+               : INVALID("%s: the limit for all values is %d KiB", field, ENV_BYTES_MAX >> 10);
+}
+
+static enum fly_status check_sizes(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    if (q->n_env + q->n_secrets + q->n_names > WORKLOAD_VARIABLES_MAX) {
+        return INVALID("this action takes at most %d variables", WORKLOAD_VARIABLES_MAX);
+    }
+    const Fly__V1__DeploySettings *s = q->settings;
+    if (s != NULL && s->n_publish + s->n_unpublish + s->n_schedule + s->n_unschedule + s->n_volume +
+                             s->n_unmount >
+                         SETTINGS_MAX) {
+        return INVALID("settings: the limit is %d values", SETTINGS_MAX);
+    }
+    if (q->n_volumes > WORKLOAD_VOLUMES_MAX) {
+        return INVALID("volumes: the limit is %d", WORKLOAD_VOLUMES_MAX);
+    }
+    if (q->n_command > WORKLOAD_WORDS_MAX) {
+        return INVALID("command: the limit is %d words", WORKLOAD_WORDS_MAX);
+    }
+    if (q->n_command > 0 && (q->command[0][0] == '-' || q->command[0][0] == '\0')) {
+        return INVALID("command must begin with the name of a program");
+    }
+    if (q->n_count > 1 || (q->n_count == 1 && q->count[0] == 0 && has_source(q))) {
+        return INVALID("count must be one number, and at least 1 for a deploy");
+    }
+    if (q->port > UINT16_MAX) {
+        return INVALID("port must be 1 to %d", UINT16_MAX);
+    }
+    return protobuf_c_message_get_packed_size(&q->base) <= EDGE_WORKER_ARGUMENT_BYTES_MAX * 3 / 4
+               ? FLY_OK
+               : INVALID("the request exceeds %d KiB",
+                         EDGE_WORKER_ARGUMENT_BYTES_MAX * 3 / 4 >> 10);
+}
+
+static enum fly_status check_trash(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    if (!fly_name_ok(q->trash_id) || q->trash_id[0] == '-' || q->app[0] != '\0') {
+        return INVALID("this action needs the id of an entry of the trash, and takes no app");
+    }
+    return q->trash_name[0] == '\0' || volume_name_ok(q->trash_name)
+               ? check_fields(q, error)
+               : INVALID("the name is not a valid volume name");
+}
+
+enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    if ((size_t)q->action >= FLY_ARRAY_COUNT(actions) || actions[q->action].command == NULL) {
+        return INVALID("unknown action %d", (int)q->action);
+    }
+    if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH) {
+        return check_trash(q, error);
+    }
+    if ((q->app[0] != '\0' || !has_source(q)) && (!fly_name_ok(q->app) || q->app[0] == '-')) {
+        return INVALID("the app's name must be 1 to 63 characters from a-z, 0-9 and -, and must "
+                       "not begin with -");
+    }
+    enum fly_status status = check_fields(q, error);
+    status = status == FLY_OK ? check_sizes(q, error) : status;
+    status = status == FLY_OK && has_source(q) ? check_source(q, error) : status;
+    status = status == FLY_OK ? check_variables("env", q->env, q->n_env, error) : status;
+    status =
+        status == FLY_OK ? check_variables("secrets", q->secrets, q->n_secrets, error) : status;
+    for (size_t i = 0; status == FLY_OK && i < q->n_names; i++) {
+        status = env_check_name(q->names[i], error);
+    }
+    return status;
+}
+
+uint32_t deploy_request_scopes(const Fly__V1__StartDeployRequest *q)
+{
+    if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART) {
+        return TOKEN_SCOPE_RUN;
+    }
+    return q->git_url[0] != '\0' ? EDGE_WORKER_GIT_SCOPES
+                                 : TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ;
+}
+
+/* --- arguments --- */
+
+void deploy_arguments_add(struct deploy_arguments *a, const char *format, ...)
+{
+    va_list values;
+
+    if (a->text == NULL) { /* realloc would leave copies of secrets behind */
+        a->text = malloc(EDGE_WORKER_ARGUMENT_BYTES_MAX);
+        FLY_CHECK(a->text != NULL);
+    }
+    const size_t room = EDGE_WORKER_ARGUMENT_BYTES_MAX - a->size;
+    va_start(values, format);
+    const int size = vsnprintf(a->text + a->size, room, format, values);
+    va_end(values);
+    FLY_CHECK(size >= 0 && (size_t)size < room);
+    a->size += (size_t)size + 1;
+}
+
+void deploy_arguments_fini(struct deploy_arguments *a)
+{
+    if (a->text != NULL) {
+        explicit_bzero(a->text, a->size);
+    }
+    free(a->text);
+    *a = (struct deploy_arguments){0};
+}
+
+/* With --OPTION=VALUE, no value can become an option. */
+static void add_text(struct deploy_arguments *a, const char *option, const char *value)
+{
+    if (value[0] != '\0') {
+        deploy_arguments_add(a, "--%s=%s", option, value);
+    }
+}
+
+static void add_number(struct deploy_arguments *a, const char *option, uint64_t value,
+                       const char *unit)
+{
+    if (value != 0) {
+        deploy_arguments_add(a, "--%s=%" PRIu64 "%s", option, value, unit);
+    }
+}
+
+static void add_variables(struct deploy_arguments *a, const char *prefix,
+                          Fly__V1__DeployVariable *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        deploy_arguments_add(a, "%s%s=%s", prefix, list[i]->name, list[i]->value);
+    }
+}
+
+static void add_texts(struct deploy_arguments *a, const char *option, char *const *values,
+                      size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        deploy_arguments_add(a, "--%s=%s", option, values[i]);
+    }
+}
+
+static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
+{
+    if (q->git_url[0] != '\0') {
+        deploy_arguments_add(a, "--isolated");
+        deploy_arguments_add(a, "%s", q->git_url);
+    } else {
+        add_text(a, "untrusted-source", q->archive_size != 0 ? "directory" : "image");
+        deploy_arguments_add(a, "%s", q->archive_size != 0 ? EDGE_WORKER_SOURCE : q->image);
+    }
+    add_text(a, "name", q->app);
+    add_text(a, "branch", q->branch);
+    add_text(a, "health", q->health);
+    add_text(a, "failover", q->failover);
+    add_number(a, "count", q->n_count > 0 ? q->count[0] : 0, "");
+    add_number(a, "port", q->port, "");
+    add_variables(a, "--env=", q->env, q->n_env);
+    add_variables(a, "--secret=", q->secrets, q->n_secrets);
+    for (size_t i = 0; i < q->n_volumes; i++) {
+        deploy_arguments_add(a, "--volume=%s", q->volumes[i]);
+    }
+    add_texts(a, "file", q->compose_files, q->n_compose_files);
+    add_texts(a, "profile", q->profiles, q->n_profiles);
+    if (q->worker) {
+        deploy_arguments_add(a, "--worker");
+    }
+    if (q->n_command > 0) {
+        deploy_arguments_add(a, "--");
+    }
+    for (size_t i = 0; i < q->n_command; i++) {
+        deploy_arguments_add(a, "%s", q->command[i]);
+    }
+}
+
+static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
+{
+    const Fly__V1__DeploySettings *s = q->settings;
+
+    if (q->n_env + q->n_secrets + q->n_names > 0 && q->process[0] != '\0') {
+        deploy_arguments_add(a, "%s/%s", q->app, q->process);
+    } else {
+        deploy_arguments_add(a, "%s", q->app);
+        add_text(a, "process", q->process);
+    }
+    if (q->restore_env) {
+        deploy_arguments_add(a, "--restore-env");
+    }
+    if (q->with_data) {
+        deploy_arguments_add(a, "--with-data");
+    }
+    if (s != NULL) {
+        add_texts(a, "publish", s->publish, s->n_publish);
+        add_texts(a, "unpublish", s->unpublish, s->n_unpublish);
+        add_texts(a, "schedule", s->schedule, s->n_schedule);
+        add_texts(a, "unschedule", s->unschedule, s->n_unschedule);
+        add_texts(a, "volume", s->volume, s->n_volume);
+        add_texts(a, "unmount", s->unmount, s->n_unmount);
+    }
+    if (q->release != 0 || q->n_count > 0) {
+        deploy_arguments_add(a, "%u", q->n_count > 0 ? q->count[0] : q->release);
+    }
+    add_variables(a, "", q->env, q->n_env);
+    add_variables(a, "", q->secrets, q->n_secrets);
+    for (size_t i = 0; i < q->n_names; i++) {
+        deploy_arguments_add(a, "%s", q->names[i]);
+    }
+}
+
+struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployRequest *q)
+{
+    const struct action *action = &actions[q->action];
+    struct deploy_arguments a = {0};
+    char cores[CORES_TEXT_SIZE];
+
+    deploy_arguments_add(&a, "%s", action->command);
+    if (action->subcommand != NULL) {
+        deploy_arguments_add(&a, "%s", action->subcommand);
+    }
+    deploy_arguments_add(&a, "--json");
+    add_text(&a, "region", q->region);
+    add_number(&a, "cores", q->cores, "");
+    if (q->millicores != 0) {
+        deploy_arguments_add(&a, "--cores=%s", millicores_format(q->millicores, cores));
+    }
+    if (q->allow_downtime) {
+        deploy_arguments_add(&a, "--allow-downtime");
+    }
+    if (q->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
+        deploy_arguments_add(
+            &a, "%s",
+            q->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ? "--public" : "--unset=public");
+    }
+    add_number(&a, "memory", q->memory_bytes, "B");
+    if (has_source(q)) {
+        add_deploy(&a, q);
+    } else if (q->trash_id[0] != '\0') {
+        add_text(&a, "name", q->trash_name);
+        deploy_arguments_add(&a, "%s", q->trash_id);
+    } else {
+        add_change(&a, q);
+    }
+    return a;
+}

@@ -1,0 +1,30 @@
+/*
+ * request - checks a StartDeployRequest and turns it into arguments of `flyrpc`.
+ */
+#ifndef FLY_NODE_APPS_DEPLOYS_REQUEST_H
+#define FLY_NODE_APPS_DEPLOYS_REQUEST_H
+
+#include "fly/v1/deploys.pb-c.h"
+#include "proto/base/status.h"
+
+enum { DEPLOY_ARCHIVE_MAX = 256 << 20 };
+
+/* A command line without the program's name. All zero: empty. */
+struct deploy_arguments {
+    char *text; /* each argument ends with a NUL */
+    size_t size;
+};
+
+__attribute__((format(printf, 2, 3))) void deploy_arguments_add(struct deploy_arguments *a,
+                                                                const char *format, ...);
+/* Wipes the arguments, which may contain secrets. */
+void deploy_arguments_fini(struct deploy_arguments *a);
+
+/* INVALID_ARGUMENT names the field, and never quotes the value of a variable. */
+enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error);
+/* The caller needs all of these scopes. */
+uint32_t deploy_request_scopes(const Fly__V1__StartDeployRequest *q);
+/* For a request that passed the check. */
+struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployRequest *q);
+
+#endif

@@ -1,0 +1,68 @@
+#include "node/apps/destroyed.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/trash.pb-c.h"
+#include "node/apps/core/record.h"
+#include "node/server/handler.h"
+#include "proto/base/check.h"
+#include "proto/model/archive.h"
+#include "proto/model/software.h"
+
+enum { NOTE_BYTES_MAX = ARCHIVE_PIECE_MAX - 512 }; /* fits into a question for the agent */
+
+static void note_domains(const struct domain_set *set, const Fly__V1__App *app,
+                         Fly__V1__TrashedApp *out, struct pool *pool)
+{
+    out->domains = (char **)pool_take(pool, set->count + 1, sizeof(char *));
+    for (size_t i = 0; i < set->count; i++) {
+        const Fly__V1__DomainRecord *r = set->entries[i].record;
+        if (r->removed_ms == 0 && r->app_generation == app->generation &&
+            strcmp(r->app, app->name) == 0 && strcmp(r->owner, app->owner) == 0) {
+            out->domains[out->n_domains++] = pool_text(pool, r->name);
+        }
+    }
+}
+
+void destroyed_note(const struct front *f, const struct domain_set *domains,
+                    const Fly__V1__App *before, Fly__V1__App *after, bool purge, struct pool *pool)
+{
+    if (before == NULL || after->generation == before->generation || !app_exists(before) ||
+        front_older_than(f, SOFTWARE_DATA_SAFETY) != NULL) {
+        return;
+    }
+    Fly__V1__TrashedApp *note = pool_message(pool, &fly__v1__trashed_app__descriptor);
+    note->destroyed_ms = after->destroyed_ms;
+    if (!purge) {
+        note->release = before->current != NULL ? before->current : before->rollout->release;
+        note->stopped = before->stopped;
+        note->collaborators = before->collaborators;
+        note->n_collaborators = before->n_collaborators;
+        note->follow = before->follow;
+        note->protection = before->protection;
+        note->public_ports = before->public_ports;
+        for (size_t i = 0; i < before->n_standbys; i++) {
+            note->had_standby = note->had_standby || before->standbys[i]->standby != 0;
+        }
+        note_domains(domains, before, note, pool);
+    }
+    after->trashed = fly__v1__trashed_app__get_packed_size(note) <= NOTE_BYTES_MAX ? note : NULL;
+}
+
+bool destroyed_keep(struct front *f, const Fly__V1__App *app, fetch_done *done, uint64_t ticket)
+{
+    Fly__V1__TrashQuestion q = FLY__V1__TRASH_QUESTION__INIT;
+
+    q.action = FLY__V1__TRASH_ACTION__TRASH_ACTION_KEEP_APP;
+    q.subject = app->owner;
+    q.name = app->name;
+    q.app = app->trashed;
+    uint8_t *packed = malloc(fly__v1__trash_question__get_packed_size(&q));
+    FLY_CHECK(packed != NULL);
+    const struct agent_upload about = {
+        .bytes = {packed, fly__v1__trash_question__pack(&q, packed)}};
+    const bool asked = fetch_ask(f->config.fetch, AGENT_TRASH, &about, done, f, ticket);
+    free(packed);
+    return asked;
+}

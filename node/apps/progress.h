@@ -1,0 +1,73 @@
+/*
+ * progress - what this node's host remembers of one app: the processes that it stores or has
+ * refused, its calls in flight, and its probes.
+ */
+#ifndef FLY_NODE_APPS_PROGRESS_H
+#define FLY_NODE_APPS_PROGRESS_H
+
+#include "node/apps/core/decide/host.h"
+#include "node/apps/observations.h"
+#include "node/apps/parts.h"
+#include "node/apps/probe.h"
+#include "node/runtime/keeper/base/start_state.h"
+
+struct stock {
+    uint32_t release;
+    char digest[FLY_LABELS_SIZE];
+    enum app_stock state;
+    uint32_t failures; /* in a row; 0: `cause` is not valid */
+    int64_t retry_ms;
+    bool launch_failed; /* rather than the fetch */
+    bool transient;
+    char cause[APP_TEXT_SIZE];
+};
+
+struct start_sample {
+    uint64_t vm;
+    struct start_state state;
+};
+
+struct app_progress {
+    struct stock *stocks;
+    size_t stock_count;
+    uint32_t calls; /* to slice owners and the agent */
+    bool failed;    /* one of them did */
+    int64_t retry_ms;
+    uint64_t reviving; /* the entry's version for which those calls complete `revives`; 0: none */
+    uint64_t revived;  /* the version for which refusals were last forgotten */
+    bool attention;
+    struct probe probes[2];      /* of the previous release and the new one */
+    struct start_sample *starts; /* of a rollout's replicas with volumes */
+    size_t start_count;
+    int64_t starts_ms; /* when the agent reported them */
+    int64_t starts_due_ms;
+    bool asks_starts;
+    struct observations observations;
+    Fly__V1__AppSnapshotReport **snapshots; /* the agent's latest answers */
+    size_t snapshot_count;
+    uint32_t snapshot_calls;
+    int64_t snapshots_due_ms;
+};
+
+/* Creates it on first use. */
+struct app_progress *progress_of(struct app_entry *entry);
+void progress_free(struct app_entry *entry);
+
+/* NULL: the host knows nothing of the process. */
+struct stock *progress_find(const struct app_entry *entry, uint32_t release, const char *digest);
+struct stock *progress_stock(struct app_entry *entry, const Fly__V1__AppProcess *p);
+/* Forgets the processes that the record no longer has, and ends pauses. Returns the next end. */
+int64_t progress_tidy(struct app_entry *entry, int64_t now_ms);
+/* Takes the report, which replaces an earlier one about its snapshot. */
+void progress_put_snapshot(struct app_entry *entry, Fly__V1__AppSnapshotReport *report);
+/* `cause` completes "machine M …". The pause before the next attempt grows with each failure. */
+void progress_refuse(struct stock *stock, bool transient, const char *cause, int64_t now_ms);
+/* Whether the coordinator should still hear of the last failure. */
+bool progress_reports(const struct stock *stock, int64_t now_ms);
+
+/* Fills in the share of a slice, for app_host_step. `host` may be NULL. */
+struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
+                                const struct led_slice *slice, const Fly__V1__AppHostReport *host,
+                                struct pool *pool, int64_t now_ms);
+
+#endif

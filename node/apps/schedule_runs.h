@@ -1,0 +1,15 @@
+/*
+ * schedule_runs - reads from an app's queue whether the last run of each schedule has failed.
+ */
+#ifndef FLY_NODE_APPS_SCHEDULE_RUNS_H
+#define FLY_NODE_APPS_SCHEDULE_RUNS_H
+
+#include "fly/v1/app_nodes.pb-c.h"
+#include "node/server/pool.h"
+#include "node/slice/core/queue/work.h"
+
+/* Adds the plans that this slice stores for the report's app. */
+void schedule_runs_report(const struct work *work, uint32_t slice, struct pool *pool,
+                          Fly__V1__AppReport *report);
+
+#endif

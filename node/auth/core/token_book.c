@@ -1,0 +1,319 @@
+#include "node/auth/core/token_book.h"
+
+#include <string.h>
+
+#include <sodium.h>
+
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/index.h"
+
+enum { NOTES_MAX = TOKEN_BOOK_MAX + TOKEN_BOOK_SETTINGS_MAX };
+
+struct token_book {
+    uint8_t hash_key[16];
+    uint64_t version;
+    uint64_t settings_version;
+    uint64_t digest;
+    uint32_t count;
+    uint32_t made; /* notes of tokens that nobody revoked */
+    uint32_t settings;
+    struct index by_value;
+    struct token_note notes[NOTES_MAX];
+};
+
+_Static_assert(crypto_shorthash_KEYBYTES == 16, "the key's size");
+
+static size_t head_size(void)
+{
+    return (sizeof(struct token_book) + 15) & ~(size_t)15;
+}
+
+size_t token_book_size(void)
+{
+    return head_size() + index_size(NOTES_MAX);
+}
+
+struct token_book *token_book_init(void *memory, const uint8_t hash_key[static 16])
+{
+    struct token_book *book = memory;
+
+    memcpy(book->hash_key, hash_key, sizeof book->hash_key);
+    index_init(&book->by_value, (uint8_t *)memory + head_size(), NOTES_MAX);
+    return book;
+}
+
+/* --- notes --- */
+
+static bool printable(const char *text)
+{
+    for (; *text != '\0'; text++) {
+        if (*text <= ' ' || *text > '~') {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool token_note_ok(const struct token_note *note)
+{
+    bool value = note->value[0] != '\0' && printable(note->value);
+    const bool sets = note->kind == TOKEN_NOTE_QUOTA || note->kind == TOKEN_NOTE_REGION ||
+                      note->kind == TOKEN_NOTE_AUDIENCE;
+
+    if (sets ? note->set_ms <= 0 || note->revoked_ms != 0 || note->setting_size > TOKEN_SETTING_MAX
+             : note->set_ms != 0 || note->setting_size != 0) {
+        return false;
+    }
+    switch (note->kind) {
+    case TOKEN_NOTE_QUOTA:
+        return fly_name_ok(note->value);
+    case TOKEN_NOTE_REGION:
+    case TOKEN_NOTE_AUDIENCE:
+        return value;
+    case TOKEN_NOTE_ID:
+        return value && (note->subject[0] == '\0' || fly_name_ok(note->subject));
+    case TOKEN_NOTE_SUBJECT:
+        return fly_name_ok(note->value) && note->revoked_ms > 0;
+    case TOKEN_NOTE_KEY:
+        return value && note->revoked_ms > 0;
+    default:
+        return false;
+    }
+}
+
+static uint32_t hash_of(const struct token_book *book, enum token_note_kind kind, const char *value)
+{
+    uint8_t text[1 + TOKEN_ID_SIZE];
+    uint8_t hash[crypto_shorthash_BYTES];
+    size_t size = strlen(value);
+
+    text[0] = (uint8_t)kind;
+    memcpy(text + 1, value, size + 1);
+    (void)crypto_shorthash(hash, text, 1 + size, book->hash_key);
+    return fly_load_u32(hash);
+}
+
+/* Nodes compare these: no key goes in, and none of what only some of them know. */
+static uint64_t digest_of(const struct token_note *note)
+{
+    enum { TIMES_END = 1 + TOKEN_ID_SIZE + 16 };
+    uint8_t bytes[TIMES_END + TOKEN_SETTING_MAX] = {(uint8_t)note->kind};
+    uint8_t hash[crypto_generichash_BYTES];
+
+    memcpy(bytes + 1, note->value, strlen(note->value));
+    fly_store_u64(bytes + 1 + TOKEN_ID_SIZE, (uint64_t)note->expires_ms);
+    fly_store_u64(bytes + 9 + TOKEN_ID_SIZE, (uint64_t)(note->revoked_ms + note->set_ms));
+    memcpy(bytes + TIMES_END, note->setting, note->setting_size);
+    (void)crypto_generichash(hash, sizeof hash, bytes, TIMES_END + (size_t)note->setting_size, NULL,
+                             0);
+    return fly_load_u64(hash);
+}
+
+static bool is_made(const struct token_note *note)
+{
+    return note->kind == TOKEN_NOTE_ID && note->revoked_ms == 0;
+}
+
+static uint32_t slot_of(const struct token_book *book, enum token_note_kind kind, const char *value)
+{
+    struct index_cursor at = index_search(&book->by_value, hash_of(book, kind, value));
+
+    for (;;) {
+        uint32_t i = index_next(&book->by_value, &at);
+        if (i == UINT32_MAX ||
+            (book->notes[i].kind == kind && strcmp(book->notes[i].value, value) == 0)) {
+            return i;
+        }
+    }
+}
+
+const struct token_note *token_book_find(const struct token_book *book, enum token_note_kind kind,
+                                         const char *value)
+{
+    uint32_t i =
+        strnlen(value, TOKEN_ID_SIZE) < TOKEN_ID_SIZE ? slot_of(book, kind, value) : UINT32_MAX;
+
+    return i != UINT32_MAX ? &book->notes[i] : NULL;
+}
+
+/* --- changes --- */
+
+static void count_note(struct token_book *book, const struct token_note *note, bool in)
+{
+    book->digest ^= digest_of(note);
+    book->made += is_made(note) ? (in ? 1 : UINT32_MAX) : 0;
+    book->settings += note->set_ms != 0 ? (in ? 1 : UINT32_MAX) : 0;
+    book->settings_version += note->set_ms != 0;
+}
+
+static int64_t later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* Of two settings the later one, and of one moment always the same one. */
+static bool replaces(const struct token_note *note, const struct token_note *have)
+{
+    if (note->set_ms != have->set_ms) {
+        return note->set_ms > have->set_ms;
+    }
+    if (note->setting_size != have->setting_size) {
+        return note->setting_size > have->setting_size;
+    }
+    return memcmp(note->setting, have->setting, note->setting_size) > 0;
+}
+
+static bool merge_into(struct token_book *book, struct token_note *have,
+                       const struct token_note *note)
+{
+    struct token_note both = *have;
+
+    both.expires_ms = later(have->expires_ms, note->expires_ms);
+    both.revoked_ms = later(have->revoked_ms, note->revoked_ms);
+    if (have->subject[0] == '\0') {
+        memcpy(both.subject, note->subject, sizeof both.subject);
+        both.scopes = note->scopes;
+    }
+    if (replaces(note, have)) {
+        both = *note;
+    } else if (have->set_ms != 0 ||
+               (both.expires_ms == have->expires_ms && both.revoked_ms == have->revoked_ms &&
+                both.scopes == have->scopes && strcmp(both.subject, have->subject) == 0)) {
+        return false;
+    }
+    count_note(book, have, false);
+    *have = both;
+    count_note(book, have, true);
+    book->version++;
+    return true;
+}
+
+bool token_book_merge(struct token_book *book, const struct token_note *note, bool *full)
+{
+    struct token_note clean = {.kind = note->kind,
+                               .scopes = note->scopes,
+                               .expires_ms = note->expires_ms,
+                               .revoked_ms = note->revoked_ms,
+                               .set_ms = note->set_ms,
+                               .setting_size = note->setting_size};
+
+    FLY_CHECK(token_note_ok(note));
+    memcpy(clean.setting, note->setting, note->setting_size);
+    memcpy(clean.value, note->value, strlen(note->value));
+    memcpy(clean.subject, note->subject, strlen(note->subject));
+    uint32_t i = slot_of(book, note->kind, note->value);
+    const bool no_room = note->set_ms != 0
+                             ? book->settings == TOKEN_BOOK_SETTINGS_MAX
+                             : book->count - book->settings == TOKEN_BOOK_MAX ||
+                                   (is_made(note) && book->made >= TOKEN_BOOK_MADE_MAX);
+    const bool none_left = i == UINT32_MAX && no_room;
+    if (full != NULL) {
+        *full = none_left;
+    }
+    if (none_left) {
+        return false;
+    }
+    if (i != UINT32_MAX) {
+        return merge_into(book, &book->notes[i], &clean);
+    }
+    book->notes[book->count] = clean;
+    index_add(&book->by_value, hash_of(book, clean.kind, clean.value), book->count);
+    count_note(book, &clean, true);
+    book->count++;
+    book->version++;
+    return true;
+}
+
+/* The last note takes its place. */
+static void drop(struct token_book *book, uint32_t i)
+{
+    const struct token_note gone = book->notes[i];
+    const uint32_t last = book->count - 1;
+    const struct token_note moved = book->notes[last];
+
+    count_note(book, &gone, false);
+    index_drop(&book->by_value, hash_of(book, gone.kind, gone.value), i);
+    if (i != last) {
+        uint32_t hash = hash_of(book, moved.kind, moved.value);
+        index_drop(&book->by_value, hash, last);
+        index_add(&book->by_value, hash, i);
+        book->notes[i] = moved;
+    }
+    memset(&book->notes[last], 0, sizeof book->notes[last]);
+    book->count--;
+    book->version++;
+}
+
+void token_book_expire(struct token_book *book, int64_t now_ms)
+{
+    for (uint32_t i = 0; i < book->count;) {
+        if (book->notes[i].expires_ms <= now_ms) {
+            drop(book, i);
+        } else {
+            i++;
+        }
+    }
+}
+
+/* --- questions --- */
+
+const struct token_note *token_book_at(const struct token_book *book, size_t i)
+{
+    return i < book->count ? &book->notes[i] : NULL;
+}
+
+size_t token_book_count(const struct token_book *book)
+{
+    return book->count;
+}
+
+uint64_t token_book_digest(const struct token_book *book)
+{
+    return book->digest;
+}
+
+uint64_t token_book_version(const struct token_book *book)
+{
+    return book->version;
+}
+
+uint64_t token_book_settings_version(const struct token_book *book)
+{
+    return book->settings_version;
+}
+
+/* Its own, or that of one from which it was made. */
+static int64_t id_revoked(const struct token_book *book, const char *id)
+{
+    char part[TOKEN_ID_SIZE];
+
+    (void)fly_copy_string(part, sizeof part, id);
+    for (char *end = part; end != NULL; end = strrchr(part, '.')) {
+        end[0] = end == part ? end[0] : '\0';
+        const struct token_note *note = token_book_find(book, TOKEN_NOTE_ID, part);
+        if (note != NULL && note->revoked_ms != 0) {
+            return note->revoked_ms;
+        }
+    }
+    return 0;
+}
+
+int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
+                           const char *kid, int64_t issued_ms)
+{
+    if (book->count == book->made + book->settings) {
+        return 0;
+    }
+    const struct token_note *by_subject = token_book_find(book, TOKEN_NOTE_SUBJECT, subject);
+    const struct token_note *by_key = token_book_find(book, TOKEN_NOTE_KEY, kid);
+    const int64_t itself_ms = id_revoked(book, id);
+
+    if (itself_ms != 0) {
+        return itself_ms;
+    }
+    if (by_subject != NULL && issued_ms <= by_subject->revoked_ms) {
+        return by_subject->revoked_ms;
+    }
+    return by_key != NULL && issued_ms <= by_key->revoked_ms ? by_key->revoked_ms : 0;
+}

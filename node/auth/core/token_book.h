@@ -1,0 +1,85 @@
+/*
+ * token_book - what a cluster knows of its users' tokens: those that a node made, and what was
+ * revoked: a token by its id, or all tokens that a subject has, or that a key signed, until then.
+ *
+ * What admins set for all nodes travels with them: quotas, regions, and who reaches automatic
+ * ports.
+ *
+ * Every node has a copy. Copies are put together in any order, any number of times, and become
+ * equal: of a note the later times win (a join semilattice). A note is forgotten when no token that
+ * it is about can be good any more, so the book is bounded by what lives. Pure.
+ */
+#ifndef FLY_NODE_AUTH_CORE_TOKEN_BOOK_H
+#define FLY_NODE_AUTH_CORE_TOKEN_BOOK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/auth/token_claims.h"
+#include "proto/base/status.h"
+
+enum {
+    TOKEN_BOOK_MAX = 8192,
+    TOKEN_BOOK_MADE_MAX = 6144,    /* the rest is for what was revoked */
+    TOKEN_BOOK_SETTINGS_MAX = 512, /* beside all these */
+    TOKEN_SETTING_MAX = 208,
+};
+
+/* Values equal fly.v1.TokenNoteKind. */
+enum token_note_kind {
+    TOKEN_NOTE_ID = 1,         /* a jti */
+    TOKEN_NOTE_SUBJECT = 2,    /* all of a subject */
+    TOKEN_NOTE_KEY = 3,        /* all that an issuer's key signed: k4.pid.… */
+    TOKEN_NOTE_QUOTA = 4,      /* a setting for a subject */
+    TOKEN_NOTE_REGION = 5,     /* one about a region */
+    TOKEN_NOTE_AUDIENCE = 395, /* who reaches the automatic ports of apps */
+};
+
+struct token_note {
+    enum token_note_kind kind;
+    char value[TOKEN_ID_SIZE];
+    char subject[TOKEN_SUBJECT_SIZE]; /* ID: whose it is; empty: not known */
+    uint32_t scopes;                  /* ID: likewise */
+    int64_t expires_ms;               /* the note means nothing afterwards */
+    int64_t revoked_ms;               /* what was issued until then is void; 0: nothing is */
+    int64_t set_ms;                   /* of a setting; 0: it is about tokens */
+    uint8_t setting_size;             /* 0: it was taken back */
+    uint8_t setting[TOKEN_SETTING_MAX];
+};
+
+struct token_book;
+
+/* Memory of token_book_size bytes, zeroed and aligned for any object, is the caller's; pages of
+ * notes that are not there stay untouched. `hash_key`: random, secret. */
+size_t token_book_size(void);
+struct token_book *token_book_init(void *memory, const uint8_t hash_key[static 16]);
+
+/* Whether the form is that of a note; the times are not judged. */
+bool token_note_ok(const struct token_note *note);
+/* Puts a note in. True: something new came of it. False too when the book is full, which `full`
+ * says (may be NULL). FLY_CHECKs the note's form. */
+bool token_book_merge(struct token_book *book, const struct token_note *note, bool *full);
+/* Forgets what has expired. */
+void token_book_expire(struct token_book *book, int64_t now_ms);
+/* In no order; NULL past the end. Lent until the next change. */
+const struct token_note *token_book_at(const struct token_book *book, size_t i);
+size_t token_book_count(const struct token_book *book);
+/* NULL: there is none. */
+const struct token_note *token_book_find(const struct token_book *book, enum token_note_kind kind,
+                                         const char *value);
+/* Equal for equal books, whatever the order; 0 for an empty one. */
+uint64_t token_book_digest(const struct token_book *book);
+/* Another number after each change. */
+uint64_t token_book_version(const struct token_book *book);
+
+/* Likewise, of the settings alone. */
+uint64_t token_book_settings_version(const struct token_book *book);
+
+/* When a token was revoked; 0: it was not. `kid`: of the key that signed it. An id with points in
+ * it is of a token that was made from another one, whose id stands before the last point: it ends
+ * with that one. O(points). */
+int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
+                           const char *kid, int64_t issued_ms);
+
+#endif

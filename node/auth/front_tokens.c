@@ -1,0 +1,249 @@
+/*
+ * front_tokens - what this node knows of users' tokens (node/auth/core/token_book.h): its life, and
+ * what admins ask of it.
+ */
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/slice.rpc.h"
+#include "node/auth/auth.h"
+#include "node/auth/front_tokens_parts.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+
+enum {
+    EXPIRE_MS = 60000,
+    SAVE_LOOK_MS = 10, /* while a call waits for the disk */
+    SAVE_MS = 5000,    /* it does not wait longer */
+};
+
+/* --- its life --- */
+
+const struct token_book *front_tokens_create(struct front *f)
+{
+    const struct identity *identity = f->config.identity;
+    struct front_tokens *t = calloc(1, sizeof *t);
+    void *memory = calloc(1, token_book_size());
+    const struct owner_now now = host_now();
+    uint8_t key[16];
+
+    FLY_CHECK(t != NULL && memory != NULL);
+    randombytes_buf(key, sizeof key);
+    t->book = token_book_init(memory, key);
+    t->heard_ms = now.boot_ms;
+    if (identity != NULL && identity->folder.fd > 0) {
+        token_notes_load(t, &identity->folder, now.wall_ms);
+        t->file = late_file_create(&identity->folder, BOOK_FILE);
+    }
+    t->handed = token_book_version(t->book);
+    f->tokens = t;
+    return t->book;
+}
+
+const struct token_book *front_tokens_book(const struct front *f)
+{
+    return f->tokens->book;
+}
+
+void front_tokens_destroy(struct front *f)
+{
+    struct front_tokens *t = f->tokens;
+
+    token_notes_save(t);
+    late_file_destroy(t->file);
+    free(t->members);
+    free(t->book);
+    free(t);
+}
+
+bool front_tokens_idle(const struct front *f)
+{
+    return f->tokens->waiting_count == 0;
+}
+
+bool front_token_made(struct front *f, const struct token_claims *claims)
+{
+    struct token_note note = {
+        .kind = TOKEN_NOTE_ID, .scopes = claims->scopes, .expires_ms = claims->expires_ms};
+
+    (void)fly_copy_string(note.value, sizeof note.value, claims->id);
+    (void)fly_copy_string(note.subject, sizeof note.subject, claims->subject);
+    return token_note_down(f->tokens, &note);
+}
+
+void front_tokens_learn(struct front *f, const struct token_note *note)
+{
+    if (token_book_merge(f->tokens->book, note, NULL)) {
+        f->tokens->due_ms = 0;
+    }
+}
+
+/* --- when nobody was heard --- */
+
+int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms)
+{
+    return token_unheard_ms(f, now_ms);
+}
+
+bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t now_ms)
+{
+    if (!f->config.strict) {
+        return false;
+    }
+    const int64_t ms = token_unheard_ms(f, now_ms);
+    const bool returning = !f->tokens->compared && peers_count(f->config.peers) > 0 &&
+                           (token_notes_others(f) || f->config.directory->member_count <= 1);
+    char since[32] = "since it started";
+
+    if (!returning && ms < TOKEN_UNHEARD_MS) {
+        return false;
+    }
+    if (!returning) {
+        (void)snprintf(since, sizeof since, "for %lld s", (long long)(ms / 1000));
+    }
+    front_turn_away(
+        call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+        "use another edge; this edge was started with `flynode run --revocation strict`",
+        "this edge has had no update %s on which tokens were revoked", since);
+    return true;
+}
+
+/* --- the turn --- */
+
+static void answer_waiting(struct front *f, int64_t now_ms, bool ends)
+{
+    struct front_tokens *t = f->tokens;
+    const Fly__V1__RevokeTokenReply revoked = FLY__V1__REVOKE_TOKEN_REPLY__INIT;
+    const Fly__V1__SetReply set = FLY__V1__SET_REPLY__INIT;
+    uint64_t durable = t->file != NULL ? late_file_durable(t->file) : UINT64_MAX;
+
+    for (uint32_t i = 0; i < TOKEN_WAITING_MAX && t->waiting_count > 0; i++) {
+        struct token_waiting *w = &t->waiting[i];
+        if (w->call == NULL || (durable < w->version && now_ms < w->until_ms && !ends)) {
+            continue;
+        }
+        if (durable >= w->version) {
+            rpc_call_reply(w->call,
+                           rpc_call_method(w->call) == &rpc_edge_set ? &set.base : &revoked.base);
+        } else {
+            rpc_call_fail(
+                w->call, FLY_UNAVAILABLE,
+                "the change is in effect, but is not yet saved on this edge's disk: try again",
+                (struct fly_bytes){.size = 0});
+        }
+        w->call = NULL;
+        t->waiting_count--;
+    }
+}
+
+void front_tokens_turn(struct front *f, struct owner_now now)
+{
+    struct front_tokens *t = f->tokens;
+
+    if (now.boot_ms < t->due_ms && !token_notes_company(f)) {
+        return;
+    }
+    t->due_ms = now.boot_ms + TOKEN_ASK_MS;
+    if (now.boot_ms >= t->expire_ms) {
+        token_book_expire(t->book, front_wall_ms(f, now));
+        t->expire_ms = now.boot_ms + EXPIRE_MS;
+    }
+    token_notes_save(t);
+    answer_waiting(f, now.boot_ms, false);
+    if (t->waiting_count > 0) {
+        t->due_ms = now.boot_ms + SAVE_LOOK_MS;
+    }
+    if (f->config.links == NULL || f->stopping) {
+        return;
+    }
+    token_notes_turn(f, now.boot_ms);
+}
+
+int64_t front_tokens_deadline(const struct front *f)
+{
+    return f->tokens->due_ms;
+}
+
+void front_tokens_abandon(struct front *f, struct owner_now now)
+{
+    answer_waiting(f, now.boot_ms, true);
+}
+
+bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
+                       struct owner_now now)
+{
+    struct front_tokens *t = f->tokens;
+    const bool sets = note->set_ms != 0;
+    uint32_t i = 0;
+
+    if (t->waiting_count == TOKEN_WAITING_MAX) {
+        front_refuse_overloaded(call, sets ? "settings" : "revocations");
+        return false;
+    }
+    if (!token_note_down(t, note)) {
+        front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, false,
+                        sets ? "a removed quota frees its entry after a month"
+                             : "revoke all tokens of a subject with one entry: --subject",
+                        "the list of %s is full", sets ? "quotas and regions" : "revoked tokens");
+        return false;
+    }
+    while (t->waiting[i].call != NULL) {
+        i++;
+    }
+    t->waiting[i] = (struct token_waiting){
+        .call = call, .version = token_book_version(t->book), .until_ms = now.boot_ms + SAVE_MS};
+    t->waiting_count++;
+    t->due_ms = 0;
+    front_tokens_turn(f, now);
+    return true;
+}
+
+/* --- Tokens and RevokeToken --- */
+
+static void list(struct front *f, const struct front_request *in)
+{
+    Fly__V1__TokensReply reply = FLY__V1__TOKENS_REPLY__INIT;
+    struct note_message *messages = NULL;
+    int64_t ms = token_unheard_ms(f, in->now.boot_ms);
+
+    reply.tokens = token_notes_all(f->tokens->book, &messages);
+    for (size_t i = 0; i < token_book_count(f->tokens->book); i++) {
+        reply.tokens[reply.n_tokens] = reply.tokens[i];
+        reply.n_tokens += reply.tokens[i]->set_at_ms == 0;
+    }
+    reply.unheard_ms = ms >= TOKEN_UNHEARD_MS ? (uint64_t)ms : 0;
+    rpc_call_reply(in->call, &reply.base);
+    free(reply.tokens);
+    free(messages);
+}
+
+static void void_tokens(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__RevokeTokenRequest *q = in->message;
+    const int64_t wall_ms = front_wall_ms(f, in->now);
+    const struct gate_peer by = *in->user;
+    struct token_note note = {.kind = (enum token_note_kind)q->kind,
+                              .expires_ms = wall_ms + GATE_LIFETIME_MAX_MS,
+                              .revoked_ms = wall_ms};
+
+    if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note)) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, "invalid token id, subject or issuer key");
+        return;
+    }
+    if (front_tokens_note(f, in->call, &note, in->now)) {
+        fly_log_info("token.revoked", F_STR("what", note.value), F_STR("by", by.subject));
+    }
+}
+
+const struct front_method token_methods[] = {
+    {&rpc_edge_tokens, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
+     .handle = list},
+    {&rpc_edge_revoke_token, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
+     .handle = void_tokens},
+    {&rpc_slice_token_notes, .roles = NODE_ROLE_ALL, .handle = token_notes_take},
+    {.method = NULL},
+};

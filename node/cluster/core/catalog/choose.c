@@ -1,0 +1,351 @@
+/*
+ * choose - what is asked of the catalog: which slices a launch may try, where else there is room.
+ */
+#include <string.h>
+
+#include "node/cluster/core/catalog/catalog.h"
+#include "node/cluster/core/catalog/catalog_parts.h"
+#include "proto/base/check.h"
+
+/* How far a slice's owner may be relied on. */
+enum trust { NOT_PLACED, DOUBTFUL, LIVE };
+
+static enum trust slice_trust(const struct slice *s)
+{
+    if (!s->state.placeable) {
+        return NOT_PLACED;
+    }
+    return s->state.doubtful || s->state.stale_ms > CATALOG_STALE_MS ? DOUBTFUL : LIVE;
+}
+
+static bool reachable(const struct slice *s)
+{
+    return s->state.placeable && s->state.stale_ms < CATALOG_SILENT_MS;
+}
+
+bool catalog_slice_reachable(const struct catalog *c, uint32_t slice)
+{
+    const struct slice *s = catalog_slice_find(c, slice);
+
+    return s != NULL && reachable(s);
+}
+
+static bool unheard(const struct slice *s)
+{
+    const bool never = s->state.stale_ms == INT64_MAX;
+
+    return s->sums.machines == 0 ? never || s->state.changing : never && s->state.changing;
+}
+
+bool catalog_slice_unheard(const struct catalog *c, uint32_t slice)
+{
+    const struct slice *s = catalog_slice_find(c, slice);
+
+    return s != NULL && unheard(s);
+}
+
+uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i)
+{
+    uint32_t machines = 0;
+
+    FLY_CHECK(i < c->region_count);
+    for (uint32_t at = c->region_shards[i]; at != CATALOG_NONE; at = c->shards[at].region_next) {
+        machines += reachable(&c->slices[c->shards[at].slice]) ? 0 : c->shards[at].count;
+    }
+    return machines;
+}
+
+static void add_sizes(const struct catalog *c, const struct shard *shard, uint32_t cores,
+                      uint64_t memory_bytes, struct catalog_sizes *out)
+{
+    const struct slice *s = &c->slices[shard->slice];
+
+    for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
+        const struct machine *m = &c->machines[i];
+        bool fits = m->cores >= cores && m->memory_bytes >= memory_bytes;
+        out->machines++;
+        out->cores_max = m->cores > out->cores_max ? m->cores : out->cores_max;
+        out->memory_max_bytes =
+            m->memory_bytes > out->memory_max_bytes ? m->memory_bytes : out->memory_max_bytes;
+        out->cordoned |= fits && m->cordoned;
+        if (fits && !m->cordoned && reachable(s)) {
+            out->open = true;
+        } else if (fits && !m->cordoned) {
+            out->silent = s->tag;
+        }
+    }
+}
+
+struct catalog_sizes catalog_region_sizes(const struct catalog *c, const char *region,
+                                          uint32_t cores, uint64_t memory_bytes)
+{
+    uint32_t place = catalog_region_place(c, region);
+    struct catalog_sizes out = {.machines = 0};
+
+    for (uint32_t i = place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
+         i != CATALOG_NONE; i = c->shards[i].region_next) {
+        add_sizes(c, &c->shards[i], cores, memory_bytes, &out);
+    }
+    for (uint32_t i = 0; i < c->slice_places; i++) {
+        const struct slice *s = &c->slices[i];
+        out.changing |= s->tag != 0 && s->state.changing;
+        if (s->tag != 0 && out.silent == 0 && (unheard(s) || s->state.changing)) {
+            out.silent = s->tag;
+        }
+    }
+    return out;
+}
+
+/* A word for people, by this node's own file: hints leave other regions out, but who names one is
+ * placed there. What may not be placed on is told of machines: a key that has its VM already must
+ * be answered with it, so an edge cannot refuse. */
+bool catalog_region_open(const struct catalog_region *region)
+{
+    return strcmp(region->status, "maintenance") != 0 && strcmp(region->status, "offline") != 0;
+}
+
+/* Whether a machine of the shard seems to have room. Each launch takes from the roomiest, so while
+ * launches go on that one is not known: any will do, and the search goes on where the last ended.
+ */
+static bool shard_fits(const struct catalog *c, struct shard *shard, uint32_t cores,
+                       uint64_t memory_bytes)
+{
+    if (!shard->dirty &&
+        (shard->best == CATALOG_NONE || c->machines[shard->best].cores_free < cores ||
+         shard->memory_free_max_bytes < memory_bytes)) {
+        return false;
+    }
+    uint32_t at = shard->dirty ? shard->found : shard->best;
+    for (uint32_t left = shard->count; left > 0; left--) {
+        at = at != CATALOG_NONE ? at : shard->machines;
+        const struct machine *m = &c->machines[at];
+        if (!m->cordoned && m->cores_free >= cores && m->memory_free_bytes >= memory_bytes) {
+            shard->found = at;
+            return true;
+        }
+        at = m->next;
+    }
+    catalog_shard_refresh(c, shard); /* the next such question is answered at once */
+    return false;
+}
+
+/* Those of one trust behind the `found` that are in. */
+static uint32_t add_slices(const struct catalog *c, uint32_t region, enum trust trust,
+                           struct catalog_candidate *out, uint32_t found, uint32_t out_max)
+{
+    for (uint32_t i = c->region_shards[region]; i != CATALOG_NONE && found < out_max;
+         i = c->shards[i].region_next) {
+        struct shard *shard = &c->shards[i];
+        const struct slice *s = &c->slices[shard->slice];
+        catalog_shard_refresh(c, shard);
+        if (slice_trust(s) == trust && shard->best != CATALOG_NONE) {
+            const struct machine *best = &c->machines[shard->best];
+            out[found++] =
+                (struct catalog_candidate){.slice = s->tag,
+                                           .cores_free_max = best->cores_free,
+                                           .memory_free_max_bytes = best->memory_free_bytes,
+                                           .doubtful = trust == DOUBTFUL};
+        }
+    }
+    return found;
+}
+
+uint32_t catalog_slices(const struct catalog *c, const char *region, struct catalog_candidate *out,
+                        uint32_t out_max)
+{
+    uint32_t place = catalog_region_place(c, region);
+
+    FLY_CHECK(out_max <= CATALOG_CANDIDATES_MAX);
+    if (place == c->region_count) {
+        return 0;
+    }
+    uint32_t found = add_slices(c, place, LIVE, out, 0, out_max);
+    return add_slices(c, place, DOUBTFUL, out, found, out_max);
+}
+
+/* Squared distance on the equirectangular projection, in degrees of latitude: orders places well
+ * enough for a hint. */
+static double distance(const struct catalog_region *a, const struct catalog_region *b)
+{
+    double north = a->latitude - b->latitude;
+    double east = a->longitude - b->longitude;
+
+    east = east > 180 ? east - 360 : east < -180 ? east + 360 : east;
+    double shrink = 1 - (a->latitude + b->latitude) * (a->latitude + b->latitude) / 32400;
+    return north * north + east * east * shrink;
+}
+
+static bool region_fits(const struct catalog *c, uint32_t region, uint32_t cores,
+                        uint64_t memory_bytes)
+{
+    for (uint32_t i = c->region_shards[region]; i != CATALOG_NONE; i = c->shards[i].region_next) {
+        struct shard *shard = &c->shards[i];
+        if (slice_trust(&c->slices[shard->slice]) != NOT_PLACED &&
+            shard_fits(c, shard, cores, memory_bytes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint32_t catalog_near(const struct catalog *c, const char *region, uint32_t cores,
+                      uint64_t memory_bytes, const struct catalog_region **out, uint32_t max)
+{
+    const struct catalog_region *from = catalog_region_find(c, region);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < c->region_count; i++) {
+        const struct catalog_region *r = &c->regions[i];
+        uint32_t at = count;
+        while (at > 0 && from != NULL && distance(from, r) < distance(from, out[at - 1])) {
+            at--;
+        }
+        if (at == max || r == from || r->cores_free < cores || !catalog_region_open(r) ||
+            !region_fits(c, i, cores, memory_bytes)) {
+            continue;
+        }
+        count += count < max;
+        memmove(out + at + 1, out + at, (count - at - 1) * sizeof(const struct catalog_region *));
+        out[at] = r;
+    }
+    return count;
+}
+
+const struct catalog_region *catalog_nearest_fit(const struct catalog *c, const char *region,
+                                                 uint32_t cores, uint64_t memory_bytes)
+{
+    const struct catalog_region *best = NULL;
+
+    return catalog_region_find(c, region) != NULL &&
+                   catalog_near(c, region, cores, memory_bytes, &best, 1) > 0
+               ? best
+               : NULL;
+}
+
+const struct catalog_region *catalog_slice_fits(const struct catalog *c, uint32_t slice,
+                                                uint32_t cores, uint64_t memory_bytes)
+{
+    const struct slice *s = catalog_slice_find(c, slice);
+
+    for (uint32_t i = s != NULL && slice_trust(s) != NOT_PLACED ? s->shards : CATALOG_NONE;
+         i != CATALOG_NONE; i = c->shards[i].slice_next) {
+        if (shard_fits(c, &c->shards[i], cores, memory_bytes)) {
+            return &c->regions[c->shards[i].region];
+        }
+    }
+    return NULL;
+}
+
+/* Keeps each of a stream with the same chance (Vitter, algorithm R). */
+struct reservoir {
+    uint32_t kept[CATALOG_CHOICES_MAX];
+    uint32_t count;
+    uint32_t seen;
+};
+
+static void reservoir_offer(struct reservoir *r, uint32_t slice, struct fly_rng *rng, uint32_t max)
+{
+    r->seen++;
+    if (r->count < max) {
+        r->kept[r->count++] = slice;
+        return;
+    }
+    uint64_t at = fly_rng_below(rng, r->seen);
+    if (at < max) {
+        r->kept[at] = slice;
+    }
+}
+
+/* Moves what was kept behind out[chosen], in random order: the stream's order shows in the places
+ * of a reservoir. */
+static uint32_t reservoir_pour(struct reservoir *r, struct fly_rng *rng, uint32_t *out,
+                               uint32_t chosen, uint32_t max)
+{
+    while (r->count > 0 && chosen < max) {
+        uint32_t pick = (uint32_t)fly_rng_below(rng, r->count);
+        out[chosen++] = r->kept[pick];
+        r->kept[pick] = r->kept[--r->count];
+    }
+    return chosen;
+}
+
+uint32_t catalog_choose(const struct catalog *c, const char *region, uint32_t cores,
+                        uint64_t memory_bytes, struct fly_rng *rng, uint32_t *out, uint32_t count)
+{
+    uint32_t place = catalog_region_place(c, region);
+    struct reservoir live = {.count = 0};
+    struct reservoir doubtful = {.count = 0};
+
+    FLY_CHECK(count >= 1 && count <= CATALOG_CHOICES_MAX);
+    if (place == c->region_count) {
+        return 0;
+    }
+    for (uint32_t i = c->region_shards[place]; i != CATALOG_NONE; i = c->shards[i].region_next) {
+        struct shard *shard = &c->shards[i];
+        const struct slice *s = &c->slices[shard->slice];
+        enum trust trust = slice_trust(s);
+        if (trust != NOT_PLACED && shard_fits(c, shard, cores, memory_bytes)) {
+            reservoir_offer(trust == LIVE ? &live : &doubtful, s->tag, rng, count);
+        }
+    }
+    uint32_t chosen = reservoir_pour(&live, rng, out, 0, count);
+    return reservoir_pour(&doubtful, rng, out, chosen, count);
+}
+
+uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32_t cores,
+                             uint64_t memory_bytes, bool least, uint32_t home, struct fly_rng *rng,
+                             uint32_t *out, uint32_t count)
+{
+    uint32_t place = catalog_region_place(c, region);
+    uint64_t ranks[CATALOG_CHOICES_MAX]; /* of those chosen */
+    uint32_t chosen = 0;
+
+    FLY_CHECK(count >= 1 && count <= CATALOG_CHOICES_MAX);
+    for (uint32_t i = place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
+         i != CATALOG_NONE; i = c->shards[i].region_next) {
+        struct shard *shard = &c->shards[i];
+        const struct slice *s = &c->slices[shard->slice];
+        enum trust trust = slice_trust(s);
+        if (trust == NOT_PLACED || !shard_fits(c, shard, cores, memory_bytes)) {
+            continue;
+        }
+        catalog_shard_refresh(c, shard);
+        uint32_t free_cores = c->machines[shard->best].cores_free;
+        uint64_t rank = (uint64_t)(trust == LIVE) << 63 |
+                        (uint64_t)(least ? UINT32_MAX - free_cores : free_cores) << 31 |
+                        (uint64_t)(s->tag == home) << 30 | fly_rng_below(rng, 1 << 30);
+        uint32_t at = chosen;
+        for (; at > 0 && ranks[at - 1] < rank; at--) {
+            if (at < count) {
+                ranks[at] = ranks[at - 1];
+                out[at] = out[at - 1];
+            }
+        }
+        if (at < count) {
+            ranks[at] = rank;
+            out[at] = s->tag;
+            chosen += chosen < count;
+        }
+    }
+    return chosen;
+}
+
+uint32_t catalog_add_others(const struct catalog *c, const char *region, uint32_t *out,
+                            uint32_t chosen, uint32_t max)
+{
+    uint32_t place = catalog_region_place(c, region);
+    uint32_t count = chosen;
+
+    for (uint32_t i = place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
+         i != CATALOG_NONE && count < max; i = c->shards[i].region_next) {
+        const struct slice *s = &c->slices[c->shards[i].slice];
+        uint32_t at = 0;
+        while (at < chosen && out[at] != s->tag) {
+            at++;
+        }
+        if (at == chosen && slice_trust(s) == LIVE) {
+            out[count++] = s->tag;
+        }
+    }
+    return count;
+}

@@ -1,0 +1,128 @@
+#include "node/cluster/join/founding.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/cluster/join/founding_parts.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/program.h"
+
+enum { EXIT_UNREACHABLE = 69, EXIT_REFUSED = 77 };
+
+error_t founding_parse(int key, const char *value, struct argp_state *state,
+                       struct founding_args *args)
+{
+    switch (key) {
+    case 's':
+        args->state = value;
+        return 0;
+    case 'n':
+        if (!fly_name_ok(value)) {
+            argp_error(state,
+                       "invalid --name '%.80s': must be 1 to 63 characters from a-z, 0-9 and -",
+                       value);
+        }
+        (void)fly_copy_string(args->settings.name, sizeof args->settings.name, value);
+        return 0;
+    case 'r':
+        if (!config_take_code(value, args->settings.region)) {
+            argp_error(state,
+                       "invalid --region '%.40s': must be a region code (2 to 8 letters or digits)",
+                       value);
+        }
+        return 0;
+    case OPTION_JSON:
+        args->json = true;
+        return 0;
+    case OPTION_HOST:
+        args->settings.host = true;
+        return 0;
+    case OPTION_NO_START:
+        args->no_start = true;
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static int exit_code(enum fly_status status)
+{
+    switch (status) {
+    case FLY_OK:
+        return 0;
+    case FLY_UNAVAILABLE:
+    case FLY_DEADLINE_EXCEEDED:
+        return EXIT_UNREACHABLE;
+    case FLY_PERMISSION_DENIED:
+    case FLY_UNAUTHENTICATED:
+        return EXIT_REFUSED;
+    case FLY_CANCELLED:
+    case FLY_UNKNOWN:
+    case FLY_INVALID_ARGUMENT:
+    case FLY_NOT_FOUND:
+    case FLY_ALREADY_EXISTS:
+    case FLY_RESOURCE_EXHAUSTED:
+    case FLY_FAILED_PRECONDITION:
+    case FLY_ABORTED:
+    case FLY_OUT_OF_RANGE:
+    case FLY_UNIMPLEMENTED:
+    case FLY_INTERNAL:
+    case FLY_DATA_LOSS:
+        break;
+    }
+    return 1;
+}
+
+int founding_fail(enum fly_status status, const struct fly_error *error)
+{
+    fly_program_say("%s", error->text);
+    return exit_code(status);
+}
+
+void founding_put(json_t *object, const char *name, json_t *value)
+{
+    FLY_CHECK(json_object_set_new(object, name, value) == 0);
+}
+
+json_t *founding_roles(uint32_t roles)
+{
+    json_t *array = json_array();
+
+    for (uint32_t role = 1; role <= NODE_ROLE_ADMIT; role <<= 1) {
+        if ((roles & role) != 0) {
+            char text[NODE_ROLES_TEXT_SIZE];
+            node_roles_format(role, ',', text);
+            FLY_CHECK(json_array_append_new(array, json_string(text)) == 0);
+        }
+    }
+    return array;
+}
+
+json_t *founding_json(const struct identity *identity, const char *state)
+{
+    json_t *root = json_object();
+    char node[NODE_ID_TEXT_SIZE];
+    char slice[8];
+    char until[FLY_TIME_TEXT_SIZE];
+
+    node_id_format(&identity->credential.id, node);
+    (void)snprintf(slice, sizeof slice, "%06x", (unsigned)identity->credential.slice_tag);
+    fly_time_format(identity->credential.expires_ms, until);
+    founding_put(root, "cluster", json_string(identity->record.id));
+    founding_put(root, "node", json_string(node));
+    founding_put(root, "name", json_string(identity->credential.name));
+    founding_put(root, "region", json_string(identity->settings.region));
+    founding_put(root, "roles", founding_roles(identity->credential.roles));
+    founding_put(root, "slice", json_string(slice));
+    founding_put(root, "expires_at", json_string(until));
+    founding_put(root, "state", json_string(state));
+    return root;
+}
+
+void founding_print(json_t *root)
+{
+    (void)json_dumpf(root, stdout, JSON_COMPACT);
+    (void)putchar('\n');
+    json_decref(root);
+}

@@ -1,0 +1,61 @@
+/*
+ * founding_parts - what `flynode init` and `flynode join` share. Nobody else includes it.
+ */
+#ifndef FLY_NODE_CLUSTER_JOIN_FOUNDING_PARTS_H
+#define FLY_NODE_CLUSTER_JOIN_FOUNDING_PARTS_H
+
+#include <argp.h>
+#include <jansson.h>
+
+#include "node/cluster/join/join.h"
+#include "proto/base/time.h"
+#include "proto/model/invite.h"
+
+enum { FOUNDING_NEXT_SIZE = 4352 };
+
+/* The state folder: `told` by --state, or an absolute one of the settings; else argp_error. */
+const char *founding_state(struct argp_state *state, const char *told);
+
+/* The Debian package's service runs a node in one folder, as that folder's owner. */
+struct founding_service {
+    bool owned;   /* it is that folder, and root makes a node in it */
+    bool systemd; /* the service can be started */
+    bool start;   /* and shall be */
+};
+
+/* What both are told: 's', 'n', 'r' and these keys. Those of one of them begin at OPTION_OWN. */
+enum { OPTION_JSON = 0x100, OPTION_NO_START, OPTION_HOST, OPTION_OWN };
+struct founding_args {
+    const char *state;
+    struct node_settings settings;
+    bool json;
+    bool no_start;
+};
+/* argp_error on what makes no sense; ARGP_ERR_UNKNOWN: it is no flag of both. */
+error_t founding_parse(int key, const char *value, struct argp_state *state,
+                       struct founding_args *args);
+
+/* In that folder root acts as its owner from here to founding_end. FAILED_PRECONDITION: it is that
+ * folder, and we are neither its owner nor root. */
+enum fly_status founding_begin(const char *dir, bool no_start, struct founding_service *out,
+                               struct fly_error *error);
+/* The command that a person types next on this machine; a peer brings it to the cluster. */
+void founding_next(const struct founding_service *service, const char *dir, bool peer,
+                   char out[static FOUNDING_NEXT_SIZE]);
+/* Starts the service, which takes the folder: it must be closed. The exit code. */
+int founding_end(const struct founding_service *service);
+
+/* A word with which the founder signs in from anywhere, as admin, once (proto/model/invite.h). */
+enum fly_status founding_invite(const struct identity *identity, const char *edge, int64_t now_ms,
+                                char out[static INVITE_TEXT_MAX], struct fly_error *error);
+
+/* Says what was wrong; the exit code. */
+int founding_fail(enum fly_status status, const struct fly_error *error);
+/* An object with what is said of a node that was made. */
+json_t *founding_json(const struct identity *identity, const char *state);
+void founding_put(json_t *object, const char *name, json_t *value);
+json_t *founding_roles(uint32_t roles);
+/* Prints and frees it. */
+void founding_print(json_t *root);
+
+#endif

@@ -1,0 +1,99 @@
+/*
+ * founding_service - makes a node where the Debian package's service runs it (deploy/debian).
+ */
+#include <errno.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/cluster/join/founding_parts.h"
+#include "node/config/config.h"
+
+#define SERVICE_STATE "/var/lib/flylight"
+
+extern char **environ;
+
+/* The default of `run` is a relative path, which is not for keys that shall stay. */
+const char *founding_state(struct argp_state *state, const char *told)
+{
+    static struct node_config config;
+    struct fly_error error;
+
+    if (told != NULL) {
+        return told;
+    }
+    if (config_load_run(&config, &error) != FLY_OK) {
+        argp_error(state, "%s", error.text);
+    }
+    if (config.state[0] != '/') {
+        argp_error(
+            state,
+            "--state DIR is required for the node's keys and log, such as --state ~/flylight");
+    }
+    return config.state;
+}
+
+enum fly_status founding_begin(const char *dir, bool no_start, struct founding_service *out,
+                               struct fly_error *error)
+{
+    struct stat ours;
+    struct stat served;
+
+    *out = (struct founding_service){.owned = false};
+    if (stat(dir, &ours) != 0 || stat(SERVICE_STATE, &served) != 0 ||
+        ours.st_ino != served.st_ino || ours.st_dev != served.st_dev || ours.st_uid == geteuid()) {
+        return FLY_OK;
+    }
+    if (geteuid() != 0) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "%s is the state directory of the installed service: run this as "
+                             "root, or with another --state",
+                             dir);
+    }
+    if (setegid(ours.st_gid) != 0 || seteuid(ours.st_uid) != 0) {
+        return fly_error_set(error, FLY_INTERNAL, "%s: cannot switch to the directory's owner: %s",
+                             dir, strerror(errno));
+    }
+    out->owned = true;
+    out->systemd = access("/run/systemd/system", F_OK) == 0;
+    out->start = out->systemd && !no_start;
+    return FLY_OK;
+}
+
+void founding_next(const struct founding_service *service, const char *dir, bool peer,
+                   char out[static FOUNDING_NEXT_SIZE])
+{
+    if (!service->owned) {
+        (void)snprintf(out, FOUNDING_NEXT_SIZE, "flynode run --state %s%s", dir,
+                       peer ? " --host" : "");
+    } else if (!service->systemd) {
+        (void)snprintf(out, FOUNDING_NEXT_SIZE, "runuser -u flylight -- flynode run");
+    } else {
+        (void)snprintf(out, FOUNDING_NEXT_SIZE, "systemctl %s flynode",
+                       service->start ? "status" : "start");
+    }
+}
+
+int founding_end(const struct founding_service *service)
+{
+    static char *const command[] = {"systemctl", "start", "flynode.service", NULL};
+    pid_t pid = 0;
+    int status = 0;
+
+    if (!service->owned) {
+        return 0;
+    }
+    (void)fflush(stdout);
+    bool root = seteuid(0) == 0 && setegid(0) == 0;
+    if (!service->start ||
+        (root && posix_spawnp(&pid, command[0], NULL, NULL, command, environ) == 0 &&
+         waitpid(pid, &status, 0) == pid && status == 0)) {
+        return 0;
+    }
+    (void)fprintf(stderr, "flynode: the node was created, but its service did not start: see "
+                          "journalctl -u flynode\n");
+    return 1;
+}

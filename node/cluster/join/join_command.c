@@ -1,0 +1,248 @@
+/*
+ * join_command - `flynode join`: makes this machine a member, with a join token.
+ */
+#include <argp.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "node/cluster/join/founding.h"
+#include "node/cluster/join/founding_parts.h"
+#include "node/cluster/keys/sync.h"
+#include "proto/base/check.h"
+#include "proto/base/help.h"
+#include "proto/base/program.h"
+
+enum { OPTION_ROLES = OPTION_OWN, OPTION_TIMEOUT, OPTION_VIA };
+enum { MAIL_MAX = 8192 }; /* a join token may stand in one */
+
+struct join_args {
+    struct founding_args node;
+    uint32_t roles; /* 0: not told: all that the token gives */
+    int64_t timeout_ms;
+    struct founding_service service;
+    bool has_via;
+    struct join_address via;
+    bool has_token;
+    struct join_token token;
+};
+
+static const struct argp_option options[] = {
+    {"state", 's', "DIR", 0, "state directory to create [as for flynode run]", 0},
+    {"name", 'n', "NAME", 0, "node name: a-z, 0-9, - [the hostname]", 0},
+    {"region", 'r', "CODE", 0, "region of this node, such as SIN", 0},
+    {"roles", OPTION_ROLES, "LIST", 0, "any of peer, edge, dash, admit [all that the token grants]",
+     0},
+    {"via", OPTION_VIA, "ADDR[:PORT]", 0,
+     "key holder to ask, if the nodes that the token names are gone", 0},
+    {"timeout", OPTION_TIMEOUT, "TIME", 0, "timeout for each address [10s]", 0},
+    {"json", OPTION_JSON, NULL, 0, "print one JSON object", 0},
+    {"host", OPTION_HOST, NULL, 0, "add this machine to the cluster as a host for VMs", 0},
+    {"no-start", OPTION_NO_START, NULL, 0, "do not start the installed service", 0},
+    {0},
+};
+
+/* From standard input, where a mail may have broken it over lines: as many as it takes. */
+static enum fly_status read_token(struct join_token *out, struct fly_error *error)
+{
+    char mail[MAIL_MAX] = "";
+    char text[MAIL_MAX];
+    enum fly_status status =
+        fly_error_set(error, FLY_INVALID_ARGUMENT, "no join token on standard input");
+
+    for (size_t size = 0; status != FLY_OK && size + 1 < sizeof mail; size = strlen(mail)) {
+        if (fgets(mail + size, (int)(sizeof mail - size), stdin) == NULL) {
+            break;
+        }
+        memcpy(text, mail, sizeof text);
+        fly_bare_token(text);
+        status = join_token_decode(text, strlen(text), out, error);
+    }
+    sodium_memzero(mail, sizeof mail);
+    sodium_memzero(text, sizeof text);
+    return status;
+}
+
+/* "-": from standard input, so that it stands in no list of processes. */
+static void take_token(struct argp_state *state, char *value)
+{
+    struct join_args *args = state->input;
+    struct fly_error error = {.text = ""};
+    const size_t size = strlen(value);
+    enum fly_status status;
+
+    if (args->has_token) {
+        argp_error(state, "only one join token is allowed");
+    }
+    if (strcmp(value, "-") == 0) {
+        status = read_token(&args->token, &error);
+    } else {
+        fly_bare_token(value);
+        status = join_token_decode(value, strlen(value), &args->token, &error);
+    }
+    if (status != FLY_OK) {
+        argp_error(state, "%s", error.text);
+    }
+    args->has_token = true;
+    /* out of the list of processes, and of this one's memory */
+    sodium_memzero(value, size);
+}
+
+static error_t parse(int key, char *value, struct argp_state *state)
+{
+    struct join_args *args = state->input;
+
+    switch (key) {
+    case OPTION_ROLES:
+        if (!node_roles_parse(value, &args->roles)) {
+            argp_error(state, "invalid --roles '%.80s': must be a list of peer,edge,dash,admit",
+                       value);
+        }
+        return 0;
+    case OPTION_VIA:
+        args->has_via = join_address_parse(value, &args->via);
+        if (!args->has_via) {
+            argp_error(state, "invalid --via '%.64s': must be ADDR or ADDR:PORT with an IP address",
+                       value);
+        }
+        return 0;
+    case OPTION_TIMEOUT:
+        if (!fly_duration_parse(value, &args->timeout_ms)) {
+            argp_error(state, "invalid --timeout '%.40s': must be a duration such as 5s", value);
+        }
+        return 0;
+    case ARGP_KEY_ARG:
+        take_token(state, value);
+        return 0;
+    case ARGP_KEY_END:
+        args->node.state = founding_state(state, args->node.state);
+        if (!args->has_token) {
+            argp_error(state, "a join token is required: `flynode init` and `flyrpc join-token "
+                              "create` print one");
+        }
+        if (args->node.settings.host &&
+            ((args->roles != 0 ? args->roles : args->token.roles) & NODE_ROLE_PEER) == 0) {
+            argp_error(state, "--host needs the role peer: only a peer owns machines");
+        }
+        return 0;
+    default:
+        return founding_parse(key, value, state, &args->node);
+    }
+}
+
+static void print_text(const struct identity *identity, const struct join_args *args,
+                       const char *next)
+{
+    char roles[NODE_ROLES_TEXT_SIZE];
+    char until[FLY_TIME_TEXT_SIZE];
+
+    node_roles_format(identity->credential.roles, ',', roles);
+    fly_time_format(identity->credential.expires_ms, until);
+    (void)printf("This node is %s in cluster %s (roles %s, until %s); its keys are in %s.\n\n"
+                 "Next:\n"
+                 "  %s\n",
+                 identity->credential.name, identity->record.id, roles, until, args->node.state,
+                 next);
+}
+
+static void print_json(const struct identity *identity, const struct join_args *args)
+{
+    json_t *root = founding_json(identity, args->node.state);
+    json_t *seeds = json_array();
+
+    for (size_t i = 0; i < identity->settings.seed_count; i++) {
+        FLY_CHECK(json_array_append_new(seeds, json_string(identity->settings.seeds[i])) == 0);
+    }
+    founding_put(root, "seeds", seeds);
+    founding_print(root);
+}
+
+/* The node does this again when it starts, but the admitting node may be gone by then. */
+static void fetch_keys(const struct identity *identity, const struct contact *admitter)
+{
+    struct key_store *store = NULL;
+    struct fly_error error;
+    enum fly_status status = key_store_open(&store, identity, &error);
+
+    if (status == FLY_OK) {
+        struct key_sync *sync = key_sync_create(store);
+        status = key_sync_first(sync, admitter, &error);
+        key_sync_destroy(sync);
+    }
+    key_store_close(store);
+    if (status != FLY_OK) {
+        fly_program_say("warning: the node will fetch the cluster's keys when it starts: %s",
+                        error.text);
+    }
+}
+
+static enum fly_status join(struct join_args *args, struct identity *identity,
+                            struct fly_error *error)
+{
+    struct contact admitter;
+    const struct join_options how = {.dir = args->node.state,
+                                     .token = &args->token,
+                                     .roles = args->roles != 0 ? args->roles : args->token.roles,
+                                     .settings = args->node.settings,
+                                     .timeout_ms = args->timeout_ms,
+                                     .admitter = &admitter};
+
+    if (args->has_via) {
+        args->token.addresses[0] = args->via;
+        args->token.address_count = 1;
+    }
+    const enum fly_status status = join_call(&how, identity, error);
+    if (status == FLY_OK) {
+        fetch_keys(identity, &admitter);
+    }
+    return status;
+}
+
+int join_run(int argc, char **argv)
+{
+    static const struct argp argp = {
+        .options = options,
+        .parser = parse,
+        .args_doc = "TOKEN",
+        .doc = "Joins this machine to a cluster, using a join token.\vA node with the admit role "
+               "must be running at one of the token's addresses, or at --via. If TOKEN is \"-\", "
+               "the token is read from "
+               "standard input. Exit code 64: usage error; 69: no response; 77: refused.",
+    };
+    static struct identity identity;
+    struct join_args args = {.roles = 0};
+    struct fly_error error = {.text = ""};
+    char next[FOUNDING_NEXT_SIZE];
+
+    (void)fly_help_parse(&argp, (struct fly_help){.example = "--host --region SIN fly-join-1.…"},
+                         argc, argv, &args);
+    if (args.node.settings.name[0] == '\0') {
+        settings_default_name(args.node.settings.name);
+    }
+    enum fly_status status =
+        founding_begin(args.node.state, args.node.no_start, &args.service, &error);
+    if (status == FLY_OK) {
+        status = join(&args, &identity, &error);
+    }
+    sodium_memzero(&args.token, sizeof args.token);
+    if (status != FLY_OK) {
+        const int code = founding_fail(status, &error);
+        if (!args.has_via && (status == FLY_UNAVAILABLE || status == FLY_DEADLINE_EXCEEDED)) {
+            fly_program_say("if that node is gone, name another key holder with --via ADDR");
+        }
+        return code;
+    }
+    founding_next(&args.service, args.node.state, (identity.credential.roles & NODE_ROLE_PEER) != 0,
+                  next);
+    fly_program_did("this node is %s in cluster %s; its keys are in %s: %s",
+                    identity.credential.name, identity.record.id, args.node.state, next);
+    if (args.node.json) {
+        print_json(&identity, &args);
+    } else {
+        print_text(&identity, &args, next);
+    }
+    identity_close(&identity);
+    return founding_end(&args.service);
+}

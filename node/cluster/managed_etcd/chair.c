@@ -1,0 +1,268 @@
+/* chair - who leads the root slice decides which nodes have a member; and whoever stops, when it
+ * may. */
+#include "node/cluster/managed_etcd/roster.h"
+#include "node/cluster/managed_etcd/seating_parts.h"
+#include "proto/base/log.h"
+#include "proto/model/software.h"
+
+enum {
+    LIST_MS = 10000,  /* when nothing is to be done */
+    LEAVE_MS = 10000, /* etcd loses what is proposed while its leader goes, and says so after 6 s */
+    HAND_OVER_MS = 2000, /* of that, for another node to lead its slice */
+    HEARD_MS = 300,      /* until the other members know that a change counts: three heartbeats */
+    FIRST_ERA = 1,
+};
+
+static size_t absent(const struct directory *d)
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < d->slice_count; i++) {
+        count += directory_host(d, d->slices[i].tag) == NULL &&
+                 directory_leader(d, d->slices[i].tag) != NULL;
+    }
+    return count;
+}
+
+static bool root_is_orphan(const struct seating *s)
+{
+    const struct gossip_member *host = directory_host(s->config.directory, s->config.root_tag);
+    const struct gossip_member *leader = directory_owner(s->config.directory, s->config.root_tag);
+
+    return !seats_lack_root(s) && (host == NULL || host->state == GOSSIP_DEAD) && leader != NULL &&
+           leader != host;
+}
+
+static struct council_view look(struct seating *s, int64_t now_ms)
+{
+    return (struct council_view){.nodes = s->nodes,
+                                 .node_count = seats_gather(s),
+                                 .members = s->members,
+                                 .member_count = s->member_count,
+                                 .wanted = council_is_local(s->choice) ? 0 : s->config.members,
+                                 .absent = absent(s->config.directory),
+                                 .now_ms = now_ms,
+                                 .began_ms = s->began_ms,
+                                 .strange_ms = s->strange_ms,
+                                 .leases = seats_leases(s),
+                                 .root_is_orphan = root_is_orphan(s)};
+}
+
+/* Only once, and by the root slice's own node: nobody else does so at the same time. */
+static void found(struct seating *s)
+{
+    const struct council_member self = {.node = s->config.node,
+                                        .seat = FIRST_ERA << COUNCIL_ERA_SHIFT | 1};
+    char text[ROSTER_TEXT_SIZE];
+    struct fly_error error;
+
+    if (s->config.tag != s->config.root_tag || host_shares(*s->config.host) || !s->may_sit ||
+        member_founded(s->member)) {
+        return;
+    }
+    roster_text(&self, 1, text);
+    if (member_sit(s->member, self.seat, text, true, &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
+    }
+}
+
+/* Never given before to this node: a second is shorter than the life of a seat. */
+static uint32_t next_seat(const struct seating *s)
+{
+    const uint32_t second = (uint32_t)(host_now().wall_ms / 1000) & ((1U << COUNCIL_ERA_SHIFT) - 1);
+
+    return seats_era(s->config.directory) << COUNCIL_ERA_SHIFT | second;
+}
+
+static void act(struct seating *s, struct council_step step, int64_t now_ms)
+{
+    s->next_ms = now_ms + SEATING_STEP_MS;
+    switch (step.act) {
+    case COUNCIL_FOUNDS:
+        found(s);
+        return;
+    case COUNCIL_ADDS:
+        ask_change(s, ROSTER_ADD, roster_add(&step.node->id, next_seat(s)), now_ms);
+        return;
+    case COUNCIL_SEATS:
+        ask_sit(s, step.node, step.member->seat, now_ms);
+        return;
+    case COUNCIL_UNSEATS:
+        ask_sit(s, step.node, 0, now_ms);
+        return;
+    case COUNCIL_PROMOTES:
+        ask_change(s, ROSTER_PROMOTE, roster_change(step.member->id), now_ms);
+        return;
+    case COUNCIL_REMOVES:
+        ask_change(s, ROSTER_REMOVE, roster_change(step.member->id), now_ms);
+        return;
+    case COUNCIL_WAITS:
+    default:
+        return;
+    }
+}
+
+static void decide(struct seating *s, int64_t now_ms)
+{
+    const struct council_view v = look(s, now_ms);
+    const struct council_step next = council_next(&v);
+    const bool together = council_together(&v, s->together);
+
+    if (together != s->together) {
+        fly_log_info("council.logs", F_STR("belong", together ? "to the members" : "home"));
+    }
+    s->together = together;
+    s->suspends = council_suspends(&v);
+    act(s, next, now_ms);
+}
+
+void chair_inherit(struct seating *s, int64_t now_ms)
+{
+    if (!s->together && !s->leaves &&
+        (s->config.tag == s->config.root_tag || (seats_lack_root(s) && seats_is_chair(s)))) {
+        const struct council_view v = look(s, now_ms);
+        s->together = council_inherits(&v);
+    }
+}
+
+static const struct council_member *learner(const struct seating *s)
+{
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (s->members[i].learns) {
+            return &s->members[i];
+        }
+    }
+    return NULL;
+}
+
+bool chair_settles(struct seating *s, int64_t now_ms)
+{
+    const uint32_t seat = member_seat(s->member);
+    struct fly_error error;
+
+    if (!member_rescued(s->member)) {
+        if (s->member_count > 0) {
+            (void)member_settled(s->member, &error); /* else once more */
+        }
+        return false;
+    }
+    if (s->asks != SEATING_IDLE || now_ms < s->next_ms) {
+        return true;
+    }
+    if (s->listed_ms == INT64_MIN) {
+        ask_list(s, now_ms);
+    } else if (learner(s) != NULL) { /* etcd drops only those that vote */
+        ask_change(s, ROSTER_REMOVE, roster_change(learner(s)->id), now_ms);
+    } else if (s->member_count == 1 && s->members[0].seat != seat) {
+        ask_change(s, ROSTER_UPDATE, roster_update(s->members[0].id, &s->config.node, seat),
+                   now_ms);
+    } else if (s->member_count == 1) {
+        (void)member_settled(s->member, &error); /* else once more */
+        return false;
+    } else {
+        s->listed_ms = INT64_MIN; /* those of before */
+        s->next_ms = now_ms + SEATING_STEP_MS;
+    }
+    return true;
+}
+
+void chair_decide(struct seating *s, int64_t now_ms)
+{
+    if (s->asks != SEATING_IDLE || now_ms < s->next_ms) {
+        return;
+    }
+    if (seats_era(s->config.directory) != 0 &&
+        (s->listed_ms == INT64_MIN || now_ms - s->listed_ms >= LIST_MS)) {
+        ask_list(s, now_ms);
+    } else if (s->config.all_know(s->config.user, SOFTWARE_SEATS)) {
+        decide(s, now_ms);
+    }
+}
+
+/* --- the end --- */
+
+static void warn_of_last_member(const struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+
+    for (uint32_t i = 0; i < d->member_count && s->member_count == 1 && s->hands_over; i++) {
+        if (council_is_node(&s->members[0].node, &d->members[i].credential.id)) {
+            fly_log_warn("council.last_member", F_STR("node", d->members[i].credential.name),
+                         F_STR("effect", "only that node stores the slices in etcd now: if it "
+                                         "stops too, those slices wait until it is back"));
+        }
+    }
+}
+
+/* Whether its member is still one, or was the last: that waits for this node's return. */
+static bool gives_up(struct seating *s, int64_t now_ms)
+{
+    const struct council_view v = look(s, now_ms);
+    const struct council_step next = council_leave(&v, &s->config.node);
+    struct fly_error error;
+
+    if (next.act == COUNCIL_REMOVES) {
+        act(s, next, now_ms);
+        return true;
+    }
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (council_is_node(&s->members[i].node, &s->config.node)) {
+            s->keeps_seat = v.leases != COUNCIL_NO_LEASES;
+            return s->keeps_seat && member_stop(s->member);
+        }
+    }
+    s->left_ms = s->left_ms == 0 ? now_ms : s->left_ms;
+    if (now_ms < s->left_ms + HEARD_MS) {
+        return true;
+    }
+    warn_of_last_member(s);
+    (void)member_sit(s->member, 0, "", false, &error);
+    return false;
+}
+
+/* With too few others its slice comes home first, and is there when this node returns alone; else
+ * another node takes it. Then its member leaves those of the others, or stops while they can still
+ * reach it, so that it can hand etcd's leadership over. */
+bool seating_leaving(struct seating *s, int64_t now_ms)
+{
+    struct host *host = s != NULL ? *s->config.host : NULL;
+
+    if (host == NULL || (member_seat(s->member) == 0 && !host_shares(host))) {
+        return false;
+    }
+    if (!s->leaves) {
+        s->leaves = true;
+        s->leave_until_ms = now_ms + LEAVE_MS;
+        s->listed_ms = INT64_MIN;
+        s->next_ms = now_ms;
+    }
+    if (now_ms >= s->leave_until_ms || seats_at(s->config.directory, 0) == NULL) {
+        return false;
+    }
+    if (s->keeps_seat) {
+        return member_stop(s->member);
+    }
+    const struct council_view v = look(s, now_ms);
+    s->hands_over = council_hands_over(&v, &s->config.node);
+    host_want(host, !s->hands_over);
+    if (!s->hands_over && (host_shares(host) || host_owner(host) == NULL)) {
+        host_share(host, false);
+        return true;
+    }
+    if (s->hands_over && host_shares(host) &&
+        now_ms < s->leave_until_ms - LEAVE_MS + HAND_OVER_MS &&
+        !directory_led_by_another(s->config.directory, s->config.tag)) {
+        return true;
+    }
+    ask_give_up(s, now_ms);
+    if (member_seat(s->member) == 0) {
+        return false;
+    }
+    if (now_ms < s->next_ms) { /* etcd refuses for 5 s after a member has come back */
+        return true;
+    }
+    if (s->asks == SEATING_IDLE && s->listed_ms == INT64_MIN) {
+        ask_list(s, now_ms);
+    }
+    return s->asks != SEATING_IDLE || gives_up(s, now_ms);
+}

@@ -1,0 +1,398 @@
+#include "node/cluster/managed_etcd/council.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { HALF = NODE_ID_SIZE / 2 };
+
+/* --- names --- */
+
+void council_name(const struct node_id *node, uint32_t seat, char out[static COUNCIL_NAME_SIZE])
+{
+    char id[NODE_ID_TEXT_SIZE];
+
+    node_id_format(node, id);
+    (void)snprintf(out, COUNCIL_NAME_SIZE, "%.16s-%" PRIx32, id, seat);
+}
+
+bool council_name_read(const char *name, struct node_id *node, uint32_t *seat)
+{
+    char id[NODE_ID_TEXT_SIZE];
+    char again[COUNCIL_NAME_SIZE];
+
+    memset(id, '0', sizeof id - 1);
+    id[sizeof id - 1] = '\0';
+    if (strlen(name) <= 2 * HALF || sscanf(name + 2 * HALF, "-%" SCNx32, seat) != 1 || *seat == 0) {
+        return false;
+    }
+    memcpy(id, name, (size_t)2 * HALF);
+    if (!node_id_parse(id, node)) {
+        return false;
+    }
+    council_name(node, *seat, again);
+    return strcmp(name, again) == 0;
+}
+
+bool council_is_node(const struct node_id *half, const struct node_id *node)
+{
+    return memcmp(half->bytes, node->bytes, HALF) == 0;
+}
+
+uint32_t council_era(uint32_t seat)
+{
+    return seat >> COUNCIL_ERA_SHIFT;
+}
+
+/* --- who is where --- */
+
+static const struct council_node *node_of(const struct council_view *v,
+                                          const struct council_member *m)
+{
+    for (size_t i = 0; i < v->node_count; i++) {
+        if (council_is_node(&m->node, &v->nodes[i].id)) {
+            return &v->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+static const struct council_member *member_of(const struct council_view *v,
+                                              const struct council_node *n)
+{
+    for (size_t i = 0; i < v->member_count; i++) {
+        if (council_is_node(&v->members[i].node, &n->id)) {
+            return &v->members[i];
+        }
+    }
+    return NULL;
+}
+
+/* Its node runs it. */
+static bool runs(const struct council_view *v, const struct council_member *m)
+{
+    const struct council_node *n = node_of(v, m);
+
+    return n != NULL && n->lives && n->seat == m->seat && !n->fails;
+}
+
+static bool for_long(const struct council_view *v, int64_t since_ms, int64_t time_ms)
+{
+    return v->now_ms >= since_ms + time_ms;
+}
+
+/* Nobody waits for it any more: its node stopped in order, is dead for long, or cannot run it. */
+static bool is_lost(const struct council_view *v, const struct council_member *m)
+{
+    const struct council_node *n = node_of(v, m);
+
+    if (n == NULL) { /* gossip has forgotten it */
+        return for_long(v, v->strange_ms, COUNCIL_GONE_MS);
+    }
+    return n->left || (n->lives ? !runs(v, m) && for_long(v, n->since_ms, COUNCIL_BACK_MS) &&
+                                      for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)
+                                : for_long(v, n->since_ms, COUNCIL_GONE_MS));
+}
+
+static size_t voters(const struct council_view *v, bool running)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < v->member_count; i++) {
+        count += !v->members[i].learns && (!running || runs(v, &v->members[i]));
+    }
+    return count;
+}
+
+/* The members that run decide alone. */
+static bool has_majority(const struct council_view *v)
+{
+    return voters(v, true) > voters(v, false) / 2;
+}
+
+/* Two votes of three survive no more failures than two of two, but the third is back sooner. */
+static bool keeps_seats(const struct council_view *v)
+{
+    return v->leases != COUNCIL_NO_LEASES && voters(v, false) == COUNCIL_LEAST;
+}
+
+/* The quickest disk is given a seat first, then who lives longest. */
+static bool comes_before(const struct council_node *a, const struct council_node *b)
+{
+    if (a->sync_ms != b->sync_ms) {
+        return a->sync_ms < b->sync_ms;
+    }
+    return a->since_ms != b->since_ms ? a->since_ms < b->since_ms
+                                      : memcmp(a->id.bytes, b->id.bytes, NODE_ID_SIZE) < 0;
+}
+
+static const struct council_node *candidate(const struct council_view *v)
+{
+    const struct council_node *best = NULL;
+
+    for (size_t i = 0; i < v->node_count; i++) {
+        const struct council_node *n = &v->nodes[i];
+        if (n->lives && n->may_sit && n->seat == 0 && member_of(v, n) == NULL &&
+            for_long(v, n->since_ms, COUNCIL_BACK_MS) && (best == NULL || comes_before(n, best))) {
+            best = n;
+        }
+    }
+    return best;
+}
+
+/* Nodes that are there, or will be again. With leases, only an admin can say that one will not. */
+static size_t nodes(const struct council_view *v)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < v->node_count; i++) {
+        const struct council_node *n = &v->nodes[i];
+        const bool awaited = !n->left || v->leases != COUNCIL_NO_LEASES ||
+                             !for_long(v, n->since_ms, COUNCIL_HOME_MS);
+        count += n->lives || (awaited && !n->forgotten);
+    }
+    return count;
+}
+
+static size_t settled(const struct council_view *v)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < v->node_count; i++) {
+        count += v->nodes[i].lives && v->nodes[i].may_sit &&
+                 for_long(v, v->nodes[i].since_ms, COUNCIL_SETTLED_MS);
+    }
+    return count;
+}
+
+/* --- steps --- */
+
+static struct council_step step(enum council_act act, const struct council_node *node,
+                                const struct council_member *member)
+{
+    return (struct council_step){.act = act, .node = node, .member = member};
+}
+
+/* A learner is added, started and given its vote before anything else is done. */
+static struct council_step teach(const struct council_view *v, const struct council_member *m)
+{
+    const struct council_node *n = node_of(v, m);
+
+    if (runs(v, m)) {
+        return step(COUNCIL_PROMOTES, n, m);
+    }
+    if (n == NULL || !n->lives || !n->may_sit || n->fails ||
+        for_long(v, v->strange_ms, COUNCIL_GONE_MS)) {
+        return step(COUNCIL_REMOVES, n, m);
+    }
+    return step(n->seat == 0 ? COUNCIL_SEATS : COUNCIL_UNSEATS, n, m);
+}
+
+static const struct council_node *stranger(const struct council_view *v)
+{
+    for (size_t i = 0; i < v->node_count; i++) {
+        const struct council_node *n = &v->nodes[i];
+        const struct council_member *m = member_of(v, n);
+        if (n->lives && n->seat != 0 && (m == NULL || m->seat != n->seat) &&
+            for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)) {
+            return n;
+        }
+    }
+    return NULL;
+}
+
+/* The member with the slowest disk, if that is slow and all of them run. */
+static const struct council_member *slowest(const struct council_view *v)
+{
+    const struct council_member *found = NULL;
+    uint32_t sync_ms = 0;
+
+    for (size_t i = 0; i < v->member_count && voters(v, true) == v->member_count; i++) {
+        if (node_of(v, &v->members[i])->sync_ms > sync_ms) {
+            found = &v->members[i];
+            sync_ms = node_of(v, found)->sync_ms;
+        }
+    }
+    return found;
+}
+
+struct council_step council_next(const struct council_view *v)
+{
+    const struct council_node *next = candidate(v);
+    const struct council_member *lost = NULL;
+
+    if (v->member_count == 0) {
+        return step(v->wanted > 0 && settled(v) >= COUNCIL_LEAST ? COUNCIL_FOUNDS : COUNCIL_WAITS,
+                    NULL, NULL);
+    }
+    for (size_t i = 0; i < v->member_count; i++) {
+        const struct council_member *m = &v->members[i];
+        if (m->learns) {
+            return teach(v, m);
+        }
+        lost = is_lost(v, m) ? m : lost;
+    }
+    /* a node that may return with its member is waited for, unless another can follow it */
+    const struct council_node *loser = lost != NULL ? node_of(v, lost) : NULL;
+    const bool final = loser != NULL && (loser->lives || (loser->left && !keeps_seats(v)));
+    if (lost != NULL && has_majority(v) && (next != NULL || final)) {
+        return step(COUNCIL_REMOVES, loser, lost);
+    }
+    if (next != NULL && voters(v, false) < v->wanted &&
+        (settled(v) >= COUNCIL_SEATS_MAX || voters(v, false) < COUNCIL_LEAST)) {
+        return step(COUNCIL_ADDS, next, NULL);
+    }
+    if (stranger(v) != NULL) {
+        return step(COUNCIL_UNSEATS, stranger(v), NULL);
+    }
+    if (next != NULL && next->sync_ms == 0 && for_long(v, next->since_ms, COUNCIL_SETTLED_MS) &&
+        v->member_count >= COUNCIL_LEAST && slowest(v) != NULL &&
+        for_long(v, v->strange_ms, COUNCIL_SETTLED_MS)) {
+        return step(COUNCIL_REMOVES, node_of(v, slowest(v)), slowest(v));
+    }
+    return step(COUNCIL_WAITS, NULL, NULL);
+}
+
+struct council_step council_leave(const struct council_view *v, const struct node_id *leaver)
+{
+    const bool leased = v->leases != COUNCIL_NO_LEASES;
+    const struct council_member *own = NULL;
+    const struct council_member *silent = NULL;
+    size_t votes = 0; /* that stay */
+
+    for (size_t i = 0; i < v->member_count; i++) {
+        const struct council_member *m = &v->members[i];
+        if (council_is_node(&m->node, leaver)) {
+            own = m;
+        } else if (!runs(v, m) || (leased && node_of(v, m)->stops)) {
+            silent = m;
+        } else {
+            votes += !m->learns;
+        }
+    }
+    if (own == NULL || (!own->learns && voters(v, false) == 1)) { /* the last vote */
+        return step(COUNCIL_WAITS, NULL, NULL);
+    }
+    if (leased && !own->learns &&
+        (votes == 0 || !has_majority(v) || (keeps_seats(v) && votes > COUNCIL_LEAST / 2))) {
+        return step(COUNCIL_WAITS, NULL, NULL);
+    }
+    /* without this node's vote the others must still be more than half */
+    const bool stays = votes > (voters(v, false) - !own->learns) / 2;
+    return step(COUNCIL_REMOVES, NULL, stays || silent == NULL ? own : silent);
+}
+
+bool council_hands_over(const struct council_view *v, const struct node_id *leaver)
+{
+    size_t staying = 0;
+
+    for (size_t i = 0; i < v->node_count; i++) {
+        staying += !v->nodes[i].left && !council_is_node(&v->nodes[i].id, leaver);
+    }
+    return staying >= COUNCIL_LEAST || v->leases != COUNCIL_NO_LEASES || v->root_is_orphan;
+}
+
+/* --- where logs belong --- */
+
+enum council_leases council_leases(bool volumes, bool replicas, bool together)
+{
+    return volumes                ? COUNCIL_VOLUME_LEASES
+           : replicas && together ? COUNCIL_REPLICA_LEASES
+                                  : COUNCIL_NO_LEASES;
+}
+
+/* After all were off, nodes and slices are known only little by little. */
+static bool are_few(const struct council_view *v, size_t count)
+{
+    return count < COUNCIL_LEAST && for_long(v, v->began_ms, COUNCIL_HOME_MS);
+}
+
+static bool wants_home(const struct council_view *v)
+{
+    return v->wanted == 0 || (are_few(v, nodes(v) + v->absent) && !v->root_is_orphan);
+}
+
+bool council_suspends(const struct council_view *v)
+{
+    return v->wanted == 0 || are_few(v, nodes(v));
+}
+
+bool council_inherits(const struct council_view *v)
+{
+    for (size_t i = 0; i < v->node_count && !wants_home(v); i++) {
+        if (v->nodes[i].lives && v->nodes[i].together) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool council_together(const struct council_view *v, bool was)
+{
+    if (wants_home(v)) {
+        return was && v->leases == COUNCIL_VOLUME_LEASES;
+    }
+    return was || (voters(v, true) >= COUNCIL_LEAST && voters(v, true) == voters(v, false));
+}
+
+bool council_follows(bool was, enum council_leases leases, bool together, bool suspends)
+{
+    return together || (was && leases != COUNCIL_NO_LEASES && !suspends);
+}
+
+/* --- an admin's choice --- */
+
+bool council_is_local(uint16_t choice)
+{
+    return choice % 2 == 1;
+}
+
+uint16_t council_choose(uint16_t previous, bool local)
+{
+    const uint16_t next = (uint16_t)(previous + (council_is_local(previous) == local ? 2 : 1));
+
+    return next != 0 ? next : 2;
+}
+
+uint16_t council_later_choice(uint16_t own, uint16_t heard)
+{
+    return own == 0 || (heard != 0 && (uint16_t)(heard - own) <= INT16_MAX) ? heard : own;
+}
+
+enum council_verdict council_judge(const struct council_request *q)
+{
+    if (q->all_upgraded) {
+        return q->root_is_led ? COUNCIL_ACCEPTS : COUNCIL_NEEDS_LEADER;
+    }
+    if (q->local && q->leases == COUNCIL_VOLUME_LEASES) {
+        return COUNCIL_CANNOT_SUSPEND;
+    }
+    return q->is_first ? COUNCIL_ACCEPTS : COUNCIL_NEEDS_FIRST;
+}
+
+/* After `store together` too: the root slice's leader brings the logs together again. */
+bool council_stands_in(uint16_t choice, bool root_is_away, bool has_members)
+{
+    return choice != 0 && root_is_away && has_members;
+}
+
+/* --- disks --- */
+
+uint32_t council_sync_ms(const struct council_node *nodes, size_t count)
+{
+    uint32_t least_ms = UINT32_MAX;
+
+    for (size_t i = 0; i < count; i++) {
+        size_t seated = 0;
+        size_t as_quick = 0;
+        for (size_t k = 0; k < count && nodes[i].seat != 0; k++) {
+            seated += nodes[k].seat != 0 && !nodes[k].left;
+            as_quick +=
+                nodes[k].seat != 0 && nodes[k].lives && nodes[k].sync_ms <= nodes[i].sync_ms;
+        }
+        if (as_quick > seated / 2 && nodes[i].sync_ms < least_ms) {
+            least_ms = nodes[i].sync_ms;
+        }
+    }
+    return least_ms != UINT32_MAX ? least_ms : 0;
+}

@@ -1,0 +1,164 @@
+/*
+ * council - which nodes have a member of the etcd that nodes run themselves, and when slices' logs
+ * belong there. Decided by who leads the root slice, one step at a time:
+ *
+ *   1 or 2 nodes ─ each log in its own folder
+ *   3 of them, for a minute ─▶ a member ─▶ a second one learns, votes ─▶ a third ─▶ logs move there
+ *   a member's node is dead for a minute, and another could have one ─▶ it goes, and one is added
+ *   a member fails, or its node is back without it ─▶ the same, and that node may have the new one
+ *   a member's disk is slow, and a node with a quick one has none ─▶ the same
+ *   2 nodes are left, the others stopped in order ─▶ logs go home
+ *
+ * While an app has failover, its hosts need etcd to keep running it. A node that stops then leaves
+ * its slice in etcd and keeps its member, and logs go home only after failover is suspended.
+ *
+ * An admin can choose to keep logs at home. Any peer takes that choice, and gossip spreads it. If
+ * the root slice's own node is away then, that slice stays in etcd, and the other peers lead it
+ * there.
+ *
+ * A seat is a node's right to have a member. Its number is never given twice, and begins with an
+ * era: a cluster that had to begin anew has a higher one, and nobody asks members of older eras.
+ * Pure.
+ */
+#ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_H
+#define FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/auth/credential.h"
+
+enum {
+    COUNCIL_SEATS_MAX = 5,
+    COUNCIL_LEAST = 3, /* nodes that share logs */
+    COUNCIL_SETTLED_MS = 60000,
+    COUNCIL_BACK_MS = 3000,    /* a node may have a seat that is free */
+    COUNCIL_GONE_MS = 60000,   /* a member's node is replaced */
+    COUNCIL_STRANGE_MS = 5000, /* what nodes and etcd say may differ for so long */
+    COUNCIL_HOME_MS = 30000,   /* too few nodes; a restart is shorter */
+    COUNCIL_ELECTION_MS = 500, /* among quick disks */
+    COUNCIL_SYNCS = 5,         /* that a heartbeat, or an answer, may wait behind */
+    COUNCIL_ERA_SHIFT = 24,
+};
+
+/* A node that may have a slice, as gossip tells of it. */
+struct council_node {
+    struct node_id id;
+    bool lives;
+    bool left;        /* it said good-bye */
+    bool may_sit;     /* has the program, and may have a member */
+    uint32_t seat;    /* of the member that it runs; 0: none */
+    bool fails;       /* that member keeps ending, or is stopped */
+    int64_t since_ms; /* … all this is so, the seat apart: it lives, it is dead */
+    uint32_t sync_ms; /* of its disk; 0: quick */
+    bool stops;       /* it lives, but has begun to stop and hands its slices over */
+    bool together;    /* it says that logs belong together */
+    bool forgotten;   /* an admin declared its slice lost */
+};
+
+/* A member as etcd lists it. */
+struct council_member {
+    uint64_t id;
+    struct node_id node; /* its first half */
+    uint32_t seat;
+    bool learns; /* has no vote yet */
+};
+
+/* What depends on etcd. */
+enum council_leases {
+    COUNCIL_NO_LEASES,
+    COUNCIL_REPLICA_LEASES, /* their failover rests as soon as their slices are at home */
+    COUNCIL_VOLUME_LEASES,  /* the coordinator must suspend their failover */
+};
+
+/* `volumes` and `replicas`: whether any app has such leases. */
+enum council_leases council_leases(bool volumes, bool replicas, bool together);
+
+struct council_view {
+    const struct council_node *nodes;
+    size_t node_count;
+    const struct council_member *members; /* none: nobody has founded it */
+    size_t member_count;
+    size_t absent;   /* slices that are led for a node of which gossip knows nothing */
+    uint32_t wanted; /* members, odd; 0: none, and logs stay at home */
+    int64_t now_ms;
+    int64_t began_ms;   /* who decides has run since then */
+    int64_t strange_ms; /* the members are as they are since then */
+    enum council_leases leases;
+    /* The root slice is in etcd, and its own node is dead or gone. Only a node whose slice is there
+     * too can lead it, and without that leader nobody decides. */
+    bool root_is_orphan;
+};
+
+enum council_act {
+    COUNCIL_WAITS,
+    COUNCIL_FOUNDS,   /* here */
+    COUNCIL_ADDS,     /* `node` a seat */
+    COUNCIL_SEATS,    /* `node` was given `member`, and does not know it yet */
+    COUNCIL_PROMOTES, /* `member` */
+    COUNCIL_REMOVES,  /* `member` */
+    COUNCIL_UNSEATS,  /* `node` runs a member that is none any more */
+};
+
+struct council_step {
+    enum council_act act;
+    const struct council_node *node;
+    const struct council_member *member;
+};
+
+struct council_step council_next(const struct council_view *v);
+/* What must be done before `leaver` can stop without those who stay losing their majority. WAITS:
+ * nothing more. */
+struct council_step council_leave(const struct council_view *v, const struct node_id *leaver);
+/* Whether `leaver` leaves its slice in etcd for another node to lead. Otherwise it goes home. */
+bool council_hands_over(const struct council_view *v, const struct node_id *leaver);
+/* Whether failover is to be suspended: an admin wants logs at home, or too few nodes are left. */
+bool council_suspends(const struct council_view *v);
+/* Whether logs belong together; `was`: they do. */
+bool council_together(const struct council_view *v, bool was);
+/* Whether they do because other nodes say so. The root slice's own node may start with its log at
+ * home, and must not take the others there. Needs no members in the view. */
+bool council_inherits(const struct council_view *v);
+/* The same for a node that hears what the root slice's leader has decided. A leader before 0.14.0
+ * knows nothing of leases, and never says `suspends`. */
+bool council_follows(bool was, enum council_leases leases, bool together, bool suspends);
+
+/* A choice is a serial number, odd for `flyrpc store local`. 0: no admin has chosen. */
+uint16_t council_choose(uint16_t previous, bool local);
+uint16_t council_later_choice(uint16_t own, uint16_t heard);
+bool council_is_local(uint16_t choice);
+
+struct council_request {
+    bool local;
+    enum council_leases leases;
+    bool all_upgraded; /* every node runs 0.14.0 or later */
+    bool is_first;     /* this is the root slice's own node, and leads that slice */
+    bool root_is_led;
+};
+
+enum council_verdict {
+    COUNCIL_ACCEPTS,
+    COUNCIL_CANNOT_SUSPEND, /* an older node would lose a lease */
+    COUNCIL_NEEDS_FIRST,    /* an older node would not hear of the choice */
+    COUNCIL_NEEDS_LEADER,   /* no node would carry the choice out */
+};
+
+/* Whether this node takes an admin's choice. */
+enum council_verdict council_judge(const struct council_request *q);
+/* Whether a node offers to lead the root slice even while its own log is at home. `root_is_away`:
+ * that slice's own node is down, and is not known to have its log at home. */
+bool council_stands_in(uint16_t choice, bool root_is_away, bool has_members);
+
+/* How slow the disks are that an entry waits for: the slowest of the quickest majority of seats. */
+uint32_t council_sync_ms(const struct council_node *nodes, size_t count);
+
+/* "0a1b2c3d4e5f6071-1000002": how the member of a seat is called in etcd, and its sockets. */
+enum { COUNCIL_NAME_SIZE = 26 };
+void council_name(const struct node_id *node, uint32_t seat, char out[static COUNCIL_NAME_SIZE]);
+/* False: it is none. */
+bool council_name_read(const char *name, struct node_id *node, uint32_t *seat);
+bool council_is_node(const struct node_id *half, const struct node_id *node);
+uint32_t council_era(uint32_t seat);
+
+#endif

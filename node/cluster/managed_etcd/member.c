@@ -1,0 +1,492 @@
+#include "node/cluster/managed_etcd/member.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/cluster/managed_etcd/doors.h"
+#include "node/cluster/managed_etcd/member_disk.h"
+#include "node/cluster/managed_etcd/roster.h"
+#include "node/cluster/managed_etcd/sync_probe.h"
+#include "node/statedir/folder.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+
+#define SEAT_FILE "seat"
+#define FOUNDED_FILE "founded"
+
+enum {
+    PAUSE_MIN_MS = 200, /* before it is started again; then twice as long */
+    PAUSE_MAX_MS = 10000,
+    END_MS = 3000,     /* for it to end when it is told to */
+    GOOD_MS = 30000,   /* pauses begin anew, and so does the count of ends */
+    FAILS = 4,         /* ends in a row, until a process outlives the last one … */
+    STARTED_MS = 3000, /* … by so much */
+    FILE_MAX = ROSTER_TEXT_SIZE + 128,
+};
+
+/* How its process begins. */
+enum member_way { JOINS, FOUNDS, RESCUED };
+
+static const char *const ways[] = {[JOINS] = "existing", [FOUNDS] = "new", [RESCUED] = "rescued"};
+
+struct member {
+    struct member_config config;
+    struct folder folder;
+    char dir[512];
+    uint32_t seat;
+    enum member_way way;
+    char members[ROSTER_TEXT_SIZE];
+    uv_process_t process;
+    bool runs;
+    bool stopped; /* by member_stop */
+    uv_timer_t again;
+    int64_t began_ms;
+    uint64_t pause_ms;
+    unsigned ends;        /* early ones, in a row */
+    int64_t lived_ms;     /* of the last process */
+    uint32_t election_ms; /* of the next process */
+    uint32_t running_election_ms;
+    bool founds_slowly; /* it has led from the beginning, with a slow disk */
+    struct sync_probe probe;
+    struct doors *doors;
+    unsigned open; /* handles */
+    bool closing;
+    void (*closed)(void *user);
+    void *closed_user;
+};
+
+void member_know(struct member *m, const struct node_id *node, uint32_t seat)
+{
+    if (m->seat != 0) {
+        doors_know(m->doors, node, seat);
+    }
+}
+
+int member_reach(const struct member *m, uint32_t seat, enum wire_for who)
+{
+    char name[DOORS_NAME_SIZE];
+
+    if (seat == 0 || seat != m->seat) {
+        return -1;
+    }
+    doors_name(&m->config.node, seat, who, name);
+    const struct sockaddr_un to = doors_address(m->folder.fd, name);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd >= 0 && connect(fd, (const struct sockaddr *)&to, sizeof to) != 0) {
+        (void)close(fd);
+        fd = -1;
+    }
+    return fd;
+}
+
+static void finish(struct member *m)
+{
+    if (m->closing && m->open == 0) {
+        void (*closed)(void *) = m->closed;
+        void *user = m->closed_user;
+        folder_close(&m->folder);
+        free(m);
+        closed(user);
+    }
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    struct member *m = timer->data;
+
+    m->open--;
+    finish(m);
+}
+
+/* --- the process --- */
+
+static void start(struct member *m);
+
+static void on_again(uv_timer_t *timer)
+{
+    start(timer->data);
+}
+
+static void on_too_slow(uv_timer_t *timer)
+{
+    struct member *m = timer->data;
+
+    (void)uv_process_kill(&m->process, SIGKILL); /* its log is made for that */
+}
+
+/* An etcd that is starting may never come to its SIGTERM. */
+static void end(struct member *m)
+{
+    (void)uv_process_kill(&m->process, SIGTERM);
+    FLY_CHECK(uv_timer_start(&m->again, on_too_slow, END_MS, 0) == 0);
+}
+
+static void on_process_closed(uv_handle_t *process)
+{
+    struct member *m = process->data;
+
+    m->open--;
+    m->runs = false;
+    (void)uv_timer_stop(&m->again);
+    if (m->closing) {
+        uv_close((uv_handle_t *)&m->again, on_timer_closed);
+        return;
+    }
+    const int64_t now_ms = (int64_t)uv_now(m->config.loop);
+    m->pause_ms = now_ms - m->began_ms > GOOD_MS || m->pause_ms == 0 ? PAUSE_MIN_MS
+                  : 2 * m->pause_ms < PAUSE_MAX_MS                   ? 2 * m->pause_ms
+                                                                     : PAUSE_MAX_MS;
+    if (m->seat != 0 && !m->stopped) {
+        FLY_CHECK(uv_timer_start(&m->again, on_again, m->pause_ms, 0) == 0);
+    }
+}
+
+static void on_ended(uv_process_t *process, int64_t status, int signal)
+{
+    struct member *m = process->data;
+
+    if (!m->stopped && m->seat != 0) {
+        m->lived_ms = (int64_t)uv_now(m->config.loop) - m->began_ms;
+        m->ends = m->lived_ms < GOOD_MS ? m->ends + 1 : 0;
+        fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
+                     F_STR("log", m->dir));
+    }
+    uv_close((uv_handle_t *)process, on_process_closed);
+}
+
+/* What other seats have left goes first. A member ends at once with its node, which must still run:
+ * a slow one would remove the sockets of the next. etcd would obey ETCD_NAME and http_proxy. GOGC
+ * limits garbage to half of the live heap. */
+static const char script[] =
+    "for old in *-*/; do old=${old%/}\n"
+    "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
+    "node=$2; shift 2\n"
+    "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 setpriv --pdeathsig KILL \\\n"
+    "    sh -c '[ \"$PPID\" = \"$0\" ] && exec \"$@\"' \"$node\" \"$@\"\n";
+
+/* The disk is its only quota: etcd's own one raises an alarm that only a person can take back. */
+static int run(struct member *m, int log)
+{
+    char name[COUNCIL_NAME_SIZE] = "";
+    char url[ROSTER_URL_SIZE] = "";
+    char client[ROSTER_URL_SIZE + 8];
+    char election[16];
+    char node[16];
+
+    (void)snprintf(node, sizeof node, "%d", (int)getpid());
+    m->running_election_ms = m->election_ms;
+    (void)snprintf(election, sizeof election, "%" PRIu32, m->election_ms);
+    if (m->seat != 0) {
+        council_name(&m->config.node, m->seat, name);
+        roster_url(&m->config.node, m->seat, url);
+    }
+    (void)snprintf(client, sizeof client, "unix://client-%s:1", name);
+    /* clang-format off */
+    const char *const arguments[] = {
+        "sh", "-c", script, "flylight-member", name, node,
+        m->seat != 0 ? "etcd" : NULL,
+        "--name", name, "--data-dir", name,
+        "--listen-peer-urls", url, "--initial-advertise-peer-urls", url,
+        "--listen-client-urls", client, "--advertise-client-urls", client,
+        "--initial-cluster", m->members,
+        "--initial-cluster-state", m->way == FOUNDS ? "new" : "existing",
+        "--pre-vote", "--heartbeat-interval", "100", "--election-timeout", election,
+        "--snapshot-count", "1000", "--quota-backend-bytes", "-1",
+        "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "5m",
+        "--logger", "zap", "--log-level", "warn",
+        m->way == RESCUED ? "--force-new-cluster" : NULL, NULL};
+    /* clang-format on */
+    uv_stdio_container_t files[] = {{.flags = UV_IGNORE},
+                                    {.flags = UV_INHERIT_FD, .data.fd = log},
+                                    {.flags = UV_INHERIT_FD, .data.fd = log}};
+    const uv_process_options_t options = {.file = "/bin/sh",
+                                          .args = (char **)(uintptr_t)arguments,
+                                          .cwd = m->dir,
+                                          .flags = UV_PROCESS_DETACHED,
+                                          .stdio = files,
+                                          .stdio_count = FLY_ARRAY_COUNT(files),
+                                          .exit_cb = on_ended};
+
+    return uv_spawn(m->config.loop, &m->process, &options);
+}
+
+static void start(struct member *m)
+{
+    const int log = member_disk_open_log(m->folder.fd);
+    char socket[DOORS_NAME_SIZE];
+
+    for (enum wire_for who = WIRE_CLIENT; who <= WIRE_MEMBER && m->seat != 0; who++) {
+        doors_name(&m->config.node, m->seat, who, socket);
+        (void)unlinkat(m->folder.fd, socket, 0); /* one that was killed left them */
+    }
+    m->began_ms = (int64_t)uv_now(m->config.loop);
+    m->process.data = m;
+    m->runs = true;
+    m->stopped = false;
+    (void)uv_timer_stop(&m->again); /* a new seat may come during a pause */
+    m->open++;
+    const int wrong = run(m, log);
+    if (log >= 0) {
+        (void)close(log);
+    }
+    if (wrong != 0) {
+        fly_log_warn("member.refused", F_STR("error", uv_strerror(wrong)));
+        uv_close((uv_handle_t *)&m->process, on_process_closed);
+    }
+}
+
+/* --- its disk --- */
+
+static void on_measured(struct sync_probe *probe)
+{
+    struct member *m = FLY_CONTAINER(probe, struct member, probe);
+
+    m->open--;
+    finish(m);
+}
+
+void member_measure(struct member *m)
+{
+    if (!m->probe.runs) {
+        m->open++;
+        sync_probe_begin(&m->probe);
+    }
+}
+
+int member_dir(const struct member *m)
+{
+    return m->folder.fd;
+}
+
+const struct folder *member_folder(const struct member *m)
+{
+    return &m->folder;
+}
+
+uint32_t member_sync_ms(const struct member *m)
+{
+    return m->probe.sync_ms;
+}
+
+bool member_wait(struct member *m, uint32_t election_ms)
+{
+    m->election_ms = election_ms;
+    return m->runs && m->seat != 0 && (m->running_election_ms != election_ms || m->founds_slowly);
+}
+
+void member_restart(struct member *m)
+{
+    fly_log_info("member.slow_disk", F_U64("election_ms", m->election_ms));
+    m->running_election_ms = m->election_ms;
+    m->founds_slowly = false;
+    end(m);
+}
+
+bool member_stop(struct member *m)
+{
+    if (m->runs && !m->stopped) {
+        end(m);
+    }
+    m->stopped = true;
+    return m->runs;
+}
+
+/* --- seats --- */
+
+uint32_t member_seat(const struct member *m)
+{
+    return m->seat;
+}
+
+bool member_fails(const struct member *m)
+{
+    const int only_look = WSTOPPED | WNOHANG | WNOWAIT;
+    siginfo_t stopped = {0};
+
+    if (m->runs && waitid(P_PID, (id_t)m->process.pid, &stopped, only_look) == 0 &&
+        stopped.si_pid != 0) {
+        return true;
+    }
+    return m->ends >= FAILS &&
+           (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < m->lived_ms + STARTED_MS);
+}
+
+bool member_founded(const struct member *m)
+{
+    return folder_has(&m->folder, FOUNDED_FILE);
+}
+
+static enum fly_status write_seat(struct member *m, uint32_t seat, const char *members,
+                                  enum member_way way, struct fly_error *error)
+{
+    char text[FILE_MAX];
+    int size = snprintf(text, sizeof text, "flylight-seat 1\nseat %" PRIx32 " %s\nmembers %s\n",
+                        seat, ways[way], members);
+
+    if (size < 0 || (size_t)size >= sizeof text || strpbrk(members, " \n") != NULL ||
+        (seat != 0 && members[0] == '\0')) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid etcd member list");
+    }
+    enum fly_status status = folder_write(&m->folder, SEAT_FILE, text, (size_t)size, error);
+    if (status == FLY_OK) {
+        m->seat = seat;
+        m->way = way;
+        (void)snprintf(m->members, sizeof m->members, "%s", members);
+    }
+    return status;
+}
+
+static void begin_anew(struct member *m)
+{
+    fly_log_info("member.seat", F_U64("seat", m->seat), F_STR("members", m->members));
+    m->pause_ms = 0;
+    m->ends = 0;
+    if (m->runs) { /* what runs has another seat */
+        end(m);
+    } else {
+        start(m);
+    }
+}
+
+enum fly_status member_sit(struct member *m, uint32_t seat, const char *members, bool founds,
+                           struct fly_error *error)
+{
+    enum fly_status status = founds ? folder_write(&m->folder, FOUNDED_FILE, "", 0, error) : FLY_OK;
+
+    if (status == FLY_OK) {
+        status = write_seat(m, seat, members, founds ? FOUNDS : JOINS, error);
+    }
+    if (status == FLY_OK) {
+        m->founds_slowly = founds && m->probe.sync_ms != 0;
+        begin_anew(m);
+    }
+    return status;
+}
+
+/* Its data is called like the seat. */
+enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error *error)
+{
+    const struct council_member self = {.node = m->config.node, .seat = seat};
+    char before[COUNCIL_NAME_SIZE];
+    char after[COUNCIL_NAME_SIZE];
+    char text[ROSTER_TEXT_SIZE];
+
+    council_name(&m->config.node, m->seat, before);
+    council_name(&m->config.node, seat, after);
+    roster_text(&self, 1, text);
+    if (m->seat == 0 || renameat(m->folder.fd, before, m->folder.fd, after) != 0) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node is not an etcd member");
+    }
+    enum fly_status status = write_seat(m, seat, text, RESCUED, error);
+    if (status == FLY_OK) {
+        begin_anew(m);
+    } else {
+        (void)renameat(m->folder.fd, after, m->folder.fd, before);
+    }
+    return status;
+}
+
+bool member_rescued(const struct member *m)
+{
+    return m->way == RESCUED;
+}
+
+enum fly_status member_settled(struct member *m, struct fly_error *error)
+{
+    char members[ROSTER_TEXT_SIZE];
+
+    (void)fly_copy_string(members, sizeof members, m->members);
+    return m->way == JOINS ? FLY_OK : write_seat(m, m->seat, members, JOINS, error);
+}
+
+static enum fly_status read_seat(struct member *m, struct fly_error *error)
+{
+    char text[FILE_MAX];
+    char state[16] = "";
+    ssize_t size = -1;
+    enum fly_status status =
+        folder_read(&m->folder, SEAT_FILE, text, sizeof text - 1, &size, error);
+
+    if (status != FLY_OK || size < 0) {
+        return status;
+    }
+    text[size] = '\0';
+    m->members[0] = '\0';
+    if (sscanf(text, "flylight-seat 1 seat %" SCNx32 " %15s members %511s", &m->seat, state,
+               m->members) < 2) {
+        return fly_error_set(error, FLY_DATA_LOSS, "%.200s/" SEAT_FILE ": invalid file format",
+                             m->dir);
+    }
+    for (enum member_way way = JOINS; way <= RESCUED; way++) {
+        m->way = strcmp(state, ways[way]) == 0 ? way : m->way;
+    }
+    return FLY_OK;
+}
+
+enum fly_status member_create(struct member **out, const struct member_config *config,
+                              struct fly_error *error)
+{
+    struct member *m = calloc(1, sizeof *m);
+
+    FLY_CHECK(m != NULL);
+    m->config = *config;
+    (void)snprintf(m->dir, sizeof m->dir, "%s/etcd", config->state);
+    if (mkdir(m->dir, 0700) != 0 && errno != EEXIST) {
+        enum fly_status status =
+            fly_error_set(error, FLY_INTERNAL, "%.200s: %s", m->dir, strerror(errno));
+        free(m);
+        return status;
+    }
+    m->folder = folder_part(m->dir);
+    enum fly_status status = read_seat(m, error);
+    if (status != FLY_OK) {
+        folder_close(&m->folder);
+        free(m);
+        return status;
+    }
+    FLY_CHECK(uv_timer_init(config->loop, &m->again) == 0);
+    m->again.data = m;
+    m->election_ms = COUNCIL_ELECTION_MS;
+    m->probe = (struct sync_probe){.loop = config->loop, .dir = m->folder.fd, .done = on_measured};
+    m->open = 2; /* this and the doors */
+    m->doors = doors_create(&(struct doors_config){
+        .loop = config->loop, .dir = m->folder.fd, .wanted = config->wanted, .user = config->user});
+    if (m->seat != 0) {
+        char data[COUNCIL_NAME_SIZE];
+
+        /* without its data it is no copy, unless it turns out to run */
+        council_name(&config->node, m->seat, data);
+        m->ends = folder_has(&m->folder, data) ? 0 : FAILS;
+        start(m);
+    }
+    *out = m;
+    return FLY_OK;
+}
+
+static void on_doors_closed(void *user)
+{
+    struct member *m = user;
+
+    m->open--;
+    finish(m);
+}
+
+void member_close(struct member *m, void (*closed)(void *user), void *user)
+{
+    m->closing = true;
+    m->closed = closed;
+    m->closed_user = user;
+    doors_close(m->doors, on_doors_closed, m);
+    if (!member_stop(m)) {
+        uv_close((uv_handle_t *)&m->again, on_timer_closed);
+    }
+}

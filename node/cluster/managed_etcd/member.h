@@ -1,0 +1,74 @@
+/*
+ * member - this node's member of the etcd that nodes run themselves: its process, which ends with
+ * the node, its folder, and sockets through which it reaches the others.
+ *
+ *   STATE/etcd/seat        which seat, and the members as they were when it was given
+ *              NAME/       data
+ *              NAME:1      where it listens for other members; client-NAME:1 for nodes
+ *              OTHER:1     one for each other member, where this node listens for it
+ *              log, log.1  what it says
+ *
+ * Shell; the loop's thread.
+ */
+#ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_MEMBER_H
+#define FLY_NODE_CLUSTER_MANAGED_ETCD_MEMBER_H
+
+#include <uv.h>
+
+#include "node/cluster/managed_etcd/wires.h"
+#include "node/statedir/folder.h"
+#include "proto/base/status.h"
+
+struct member;
+
+struct member_config {
+    uv_loop_t *loop;
+    const char *state;
+    struct node_id node;
+    /* The member here wants to speak to another one: takes the socket over. */
+    void (*wanted)(void *user, const struct node_id *node, uint32_t seat, int fd);
+    void *user;
+};
+
+/* Starts its process if the folder says that it has a seat. */
+enum fly_status member_create(struct member **out, const struct member_config *config,
+                              struct fly_error *error);
+/* closed() follows from the loop. */
+void member_close(struct member *m, void (*closed)(void *user), void *user);
+
+/* 0: none. */
+uint32_t member_seat(const struct member *m);
+/* Its process ends each time it is started (damaged data, a full disk), or a signal stopped it. */
+bool member_fails(const struct member *m);
+/* This node founds the etcd, or did so ever: only once. */
+bool member_founded(const struct member *m);
+/* Begins anew with this seat; `members`: roster_text. `founds`: it is the only one. 0: its data
+ * goes, and no process runs. */
+enum fly_status member_sit(struct member *m, uint32_t seat, const char *members, bool founds,
+                           struct fly_error *error);
+/* The others are lost for good: with this seat, of a new era, its member goes on alone from its own
+ * data. Until member_settled it may begin so again. */
+enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error *error);
+bool member_rescued(const struct member *m);
+/* Its etcd answers: from now on a start without data founds none. */
+enum fly_status member_settled(struct member *m, struct fly_error *error);
+/* The descriptor of STATE/etcd; borrowed. */
+int member_dir(const struct member *m);
+const struct folder *member_folder(const struct member *m);
+/* Finds out anew how slow the disk is, in some seconds. */
+void member_measure(struct member *m);
+/* What was found last; 0: it is quick. */
+uint32_t member_sync_ms(const struct member *m);
+/* How long its process waits for a leader, from its next start on. True: the one that runs waits
+ * otherwise, or leads only since it was the first, and is to member_restart. */
+bool member_wait(struct member *m, uint32_t election_ms);
+/* If it leads, it hands that over first. */
+void member_restart(struct member *m);
+/* Ends its process until the node starts again, and keeps its data. True: it still runs. */
+bool member_stop(struct member *m);
+/* Whoever has a seat is reached through this node. */
+void member_know(struct member *m, const struct node_id *node, uint32_t seat);
+/* A connected socket; -1: it does not listen. */
+int member_reach(const struct member *m, uint32_t seat, enum wire_for who);
+
+#endif

@@ -1,0 +1,52 @@
+/*
+ * pace - slow disks. etcd's heartbeats wait behind its syncs, so a member waits the longer for a
+ * leader the slower its own disk is, or those that an entry needs. A slow one among quick ones then
+ * loses elections, and they replace a dead leader as soon as ever. Members restart for that one
+ * after the other, the slowest last: each hands the lead on when it stops.
+ */
+#include "node/cluster/managed_etcd/seating_parts.h"
+
+enum {
+    MEASURE_MS = 600000,
+    RESTART_MS = 10000, /* before that of a member, and between those of two */
+};
+
+/* A node whose slice rests writes nothing. */
+static void measure(struct seating *s, int64_t now_ms)
+{
+    struct owner *owner = *s->config.host != NULL ? host_owner(*s->config.host) : NULL;
+
+    if (s->may_sit && owner != NULL && now_ms >= s->measure_ms &&
+        (s->measure_ms == 0 || slice_totals(owner_state(owner))->seq != s->measured_seq)) {
+        s->measure_ms = now_ms + MEASURE_MS;
+        s->measured_seq = slice_totals(owner_state(owner))->seq;
+        member_measure(s->member);
+    }
+}
+
+void pace_turn(struct seating *s, int64_t now_ms)
+{
+    const size_t count = seats_gather(s);
+    const uint32_t others_ms = council_sync_ms(s->nodes, count);
+    const uint32_t own_ms = member_sync_ms(s->member);
+    int64_t before = 0;
+    size_t running = 0;
+
+    measure(s, now_ms);
+    etcd_be_patient(s->etcd, COUNCIL_SYNCS * others_ms);
+    for (size_t i = 0; i < count; i++) {
+        running += s->nodes[i].seat != 0 && s->nodes[i].lives;
+        before += s->nodes[i].seat != 0 &&
+                  (s->nodes[i].sync_ms != own_ms ? s->nodes[i].sync_ms < own_ms
+                                                 : s->nodes[i].seat < member_seat(s->member));
+    }
+    const uint32_t sync_ms = own_ms > others_ms ? own_ms : others_ms;
+    if (!member_wait(s->member, COUNCIL_ELECTION_MS + COUNCIL_SYNCS * sync_ms) ||
+        running < COUNCIL_LEAST || !s->together) {
+        s->amiss_ms = 0;
+    } else if (s->amiss_ms == 0) {
+        s->amiss_ms = now_ms;
+    } else if (now_ms >= s->amiss_ms + (before + 1) * RESTART_MS && !s->leaves) {
+        member_restart(s->member);
+    }
+}

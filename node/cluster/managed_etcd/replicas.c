@@ -1,0 +1,296 @@
+/*
+ * node_replicas - what people ask about copies of slices: who keeps them, and what may die. Any
+ * node answers from what gossip tells.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/council.pb-c.h"
+#include "node/apps/core/leases.h"
+#include "node/cluster/managed_etcd/seating_parts.h"
+#include "node/cluster/peers/answer.h"
+#include "proto/base/check.h"
+#include "proto/model/software.h"
+
+enum { NAMES_SIZE = REPLICAS_NAMES_SIZE, APPS_MAX = REPLICAS_APPS_MAX };
+
+struct replicas_message {
+    Fly__V1__ReplicasReply pb;
+    Fly__V1__Replica replicas[COUNCIL_SEATS_MAX + 1];
+    Fly__V1__Replica *replica_pointers[COUNCIL_SEATS_MAX + 1];
+    Fly__V1__SharedSlice slices[DIRECTORY_SLICES_MAX];
+    Fly__V1__SharedSlice *slice_pointers[DIRECTORY_SLICES_MAX];
+    char tags[DIRECTORY_SLICES_MAX][SLICE_TEXT_SIZE];
+    size_t up;
+    size_t together;
+    size_t led;               /* of those */
+    char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
+    char without[NAMES_SIZE]; /* nodes that could have none */
+    char old[NAMES_SIZE];     /* nodes whose version has none */
+    char alone[NAMES_SIZE];   /* living nodes whose slices have no copy */
+    char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
+    char off[NAMES_SIZE];     /* nodes that are shut down or missing */
+    bool has_guest;           /* a node whose own slice is local leads another one */
+    char summary[SEATING_SUMMARY_SIZE];
+};
+
+void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name)
+{
+    const size_t used = strlen(list);
+
+    (void)snprintf(list + used, NAMES_SIZE - used, "%s%s", used > 0 ? ", " : "", name);
+}
+
+static void add_member(struct replicas_message *m, const struct gossip_member *from, uint32_t era)
+{
+    const bool up = seats_lives(from) && !from->meta.member_fails;
+
+    if (seats_count(from) && up && !from->meta.may_sit) {
+        replicas_add_name(from->meta.software < SOFTWARE_SEATS ? m->old : m->without,
+                          from->credential.name);
+    }
+    if (from->meta.seat == 0 || council_era(from->meta.seat) != era || from->state == GOSSIP_LEFT ||
+        m->pb.n_replicas > COUNCIL_SEATS_MAX) {
+        return;
+    }
+    Fly__V1__Replica *r = &m->replicas[m->pb.n_replicas];
+    *r = (Fly__V1__Replica)FLY__V1__REPLICA__INIT;
+    r->node = (char *)from->credential.name;
+    r->seat = from->meta.seat;
+    r->up = up;
+    m->up += up;
+    m->replica_pointers[m->pb.n_replicas++] = r;
+    if (!up) {
+        replicas_add_name(m->silent, from->credential.name);
+    } else if (from->meta.member_learns) {
+        replicas_add_name(m->unready, from->credential.name);
+    }
+}
+
+static bool slice_has_copies(const struct gossip_member *m)
+{
+    return m->meta.shares && !m->meta.log_at_home;
+}
+
+static void add_slice(struct replicas_message *m, const struct gossip_member *from)
+{
+    if (!seats_count(from) || m->pb.n_slices == DIRECTORY_SLICES_MAX) {
+        return;
+    }
+    const size_t at = m->pb.n_slices;
+    Fly__V1__SharedSlice *s = &m->slices[at];
+    *s = (Fly__V1__SharedSlice)FLY__V1__SHARED_SLICE__INIT;
+    slice_format(from->credential.slice_tag, m->tags[at]);
+    s->slice = m->tags[at];
+    s->node = (char *)from->credential.name;
+    s->together = slice_has_copies(from);
+    m->together += slice_has_copies(from);
+    if (!s->together && seats_lives(from)) {
+        replicas_add_name(m->alone, from->credential.name);
+    }
+    if (from->state == GOSSIP_LEFT) {
+        replicas_add_name(m->off, from->credential.name);
+    }
+    m->has_guest =
+        m->has_guest || (!s->together && seats_lives(from) && from->meta.slice_count > 1);
+    m->led += from->meta.shares && seats_lives(from) ? from->meta.slice_count : 0;
+    m->slice_pointers[m->pb.n_slices++] = s;
+}
+
+static void sum_up(struct replicas_message *m)
+{
+    const size_t all = m->pb.n_replicas;
+
+    if (m->together == 0) {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "Slices are not replicated: if a node dies, its VMs cannot be managed until "
+                       "it is back.");
+        if (m->pb.n_slices >= COUNCIL_LEAST && (m->old[0] != '\0' || m->without[0] != '\0')) {
+            const size_t used = strlen(m->summary);
+            const bool old = m->old[0] != '\0';
+            (void)snprintf(m->summary + used, sizeof m->summary - used,
+                           " Replication needs three nodes with etcd: %s on %s.",
+                           old ? "upgrade flynode" : "apt install etcd-server",
+                           old ? m->old : m->without);
+        }
+    } else if (all == 0 && m->led > 0) {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "Slices are stored in an external etcd: any peer may die as long as etcd is "
+                       "available.");
+    } else if (m->silent[0] == '\0' && m->led == 0) {
+        (void)snprintf(
+            m->summary, sizeof m->summary,
+            "Slices are unavailable: more etcd members must come back, because only %zu %s up.",
+            m->up, m->up == 1 ? "is" : "are");
+    } else if (m->up <= all / 2) {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "Slices are unavailable: %s must come back, because only %zu of %zu etcd "
+                       "members are up.",
+                       m->silent, m->up, all);
+    } else if (m->up - 1 <= all / 2) {
+        (void)snprintf(
+            m->summary, sizeof m->summary,
+            "If one more etcd member dies, slices are unavailable until one is back%s%s.",
+            m->silent[0] != '\0' ? "; unreachable: " : "", m->silent);
+    } else if (m->unready[0] != '\0') {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "If a node dies now, slices may become unavailable: the etcd member on %s "
+                       "is not ready yet.",
+                       m->unready);
+    } else if (m->alone[0] != '\0') {
+        (void)snprintf(
+            m->summary, sizeof m->summary,
+            "These nodes' slices are not replicated, and are unavailable if the node dies: %s.",
+            m->alone);
+    } else {
+        (void)snprintf(m->summary, sizeof m->summary, "Any %s may die.",
+                       m->up - 2 <= all / 2 ? "one node" : "two nodes");
+    }
+}
+
+/* Nodes that stop in turn leave etcd to the last one, so that its apps keep their leases. */
+static void name_last_member(struct replicas_message *m)
+{
+    const size_t used = strlen(m->summary);
+    char *end = m->summary + used;
+    const size_t room = sizeof m->summary - used;
+
+    if (m->together == 0 && m->has_guest) {
+        (void)snprintf(end, room, " The first node is gone, so its slice stays in etcd.");
+    } else if (m->together > 0 && m->led == 0 && m->silent[0] == '\0' && m->off[0] != '\0') {
+        (void)snprintf(end, room, " Start %s: the node that stopped last has the current slices.",
+                       m->off);
+    } else if (m->together > 0 && m->pb.n_replicas == 1 && m->up == 1 && m->led > 1) {
+        (void)snprintf(end, room,
+                       " Only %s stores the slices: if it stops, the other nodes wait for it.",
+                       m->replicas[0].node);
+    }
+}
+
+/* To be freed. */
+static struct replicas_message *gather(const struct directory *directory, const char *missing)
+{
+    struct replicas_message *m = calloc(1, sizeof *m);
+
+    FLY_CHECK(m != NULL);
+    m->pb = (Fly__V1__ReplicasReply)FLY__V1__REPLICAS_REPLY__INIT;
+    (void)fly_copy_string(m->off, sizeof m->off, missing);
+    m->pb.replicas = m->replica_pointers;
+    m->pb.slices = m->slice_pointers;
+    for (uint32_t i = 0; i < directory->member_count; i++) {
+        add_member(m, &directory->members[i], seats_era(directory));
+        add_slice(m, &directory->members[i]);
+    }
+    sum_up(m);
+    name_last_member(m);
+    m->pb.summary = m->summary;
+    return m;
+}
+
+enum { ACTIVE = 1, SUSPENDED = 2 };
+
+/* Names the apps whose failover is in one of these states. `together`: slices are in etcd. */
+static size_t name_apps(const struct app_source *apps, bool together, unsigned states,
+                        char *out[static APPS_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < apps->count(*apps->front) && count < APPS_MAX; i++) {
+        const Fly__V1__App *app = apps->at(*apps->front, i);
+        const unsigned state = leases_are_suspended(app)  ? SUSPENDED
+                               : leases_on_volumes(app)   ? ACTIVE
+                               : !leases_on_replicas(app) ? 0
+                               : together                 ? ACTIVE
+                                                          : SUSPENDED;
+        if ((state & states) != 0) {
+            out[count++] = app->name;
+        }
+    }
+    return count;
+}
+
+size_t replicas_name_apps(const struct app_source *apps, char *out[static REPLICAS_APPS_MAX])
+{
+    return name_apps(apps, true, ACTIVE | SUSPENDED, out);
+}
+
+void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
+{
+    const struct app_source *apps = cluster->apps;
+    struct replicas_message *m = gather(cluster->directory, cluster->missing);
+    char *active[APPS_MAX];
+    char *suspended[APPS_MAX];
+
+    m->pb.failover_apps = active;
+    m->pb.n_failover_apps = name_apps(apps, m->together > 0, ACTIVE, active);
+    m->pb.suspended_apps = suspended;
+    m->pb.n_suspended_apps = name_apps(apps, m->together > 0, SUSPENDED, suspended);
+    rpc_call_reply(call, &m->pb.base);
+    free(m);
+}
+
+void seating_summary(const struct directory *directory, const char *missing,
+                     char out[static SEATING_SUMMARY_SIZE])
+{
+    struct replicas_message *m = gather(directory, missing);
+
+    (void)fly_copy_string(out, SEATING_SUMMARY_SIZE,
+                          m->pb.n_slices > 1 || m->together > 0 ? m->summary : "");
+    free(m);
+}
+
+const char *seating_note(const struct gossip_member *m)
+{
+    if (!seats_count(m) || m->state == GOSSIP_LEFT) {
+        return "";
+    }
+    if (!slice_has_copies(m)) {
+        return "slice is not replicated";
+    }
+    return m->meta.seat == 0                         ? "slice is replicated on other nodes"
+           : seats_lives(m) && !m->meta.member_fails ? "runs an etcd member"
+                                                     : "etcd member is down";
+}
+
+/* Those that are not heard count no more, also when they come back. A node that has started
+ * since they fell silent knows of none of them: it sees only that its slice waits. */
+void replicas_rescue(struct seating *s, struct rpc_call *call)
+{
+    const struct directory *d = s != NULL ? s->config.directory : NULL;
+    const uint32_t era = d != NULL ? seats_era(d) : 0;
+    Fly__V1__RescueReply reply = FLY__V1__RESCUE_REPLY__INIT;
+    char lost[NAMES_SIZE] = "";
+    size_t up = 0;
+    size_t silent = 0;
+    struct fly_error error;
+    struct refusal r;
+
+    for (uint32_t i = 0; d != NULL && i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (m->meta.seat != 0 && council_era(m->meta.seat) == era && m->state != GOSSIP_LEFT) {
+            const bool there = seats_lives(m) && !m->meta.member_fails;
+            up += there;
+            silent += !there;
+            if (!there) {
+                replicas_add_name(lost, m->credential.name);
+            }
+        }
+    }
+    if (s == NULL || s->member == NULL || member_seat(s->member) == 0 || member_fails(s->member)) {
+        refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                    "`flyrpc store` lists the etcd members: pass the address of one with --addr",
+                    "this node is not an etcd member");
+    } else if (up > silent && (up >= COUNCIL_LEAST || host_owner(*s->config.host) != NULL)) {
+        refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
+                    "%zu of %zu etcd members are up: no rescue is needed", up, up + silent);
+    } else if (member_rescue(s->member, (era + 1) << COUNCIL_ERA_SHIFT | 1, &error) == FLY_OK) {
+        s->listed_ms = INT64_MIN;
+        reply.lost = lost;
+        rpc_call_reply(call, &reply.base);
+        return;
+    } else {
+        refusal_set(&r, error.status, FLY__V1__REASON__REASON_NONE, false, NULL, "%s", error.text);
+    }
+    refusal_turn_away(call, &r);
+}

@@ -1,0 +1,357 @@
+#include "node/cluster/managed_etcd/seating.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "fly/v1/council.rpc.h"
+#include "node/cluster/managed_etcd/choice.h"
+#include "node/cluster/managed_etcd/seating_parts.h"
+#include "node/cluster/managed_etcd/upkeep.h"
+#include "node/cluster/peers/answer.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+#include "proto/model/software.h"
+
+enum {
+    TELL_MS = 2000,      /* until all have heard what a node says of itself */
+    INSTALLED_MS = 5000, /* between two looks for an etcd that was missing */
+};
+
+static bool etcd_is_installed(void)
+{
+    const char *path = getenv("PATH");
+    char file[512];
+
+    while (path != NULL && *path != '\0') {
+        const size_t size = strcspn(path, ":");
+        (void)snprintf(file, sizeof file, "%.*s/etcd", (int)(size < 400 ? size : 0), path);
+        if (access(file, X_OK) == 0) {
+            return true;
+        }
+        path += size + (path[size] == ':');
+    }
+    return false;
+}
+
+/* --- connections --- */
+
+static unsigned count_servers(void *user)
+{
+    const struct seating *s = user;
+    unsigned count = 0;
+
+    while (seats_at(s->config.directory, count) != NULL) {
+        count++;
+    }
+    return count;
+}
+
+static int dial(void *user, unsigned at)
+{
+    struct seating *s = user;
+    const struct gossip_member *m = seats_at(s->config.directory, at);
+    int ends[2] = {-1, -1};
+
+    if (m == NULL) {
+        return -1;
+    }
+    if (m->self) {
+        return member_reach(s->member, m->meta.seat, WIRE_CLIENT);
+    }
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0) {
+        return -1;
+    }
+    wires_join(s->wires, &m->credential.id, m->meta.seat, WIRE_CLIENT, ends[1]);
+    return ends[0];
+}
+
+/* The member here dials another one. */
+static void on_wanted(void *user, const struct node_id *node, uint32_t seat, int fd)
+{
+    struct seating *s = user;
+
+    wires_join(s->wires, node, seat, WIRE_MEMBER, fd);
+}
+
+static int on_reach(void *user, uint32_t seat, enum wire_for who)
+{
+    const struct seating *s = user;
+
+    return s->member != NULL ? member_reach(s->member, seat, who) : -1;
+}
+
+static void on_ring(void *user)
+{
+    const struct seating *s = user;
+
+    s->config.ring(s->config.user);
+}
+
+enum fly_status seating_create(struct seating **out, const struct seating_config *config,
+                               struct etcd **etcd, struct fly_error *error)
+{
+    struct seating *s = calloc(1, sizeof *s);
+    const struct member_config member = {.loop = config->loop,
+                                         .state = config->state,
+                                         .node = config->node,
+                                         .wanted = on_wanted,
+                                         .user = s};
+    const struct wires_config wires = {.loop = config->loop,
+                                       .links = config->links,
+                                       .reach = on_reach,
+                                       .ring = on_ring,
+                                       .user = s};
+    const struct etcd_config client = {.loop = config->loop,
+                                       .dialer = {.count = count_servers, .dial = dial, .user = s}};
+
+    FLY_CHECK(s != NULL);
+    s->config = *config;
+    s->may_sit = config->members > 0 && etcd_is_installed();
+    s->listed_ms = INT64_MIN;
+    s->began_ms = host_now().boot_ms;
+    enum fly_status status = member_create(&s->member, &member, error);
+    if (status != FLY_OK) {
+        free(s);
+        return status;
+    }
+    s->choice = choice_read(member_folder(s->member));
+    s->wires = wires_create(&wires);
+    s->upkeep = upkeep_create(&(struct upkeep_config){.loop = config->loop,
+                                                      .member = s->member,
+                                                      .directory = config->directory,
+                                                      .dial = dial,
+                                                      .user = s});
+    FLY_CHECK(etcd_create(&s->etcd, &client, error) == FLY_OK);
+    *etcd = s->etcd;
+    *out = s;
+    return FLY_OK;
+}
+
+void seating_close(struct seating *s, void (*closed)(void *user), void *user)
+{
+    struct member *member = s->member;
+
+    s->member = NULL;
+    s->etcd = NULL;
+    upkeep_stop(s->upkeep);
+    wires_stop(s->wires);
+    member_close(member, closed, user);
+}
+
+void seating_destroy(struct seating *s)
+{
+    if (s != NULL) {
+        upkeep_destroy(s->upkeep);
+        wires_destroy(s->wires);
+        free(s);
+    }
+}
+
+void seating_rung(struct seating *s)
+{
+    wires_turn(s->wires);
+}
+
+/* --- where logs belong --- */
+
+void seating_begin(struct seating *s)
+{
+    s->together = host_shares(*s->config.host);
+}
+
+/* What who leads the root slice says; unknown: as it was. */
+static void hear(struct seating *s)
+{
+    const struct gossip_member *root = seats_chair(s);
+
+    if (root != NULL && !root->self && seats_lives(root) && root->meta.serving) {
+        s->suspends = root->meta.suspends;
+        s->together =
+            council_follows(s->together, seats_leases(s), root->meta.logs_together, s->suspends);
+    }
+}
+
+static void follow_choice(struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    const struct gossip_member *first = directory_host(d, s->config.root_tag);
+    const bool is_away = s->config.tag != s->config.root_tag && !seats_lack_root(s) &&
+                         (first == NULL || (!seats_lives(first) && directory_shares_slice(first)));
+    const uint16_t before = s->choice;
+    struct fly_error error;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (seats_count(&d->members[i])) {
+            s->choice = council_later_choice(s->choice, d->members[i].meta.store_choice);
+        }
+    }
+    if (s->choice != before &&
+        choice_write(member_folder(s->member), s->choice, &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
+    }
+    s->stands_in = council_stands_in(s->choice, is_away, seats_era(d) != 0) &&
+                   s->config.all_know(s->config.user, SOFTWARE_PROTECTION);
+}
+
+/* As etcd has last listed it. */
+static bool member_learns(const struct seating *s)
+{
+    const uint32_t seat = member_seat(s->member);
+
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (council_is_node(&s->members[i].node, &s->config.node) && s->members[i].seat == seat) {
+            return s->members[i].learns;
+        }
+    }
+    return seat != 0;
+}
+
+/* Who is not the chair lists the members only until its own has a vote. Should it become the chair,
+ * it lists them anew. */
+static void await_vote(struct seating *s, int64_t now_ms)
+{
+    if (!member_learns(s)) {
+        s->listed_ms = INT64_MIN;
+    } else if (s->asks == SEATING_IDLE && now_ms >= s->next_ms &&
+               now_ms >= s->listed_ms + SEATING_STEP_MS) {
+        ask_list(s, now_ms);
+    }
+}
+
+/* A member of an older era is cut off, but keeps its data until the chair unseats it: a rescue may
+ * fail, and then this is the copy to go on from. */
+static void know_members(struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    const uint32_t era = seats_era(d);
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (!m->self) {
+            member_know(s->member, &m->credential.id,
+                        council_era(m->meta.seat) == era ? m->meta.seat : 0);
+        }
+    }
+}
+
+void seating_turn(struct seating *s, bool serving, int64_t now_ms)
+{
+    struct host *host = *s->config.host;
+
+    if (s->member == NULL) {
+        return;
+    }
+    if (!s->may_sit && s->config.members > 0 && now_ms >= s->sought_ms + INSTALLED_MS) {
+        s->sought_ms = now_ms;
+        s->may_sit = etcd_is_installed();
+    }
+    know_members(s);
+    follow_choice(s);
+    pace_turn(s, now_ms);
+    if (!s->leaves) {
+        upkeep_turn(s->upkeep);
+    }
+    ask_give_up(s, now_ms);
+    if (seats_era(s->config.directory) > s->era) {
+        if (s->era != 0) {
+            s->listed_ms = INT64_MIN;
+            s->config.read_again(s->config.user);
+        }
+        s->era = seats_era(s->config.directory);
+    }
+    chair_inherit(s, now_ms);
+    if (!serving || chair_settles(s, now_ms)) {
+        return;
+    }
+    if (seats_is_chair(s)) {
+        chair_decide(s, now_ms);
+    } else {
+        hear(s);
+        if (!s->leaves) {
+            await_vote(s, now_ms);
+        }
+    }
+    /* all know that others may lead the slice here before any can: this node may die at once */
+    s->together_ms = !s->together ? 0 : s->together_ms == 0 ? now_ms : s->together_ms;
+    if (host != NULL && host_owner(host) != NULL &&
+        (!s->together || now_ms >= s->together_ms + TELL_MS)) {
+        host_share(host, s->together);
+    }
+}
+
+bool seating_sits(const struct seating *s)
+{
+    return s != NULL && s->member != NULL && member_seat(s->member) != 0;
+}
+
+void seating_tell(const struct seating *s, struct gossip_meta *meta)
+{
+    if (s->member != NULL) {
+        const struct host *host = *s->config.host;
+
+        meta->may_sit = s->may_sit && (s->unfit_ms == 0 || host_now().boot_ms >= s->unfit_ms);
+        meta->member_fails = member_fails(s->member);
+        meta->member_learns = member_learns(s);
+        meta->hands_over = s->hands_over;
+        meta->sync_ms = (uint16_t)member_sync_ms(s->member);
+        meta->seat = member_seat(s->member);
+        meta->logs_together = s->together;
+        meta->suspends = s->suspends;
+        meta->shares = meta->shares || s->together || s->stands_in;
+        meta->store_choice = s->choice;
+        meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
+    }
+}
+
+/* --- calls --- */
+
+static void refuse(struct rpc_call *call, enum fly_status status, const char *text)
+{
+    struct refusal r;
+
+    refusal_set(&r, status, FLY__V1__REASON__REASON_NONE, status == FLY_UNAVAILABLE, NULL, "%s",
+                text);
+    refusal_turn_away(call, &r);
+}
+
+static void sit(struct seating *s, struct rpc_call *call)
+{
+    const Fly__V1__SitRequest *q = (const Fly__V1__SitRequest *)rpc_call_request(call);
+    const Fly__V1__SitReply reply = FLY__V1__SIT_REPLY__INIT;
+    struct fly_error error;
+
+    if (q->seat != 0 && !s->may_sit) {
+        refuse(call, FLY_FAILED_PRECONDITION, "etcd is not installed or is disabled on this node");
+    } else if (q->seat == member_seat(s->member) ||
+               member_sit(s->member, q->seat, q->members, false, &error) == FLY_OK) {
+        rpc_call_reply(call, &reply.base);
+    } else {
+        s->unfit_ms = host_now().boot_ms + SEATING_UNFIT_MS;
+        refuse(call, error.status, error.text);
+    }
+}
+
+bool seating_call(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call)
+{
+    const struct rpc_method *method = rpc_call_method(call);
+
+    if (method == &rpc_council_replicas) {
+        replicas_show(cluster, call);
+    } else if (method == &rpc_council_settle) {
+        settle_choose(s, cluster, call);
+    } else if (method == &rpc_council_rescue) {
+        replicas_rescue(s, call);
+    } else if (method != &rpc_council_carry && method != &rpc_council_sit) {
+        return false;
+    } else if (s == NULL || s->member == NULL) {
+        refuse(call, FLY_UNAVAILABLE, "this node does not use the managed etcd");
+    } else if (method == &rpc_council_carry) {
+        wires_serve(s->wires, call);
+    } else {
+        sit(s, call);
+    }
+    return true;
+}

@@ -1,0 +1,80 @@
+/*
+ * seating - a node among those that run an etcd together: its own member, the client, where its
+ * slice's log belongs, and, where the root slice is led, who has a member (council.h).
+ *
+ * What nodes say in gossip is all that they need of each other: their seats, and from who leads the
+ * root slice whether logs belong together. Shell; the loop's thread.
+ */
+#ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_H
+#define FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_H
+
+#include "node/apps/core/app_source.h"
+#include "node/cluster/core/catalog/seen.h"
+#include "node/cluster/peers/directory.h"
+#include "node/cluster/peers/links.h"
+#include "node/etcd/etcd.h"
+#include "node/slice/host.h"
+#include "proto/rpc/server.h"
+
+struct seating;
+
+/* Pointers are borrowed for its life. */
+struct seating_config {
+    uv_loop_t *loop;
+    const char *state;
+    uint32_t members; /* wanted; 0: none, and this node has none */
+    struct node_id node;
+    uint32_t tag;
+    uint32_t root_tag;
+    const struct directory *directory;
+    struct links *links;
+    struct host *const *host; /* of the slice here */
+    struct app_source apps;
+    const struct seen *seen;
+    /* This node leads the root slice. */
+    bool (*leads_root)(void *user);
+    /* The members began anew: logs there may end earlier than they did. */
+    void (*read_again)(void *user);
+    /* All nodes run at least this version. */
+    bool (*all_know)(void *user, uint32_t software);
+    /* Any thread: has seating_rung called soon, on the loop's. */
+    void (*ring)(void *user);
+    void *user;
+};
+
+/* `etcd`: the client, which the caller closes before this. */
+enum fly_status seating_create(struct seating **out, const struct seating_config *config,
+                               struct etcd **etcd, struct fly_error *error);
+/* The slice is open: its log stays where it is until somebody says more. */
+void seating_begin(struct seating *s);
+/* Often; `serving`: the node does, so it may decide and move. */
+void seating_turn(struct seating *s, bool serving, int64_t now_ms);
+void seating_rung(struct seating *s);
+/* What every node knows, also one without a seating. */
+struct seating_cluster {
+    const struct directory *directory;
+    uint32_t root_tag;
+    const struct app_source *apps;
+    const char *missing; /* the names of former members that gossip no longer lists */
+};
+
+/* NULL: this node has no part in it. False: not one of its methods. */
+bool seating_call(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
+/* What it says of itself. */
+void seating_tell(const struct seating *s, struct gossip_meta *meta);
+/* For people: what may die, and what is in the way; empty with only one peer. */
+enum { SEATING_SUMMARY_SIZE = 512 };
+void seating_summary(const struct directory *directory, const char *missing,
+                     char out[static SEATING_SUMMARY_SIZE]);
+/* The same of one node. */
+const char *seating_note(const struct gossip_member *m);
+/* It has a member. NULL is fine. */
+bool seating_sits(const struct seating *s);
+/* The node stops: true until it can do so without harm to the others. NULL is fine. */
+bool seating_leaving(struct seating *s, int64_t now_ms);
+/* closed() follows from the loop. */
+void seating_close(struct seating *s, void (*closed)(void *user), void *user);
+/* After the loop's last turn. NULL is fine. */
+void seating_destroy(struct seating *s);
+
+#endif

@@ -1,0 +1,105 @@
+/* seats - what nodes say of their members. */
+#include "node/apps/core/leases.h"
+#include "node/cluster/managed_etcd/seating_parts.h"
+
+bool seats_count(const struct gossip_member *m)
+{
+    return m->credential.slice_tag != 0 &&
+           (m->credential.roles & m->meta.roles & NODE_ROLE_PEER) != 0;
+}
+
+bool seats_lives(const struct gossip_member *m)
+{
+    return m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
+}
+
+uint32_t seats_era(const struct directory *d)
+{
+    uint32_t era = 0;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const uint32_t theirs = council_era(d->members[i].meta.seat);
+        era = theirs > era ? theirs : era;
+    }
+    return era;
+}
+
+const struct gossip_member *seats_at(const struct directory *d, unsigned at)
+{
+    const uint32_t era = seats_era(d);
+
+    for (int order = 0; order < 4; order++) {
+        for (uint32_t i = 0; i < d->member_count; i++) {
+            const struct gossip_member *m = &d->members[i];
+            if (2 * (m->meta.sync_ms != 0) + !m->self == order && m->state == GOSSIP_ALIVE &&
+                !m->meta.member_fails && m->meta.seat != 0 && council_era(m->meta.seat) == era &&
+                at-- == 0) {
+                return m;
+            }
+        }
+    }
+    return NULL;
+}
+
+bool seats_lack_root(const struct seating *s)
+{
+    bool forgotten = false;
+
+    (void)seen_find(s->config.seen, s->config.root_tag, NULL, NULL, &forgotten);
+    return forgotten;
+}
+
+const struct gossip_member *seats_chair(const struct seating *s)
+{
+    return seats_lack_root(s) ? directory_acting_chair(s->config.directory)
+                              : directory_owner(s->config.directory, s->config.root_tag);
+}
+
+bool seats_is_chair(const struct seating *s)
+{
+    const struct gossip_member *chair = seats_chair(s);
+
+    return seats_lack_root(s) ? chair != NULL && chair->self : s->config.leads_root(s->config.user);
+}
+
+size_t seats_gather(struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < d->member_count && count < SEATING_NODES_MAX; i++) {
+        const struct gossip_member *m = &d->members[i];
+        bool forgotten = false;
+        if (seats_count(m)) {
+            (void)seen_find(s->config.seen, m->credential.slice_tag, NULL, NULL, &forgotten);
+            s->nodes[count++] = (struct council_node){.id = m->credential.id,
+                                                      .lives = seats_lives(m),
+                                                      .left = m->state == GOSSIP_LEFT,
+                                                      .may_sit = m->meta.may_sit,
+                                                      .seat = m->meta.seat,
+                                                      .fails = m->meta.member_fails,
+                                                      .since_ms = m->since_ms,
+                                                      .sync_ms = m->meta.sync_ms,
+                                                      .stops = m->meta.hands_over,
+                                                      .together = m->meta.logs_together,
+                                                      .forgotten = forgotten};
+        }
+    }
+    return count;
+}
+
+enum council_leases seats_leases(struct seating *s)
+{
+    const struct app_source *apps = &s->config.apps;
+    const struct front *f = *apps->front;
+
+    if (s->apps_version != apps->version(f) + 1) {
+        s->apps_version = apps->version(f) + 1;
+        s->volume_leases = s->replica_leases = false;
+        for (size_t i = 0; i < apps->count(f); i++) {
+            s->volume_leases = s->volume_leases || leases_on_volumes(apps->at(f, i));
+            s->replica_leases = s->replica_leases || leases_on_replicas(apps->at(f, i));
+        }
+    }
+    return council_leases(s->volume_leases, s->replica_leases, s->together);
+}

@@ -1,0 +1,225 @@
+#include "node/cluster/peers/answer.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/wire/trace.h"
+
+enum { DETAIL_MAX = 16 * 1024 };
+
+void slice_format(uint32_t tag, char out[static SLICE_TEXT_SIZE])
+{
+    const uint8_t bytes[] = {(uint8_t)(tag >> 16), (uint8_t)(tag >> 8), (uint8_t)tag};
+
+    fly_hex_encode(bytes, sizeof bytes, out);
+}
+
+bool slice_parse(const char *text, uint32_t *tag)
+{
+    uint8_t bytes[3] = {0};
+    const bool ok = fly_hex_decode(text, strlen(text), bytes, sizeof bytes);
+
+    *tag = (uint32_t)bytes[0] << 16 | (uint32_t)bytes[1] << 8 | bytes[2];
+    return ok;
+}
+
+void call_log(enum fly_log_level level, const char *event, const struct fly_field *fields,
+              size_t count, const struct rpc_call *call)
+{
+    struct fly_field all[CALL_FIELDS_MAX + 1];
+    char trace[TRACE_ID_TEXT_SIZE];
+
+    FLY_CHECK(count <= CALL_FIELDS_MAX);
+    memcpy(all, fields, count * sizeof *all);
+    if (call != NULL && frame_trace_present(rpc_call_trace(call))) {
+        trace_id_format(rpc_call_trace(call), trace);
+        all[count++] = F_STR("trace", trace);
+    }
+    fly_log_write(level, event, all, count);
+}
+
+void vm_message_fill(struct vm_message *m, const struct vm *vm)
+{
+    m->vm = *vm;
+    vmid_format(vm->id, m->id);
+    slice_format(vmid_tag(vm->id), m->slice);
+    m->pb = (Fly__V1__Vm)FLY__V1__VM__INIT;
+    m->pb.id = m->id;
+    m->pb.name = m->vm.name;
+    m->pb.region = m->vm.region;
+    m->pb.machine = m->vm.machine;
+    m->pb.cores = vm->cores;
+    m->pb.memory_bytes = vm->memory_bytes;
+    RESERVATION_SET(&m->pb, vm->reservation);
+    m->pb.state = (Fly__V1__VmState)vm->state;
+    m->pb.slice = m->slice;
+    m->pb.seq = vm->seq;
+    m->pb.key = (ProtobufCBinaryData){.len = FLY_KEY_SIZE, .data = m->vm.key.bytes};
+    m->pb.created_at_ms = vm->created_ms;
+    m->pb.ends_at_ms = vm->ends_ms;
+    m->pb.destroyed_at_ms = vm->destroyed_ms;
+    m->pb.subject = m->vm.subject;
+    m->pb.labels = m->vm.labels;
+    if (workload_given(&vm->workload)) {
+        m->pb.workload =
+            (ProtobufCBinaryData){.len = FLY_WORKLOAD_SIZE, .data = m->vm.workload.bytes};
+        m->pb.want = (Fly__V1__VmWant)vm->want;
+        m->pb.turn = vm->turn;
+        m->pb.port = vm->seen.port;
+        m->pb.healthy = vm->seen.healthy;
+        m->pb.exit_code = vm->seen.exit_code;
+        m->pb.signal = vm->seen.signal;
+        m->pb.reason = (Fly__V1__VmReason)vm->seen.reason;
+        m->pb.restarts = vm->seen.restarts;
+    }
+}
+
+void vm_message_locate(struct vm_message *m, const struct directory *d, const char *here)
+{
+    if (!workload_given(&m->vm.workload)) {
+        return;
+    }
+    const struct gossip_member *host = directory_host(d, vmid_tag(m->vm.id));
+    (void)fly_copy_string(m->node, sizeof m->node, host != NULL ? host->credential.name : here);
+    (void)directory_vm_address(d, vmid_tag(m->vm.id), m->address, sizeof m->address);
+    /* Nobody observes the VMs of a host that is dead, has left, or was forgotten. */
+    const bool unobserved =
+        host != NULL ? !host->self && host->state >= GOSSIP_DEAD : d->member_count > 1;
+    if (unobserved &&
+        (m->vm.state == VM_STARTED || m->vm.state == VM_CREATING || m->vm.state == VM_STOPPING)) {
+        m->pb.reason = FLY__V1__VM_REASON__VM_REASON_HOST;
+    }
+    m->pb.node = m->node;
+    m->pb.address = m->address;
+}
+
+void event_message_fill(struct event_message_pb *m, const struct event *event)
+{
+    m->event = *event;
+    m->id[0] = '\0';
+    if (event->vm != 0) {
+        vmid_format(event->vm, m->id);
+    }
+    slice_format(event->slice, m->slice);
+    m->pb = (Fly__V1__Event)FLY__V1__EVENT__INIT;
+    m->pb.slice = m->slice;
+    m->pb.incarnation = event->incarnation;
+    m->pb.seq = event->seq;
+    m->pb.type = (Fly__V1__EventType)event->type;
+    m->pb.time_ms = event->time_ms;
+    m->pb.vm = m->id;
+    m->pb.name = m->event.name;
+    m->pb.machine = m->event.machine;
+    m->pb.region = m->event.region;
+    m->pb.cores = event->cores;
+    m->pb.memory_bytes = event->memory_bytes;
+    RESERVATION_SET(&m->pb, event->reservation);
+    m->pb.state = (Fly__V1__VmState)event->state;
+    m->pb.machine_cores_free = event->machine_cores_free;
+    m->pb.machine_memory_free_bytes = event->machine_memory_free_bytes;
+    m->pb.want = (Fly__V1__VmWant)event->want;
+    m->pb.turn = event->turn;
+    m->pb.port = event->seen.port;
+    m->pb.healthy = event->seen.healthy;
+    m->pb.exit_code = event->seen.exit_code;
+    m->pb.signal = event->seen.signal;
+    m->pb.reason = (Fly__V1__VmReason)event->seen.reason;
+    m->pb.restarts = event->seen.restarts;
+    m->pb.by = m->event.by;
+}
+
+static void add_tags(struct region_tags *out, const struct catalog *c,
+                     const struct catalog_region *region)
+{
+    struct catalog_candidate slices[8];
+    uint32_t n = catalog_slices(c, region->code, slices, FLY_ARRAY_COUNT(slices));
+
+    for (uint32_t i = 0; i < n && out->count < REGION_TAGS_MAX; i++) {
+        if (slices[i].doubtful && !slices[0].doubtful) {
+            break; /* a key's home is for its life: none that may be gone while others are sure */
+        }
+        Fly__V1__RegionTag *t = &out->pb[out->count];
+        *t = (Fly__V1__RegionTag)FLY__V1__REGION_TAG__INIT;
+        t->region = (char *)region->code;
+        t->tag = slices[i].slice;
+        t->cores_free_max = slices[i].cores_free_max;
+        t->memory_free_max_bytes = slices[i].memory_free_max_bytes;
+        out->pointers[out->count++] = t;
+    }
+}
+
+void region_tags_add(struct region_tags *out, const struct catalog *c, const char *region)
+{
+    const struct catalog_region *r = catalog_region_find(c, region);
+
+    if (r != NULL && r->machines > 0) {
+        add_tags(out, c, r);
+    }
+}
+
+void region_tags_fill(struct region_tags *out, const struct catalog *c)
+{
+    out->count = 0;
+    for (uint32_t i = 0; i < catalog_region_count(c); i++) {
+        if (catalog_region_at(c, i)->machines > 0) {
+            add_tags(out, c, catalog_region_at(c, i));
+        }
+    }
+}
+
+void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reason, bool retryable,
+                 const char *hint, const char *format, ...)
+{
+    va_list args;
+
+    r->status = status;
+    r->reason = reason;
+    r->retryable = retryable;
+    (void)fly_copy_string(r->hint, sizeof r->hint, hint != NULL ? hint : "");
+    r->tags = NULL;
+    r->leader[0] = '\0';
+    r->slice = 0;
+    r->settled = false;
+    va_start(args, format);
+    (void)vsnprintf(r->message, sizeof r->message, format, args);
+    va_end(args);
+}
+
+size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
+{
+    Fly__V1__Refusal pb = FLY__V1__REFUSAL__INIT;
+
+    pb.reason = r->reason;
+    pb.message = (char *)r->message;
+    pb.hint = (char *)r->hint;
+    pb.retryable = r->retryable;
+    pb.leader = (char *)r->leader;
+    pb.slice = r->slice;
+    pb.settled = r->settled;
+    if (r->tags != NULL) {
+        pb.n_tags = r->tags->count;
+        pb.tags = (Fly__V1__RegionTag **)r->tags->pointers;
+    }
+    return fly__v1__refusal__get_packed_size(&pb) <= max ? fly__v1__refusal__pack(&pb, out) : 0;
+}
+
+void refusal_send(struct rpc_call *call, const struct refusal *r)
+{
+    uint8_t detail[DETAIL_MAX];
+    size_t size = refusal_pack(r, detail, sizeof detail);
+
+    rpc_call_fail(call, r->status, r->message, (struct fly_bytes){.data = detail, .size = size});
+}
+
+void refusal_turn_away(struct rpc_call *call, const struct refusal *r)
+{
+    uint8_t detail[DETAIL_MAX];
+    size_t size = refusal_pack(r, detail, sizeof detail);
+
+    rpc_call_turn_away(call, r->status, r->message,
+                       (struct fly_bytes){.data = detail, .size = size});
+}

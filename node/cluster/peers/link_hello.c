@@ -1,0 +1,73 @@
+#include "node/cluster/peers/link_hello.h"
+
+#include <stdlib.h>
+
+#include "fly/v1/edge.pb-c.h"
+#include "node/statedir/renewal.h"
+#include "proto/auth/hello.h"
+#include "proto/base/arena.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/wire/validate.h"
+
+enum { ARENA_SIZE = 64 * 1024 };
+
+static struct hello_handshake handshake_of(const struct link_hello *l, const uint8_t *client_nonce,
+                                           const uint8_t *server_nonce)
+{
+    return (struct hello_handshake){.cluster = l->self->record.id,
+                                    .client_nonce = client_nonce,
+                                    .server_nonce = server_nonce,
+                                    .client = l->self->credential.id,
+                                    .server = l->id};
+}
+
+size_t link_hello_make(void *user, const uint8_t client_nonce[static FRAME_NONCE_SIZE],
+                       const uint8_t server_nonce[static FRAME_NONCE_SIZE], uint8_t *out,
+                       size_t max)
+{
+    const struct link_hello *l = user;
+    const struct identity *self = l->self;
+    const struct hello_handshake h = handshake_of(l, client_nonce, server_nonce);
+    uint8_t credential[CREDENTIAL_BYTES_MAX];
+    struct credential own;
+    uint8_t proof[NODE_SIGNATURE_SIZE];
+    Fly__V1__Hello hello = FLY__V1__HELLO__INIT;
+
+    renewal_credential(self, &own);
+    hello_sign(&h, HELLO_CLIENT, &self->keys, own.tls_hash, proof);
+    hello.agent = (char *)"flynode/" FLY_VERSION;
+    hello.credential.data = credential;
+    hello.credential.len = credential_encode(&own, credential);
+    hello.proof.data = proof;
+    hello.proof.len = sizeof proof;
+    return fly__v1__hello__get_packed_size(&hello) <= max ? fly__v1__hello__pack(&hello, out) : 0;
+}
+
+enum fly_status link_hello_check(void *user, const uint8_t client_nonce[static FRAME_NONCE_SIZE],
+                                 const uint8_t server_nonce[static FRAME_NONCE_SIZE],
+                                 struct fly_bytes bytes, struct fly_error *error)
+{
+    const struct link_hello *l = user;
+    const ProtobufCMessageDescriptor *type = &fly__v1__hello_reply__descriptor;
+    const struct hello_handshake h = handshake_of(l, client_nonce, server_nonce);
+    struct credential theirs;
+    size_t size = 0;
+    enum fly_status status = validate_message(type, bytes, ARENA_SIZE, &size, error);
+
+    if (status != FLY_OK) {
+        return status;
+    }
+    void *memory = aligned_alloc(16, (size + 15) / 16 * 16 + 16);
+    FLY_CHECK(memory != NULL);
+    struct fly_arena arena = fly_arena_over(memory, size);
+    const Fly__V1__HelloReply *reply =
+        (const Fly__V1__HelloReply *)validate_unpack(type, bytes, &arena);
+    FLY_CHECK(reply != NULL);
+    status = hello_verify(&h, HELLO_SERVER,
+                          (struct fly_bytes){reply->credential.data, reply->credential.len},
+                          (struct fly_bytes){reply->proof.data, reply->proof.len},
+                          l->self->record.ca, fly_clock_wall_ms(), &theirs, error);
+    free(memory);
+    return status;
+}

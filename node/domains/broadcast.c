@@ -1,0 +1,108 @@
+#include "node/domains/broadcast.h"
+
+#include <stdlib.h>
+
+#include "node/server/forward.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/model/software.h"
+
+enum { PATIENCE_MS = 3000, RETRY_MS = 50 };
+
+struct broadcast_target {
+    struct node_id id;
+    char name[FLY_NAME_SIZE];
+    bool is_edge;
+    enum { TARGET_WAITS, TARGET_CALLED, TARGET_DONE } stage;
+};
+
+bool broadcast_reaches(const struct gossip_member *m, uint32_t roles)
+{
+    return m->state == GOSSIP_ALIVE && m->meta.software >= SOFTWARE_DOMAINS &&
+           (m->credential.roles & m->meta.roles & roles) != 0;
+}
+
+static void settle(struct broadcast *b, struct broadcast_target *target,
+                   const ProtobufCMessage *reply)
+{
+    target->stage = TARGET_DONE;
+    if (b->answer != NULL) {
+        b->answer(b, target->name, target->is_edge, reply);
+    }
+}
+
+static front_timer_fn proceed;
+
+static void on_reply(void *user, uint64_t index, struct rpc_reply *reply)
+{
+    struct broadcast *b = user;
+
+    if (reply->status == FLY_UNAVAILABLE) {
+        b->targets[index].stage = TARGET_WAITS;
+    } else {
+        settle(b, &b->targets[index], reply->status == FLY_OK ? reply->message : NULL);
+    }
+    front_timer_set(b->f, &b->timer, reply->status == FLY_UNAVAILABLE ? RETRY_MS : 0, proceed);
+    rpc_reply_fini(reply);
+}
+
+static void call(struct broadcast *b, size_t index, int64_t left_ms)
+{
+    struct broadcast_target *target = &b->targets[index];
+    const struct gossip_member *m = directory_member(b->f->config.directory, &target->id);
+
+    if (m == NULL || m->state != GOSSIP_ALIVE || left_ms <= 0 || b->f->stopping) {
+        settle(b, target, NULL);
+        return;
+    }
+    const struct remote_call remote = {
+        .to = m,
+        .method = b->method,
+        .request = (m->credential.roles & NODE_ROLE_PEER) != 0 ? b->request : b->edge_request,
+        .timeout_ms = left_ms};
+    if (front_send(b->f, &remote, on_reply, b, index)) {
+        target->stage = TARGET_CALLED;
+    }
+}
+
+static void proceed(struct front *f, struct front_timer *timer)
+{
+    struct broadcast *b = FLY_CONTAINER(timer, struct broadcast, timer);
+    const int64_t left_ms = b->until_ms - fly_clock_boot_ms();
+    bool waits = false;
+    bool called = false;
+
+    for (size_t i = 0; i < b->count; i++) {
+        if (b->targets[i].stage == TARGET_WAITS) {
+            call(b, i, left_ms);
+        }
+        waits = waits || b->targets[i].stage == TARGET_WAITS;
+        called = called || b->targets[i].stage == TARGET_CALLED;
+    }
+    if (waits) {
+        front_timer_set(f, timer, RETRY_MS, proceed);
+    } else if (!called) {
+        free(b->targets);
+        b->done(b);
+    }
+}
+
+void broadcast_start(struct front *f, struct broadcast *b)
+{
+    const struct directory *d = f->config.directory;
+
+    b->f = f;
+    b->until_ms = fly_clock_boot_ms() + PATIENCE_MS;
+    b->targets = calloc((size_t)d->member_count + 1, sizeof b->targets[0]);
+    FLY_CHECK(b->targets != NULL);
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (!m->self && broadcast_reaches(m, NODE_ROLE_PEER | NODE_ROLE_EDGE)) {
+            struct broadcast_target *target = &b->targets[b->count++];
+            target->id = m->credential.id;
+            target->is_edge = broadcast_reaches(m, NODE_ROLE_EDGE);
+            (void)fly_copy_string(target->name, sizeof target->name, m->credential.name);
+        }
+    }
+    front_timer_set(f, &b->timer, 0, proceed);
+}

@@ -1,0 +1,355 @@
+#include "node/domains/changes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/domain_nodes.rpc.h"
+#include "node/apps/apps.h"
+#include "node/apps/core/record.h"
+#include "node/apps/members.h"
+#include "node/domains/core/change.h"
+#include "node/domains/describe.h"
+#include "node/domains/orders.h"
+#include "node/domains/push.h"
+#include "node/domains/sync.h"
+#include "node/domains/view.h"
+#include "node/net/proxy/certificate.h"
+#include "node/server/forward.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/model/software.h"
+
+enum { RETRY_MS = 20, WAIT_MS = 3000, COMMIT_MS = 20000, CERTIFICATE_SKEW_MS = 60000 };
+
+static bool is_admin(const struct gate_peer *user)
+{
+    return (user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+}
+
+static void refuse(struct rpc_call *call, const struct domain_refusal *why)
+{
+    front_turn_away(call, why->status, why->reason, false, why->hint, "%s", why->text);
+}
+
+const Fly__V1__App *domains_find_app(struct front *f, struct rpc_call *call,
+                                     const struct gate_peer *user, const char *owner,
+                                     const char *name)
+{
+    const Fly__V1__App *app = apps_resolve(f, user, owner, name);
+
+    if (!app_exists(app)) {
+        front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                        "list apps with `flyrpc apps`, or start one with `flyrpc deploy`",
+                        "no such app: %.64s", name);
+        return NULL;
+    }
+    if (!apps_may_change(app, user)) {
+        front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                        "the owner can add you with `flyrpc apps share`",
+                        "the app %s belongs to %s, but the token belongs to %s", app->name,
+                        app->owner, user->subject);
+        return NULL;
+    }
+    return app;
+}
+
+/* --- checks, at the edge and again at the coordinator --- */
+
+static bool is_free_of_cluster(struct front *f, struct rpc_call *call, const char *name,
+                               const char *app)
+{
+    const char *zone = domains_reserved_zone(f->domains, name, app);
+
+    if (zone != NULL) {
+        front_turn_away(call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
+                        "an admin can add it for you",
+                        "the cluster serves all apps in %s, and this app's name there is %.64s.%s",
+                        zone, app, zone);
+        return false;
+    }
+    if (domains_names_a_node(f->domains, name)) {
+        front_turn_away(call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
+                        "an admin can add it for you", "%s begins with the name of a node", name);
+        return false;
+    }
+    return true;
+}
+
+static bool is_allowed(struct front *f, struct rpc_call *call, const struct gate_peer *user,
+                       const Fly__V1__ChangeDomainRequest *q, char name[static DOMAIN_NAME_SIZE])
+{
+    struct domain_refusal why;
+
+    if (!domain_change_check(q, is_admin(user), name, &why)) {
+        refuse(call, &why);
+        return false;
+    }
+    if (q->change != FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD) {
+        return true;
+    }
+    const Fly__V1__App *app = apps_resolve(f, user, q->owner, q->app);
+    const struct domain_entry *present =
+        app != NULL ? domain_find(domains_view(f->domains), name, app->owner, app->name) : NULL;
+    return (is_admin(user) || (present != NULL && domain_in_effect(present)) ||
+            is_free_of_cluster(f, call, name, q->app)) &&
+           front_hosts_agree(f, call, SOFTWARE_DOMAINS);
+}
+
+static bool suits_app(struct rpc_call *call, const struct gate_peer *user,
+                      const Fly__V1__ChangeDomainRequest *q, const Fly__V1__App *app)
+{
+    const Fly__V1__AppRelease *release = app_target(app);
+    bool has_port = false;
+
+    if (user->region[0] != '\0' && strcmp(release->region, user->region) != 0) {
+        return front_may_be_in(call, user, "");
+    }
+    for (size_t i = 0; i < release->n_processes; i++) {
+        has_port = has_port || (release->processes[i]->web && !release->processes[i]->unpublished);
+    }
+    if (q->change == FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD && !has_port) {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "the app %s is private or has no port, so no domain can serve it",
+                        app->name);
+        return false;
+    }
+    return true;
+}
+
+/* --- at the coordinator --- */
+
+static void on_pushed(struct domains *d, void *user, const Fly__V1__DomainRecord *record,
+                      bool durable)
+{
+    struct rpc_call *call = front_slot_give(&d->f->served, *(const uint64_t *)user);
+    Fly__V1__ChangeDomainReply reply = FLY__V1__CHANGE_DOMAIN_REPLY__INIT;
+    const struct order_view v = domains_order_view(d, host_now());
+    struct pool pool = {0};
+
+    free(user);
+    if (call != NULL && durable) {
+        reply.domain = domain_describe(record, NULL, &v, &pool);
+        rpc_call_reply(call, &reply.base);
+    } else if (call != NULL) {
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
+                     "check its disk, and repeat the request",
+                     "node %s has not yet written the change to its disk", d->f->config.node_name);
+    }
+    pool_free(&pool);
+}
+
+static void commit(struct domains *d, struct rpc_call *call, const struct gate_peer *user,
+                   const Fly__V1__DomainRecord *next)
+{
+    const uint64_t ticket = front_slot_take(&d->f->served, call);
+
+    if (ticket == 0) {
+        front_refuse_overloaded(call, "calls");
+        return;
+    }
+    uint64_t *held = malloc(sizeof *held);
+    FLY_CHECK(held != NULL);
+    *held = ticket;
+    fly_log_info(next->removed_ms != 0 ? "domains.removed" : "domains.changed",
+                 F_STR("domain", next->name), F_STR("app", next->app), F_STR("by", user->subject));
+    domains_push(d, next, on_pushed, held);
+}
+
+static bool may_order(struct domains *d, struct rpc_call *call, const struct gate_peer *user,
+                      const struct domain_entry *entry, const Fly__V1__DomainRecord *next)
+{
+    if (is_admin(user) || !allowance_is_needed(entry != NULL ? entry->record : NULL, next)) {
+        return true;
+    }
+    const int64_t wait_ms = allowance_take(&d->allowances, user->subject, fly_clock_boot_ms());
+    if (wait_ms > 0) {
+        front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_NONE, false,
+                        "wait, or ask an admin to make the change",
+                        "a user may order %d certificates at once, and then one every %d minutes: "
+                        "try again in %d s",
+                        ALLOWANCE_BURST, ALLOWANCE_INTERVAL_MS / 60000,
+                        (int)((wait_ms + 999) / 1000));
+    }
+    return wait_ms == 0;
+}
+
+static bool take_certificate(struct rpc_call *call, struct domain_request *request,
+                             struct certificate *c)
+{
+    const Fly__V1__ChangeDomainRequest *q = request->q;
+    const char *key = q->key[0] != '\0' ? q->key : q->certificate;
+    struct fly_error error;
+
+    if (certificate_read(q->certificate, key, request->name, c, &error) != FLY_OK ||
+        certificate_check_time(c, request->wall_ms, CERTIFICATE_SKEW_MS, &error) != FLY_OK) {
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, "%s", error.text);
+        return false;
+    }
+    c->facts.obtained_ms = request->wall_ms;
+    request->certificate = &c->facts;
+    request->pem = c->pem;
+    return true;
+}
+
+/* Refuses what would only leave a domain that can never get a certificate. */
+static bool can_order(const struct front *f, struct rpc_call *call,
+                      const Fly__V1__DomainRecord *next)
+{
+    if (!next->order_wanted || strcmp(f->config.settings->acme_server, "off") != 0) {
+        return true;
+    }
+    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                    "use --cert FILE or --no-https", "node %s has acme-server set to off",
+                    f->config.node_name);
+    return false;
+}
+
+/* For a request that names no app: the claim that the user most likely means. NULL: refused here.
+ */
+static const Fly__V1__App *app_of_domain(struct front *f, struct rpc_call *call,
+                                         const struct gate_peer *user, const char *name,
+                                         uint64_t id)
+{
+    const struct domain_set *set = domains_view(f->domains);
+    const Fly__V1__App *found = NULL;
+
+    for (size_t i = domain_seek(set, name, "", "");
+         i < set->count && strcmp(set->entries[i].record->name, name) == 0; i++) {
+        const struct domain_entry *entry = &set->entries[i];
+        const Fly__V1__App *app = apps_find(f, entry->record->owner, entry->record->app);
+        if (!app_exists(app) || !apps_may_change(app, user)) {
+            continue;
+        }
+        if (entry->record->change_id == id) {
+            return app;
+        }
+        found = entry->live && (found == NULL || domain_in_effect(entry)) ? app : found;
+    }
+    if (found == NULL) {
+        front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                        "list domains with `flyrpc domains list`",
+                        "no app that you may change has the domain %s", name);
+    }
+    return found;
+}
+
+static void decide(struct front *f, struct rpc_call *call, const struct gate_peer *user,
+                   const Fly__V1__ChangeDomainRequest *q)
+{
+    struct domains *d = f->domains;
+    const struct order_view v = domains_order_view(d, host_now());
+    char name[DOMAIN_NAME_SIZE];
+    struct domain_request request = {
+        .q = q, .name = name, .admin = is_admin(user), .wall_ms = v.wall_ms};
+    struct domain_refusal why;
+    struct certificate c;
+    Fly__V1__DomainRecord next;
+
+    if (!is_allowed(f, call, user, q, name)) {
+        return;
+    }
+    request.app = q->app[0] == '\0' && q->change != FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD
+                      ? app_of_domain(f, call, user, name, q->id)
+                      : domains_find_app(f, call, user, q->owner, q->app);
+    if (request.app == NULL || !suits_app(call, user, q, request.app)) {
+        return;
+    }
+    const struct domain_set *set = domains_view(d);
+    const struct domain_entry *entry =
+        domain_find(set, name, request.app->owner, request.app->name);
+    request.ordering = entry != NULL && order_is_running(entry->record, &v);
+    if (q->method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_CUSTOM ||
+        take_certificate(call, &request, &c)) {
+        if (!domain_change(set, &request, &next, &why)) {
+            refuse(call, &why);
+        } else if (can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
+            commit(d, call, user, &next);
+        }
+    }
+    explicit_bzero(&c, sizeof c);
+}
+
+/* --- the way to the coordinator --- */
+
+struct submission {
+    struct front_timer timer;
+    uint64_t ticket;
+    int64_t until_ms;
+    bool forwards;
+    struct gate_peer user;
+    Fly__V1__ChangeDomainRequest *request;
+};
+
+static void try_submit(struct front *f, struct front_timer *timer)
+{
+    struct submission *s = FLY_CONTAINER(timer, struct submission, timer);
+    struct rpc_call *call = front_slot_give(&f->served, s->ticket);
+    const struct remote_call remote = {.to = members_coordinator(f->reconciler),
+                                       .method = &rpc_domain_nodes_commit,
+                                       .request = &s->request->base,
+                                       .timeout_ms = COMMIT_MS};
+
+    if (call != NULL && domains_coordinates(f->domains)) {
+        decide(f, call, &s->user, s->request);
+    } else if (call != NULL &&
+               (f->stopping || !s->forwards || !front_forward(f, call, remote, front_relay))) {
+        s->ticket = !f->stopping && fly_clock_boot_ms() < s->until_ms
+                        ? front_slot_take(&f->served, call)
+                        : 0;
+        if (s->ticket != 0) {
+            front_timer_set(f, timer, RETRY_MS, try_submit);
+            return;
+        }
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again; `flyrpc doctor` shows why",
+                        "no peer can change domains now: nothing was changed");
+    }
+    message_free(s->request);
+    free(s);
+}
+
+static void submit(struct front *f, struct rpc_call *call, const struct gate_peer *user,
+                   const Fly__V1__ChangeDomainRequest *q, bool forwards)
+{
+    const uint64_t ticket = front_slot_take(&f->served, call);
+
+    if (ticket == 0) {
+        front_refuse_overloaded(call, "calls");
+        return;
+    }
+    struct submission *s = malloc(sizeof *s);
+    FLY_CHECK(s != NULL);
+    *s = (struct submission){.ticket = ticket,
+                             .until_ms = fly_clock_boot_ms() + WAIT_MS,
+                             .forwards = forwards,
+                             .user = *user,
+                             .request = message_copy(&q->base)};
+    front_timer_set(f, &s->timer, 0, try_submit);
+}
+
+void domains_serve_change(struct front *f, const struct front_request *in)
+{
+    char name[DOMAIN_NAME_SIZE];
+
+    if (is_allowed(f, in->call, in->user, in->message, name)) {
+        submit(f, in->call, in->user, in->message, true);
+    }
+}
+
+void domains_serve_commit(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__CommitDomainRequest *q = in->message;
+
+    if (q->request == NULL) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "the field `request` is missing");
+        return;
+    }
+    const struct gate_peer *user =
+        front_presented(f, in->call, TOKEN_SCOPE_RUN, q->token_hash, in->now);
+    if (user != NULL) {
+        submit(f, in->call, user, q->request, false);
+    }
+}

@@ -1,0 +1,162 @@
+#include "node/domains/view.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/apps/apps.h"
+#include "proto/base/check.h"
+
+enum { ROUTES_MS = 10000 }; /* nodes may have joined */
+
+static const Fly__V1__App *find_app(const void *front, const char *owner, const char *name)
+{
+    return apps_find(front, owner, name);
+}
+
+static uint64_t certificate_id(const Fly__V1__DomainRecord *r)
+{
+    const char *const texts[] = {r->pem};
+
+    return r->certificate != NULL ? domain_hash(texts, 1, NULL, 0) : 0;
+}
+
+uint64_t domains_route_id(const Fly__V1__DomainRecord *r)
+{
+    const char *const texts[] = {r->name, r->owner, r->app,
+                                 r->certificate != NULL ? r->certificate->fingerprint : ""};
+    const uint64_t numbers[] = {r->revision};
+
+    return domain_hash(texts, FLY_ARRAY_COUNT(texts), numbers, FLY_ARRAY_COUNT(numbers));
+}
+
+const char *domains_reserved_zone(const struct domains *d, const char *name, const char *app)
+{
+    const struct config_names *names = d->proxy != NULL ? domain_proxy_names(d->proxy) : NULL;
+
+    for (uint32_t i = 0; names != NULL && i < names->domain_count; i++) {
+        if (domain_intrudes(name, app, names->domains[i])) {
+            return names->domains[i];
+        }
+    }
+    return NULL;
+}
+
+/* The names of nodes and machines that could be a first label, from malloc. */
+static void list_nodes(const struct front *f, struct domain_routes *out)
+{
+    const struct directory *directory = f->config.directory;
+    uint32_t host_count = 0;
+    const struct host_facts *hosts = hosts_all(f->config.hosts, &host_count);
+    const size_t count = (size_t)directory->member_count + host_count;
+
+    out->nodes = calloc(count + 1, sizeof out->nodes[0]);
+    FLY_CHECK(out->nodes != NULL);
+    for (size_t i = 0; i < count; i++) {
+        const char *name =
+            i < host_count ? hosts[i].machine : directory->members[i - host_count].credential.name;
+        const size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
+        if (size > 0 && size < FLY_NAME_SIZE && (name[size] == '\0' || name[size] == '.')) {
+            memcpy(out->nodes[out->node_count++], name, size);
+        }
+    }
+}
+
+bool domains_names_a_node(const struct domains *d, const char *name)
+{
+    const size_t size = strcspn(name, ".");
+    struct domain_routes all = {.node_count = 0};
+    bool found = false;
+
+    list_nodes(d->f, &all);
+    for (size_t i = 0; i < all.node_count && !found; i++) {
+        found = strncmp(all.nodes[i], name, size) == 0 && all.nodes[i][size] == '\0';
+    }
+    free(all.nodes);
+    return found;
+}
+
+/* Each edge guards its own domains, because other edges may have other settings. */
+static bool is_routed(const struct domains *d, const struct domain_entry *entry)
+{
+    const Fly__V1__DomainRecord *r = entry->record;
+
+    return domain_in_effect(entry) &&
+           (r->by_admin || domains_reserved_zone(d, r->name, r->app) == NULL);
+}
+
+static void fill_route(const Fly__V1__DomainRecord *r, struct domain_route *out)
+{
+    (void)fly_copy_string(out->name, sizeof out->name, r->name);
+    (void)fly_copy_string(out->app, sizeof out->app, r->app);
+    (void)fly_copy_string(out->owner, sizeof out->owner, r->owner);
+    (void)fly_copy_string(out->thumbprint, sizeof out->thumbprint, r->thumbprint);
+    out->wants_https = r->method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE;
+    out->claimed_ms = r->claimed_ms;
+    out->id = domains_route_id(r);
+    out->certificate = certificate_id(r);
+    if (out->certificate != 0) {
+        out->pem = strdup(r->pem);
+        FLY_CHECK(out->pem != NULL);
+    }
+}
+
+static void update_routes(struct domains *d)
+{
+    const struct domain_set *set = &d->table.set;
+    struct domain_routes nodes = {.node_count = 0};
+    uint64_t hash = 0;
+    bool has_wildcard = false;
+
+    for (size_t i = 0; i < set->count; i++) {
+        if (is_routed(d, &set->entries[i])) {
+            hash ^= set->entries[i].hash;
+            has_wildcard = has_wildcard || domain_is_wildcard(set->entries[i].record->name);
+        }
+    }
+    if (has_wildcard) {
+        list_nodes(d->f, &nodes);
+    }
+    for (size_t i = 0; i < nodes.node_count; i++) {
+        const char *const texts[] = {nodes.nodes[i]};
+        hash += domain_hash(texts, 1, NULL, 0);
+    }
+    if (hash == d->routes_hash) {
+        free(nodes.nodes);
+        return;
+    }
+    struct domain_routes *routes = malloc(sizeof *routes);
+    FLY_CHECK(routes != NULL);
+    *routes = nodes;
+    routes->version = ++d->routes_version;
+    routes->routes = calloc(set->count + 1, sizeof routes->routes[0]);
+    FLY_CHECK(routes->routes != NULL);
+    for (size_t i = 0; i < set->count; i++) {
+        if (is_routed(d, &set->entries[i])) {
+            fill_route(set->entries[i].record, &routes->routes[routes->count++]);
+        }
+    }
+    d->routes_hash = hash;
+    domain_proxy_want(d->proxy, routes);
+}
+
+const struct domain_set *domains_view(struct domains *d)
+{
+    if (d->resolved_table != d->table.version || d->resolved_apps != apps_version(d->f)) {
+        d->resolved_table = d->table.version;
+        d->resolved_apps = apps_version(d->f);
+        domain_resolve(&d->table.set, find_app, d->f);
+        if (d->proxy != NULL) {
+            update_routes(d);
+        }
+    }
+    return &d->table.set;
+}
+
+void domains_view_turn(struct domains *d, int64_t now_ms)
+{
+    (void)domains_view(d);
+    if (now_ms >= d->routes_ms && d->proxy != NULL) {
+        d->routes_ms = now_ms + ROUTES_MS;
+        update_routes(d);
+    }
+}

@@ -1,0 +1,79 @@
+#include "node/events/core/history.h"
+
+#include "proto/base/check.h"
+
+void history_begin(struct history *h)
+{
+    h->count = 0;
+}
+
+static void look_at(struct history_slice *s, uint64_t seq)
+{
+    struct fly_bytes body = retain_at(s->ring, seq);
+
+    s->next.seq = 0;
+    s->place = body.size > 0 || s->more ? seq : 0;
+    if (body.size > 0) {
+        FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, &s->next, NULL) ==
+                  FLY_OK);
+    }
+}
+
+uint64_t history_first(uint32_t tag, uint64_t incarnation, uint64_t last,
+                       const struct cursors *before)
+{
+    const struct cursor *place = before != NULL ? cursors_find(before, tag) : NULL;
+
+    return before == NULL                                       ? last
+           : place != NULL && place->incarnation == incarnation ? place->seq
+                                                                : 0;
+}
+
+bool history_add(struct history *h, uint32_t tag, uint64_t incarnation, const struct retain *ring,
+                 uint64_t first, bool more)
+{
+    if (first == 0) {
+        return true;
+    }
+    if (h->count == CURSORS_MAX) {
+        return false;
+    }
+    struct history_slice *s = &h->slices[h->count++];
+    *s = (struct history_slice){.tag = tag, .incarnation = incarnation, .ring = ring, .more = more};
+    look_at(s, first < ring->last ? first : ring->last);
+    return true;
+}
+
+bool history_next(struct history *h, struct event *out)
+{
+    struct history_slice *newest = NULL;
+
+    for (uint32_t i = 0; i < h->count; i++) {
+        struct history_slice *s = &h->slices[i];
+        if (s->next.seq != s->place) { /* it may be the newest */
+            return false;
+        }
+        if (s->next.seq != 0 && (newest == NULL || s->next.time_ms > newest->next.time_ms)) {
+            newest = s;
+        }
+    }
+    if (newest == NULL) {
+        return false;
+    }
+    *out = newest->next;
+    look_at(newest, out->seq - 1);
+    return true;
+}
+
+void history_place(const struct history *h, struct cursors *out)
+{
+    out->count = 0;
+    for (uint32_t i = 0; i < h->count; i++) {
+        const struct history_slice *s = &h->slices[i];
+        if (s->place != 0) {
+            FLY_CHECK(cursors_put(
+                out,
+                (struct cursor){.slice = s->tag, .incarnation = s->incarnation, .seq = s->place}));
+        }
+    }
+}

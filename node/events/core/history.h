@@ -1,0 +1,47 @@
+/*
+ * history - the events of many slices, the newest first, page by page.
+ *
+ * Each slice's ring is read backwards, and the slice whose next event is the newest comes first;
+ * within a slice the order is that of its numbers, whatever clocks did. A page ends where its
+ * caller stops asking; the next one goes on from history_place. A slice that a place does not name
+ * came after it. Where older events are elsewhere, a page also ends with that ring. Pure; the rings
+ * are borrowed and stay as they are meanwhile.
+ */
+#ifndef FLY_NODE_EVENTS_CORE_HISTORY_H
+#define FLY_NODE_EVENTS_CORE_HISTORY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/events/cursors.h"
+#include "proto/events/retain.h"
+
+struct history_slice {
+    uint32_t tag;
+    uint64_t incarnation;
+    const struct retain *ring;
+    bool more;         /* what is older than the ring may be elsewhere */
+    uint64_t place;    /* the event that comes next; 0: none does */
+    struct event next; /* that one; seq 0: the ring lacks it */
+};
+
+struct history {
+    uint32_t count;
+    struct history_slice slices[CURSORS_MAX];
+};
+
+void history_begin(struct history *h);
+/* The event of a slice with which a page begins; 0: none. `before`: where the page before ended;
+ * NULL: this is the first, and `last` is that event. */
+uint64_t history_first(uint32_t tag, uint64_t incarnation, uint64_t last,
+                       const struct cursors *before);
+/* From `first` back, or from the ring's end if that is earlier. False: there are more slices than a
+ * place can name. */
+bool history_add(struct history *h, uint32_t tag, uint64_t incarnation, const struct retain *ring,
+                 uint64_t first, bool more);
+/* False: that was all that these rings can tell. O(slices). */
+bool history_next(struct history *h, struct event *out);
+/* Of each slice the event that comes next; empty: that was all. */
+void history_place(const struct history *h, struct cursors *out);
+
+#endif

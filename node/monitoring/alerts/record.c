@@ -1,0 +1,289 @@
+/*
+ * record - this node's copy of the webhook's record, in the file `webhook` and in exchanges with
+ * the other holders of the keys. The URL is a secret, so only a node that has proved that it holds
+ * the keys receives the record.
+ */
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "fly/v1/notifications.rpc.h"
+#include "node/auth/key_holder.h"
+#include "node/backup/parts.h"
+#include "node/monitoring/alerts/parts.h"
+#include "node/server/forward.h"
+#include "node/statedir/late_file.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+
+#define FILE_NAME "webhook" /* a packed WebhookRecord, and its BLAKE2b-256 */
+
+enum { SUM_SIZE = crypto_generichash_BYTES, EXCHANGE_MS = 5000, CALL_MS = 3000 };
+
+Fly__V1__WebhookRecord notify_record(struct notify *n, bool all, struct pool *pool)
+{
+    Fly__V1__WebhookRecord record = FLY__V1__WEBHOOK_RECORD__INIT;
+    const size_t count = n->alerts != NULL ? n->alerts->count : 0;
+
+    record.url = n->url;
+    record.changed_ms = n->changed_ms;
+    record.by = n->by;
+    record.last = n->last;
+    record.test = n->test;
+    record.check = n->check;
+    record.heartbeat_url = n->heartbeat_url;
+    record.heartbeat_ms = n->heartbeat_ms;
+    record.alerts = (Fly__V1__Alert **)pool_take(pool, count + 1, sizeof(void *));
+    for (size_t i = 0; i < count; i++) {
+        struct alert *a = &n->alerts->list[i];
+        if (all || alert_is_open(a) || a->sent < a->decided) {
+            Fly__V1__Alert *pb = pool_message(pool, &fly__v1__alert__descriptor);
+            pb->key = a->key;
+            pb->decided = a->decided;
+            pb->sent = a->sent;
+            pb->changed_ms = a->changed_ms;
+            pb->began_ms = a->began_ms;
+            pb->summary = a->summary;
+            pb->fix = a->fix;
+            record.alerts[record.n_alerts++] = pb;
+        }
+    }
+    return record;
+}
+
+static bool take_delivery(Fly__V1__Delivery **own, const Fly__V1__Delivery *other)
+{
+    if (other == NULL || (*own != NULL && (*own)->time_ms >= other->time_ms)) {
+        return false;
+    }
+    message_free(*own);
+    *own = message_copy(&other->base);
+    return true;
+}
+
+static bool take_alert(struct notify *n, const Fly__V1__Alert *pb)
+{
+    struct alert a = {.decided = pb->decided,
+                      .sent = pb->sent,
+                      .changed_ms = pb->changed_ms,
+                      .began_ms = pb->began_ms};
+
+    return n->alerts != NULL && fly_copy_string(a.key, sizeof a.key, pb->key) &&
+           fly_copy_string(a.summary, sizeof a.summary, pb->summary) &&
+           fly_copy_string(a.fix, sizeof a.fix, pb->fix) && alerts_merge(n->alerts, &a);
+}
+
+static void forget(struct notify *n)
+{
+    free(n->alerts);
+    message_free(n->last);
+    message_free(n->test);
+    message_free(n->check);
+    n->alerts = NULL;
+    n->last = n->test = n->check = NULL;
+    sodium_memzero(n->url, sizeof n->url);
+}
+
+static bool take_webhook(struct notify *n, const Fly__V1__WebhookRecord *other)
+{
+    const bool newer = other->changed_ms > n->changed_ms ||
+                       (other->changed_ms == n->changed_ms && strcmp(other->url, n->url) > 0);
+    bool changed = newer;
+
+    if (other->changed_ms < n->changed_ms ||
+        (other->url[0] != '\0' && !webhook_url_ok(other->url))) {
+        return false;
+    }
+    if (newer) {
+        forget(n);
+        (void)fly_copy_string(n->url, sizeof n->url, other->url);
+        (void)fly_copy_string(n->by, sizeof n->by, other->by);
+        n->changed_ms = other->changed_ms;
+        n->setting_version = n->version + 1;
+        n->failures = 0;
+        n->retry_ms = n->observe_ms = 0;
+        n->alerts = n->url[0] != '\0' ? calloc(1, sizeof *n->alerts) : NULL;
+        FLY_CHECK(n->alerts != NULL || n->url[0] == '\0');
+    }
+    for (size_t i = 0; i < other->n_alerts; i++) {
+        changed = take_alert(n, other->alerts[i]) || changed;
+    }
+    changed = take_delivery(&n->last, other->last) || changed;
+    changed = take_delivery(&n->test, other->test) || changed;
+    return take_delivery(&n->check, other->check) || changed;
+}
+
+static bool take_heartbeat(struct notify *n, const Fly__V1__WebhookRecord *other)
+{
+    const bool newer = other->heartbeat_ms > n->heartbeat_ms ||
+                       (other->heartbeat_ms == n->heartbeat_ms &&
+                        strcmp(other->heartbeat_url, n->heartbeat_url) > 0);
+
+    if (!newer || (other->heartbeat_url[0] != '\0' && !webhook_url_ok(other->heartbeat_url))) {
+        return false;
+    }
+    heartbeat_reset(n);
+    sodium_memzero(n->heartbeat_url, sizeof n->heartbeat_url);
+    (void)fly_copy_string(n->heartbeat_url, sizeof n->heartbeat_url, other->heartbeat_url);
+    n->heartbeat_ms = other->heartbeat_ms;
+    n->setting_version = n->version + 1;
+    return true;
+}
+
+static bool take(struct notify *n, const Fly__V1__WebhookRecord *other)
+{
+    const bool changed = take_heartbeat(n, other);
+
+    return take_webhook(n, other) || changed;
+}
+
+/* --- the file --- */
+
+void notify_record_changed(struct notify *n)
+{
+    struct pool pool = {0};
+    const Fly__V1__WebhookRecord record = notify_record(n, true, &pool);
+    const size_t size = fly__v1__webhook_record__get_packed_size(&record);
+    uint8_t *bytes = malloc(size + SUM_SIZE);
+
+    FLY_CHECK(bytes != NULL);
+    (void)fly__v1__webhook_record__pack(&record, bytes);
+    (void)crypto_generichash(bytes + size, SUM_SIZE, bytes, size, NULL, 0);
+    pool_free(&pool);
+    if (n->file == NULL) {
+        n->file = late_file_create(&n->f->config.identity->folder, FILE_NAME);
+    }
+    late_file_put(n->file, bytes, size + SUM_SIZE, ++n->version);
+    n->due_ms = 0;
+}
+
+void notify_record_merge(struct notify *n, const Fly__V1__WebhookRecord *other)
+{
+    if (other != NULL && take(n, other)) {
+        notify_record_changed(n);
+    }
+}
+
+/* The other holders have the record too, so a damaged file does not stop this node. */
+void notify_record_open(struct notify *n)
+{
+    const struct folder *folder = &n->f->config.identity->folder;
+    struct fly_error error = {.text = "the file is damaged"};
+    Fly__V1__WebhookRecord *record = NULL;
+    uint8_t sum[SUM_SIZE];
+    struct stat facts;
+    ssize_t read = -1;
+
+    if (fstatat(folder->fd, FILE_NAME, &facts, 0) != 0) {
+        return;
+    }
+    const size_t max = (size_t)facts.st_size + 2;
+    uint8_t *bytes = malloc(max);
+    FLY_CHECK(bytes != NULL);
+    if (folder_read(folder, FILE_NAME, (char *)bytes, max, &read, &error) == FLY_OK &&
+        read >= SUM_SIZE) {
+        const size_t size = (size_t)read - SUM_SIZE;
+        (void)crypto_generichash(sum, sizeof sum, bytes, size, NULL, 0);
+        record = memcmp(sum, bytes + size, sizeof sum) == 0
+                     ? fly__v1__webhook_record__unpack(NULL, size, bytes)
+                     : NULL;
+    }
+    if (record != NULL) {
+        (void)take(n, record);
+        n->setting_version = 0;
+    } else {
+        fly_log_error("webhook.not_read", F_STR("file", FILE_NAME), F_STR("error", error.text));
+    }
+    message_free(record);
+    free(bytes);
+}
+
+void notify_record_close(struct notify *n)
+{
+    late_file_destroy(n->file);
+    forget(n);
+}
+
+bool notify_setting_is_stored(const struct notify *n)
+{
+    return n->spread_version >= n->setting_version &&
+           (n->file == NULL || late_file_durable(n->file) >= n->setting_version);
+}
+
+/* --- exchanges --- */
+
+void notify_serve_exchange(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__WebhookExchange *request = in->message;
+    const struct peer *peer = rpc_call_peer(in->call);
+    Fly__V1__WebhookExchange reply = FLY__V1__WEBHOOK_EXCHANGE__INIT;
+    struct pool pool = {0};
+
+    if (!f->issues || !key_holder_proof_valid(f, &peer->node.id, request->issuer_proof)) {
+        front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "only nodes that hold the cluster's keys exchange the webhook");
+        return;
+    }
+    notify_record_merge(f->notify, request->record);
+    Fly__V1__WebhookRecord record = notify_record(f->notify, true, &pool);
+    reply.record = &record;
+    rpc_call_reply(in->call, &reply.base);
+    pool_free(&pool);
+}
+
+static void end_exchange(struct notify *n)
+{
+    if (--n->exchanges == 0 && !n->round_failed) {
+        n->spread_version = n->round_version;
+    }
+}
+
+static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+{
+    struct notify *n = user;
+
+    (void)context;
+    if (reply->status == FLY_OK) {
+        notify_record_merge(n, ((const Fly__V1__WebhookExchange *)reply->message)->record);
+    } else {
+        n->round_failed = true;
+    }
+    end_exchange(n);
+    n->due_ms = 0;
+    rpc_reply_fini(reply);
+}
+
+void notify_exchange_turn(struct notify *n, int64_t now_ms)
+{
+    const struct directory *d = n->f->config.directory;
+    Fly__V1__WebhookExchange request = FLY__V1__WEBHOOK_EXCHANGE__INIT;
+    struct pool pool = {0};
+
+    if (!notify_has_settings(n) || n->exchanges > 0 ||
+        (n->round_version == n->version && now_ms < n->exchange_ms)) {
+        return;
+    }
+    Fly__V1__WebhookRecord record = notify_record(n, true, &pool);
+    request.issuer_proof = (ProtobufCBinaryData){sizeof n->f->issuer_proof, n->f->issuer_proof};
+    request.record = &record;
+    n->round_version = n->version;
+    n->round_failed = false;
+    n->exchange_ms = now_ms + EXCHANGE_MS;
+    n->exchanges = 1;
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct remote_call remote = {
+            .to = backup_holder_named(n->f->backups, d->members[i].credential.name),
+            .method = &rpc_notifications_exchange,
+            .request = &request.base,
+            .timeout_ms = CALL_MS};
+        if (remote.to == &d->members[i]) {
+            const bool sent = front_send(n->f, &remote, on_reply, n, 0);
+            n->exchanges += sent;
+            n->round_failed = n->round_failed || !sent;
+        }
+    }
+    end_exchange(n);
+    pool_free(&pool);
+}

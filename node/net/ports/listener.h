@@ -1,0 +1,57 @@
+/*
+ * listener - what the files of node/net/ports share: ports.c keeps the set of listeners, listen.c
+ * opens their sockets, route.c chooses replicas, and tcp.c and udp.c pass clients on.
+ */
+#ifndef FLY_NODE_NET_PORTS_LISTENER_H
+#define FLY_NODE_NET_PORTS_LISTENER_H
+
+#include <netinet/in.h>
+
+#include "node/cluster/peers/ends.h"
+#include "node/net/ports/ports.h"
+#include "proto/base/list.h"
+
+/* One claim of one app. */
+struct service {
+    const struct ports_config *config;
+    struct app_claim claim;
+    char name[FLY_NAME_SIZE];
+    char owner[FLY_SUBJECT_SIZE];
+};
+
+struct listener {
+    struct service service;
+    struct ends ends;
+    struct end end;           /* closed: see `error` */
+    int error;                /* the errno of the last attempt to listen */
+    bool paused;              /* it ran out of descriptors, and waits for the next tick */
+    uint32_t turn;            /* TCP: counts clients */
+    uint32_t reported;        /* the value of `turn` at the last ports_take_connections */
+    struct fly_list channels; /* UDP: streams to replicas */
+    int64_t *retry_ms;        /* the time of that tick */
+};
+
+/* A bound, non-blocking socket. -1: errno. */
+int listen_bind(const struct ports_config *config, struct app_claim claim);
+/* Whether one of this process's first sockets, which it opened at its start, has the port. */
+bool listen_is_own(struct app_claim claim);
+/* One of the addresses that listen_bind covers and that is outside LAN_RANGES; "": none. */
+void listen_public_address(const struct ports_config *config, char out[static INET6_ADDRSTRLEN]);
+
+struct route {
+    uint64_t vm;
+    uint16_t port; /* in the VM */
+};
+/* Both choose a healthy replica, and avoid hosts that seem to be down. False: there is none. */
+/* Replicas take turns. Those in `tried` are left out. */
+bool route_in_turn(const struct service *service, uint32_t turn, const uint64_t *tried,
+                   size_t tried_count, struct route *out);
+/* One hash keeps its replica for as long as that replica is healthy and no other is added. */
+bool route_by_hash(const struct service *service, uint64_t hash, struct route *out);
+
+/* The listener's socket is readable. */
+void tcp_accept(struct listener *listener);
+void udp_receive(struct listener *listener);
+void udp_close_channels(struct listener *listener);
+
+#endif

@@ -1,0 +1,299 @@
+/*
+ * domain_proxy_file - the map, the certificates and the HTTPS port with which HAProxy starts.
+ *
+ * A line of the map is `KEY BACKEND:SCHEME:THUMBPRINT`. The key is a host name, `ZONE/ANY` for a
+ * wildcard, or `LABEL/NODE` for a first label that no wildcard matches. txn.host is in lower case,
+ * so a visitor cannot send the last two.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/net/proxy/certificate.h"
+#include "node/net/proxy/domain_proxy_parts.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+
+enum { PATH_HASH_SIZE = 16 };
+
+static FILE *create(int dir, const char *name)
+{
+    const int fd = openat(dir, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
+
+    if (file == NULL && fd >= 0) {
+        (void)close(fd);
+    }
+    return file;
+}
+
+static bool finish(FILE *file)
+{
+    const bool written = ferror(file) == 0;
+
+    return fclose(file) == 0 && written;
+}
+
+static bool write_file(int dir, const char *name, const char *text)
+{
+    FILE *file = create(dir, name);
+
+    if (file == NULL) {
+        return false;
+    }
+    (void)fputs(text, file);
+    return finish(file);
+}
+
+/* --- the map --- */
+
+/* The backend that has the app's replicas and no others; -1: none. Another user may have the name
+ * while the app has no replica. */
+static int64_t find_backend(const struct plan *plan, const struct domain_route *route)
+{
+    uint32_t count = 0;
+    const struct plan_entry *entries = plan_entries(plan, &count);
+    uint32_t low = 0;
+    int64_t backend = -1;
+
+    for (uint32_t high = count; low < high;) {
+        const uint32_t middle = (low + high) / 2;
+        if (strcmp(entries[middle].copy.name, route->app) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (uint32_t i = low; i < count && strcmp(entries[i].copy.name, route->app) == 0; i++) {
+        const struct plan_entry *e = &entries[i];
+        const bool own = strcmp(e->copy.subject, route->owner) == 0;
+        if (!own && (e->wanted || e->told == PLAN_SERVES)) {
+            return -1;
+        }
+        backend = own && e->wanted && plan->backends[e->backend].mapped ? e->backend : backend;
+    }
+    return backend;
+}
+
+char *domain_proxy_map(const struct domain_proxy *d, const struct plan *plan)
+{
+    const struct domain_routes *r = d->routes;
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+
+    FLY_CHECK(out != NULL);
+    for (size_t i = 0; i < r->count; i++) {
+        const struct domain_route *route = &r->routes[i];
+        const struct loaded_certificate *loaded = domain_proxy_loaded(d, route->name);
+        const int64_t backend = find_backend(plan, route);
+        char pool[24] = "nobody";
+        if (backend >= 0) {
+            (void)snprintf(pool, sizeof pool, "b%u", (unsigned)backend);
+        }
+        const bool https = route->certificate != 0 && loaded != NULL && loaded->id != 0;
+        (void)fprintf(out, "%s%s %s:%s:%s\n", domain_base(route->name),
+                      domain_is_wildcard(route->name) ? "/ANY" : "", pool, https ? "https" : "http",
+                      route->thumbprint);
+    }
+    for (size_t i = 0; i < r->node_count; i++) {
+        (void)fprintf(out, "%s/NODE -\n", r->nodes[i]);
+    }
+    FLY_CHECK(fclose(out) == 0);
+    return text;
+}
+
+/* --- certificates --- */
+
+void domain_proxy_path(const char *name, char out[static DOMAIN_PATH_SIZE])
+{
+    uint8_t hash[PATH_HASH_SIZE];
+    char hex[2 * PATH_HASH_SIZE + 1];
+
+    (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)name, strlen(name), NULL, 0);
+    (void)snprintf(out, DOMAIN_PATH_SIZE, DOMAIN_DIRECTORY "/%s.pem",
+                   sodium_bin2hex(hex, sizeof hex, hash, sizeof hash));
+}
+
+static bool empty_directory(int dir)
+{
+    if (mkdirat(dir, DOMAIN_DIRECTORY, 0700) != 0 && errno != EEXIST) {
+        return false;
+    }
+    const int fd = openat(dir, DOMAIN_DIRECTORY, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *files = fd >= 0 ? fdopendir(fd) : NULL;
+    if (files == NULL) {
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+        return false;
+    }
+    for (const struct dirent *e = readdir(files); e != NULL; e = readdir(files)) {
+        if (e->d_name[0] != '.') {
+            (void)unlinkat(fd, e->d_name, 0);
+        }
+    }
+    (void)closedir(files);
+    return true;
+}
+
+/* A certificate that HAProxy refuses would keep it from starting at all. The name after the file
+ * makes HAProxy ignore any other names in the certificate. */
+static bool write_certificate(const struct domain_proxy *d, int dir, FILE *list,
+                              const struct domain_route *route, struct loaded_certificate *out)
+{
+    const struct loaded_certificate *before = domain_proxy_loaded(d, route->name);
+    struct certificate c;
+    struct fly_error error;
+    char path[DOMAIN_PATH_SIZE];
+    bool written = true;
+
+    memcpy(out->name, route->name, sizeof out->name);
+    if (before != NULL && before->refused == route->certificate) {
+        out->refused = route->certificate;
+    } else if (certificate_read(route->pem, route->pem, route->name, &c, &error) != FLY_OK) {
+        fly_log_warn("domains.certificate_refused", F_STR("domain", route->name),
+                     F_STR("error", error.text));
+        out->refused = route->certificate;
+    } else {
+        domain_proxy_path(route->name, path);
+        written = write_file(dir, path, c.pem);
+        (void)fprintf(list, "%s %s\n", path, route->name);
+        out->id = route->certificate;
+    }
+    explicit_bzero(&c, sizeof c);
+    return written;
+}
+
+static bool write_certificates(struct domain_proxy *d, int dir)
+{
+    FILE *list = empty_directory(dir) ? create(dir, DOMAIN_LIST) : NULL;
+    size_t count = 0;
+    bool written = true;
+
+    if (list == NULL) {
+        return false;
+    }
+    struct loaded_certificate *loaded = calloc(d->routes->count + 1, sizeof *loaded);
+    FLY_CHECK(loaded != NULL);
+    (void)fputs("names.pem\n", list); /* the first one is for all other names */
+    for (size_t i = 0; i < d->routes->count && d->https.port != 0 && written; i++) {
+        if (d->routes->routes[i].certificate != 0) {
+            written = write_certificate(d, dir, list, &d->routes->routes[i], &loaded[count++]);
+        }
+    }
+    free(d->loaded);
+    d->loaded = loaded;
+    d->loaded_count = count;
+    return finish(list) && written;
+}
+
+/* --- listeners --- */
+
+static bool wants_default_https(const struct domain_proxy *d)
+{
+    bool wanted = false;
+
+    for (size_t i = 0; i < d->routes->count; i++) {
+        wanted = wanted || d->routes->routes[i].wants_https;
+    }
+    return wanted && d->config->settings->names_tls[0] == '\0';
+}
+
+/* On the address that also has port 80. */
+static struct config_address default_https(const struct haproxy_config *config, uint16_t port)
+{
+    struct config_address at = config->names.address;
+
+    if (!config->names.told && config->lan_host[0] != '\0') {
+        FLY_CHECK(config_host_parse(strchr(config->lan_host, ':') != NULL ? "::" : "0.0.0.0", &at));
+    }
+    at.port = port;
+    return at;
+}
+
+static int try_port(int dir, const struct config_address *at)
+{
+    const int error = haproxy_try_bind(at);
+
+    return error == EADDRINUSE && haproxy_find(dir) != 0 && haproxy_was_bound(dir, at) ? 0 : error;
+}
+
+static void choose_https(struct domain_proxy *d, int dir)
+{
+    const int previous_error = d->https_error;
+
+    d->https_wanted = wants_default_https(d);
+    d->https_error = 0;
+    d->https = d->config->names.tls ? d->config->names.tls_address : (struct config_address){0};
+    if (!d->https_wanted) {
+        return;
+    }
+    d->https = default_https(d->config, DOMAIN_HTTPS_PORT);
+    d->https_error = try_port(dir, &d->https);
+    if (d->https_error == 0) {
+        return;
+    }
+    d->https.port = CONFIG_NAMES_TLS_PORT;
+    d->https.port = try_port(dir, &d->https) == 0 ? d->https.port : 0;
+    if (previous_error != d->https_error) {
+        fly_log_warn("domains.port_443_refused", F_STR("error", strerror(d->https_error)),
+                     F_STR("effect", d->https.port != 0 ? "HTTPS is served on port 7443"
+                                                        : "domains are served without HTTPS"));
+    }
+}
+
+bool domain_proxy_needs_reload(struct domain_proxy *d)
+{
+    domain_proxy_take(d);
+    if (d->diverged || d->has_map != (d->routes->count > 0) ||
+        d->https_wanted != wants_default_https(d)) {
+        return true;
+    }
+    if (d->https_error != EADDRINUSE) {
+        return false;
+    }
+    const struct config_address standard = default_https(d->config, DOMAIN_HTTPS_PORT);
+    return haproxy_try_bind(&standard) == 0;
+}
+
+static bool write_trusted(const char *setting, int dir)
+{
+    const char *list = setting[0] != '\0' ? setting : NULL;
+    FILE *file = create(dir, "trusted");
+    char network[CONFIG_ADDRESS_TEXT_SIZE];
+    bool fits = false;
+
+    if (file == NULL) {
+        return false;
+    }
+    while (config_next_part(&list, network, sizeof network, &fits)) {
+        (void)fprintf(file, "%s\n", network);
+    }
+    return finish(file);
+}
+
+enum fly_status domain_proxy_write(struct domain_proxy *d, int dir, const struct plan *plan,
+                                   const struct haproxy_listeners *listeners,
+                                   struct fly_error *error)
+{
+    domain_proxy_take(d);
+    choose_https(d, dir);
+    d->http_port = listeners->lan_port != 0 ? listeners->lan_port : d->config->names.address.port;
+    d->http_error = listeners->http_error;
+    d->has_map = d->routes->count > 0;
+    d->diverged = false;
+    const bool written = write_certificates(d, dir);
+    free(d->map);
+    d->map = domain_proxy_map(d, plan);
+    if (!written || !write_file(dir, DOMAIN_MAP, d->map) ||
+        !write_trusted(d->config->settings->trusted_proxies, dir)) {
+        return fly_error_set(error, FLY_INTERNAL, "%s/names: %s", d->config->dir, strerror(errno));
+    }
+    return FLY_OK;
+}

@@ -1,0 +1,71 @@
+/*
+ * haproxy_listen - chooses the addresses on which HAProxy serves HTTP.
+ *
+ * By default an edge on a LAN listens on all its addresses, at port 80 and at the fallback port.
+ * HAProxy does not start if one address is unavailable, so each optional address is tried first.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/net/proxy/haproxy_parts.h"
+#include "proto/base/bytes.h"
+
+enum { HTTP_PORT = 80 };
+
+static bool is_wildcard(const char *host)
+{
+    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
+}
+
+/* Returns 0, or the errno of the failed attempt. */
+static int add(struct haproxy_listeners *out, int dir, bool takes_over, const char *host,
+               uint16_t port)
+{
+    struct config_address at = {.port = port};
+
+    (void)fly_copy_string(at.host, sizeof at.host, host);
+    const int error = haproxy_try_bind(&at);
+    if (error != 0 && !(error == EADDRINUSE && takes_over && haproxy_was_bound(dir, &at))) {
+        return error;
+    }
+    out->addresses[out->count++] = at;
+    return 0;
+}
+
+/* HAProxy would pause all sockets of its predecessor to get this address, including those that it
+ * has just taken over. */
+static bool overlaps(int dir, const char *host, uint16_t port)
+{
+    struct config_address at = {.port = port};
+    const bool had_port = haproxy_was_bound(dir, &at);
+
+    (void)fly_copy_string(at.host, sizeof at.host, host);
+    return had_port && !haproxy_was_bound(dir, &at) && haproxy_try_bind(&at) == EADDRINUSE;
+}
+
+void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool takes_over,
+                              struct haproxy_listeners *out)
+{
+    const struct config_address *own = &config->names.address;
+    const char *lan = config->lan_host;
+    const char *any = strchr(lan, ':') != NULL ? "::" : "0.0.0.0";
+
+    *out = (struct haproxy_listeners){.count = 0};
+    if (lan[0] == '\0' || config->names.told) {
+        out->addresses[out->count++] = *own;
+        out->overlaps = takes_over && overlaps(dir, own->host, own->port);
+        out->lan_port = lan[0] != '\0' && (is_wildcard(own->host) || strcmp(own->host, lan) == 0)
+                            ? own->port
+                            : 0;
+        return;
+    }
+    int error = add(out, dir, takes_over, any, own->port);
+    if (error != 0) { /* the HAProxy of an earlier version has the loopback address */
+        out->addresses[out->count++] = *own;
+        error = add(out, dir, takes_over, lan, own->port);
+    }
+    out->overlaps = takes_over && overlaps(dir, any, HTTP_PORT);
+    out->http_error = add(out, dir, takes_over, any, HTTP_PORT);
+    out->lan_port = out->http_error == 0 ? HTTP_PORT : error == 0 ? own->port : 0;
+}

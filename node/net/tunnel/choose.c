@@ -1,0 +1,288 @@
+#include "node/net/tunnel/choose.h"
+
+#include <string.h>
+
+#include "node/apps/core/record.h"
+#include "node/net/tunnel/scope.h"
+#include "node/runtime/keeper/private_net/link_wire.h"
+#include "proto/base/check.h"
+#include "proto/model/ports/process_key.h"
+#include "proto/model/service.h"
+
+/* The VMs that a wish means. */
+struct group {
+    const char *owner;
+    const char *name;
+    const char *process;           /* "": the main process */
+    const Fly__V1__App *app;       /* NULL: they are launched VMs */
+    const Fly__V1__Service *asker; /* NULL: the VM that asks is no service */
+    const char *alias; /* in place of `process`: a name in the asker's networks; or NULL */
+};
+
+static bool is_older(const struct named_vm *a, const struct named_vm *b)
+{
+    return a->created_ms != b->created_ms ? a->created_ms < b->created_ms : a->id < b->id;
+}
+
+/* One of the VMs that are meant; NULL: there is none. */
+static const struct named_vm *find_first(const struct names *names, const char *subject,
+                                         const char *name)
+{
+    struct index_cursor cursor = names_find(names, name);
+    const struct named_vm *oldest = NULL;
+    const struct named_vm *vm = NULL;
+
+    while ((vm = names_next(names, name, &cursor)) != NULL) {
+        if (strcmp(vm->subject, subject) == 0) {
+            return vm;
+        }
+        oldest = oldest == NULL || is_older(vm, oldest) ? vm : oldest;
+    }
+    const struct named_vm *holder = names_holder(names, name);
+    return holder != NULL ? holder : oldest; /* nobody has the name of VMs without ports */
+}
+
+/* 0: the release that is rolling out; 1: the current one. NULL: there is none. */
+static const Fly__V1__AppRelease *release_at(const Fly__V1__App *app, int i)
+{
+    if (app == NULL) {
+        return NULL;
+    }
+    return i == 1 ? app_running_release(app) : app->rollout != NULL ? app->rollout->release : NULL;
+}
+
+const Fly__V1__AppProcess *tunnel_process(const Fly__V1__App *app, uint32_t key, bool *is_main)
+{
+    const Fly__V1__AppProcess *command =
+        app != NULL && app->rollout != NULL ? app->rollout->command : NULL;
+
+    *is_main = false;
+    for (int i = 0; i < 2; i++) {
+        const Fly__V1__AppRelease *release = release_at(app, i);
+        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
+            const Fly__V1__AppProcess *p = release->processes[k];
+            if (process_key_of(p->release, p->digest) == key) {
+                *is_main = k == 0;
+                return p;
+            }
+        }
+    }
+    return command != NULL && process_key_of(command->release, command->digest) == key ? command
+                                                                                       : NULL;
+}
+
+static const Fly__V1__AppProcess *process_named(const Fly__V1__App *app, const char *name)
+{
+    const Fly__V1__AppProcess *found = NULL;
+
+    for (int i = 0; i < 2 && found == NULL; i++) {
+        const Fly__V1__AppRelease *release = release_at(app, i);
+        found = release == NULL || release->n_processes == 0 ? NULL
+                : name[0] == '\0'                            ? release->processes[0]
+                                                             : app_process_named(release, name);
+    }
+    return found;
+}
+
+static bool links_to(const Fly__V1__App *app, const char *name)
+{
+    for (int i = 0; i < 2; i++) {
+        const Fly__V1__AppRelease *release = release_at(app, i);
+        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
+            const Fly__V1__AppProcess *p = release->processes[k];
+            if (app_names_include(p->links, p->n_links, name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A replica whose release has left the record still has its service's names while it stops. */
+static const Fly__V1__Service *find_asker(const Fly__V1__App *own, const struct tunnel_wish *wish)
+{
+    static const Fly__V1__Service removed = {.app = "", .process = ""};
+    bool is_main = false;
+    const Fly__V1__AppProcess *p = tunnel_process(own, wish->own_key, &is_main);
+
+    if (p == NULL && wish->own_service != NULL && wish->own_service[0] != '\0') {
+        p = process_named(own, wish->own_service);
+        return p != NULL && p->service != NULL ? p->service : &removed;
+    }
+    return p != NULL ? p->service : NULL;
+}
+
+/* False: no service in the asker's networks has the name. */
+static bool find_service(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                         const Fly__V1__App *own, struct group *out)
+{
+    const Fly__V1__App *app = own;
+
+    for (size_t i = 0; app != NULL; app = view->app_at(view->user, i++)) {
+        if (strcmp(app->owner, wish->subject) == 0 &&
+            scope_find(app, out->asker, wish->name) != NULL) {
+            *out = (struct group){app->owner, app->name, "", app, out->asker, wish->name};
+            return true;
+        }
+    }
+    return false;
+}
+
+static const Fly__V1__AppProcess *process_of(const struct group *g)
+{
+    return g->alias != NULL ? scope_find(g->app, g->asker, g->alias)
+                            : process_named(g->app, g->process);
+}
+
+/* Whether the asker may reach this port of the process. */
+static bool admits(const struct group *g, const struct tunnel_wish *wish,
+                   const Fly__V1__AppProcess *p, uint32_t port)
+{
+    if (p == NULL || p->service == NULL) {
+        return true;
+    }
+    const bool inside = strcmp(g->owner, wish->subject) == 0 &&
+                        (g->asker != NULL ? service_is_named(g->asker, p->service, NULL)
+                                          : strcmp(g->name, wish->own_app) == 0);
+    return inside ||
+           ((g->asker == NULL || !g->asker->internal) && scope_publishes(p, port, wish->udp));
+}
+
+/* False: the VM may not use the name. */
+static bool find_group(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                       struct group *out)
+{
+    const Fly__V1__App *own = view->app(view->user, wish->subject, wish->own_app);
+
+    *out = (struct group){wish->subject,         wish->name,
+                          wish->process,         view->app(view->user, wish->subject, wish->name),
+                          find_asker(own, wish), NULL};
+    if (out->asker != NULL && !wish->linked && wish->process[0] == '\0' &&
+        find_service(view, wish, own, out)) {
+        return true;
+    }
+    if (wish->linked) {
+        const struct named_vm *first =
+            app_exists(out->app) ? NULL : find_first(view->names, wish->subject, wish->name);
+        if (first != NULL) {
+            out->owner = first->subject;
+            out->app = view->app(view->user, first->subject, wish->name);
+        }
+    } else if (wish->process[0] == '\0' && process_named(own, wish->name) != NULL) {
+        if (out->asker != NULL) {
+            return false; /* the two services share no network */
+        }
+        *out = (struct group){wish->subject, wish->own_app, wish->name, own, NULL, NULL};
+    } else if (strcmp(wish->name, wish->own_app) != 0 && !links_to(out->app, wish->own_app)) {
+        return false;
+    }
+    return (out->process[0] == '\0' || process_of(out) != NULL) &&
+           (wish->linked || admits(out, wish, process_of(out), 0));
+}
+
+bool tunnel_knows(const struct tunnel_view *view, const struct tunnel_wish *wish)
+{
+    struct group group;
+
+    return find_group(view, wish, &group);
+}
+
+static bool is_member(const struct group *g, const struct tunnel_wish *wish,
+                      const struct named_vm *vm)
+{
+    const Fly__V1__AppProcess *first = process_named(g->app, "");
+    bool is_main = false;
+
+    if (strcmp(vm->subject, g->owner) != 0) {
+        return false;
+    }
+    if (first == NULL) {
+        return true;
+    }
+    const Fly__V1__AppProcess *p = tunnel_process(g->app, vm->process, &is_main);
+    if ((p == NULL && first->service != NULL) || !admits(g, wish, p, wish->port)) {
+        return false;
+    }
+    if (g->alias != NULL) {
+        return p != NULL && scope_means(g->asker, g->alias, p);
+    }
+    if (p == NULL) { /* it was launched, an older client deployed it, or its host is older */
+        is_main = vm->port != 0 || !first->web;
+        p = is_main ? first : NULL;
+    }
+    return g->process[0] == '\0' ? is_main : p != NULL && strcmp(p->name, g->process) == 0;
+}
+
+/* 0: it does not run. */
+static int rank_of(const struct tunnel_view *view, const struct named_vm *vm)
+{
+    if (vm->state != VM_STARTED && vm->state != VM_CREATING) {
+        return 0;
+    }
+    return 1 + (vm->healthy ? 1 : 0) + (view->reachable(view->user, vm->id) ? 2 : 0);
+}
+
+struct tally {
+    uint32_t members;
+    int rank;      /* the best */
+    uint32_t best; /* how many members have it */
+};
+
+/* Returns the `skip`th member that has the rank `wanted`, or NULL after it has counted all. */
+static const struct named_vm *survey(const struct tunnel_view *view, const struct group *g,
+                                     const struct tunnel_wish *wish, int wanted, uint32_t skip,
+                                     struct tally *tally)
+{
+    struct index_cursor cursor = names_find(view->names, g->name);
+    const struct named_vm *vm = NULL;
+
+    *tally = (struct tally){.members = 0};
+    while ((vm = names_next(view->names, g->name, &cursor)) != NULL) {
+        if (!is_member(g, wish, vm)) {
+            continue;
+        }
+        const int rank = rank_of(view, vm);
+        if (rank == wanted && skip-- == 0) {
+            return vm;
+        }
+        tally->members++;
+        tally->best = rank > tally->rank ? 1 : tally->best + (rank == tally->rank);
+        tally->rank = rank > tally->rank ? rank : tally->rank;
+    }
+    return NULL;
+}
+
+const struct named_vm *tunnel_choose(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                                     uint32_t chance, struct fly_error *error)
+{
+    struct tally tally;
+    struct group g;
+
+    if (!find_group(view, wish, &g)) {
+        (void)fly_error_set(error, FLY_NOT_FOUND, "no process or linked app has this name");
+        return NULL;
+    }
+    (void)survey(view, &g, wish, -1, 0, &tally);
+    if (tally.rank > 0) {
+        FLY_CHECK(tally.best > 0);
+        return survey(view, &g, wish, tally.rank, chance % tally.best, &tally);
+    }
+    const Fly__V1__AppProcess *p = process_of(&g);
+    if (!admits(&g, wish, p, wish->port)) {
+        (void)fly_error_set(error, FLY_PERMISSION_DENIED,
+                            "the service %s does not publish this port", p->name);
+    } else if (p != NULL && (p->waiting || p->completed || p->stopped)) {
+        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "the service %s %s", p->name,
+                            p->stopped   ? "is stopped"
+                            : p->waiting ? "waits for its dependencies"
+                                         : "has completed");
+    } else if (p != NULL && p->count > 0 && (tally.members == 0 || g.app->rollout != NULL)) {
+        (void)fly_error_set(error, FLY_UNAVAILABLE, "no replica is running: " LINK_STARTING);
+    } else if (tally.members > 0) {
+        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "the VM is not running");
+    } else {
+        (void)fly_error_set(error, FLY_NOT_FOUND, "%s",
+                            p != NULL ? "the process is scaled to 0" : "no VM has this name");
+    }
+    return NULL;
+}

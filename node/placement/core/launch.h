@@ -1,0 +1,209 @@
+/*
+ * launch - one launch as the edge drives it: DESIGN 4 as a step machine.
+ *
+ *            ┌────────────── BUSY, REFUSED: again after a pause ─┐
+ *            ▼                                                   │
+ *   start ▶ OPEN at home ──VM──▶ OK                              │
+ *            │  │  └─ ELSEWHERE ─▶ HOLD at a candidate ─▶ BIND at home ─▶ COMMIT ─▶ OK (+ Done)
+ *            │  └──── BOUND ─────▶ CLOSE there ─ VM ─▶ OK (+ Done)
+ *            │                       └ DEAD ─▶ OPEN at home with `replaces`
+ *            └─ KEY_…, CANCELLED ▶ NOT_DONE
+ *
+ * Outcomes (4.8): OK · NOT_DONE: nothing was or will be done by this call · UNKNOWN: retry the same
+ * key. An Open with commit that was not answered leaves a doubt until the key has its VM, is
+ * cancelled, or was bound elsewhere durably; a Bind or Commit of a hold leaves one until the VM is
+ * there or the hold is DEAD. In doubt, every other end is UNKNOWN. One call is under way at a time;
+ * Done and the close of a hold that is not needed go off the path. A launch whose home cannot be
+ * reached for certain, and that left no doubt, ends NOT_DONE after some 50 ms: UNAVAILABLE. Relies
+ * on the channel: a call is delivered at most once (it may be late, or lost).
+ *
+ * A spec with a packing passes over a home that is not the best slice, and comes back to it when no
+ * candidate has room. Of several regions the first with room gets the VM: without room in one the
+ * machine begins anew, at home, with the next. A doubt outlives that, for a late Open may still
+ * make the VM in the one before.
+ *
+ * The spec's words are the caller's: this machine moves them, it does not judge them. Pure.
+ */
+#ifndef FLY_NODE_PLACEMENT_CORE_LAUNCH_H
+#define FLY_NODE_PLACEMENT_CORE_LAUNCH_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/base/rng.h"
+#include "proto/model/placement.h"
+#include "proto/model/region_list.h"
+
+enum {
+    LAUNCH_CANDIDATES_MAX = 8, /* of each region */
+    LAUNCH_TRIES_MAX = 64,     /* calls on the path; past it the launch ends */
+    LAUNCH_PAUSE_MS = 5,       /* first pause before the same call again; doubles, with jitter */
+    LAUNCH_PAUSE_MAX_MS = 200,
+    LAUNCH_CALL_MS = 1000,   /* an answer that takes longer counts as lost */
+    LAUNCH_NOT_SENT_MAX = 4, /* Opens in a row that certainly did not leave: home is not there */
+};
+
+/* A call that the machine wants made: owner_call to the owner of slice `to`. `ticket` is set by the
+ * machine: pass answers back with it. Off the path nobody waits for the answer. */
+struct launch_call {
+    uint32_t to;
+    bool off_path;
+    struct owner_call call;
+};
+
+/* Why a region did not take it, as far as its owners told. */
+struct launch_full {
+    uint32_t silent;   /* a candidate that did not say whether it has room; 0: none */
+    uint32_t machines; /* … */
+    bool fits_empty;   /* … of struct owner_room */
+    bool disk_short;
+    bool apart;
+    enum host_lack_kind lack;
+};
+
+enum launch_end { LAUNCH_RUNNING = 0, LAUNCH_OK, LAUNCH_NOT_DONE, LAUNCH_UNKNOWN };
+
+struct launch_result {
+    enum launch_end end;
+    enum owner_code code; /* what decided it: OWNER_VM, OWNER_ELSEWHERE (no room), OWNER_KEY_… */
+    enum fly_status status; /* of a NOT_DONE by OWNER_REFUSED, or DEADLINE_EXCEEDED */
+    const char *text;       /* static; NULL: none */
+    bool replayed;
+    uint32_t tries;
+    uint32_t slice; /* where the VM is */
+    uint64_t vm_id;
+    bool has_vm; /* vm is filled; false when only vm_id is known (VM_ELSEWHERE) */
+    struct vm vm;
+    uint32_t more;           /* VMs of the keys behind this one, … */
+    const struct vm *others; /* … as the answer that ended it has them: until the next one */
+    uint32_t region;         /* the place in the spec of the region that was tried last */
+    struct owner_room room;  /* NOT_DONE by OWNER_ELSEWHERE: the widest room that was seen there */
+    struct launch_full full[REGION_LIST_MAX]; /* … and what was heard of each region */
+};
+
+struct launch_region {
+    char code[FLY_REGION_SIZE];
+    /* Not empty: only this machine of the slice candidates[0], and the region may occur again.
+     * Without a candidate the machine is unknown, and home is asked only about the key. */
+    char machine[FLY_NAME_SIZE];
+    /* Slices to try after home, in order, by the catalog; home itself is skipped. */
+    uint32_t candidates[LAUNCH_CANDIDATES_MAX];
+    uint32_t candidate_count;
+    uint32_t unlikely_count; /* the last so many of them seem to have no room */
+};
+
+struct launch_spec {
+    struct fly_key key;
+    char subject[FLY_SUBJECT_SIZE];
+    char asked[REGION_LIST_SIZE]; /* the regions as the user named them: for the key's digest */
+    struct launch_region regions[REGION_LIST_MAX]; /* in the order of wish */
+    uint32_t region_count;
+    bool any; /* they are the likeliest of all: for people's words */
+    uint32_t cores;
+    uint64_t memory_bytes;
+    struct reservation reservation;
+    char name[FLY_NAME_SIZE];
+    uint32_t ttl_s; /* an allocation is destroyed after so long; 0: never */
+    char labels[FLY_LABELS_SIZE];
+    char not_with[FLY_LABELS_SIZE]; /* on no machine with a VM of these labels */
+    uint32_t together; /* VMs that are launched with this one and its next keys; 0: it is alone */
+    uint32_t count;    /* … of which as many may be made at once, if home has room; 0: one */
+    struct fly_workload workload; /* zero: an allocation */
+    char arch[FLY_ARCH_SIZE];     /* of its host; "": any */
+    enum vm_packing packing;      /* not NONE: candidates are the best slices, in order */
+    bool image;                   /* its program has one: for people's words */
+    uint32_t only; /* whose host has its volumes: home is asked about the key alone; 0: any */
+    /* Who else has its name, so that `only` is LAUNCH_NOWHERE; "": nobody. */
+    char name_of[FLY_SUBJECT_SIZE];
+    bool bounded;     /* by a quota, … */
+    uint32_t allowed; /* … to so many new VMs; with none `only` is LAUNCH_NOWHERE */
+    uint32_t root_tag;
+    bool cancel;         /* not a launch: settle this key for good (Cancel instead of Open) */
+    int64_t deadline_ms; /* boot clock */
+};
+
+/* What the catalog, which counts whole cores, must show free. Its owner decides on a fraction. */
+static inline uint32_t launch_cores(const struct launch_spec *spec)
+{
+    return reservation_is_partial(spec->reservation) ? spec->reservation.millicores / MILLICORES
+                                                     : spec->cores;
+}
+
+static inline uint64_t launch_memory(const struct launch_spec *spec)
+{
+    return RESERVED(spec).memory_bytes;
+}
+
+/* Whether the launch names its machines. */
+static inline bool launch_named(const struct launch_spec *spec)
+{
+    return spec->regions[0].machine[0] != '\0';
+}
+
+/* What tells one launch from another with the same key. */
+void launch_digest(const struct launch_spec *spec, struct fly_digest *out);
+
+/* No slice: no VM is made, and one that the key has made already is told. */
+#define LAUNCH_NOWHERE UINT32_MAX
+
+enum { LAUNCH_QUEUE_MAX = 4 };
+
+enum launch_step_name {
+    LAUNCH_AT_OPEN = 1,
+    LAUNCH_AT_HOLD,
+    LAUNCH_AT_BIND,
+    LAUNCH_AT_COMMIT,
+    LAUNCH_AT_CLOSE,
+};
+
+/* Caller's memory; fields are private. */
+struct launch {
+    struct launch_spec spec;
+    struct fly_digest digest;
+    struct launch_result result;
+    enum launch_step_name at;
+    uint32_t home;
+    uint32_t next_candidate;
+    bool home_late;    /* the candidates of this region were asked before home */
+    bool waiting;      /* for the answer to `ticket` */
+    uint32_t not_sent; /* in a row, at OPEN without doubt */
+    bool doubt_open; /* an Open with commit (or a Cancel) left and was not answered, or is another's
+                      */
+    bool doubt_hold; /* a Bind or Commit of our hold left: only VM or DEAD settles it */
+    uint64_t first_ticket;
+    uint64_t ticket; /* of the last call on the path */
+    int64_t due_ms;  /* answer is lost, or pause is over */
+    int64_t pause_ms;
+    struct hold_id hold;  /* ours, elsewhere */
+    struct hold_id bound; /* the one to close */
+    struct hold_id replaces;
+    struct fly_rng rng;
+    uint32_t queue_count;
+    struct launch_call queue[LAUNCH_QUEUE_MAX]; /* last: half of all, and not zeroed at first */
+};
+
+/* `first_ticket`: tickets first_ticket, +1, … are this launch's; at most LAUNCH_TRIES_MAX + 8. */
+void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_ticket,
+                 uint64_t seed, int64_t now_ms);
+/* Next call to make; false: none now. */
+bool launch_next_call(struct launch *l, struct launch_call *out);
+/* An answer arrived. Answers to other tickets than the one waited for are ignored. */
+void launch_receive(struct launch *l, const struct owner_answer *answer, int64_t now_ms);
+/* The call certainly did not reach its owner (no connection, refused before it was sent). */
+void launch_not_sent(struct launch *l, uint64_t ticket, int64_t now_ms);
+/* The call may have reached it, and no answer will come (connection broken). */
+void launch_lost(struct launch *l, uint64_t ticket, int64_t now_ms);
+/* Time passed. */
+void launch_tick(struct launch *l, int64_t now_ms);
+int64_t launch_deadline(const struct launch *l);
+/* Home is asked about the key alone: another slice is better, by the spec's packing. */
+bool launch_passes_home(const struct launch *l);
+/* It was to bring a host a description (PLACEMENT_NO_VM), and did. */
+bool launch_kept(const struct launch *l);
+/* The region that is tried, or was tried last. */
+const struct launch_region *launch_region(const struct launch *l);
+/* RUNNING until it ended. */
+const struct launch_result *launch_result(const struct launch *l);
+
+#endif

@@ -1,0 +1,120 @@
+#include "node/placement/core/launch_out.h"
+
+#include <string.h>
+
+#include "proto/base/check.h"
+
+const struct launch_region *launch_region(const struct launch *l)
+{
+    return &l->spec.regions[l->result.region];
+}
+
+bool launch_passes_home(const struct launch *l)
+{
+    const struct launch_region *region = launch_region(l);
+
+    return l->spec.packing != PACKING_NONE && l->spec.only == 0 && !l->spec.cancel &&
+           !l->home_late && region->candidate_count > 0 && region->candidates[0] != l->home;
+}
+
+bool launch_kept(const struct launch *l)
+{
+    const struct owner_room *room = &l->result.room;
+
+    return l->spec.cores == PLACEMENT_NO_VM && l->result.end == LAUNCH_NOT_DONE &&
+           l->result.code == OWNER_ELSEWHERE && l->result.full[l->result.region].silent == 0 &&
+           room->folder_missing == 0 && !room->disk_short && room->lack.kind == HOST_LACKS_NOTHING;
+}
+
+static void fill_key(const struct launch *l, struct owner_call *c)
+{
+    c->key = l->spec.key;
+    c->digest = l->digest;
+    memcpy(c->subject, l->spec.subject, sizeof c->subject);
+}
+
+static void fill_spec(const struct launch *l, struct owner_call *c)
+{
+    memcpy(c->region, launch_region(l)->code, sizeof c->region);
+    memcpy(c->machine, launch_region(l)->machine, sizeof c->machine);
+    memcpy(c->name, l->spec.name, sizeof c->name);
+    memcpy(c->arch, l->spec.arch, sizeof c->arch);
+    memcpy(c->labels, l->spec.labels, sizeof c->labels);
+    memcpy(c->not_with, l->spec.not_with, sizeof c->not_with);
+    c->workload = l->spec.workload;
+    c->ttl_s = l->spec.ttl_s;
+    c->packing = l->spec.packing;
+    c->cores = l->spec.cores;
+    c->memory_bytes = l->spec.memory_bytes;
+    c->reservation = l->spec.reservation;
+}
+
+static struct launch_call *enqueue(struct launch *l, uint32_t to, enum owner_call_kind kind)
+{
+    FLY_CHECK(l->queue_count < LAUNCH_QUEUE_MAX);
+    struct launch_call *out = &l->queue[l->queue_count++];
+    *out = (struct launch_call){.to = to, .call = {.kind = kind}};
+    fill_key(l, &out->call);
+    return out;
+}
+
+void launch_make_call(struct launch *l, int64_t now_ms)
+{
+    static const enum owner_call_kind kinds[] = {
+        [LAUNCH_AT_OPEN] = OWNER_OPEN,   [LAUNCH_AT_HOLD] = OWNER_HOLD,
+        [LAUNCH_AT_BIND] = OWNER_BIND,   [LAUNCH_AT_COMMIT] = OWNER_COMMIT,
+        [LAUNCH_AT_CLOSE] = OWNER_CLOSE,
+    };
+    uint32_t to = l->home;
+    enum owner_call_kind kind = kinds[l->at];
+
+    if (l->at == LAUNCH_AT_HOLD) {
+        to = launch_region(l)->candidates[l->next_candidate];
+    } else if (l->at == LAUNCH_AT_COMMIT) {
+        to = l->hold.slice;
+    } else if (l->at == LAUNCH_AT_CLOSE) {
+        to = l->bound.slice;
+    } else if (l->at == LAUNCH_AT_OPEN && l->spec.cancel) {
+        kind = OWNER_CANCEL;
+    }
+    struct owner_call *c = &enqueue(l, to, kind)->call;
+    fill_spec(l, c);
+    if ((l->at == LAUNCH_AT_OPEN && launch_passes_home(l)) ||
+        (l->spec.only != 0 && to != l->spec.only) ||
+        (launch_named(&l->spec) && to != launch_region(l)->candidates[0])) {
+        c->cores = PLACEMENT_KEY_ONLY;
+        c->reservation = (struct reservation){0, 0};
+    }
+    c->commit = kind == OWNER_OPEN;
+    c->count = c->commit && c->cores != PLACEMENT_KEY_ONLY ? l->spec.count : 0;
+    c->replaces = l->replaces;
+    c->hold = l->at == LAUNCH_AT_CLOSE ? l->bound : l->hold;
+    c->ticket = l->ticket = l->first_ticket + l->result.tries;
+    l->result.tries++;
+    l->waiting = true;
+    l->due_ms = now_ms + LAUNCH_CALL_MS;
+}
+
+void launch_give_up_hold(struct launch *l)
+{
+    if (l->hold.slice == 0 || l->queue_count == LAUNCH_QUEUE_MAX) {
+        return;
+    }
+    struct launch_call *out = enqueue(l, l->hold.slice, OWNER_CLOSE);
+    out->off_path = true;
+    out->call.hold = l->hold;
+    out->call.ticket = l->first_ticket + LAUNCH_TRIES_MAX;
+    l->hold = (struct hold_id){.slice = 0};
+}
+
+void launch_tell_home(struct launch *l, const struct hold_id *hold, uint64_t vm)
+{
+    if (l->queue_count == LAUNCH_QUEUE_MAX) {
+        return; /* the next try with this key finds BOUND and asks the owner */
+    }
+    struct launch_call *out = enqueue(l, l->home, OWNER_DONE);
+    out->off_path = true;
+    out->call.hold = *hold;
+    out->call.vm = vm;
+    out->call.ticket = l->first_ticket + LAUNCH_TRIES_MAX + 1;
+}

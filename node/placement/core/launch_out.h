@@ -1,0 +1,16 @@
+/*
+ * launch_out - the calls that a launch machine makes, for launch.c alone.
+ */
+#ifndef FLY_NODE_PLACEMENT_CORE_LAUNCH_OUT_H
+#define FLY_NODE_PLACEMENT_CORE_LAUNCH_OUT_H
+
+#include "node/placement/core/launch.h"
+
+/* The call of the step that it is at; its answer is waited for. */
+void launch_make_call(struct launch *l, int64_t now_ms);
+/* A hold of ours that will not be used is closed off the path; time would end it too. */
+void launch_give_up_hold(struct launch *l);
+/* Home learns, off the path, what the bound hold became. */
+void launch_tell_home(struct launch *l, const struct hold_id *hold, uint64_t vm);
+
+#endif

@@ -1,0 +1,262 @@
+/*
+ * front_candidates - Edge.Candidates: machines that probably have capacity for a VM.
+ *
+ * The edge answers from its catalog with the rules of proto/model/placing.h, and
+ * reserves nothing. A lookup visits every machine once and keeps at most twice the requested
+ * number.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/placement/launch.h"
+#include "proto/base/check.h"
+#include "proto/model/placing.h"
+
+enum { CANDIDATES_MAX = 1000 };
+
+struct match {
+    uint32_t region_order; /* position in the request's list; `any` is last */
+    bool doubtful;         /* the slice's owner is suspected to be down */
+    uint64_t rank;
+    uint64_t fits;
+    uint64_t age_ms;
+    uint32_t slice;
+    struct catalog_machine machine;
+};
+
+struct lookup {
+    struct placing_spec spec;
+    const char *regions[REGION_LIST_MAX];
+    uint32_t region_count;
+    bool any;
+    size_t limit;
+    struct match *matches; /* 2 * limit */
+    size_t count;
+    bool trimmed; /* the first `limit` matches are sorted, and worse machines can be skipped */
+    uint32_t machines;
+    uint64_t fits;
+};
+
+static bool refuse(struct rpc_call *call, const char *message)
+{
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                 "%s", message);
+    return false;
+}
+
+/* False: refused here. */
+static bool read_regions(struct front *f, const struct front_request *in, const char *list,
+                         struct lookup *lookup)
+{
+    char word[REGION_WORD_SIZE];
+    uint32_t words = 0;
+
+    for (const char *at = list[0] != '\0' ? list : "any"; word_list_next(&at, word); words++) {
+        if (words == REGION_LIST_MAX || lookup->any) {
+            return refuse(in->call, "list at most 8 regions, and `any` only as the last one");
+        }
+        if (region_is_any(word) && catalog_region_find(f->config.catalog, word) == NULL) {
+            lookup->any = true;
+            continue;
+        }
+        const struct catalog_region *region = front_region(f, in->call, word);
+        if (region == NULL || !front_may_be_in(in->call, in->user, region->code)) {
+            return false;
+        }
+        lookup->regions[lookup->region_count++] = region->code;
+    }
+    if (lookup->any && in->user->region[0] != '\0') {
+        lookup->regions[lookup->region_count++] = in->user->region;
+        lookup->any = false;
+    }
+    return true;
+}
+
+/* False: refused here. */
+static bool read_request(struct front *f, const struct front_request *in, struct lookup *lookup)
+{
+    const Fly__V1__CandidatesRequest *q = in->message;
+
+    if (q->cores == 0 || q->memory_bytes == 0) {
+        return refuse(in->call, "cores and memory are required");
+    }
+    if (!reservation_ok(q->cores, q->memory_bytes, RESERVATION_OF(q))) {
+        return refuse(in->call, "the reservation does not match the size");
+    }
+    if (q->count > CANDIDATES_MAX) {
+        return refuse(in->call, "count is limited to 1000");
+    }
+    if ((uint32_t)q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
+        return refuse(in->call, "unknown placement strategy");
+    }
+    lookup->spec = (struct placing_spec){.cores = q->cores,
+                                         .memory_bytes = q->memory_bytes,
+                                         .reservation = RESERVATION_OF(q),
+                                         .runs = q->program || q->arch[0] != '\0',
+                                         .arch = q->arch[0] != '\0' ? q->arch : NULL,
+                                         .packing = (enum vm_packing)q->packing};
+    lookup->limit = q->count != 0 ? q->count : REGION_LIST_MAX;
+    return read_regions(f, in, q->region, lookup);
+}
+
+/* The best match sorts first. */
+static int compare_matches(const void *left, const void *right)
+{
+    const struct match *a = left;
+    const struct match *b = right;
+
+    if (a->doubtful != b->doubtful) {
+        return a->doubtful ? 1 : -1;
+    }
+    if (a->region_order != b->region_order) {
+        return a->region_order < b->region_order ? -1 : 1;
+    }
+    if (a->rank != b->rank) {
+        return a->rank > b->rank ? -1 : 1;
+    }
+    return strcmp(a->machine.name, b->machine.name);
+}
+
+static void trim(struct lookup *lookup)
+{
+    qsort(lookup->matches, lookup->count, sizeof *lookup->matches, compare_matches);
+    lookup->trimmed = lookup->count >= lookup->limit;
+    lookup->count = lookup->trimmed ? lookup->limit : lookup->count;
+}
+
+static void add(struct lookup *lookup, const struct match *match)
+{
+    lookup->machines++;
+    lookup->fits += match->fits;
+    if (lookup->trimmed && compare_matches(match, &lookup->matches[lookup->limit - 1]) >= 0) {
+        return;
+    }
+    lookup->matches[lookup->count++] = *match;
+    if (lookup->count == 2 * lookup->limit) {
+        trim(lookup);
+    }
+}
+
+/* UINT32_MAX: the request excludes the region. */
+static uint32_t region_order(const struct catalog *catalog, const struct lookup *lookup,
+                             const char *code)
+{
+    for (uint32_t i = 0; i < lookup->region_count; i++) {
+        if (strcmp(lookup->regions[i], code) == 0) {
+            return i;
+        }
+    }
+    return lookup->any && catalog_region_open(catalog_region_find(catalog, code))
+               ? lookup->region_count
+               : UINT32_MAX;
+}
+
+/* NULL: no host has reported for the slice. */
+static const struct host_facts *host_of(const struct front *f, uint32_t slice)
+{
+    uint32_t count = 0;
+    const struct host_facts *all = hosts_all(f->config.hosts, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (all[i].slice == slice) {
+            return &all[i];
+        }
+    }
+    return NULL;
+}
+
+static void search_slice(const struct front *f, struct lookup *lookup, uint32_t slice)
+{
+    const struct catalog *catalog = f->config.catalog;
+    const struct host_facts *facts = host_of(f, slice);
+    struct catalog_slice_state state;
+    char region[FLY_REGION_SIZE] = "";
+
+    if (!catalog_slice_reachable(catalog, slice) || !catalog_slice_read(catalog, slice, &state)) {
+        return;
+    }
+    struct match match = {
+        .slice = slice, .doubtful = state.doubtful, .age_ms = (uint64_t)state.stale_ms};
+    const struct catalog_machine *m = &match.machine;
+    for (uint64_t at = 0; catalog_machine_next(catalog, slice, &at, &match.machine);) {
+        Fly__V1__Machine machine = FLY__V1__MACHINE__INIT;
+        struct host_message host;
+        if (strcmp(region, m->region) != 0) { /* the catalog groups machines by region */
+            memcpy(region, m->region, sizeof region);
+            match.region_order = region_order(catalog, lookup, region);
+        }
+        if (match.region_order == UINT32_MAX) {
+            continue;
+        }
+        machine.cores = m->cores;
+        machine.cores_free = m->cores_free;
+        machine.memory_bytes = m->memory_bytes;
+        machine.memory_free_bytes = m->memory_free_bytes;
+        machine.cordoned = m->cordoned;
+        if (facts != NULL && strcmp(facts->machine, m->name) == 0) {
+            host_facts_fill(&host, facts);
+            machine.host = &host.pb;
+            machine.programs = front_slice_runs(f, slice);
+        }
+        match.fits = placing_fits(&machine, &lookup->spec);
+        if (match.fits > 0) {
+            match.rank = placing_rank(&machine, &lookup->spec);
+            add(lookup, &match);
+        }
+    }
+}
+
+static void reply(const struct front *f, struct rpc_call *call, struct lookup *lookup)
+{
+    Fly__V1__CandidatesReply message = FLY__V1__CANDIDATES_REPLY__INIT;
+    struct row {
+        Fly__V1__Candidate pb;
+        char slice[SLICE_TEXT_SIZE];
+    } *rows = calloc(lookup->limit, sizeof *rows);
+    Fly__V1__Candidate *pointers[CANDIDATES_MAX];
+    struct slice_texts unheard;
+
+    FLY_CHECK(rows != NULL);
+    for (size_t i = 0; i < lookup->count; i++) {
+        struct match *match = &lookup->matches[i];
+        Fly__V1__Candidate *candidate = &rows[i].pb;
+        fly__v1__candidate__init(candidate);
+        slice_format(match->slice, rows[i].slice);
+        candidate->machine = match->machine.name;
+        candidate->region = match->machine.region;
+        candidate->slice = rows[i].slice;
+        candidate->cores_free = match->machine.cores_free;
+        candidate->memory_free_bytes = match->machine.memory_free_bytes;
+        candidate->fits = match->fits;
+        candidate->age_ms = match->age_ms;
+        pointers[i] = candidate;
+    }
+    front_slices_fill(f, catalog_slice_unheard, true, &unheard);
+    message.candidates = pointers;
+    message.n_candidates = lookup->count;
+    message.machines = lookup->machines;
+    message.fits = lookup->fits;
+    message.unheard = unheard.pointers;
+    message.n_unheard = unheard.count;
+    rpc_call_reply(call, &message.base);
+    free(rows);
+}
+
+void front_candidates(struct front *f, const struct front_request *in)
+{
+    struct lookup lookup = {.count = 0};
+    uint32_t slices[STREAMS_MAX];
+
+    if (!read_request(f, in, &lookup)) {
+        return;
+    }
+    lookup.matches = calloc(2 * lookup.limit, sizeof *lookup.matches);
+    FLY_CHECK(lookup.matches != NULL);
+    const uint32_t count = front_slices_from(f, 0, slices);
+    for (uint32_t i = 0; i < count; i++) {
+        search_slice(f, &lookup, slices[i]);
+    }
+    trim(&lookup);
+    reply(f, in->call, &lookup);
+    free(lookup.matches);
+}

@@ -1,0 +1,494 @@
+/*
+ * front_launch - Launch and Cancel at the edge: a call becomes a launch machine, the machine's
+ * calls go to owners, its end becomes the answer in a person's words.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "node/placement/core/together.h"
+#include "node/placement/front_named.h"
+#include "node/placement/front_quota.h"
+#include "node/placement/front_size.h"
+#include "node/placement/launch.h"
+#include "node/server/handler.h"
+#include "node/server/steps.h"
+#include "node/slice/core/base/limits.h"
+#include "node/slice/failpoint.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/time.h"
+#include "proto/model/software.h"
+#include "proto/model/workload.h"
+
+_Static_assert((int)LAUNCH_TRIES_MAX + 8 <= (int)TICKET_STEPS_MAX, "a launch's tickets are steps");
+_Static_assert((int)FRONT_LAUNCHES_MAX <= (int)TICKET_PLACES_MAX, "a launch's slot fits");
+
+static void refuse_invalid(struct rpc_call *call, const char *what, const char *hint)
+{
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
+                 "%s", what);
+}
+
+/* How many VMs a LaunchMany wants; 0: it is another method. */
+static uint32_t count_of(const struct rpc_call *call)
+{
+    return rpc_call_method(call) == &rpc_edge_launch_many
+               ? ((const Fly__V1__RunRequest *)rpc_call_request(call))->count
+               : 0;
+}
+
+void front_launch_say(struct front *f, const struct launch *l, struct refusal *r)
+{
+    const struct launch_result *result = &l->result;
+
+    switch (result->code) {
+    case OWNER_ELSEWHERE:
+        if (l->spec.name_of[0] != '\0') {
+            refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
+                        "launch the VM with another --name", "the name %s belongs to %s",
+                        l->spec.name, l->spec.name_of);
+        } else if (l->spec.bounded && l->spec.allowed == 0) {
+            front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, r);
+        } else {
+            front_no_room_say(f, l, r);
+        }
+        return;
+    case OWNER_KEY_REUSED:
+        refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,
+                    "use another key, or repeat the original launch unchanged",
+                    "this key belongs to a launch with another region, size, name or program");
+        return;
+    case OWNER_KEY_EXPIRED:
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_EXPIRED, true,
+                    "launch again with a fresh key",
+                    "this key has expired: the record of its launch is no longer kept");
+        return;
+    case OWNER_KEY_INVALID:
+        refusal_set(r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, true,
+                    "check this machine's clock",
+                    "this key has a future timestamp or belongs to an unknown slice");
+        return;
+    case OWNER_CANCELLED:
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_CANCELLED, false,
+                    "launch again with a fresh key",
+                    "this key was cancelled and can no longer launch a VM");
+        return;
+    case OWNER_VM:
+    case OWNER_HELD:
+    case OWNER_BOUND:
+    case OWNER_VM_ELSEWHERE:
+    case OWNER_DEAD:
+    case OWNER_DONE_OK:
+    case OWNER_BUSY:
+    case OWNER_NOT_FOUND:
+    case OWNER_REFUSED:
+    case OWNER_UNKNOWN:
+    default:
+        break;
+    }
+    enum fly_status status = result->status != FLY_OK ? result->status : FLY_UNAVAILABLE;
+    Fly__V1__Reason reason = status == FLY_RESOURCE_EXHAUSTED
+                                 ? FLY__V1__REASON__REASON_TABLE_FULL
+                                 : FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+    refusal_set(r, status, reason, true, "nothing was launched; try again", "%s",
+                result->text != NULL ? result->text : "the slice's owner did not decide in time");
+}
+
+void front_launch_say_unknown(const char *why, struct refusal *r)
+{
+    refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
+                "try again with the same key", "the outcome is not known: %s",
+                why != NULL ? why : "a slice owner did not respond");
+}
+
+static void reply_vm(const struct front *f, struct launch_slot *slot)
+{
+    const struct launch_result *result = &slot->launch.result;
+    const struct vm elsewhere = {.id = result->vm_id,
+                                 .state = VM_STARTED}; /* all that home knows */
+    struct ingress_place place;
+    struct vm_message vm;
+
+    front_vm_fill_place(f, &vm, result->has_vm ? &result->vm : &elsewhere, &place);
+    Fly__V1__LaunchReply reply = FLY__V1__LAUNCH_REPLY__INIT;
+    steps_put_vm(f->steps, rpc_call_trace(slot->call), result->vm_id);
+    reply.vm = &vm.pb;
+    reply.replayed = result->replayed;
+    reply.tries = result->tries;
+    rpc_call_reply(slot->call, &reply.base);
+}
+
+void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r)
+{
+    struct region_tags tags = {.count = 0};
+
+    for (uint32_t i = 0; i < slot->launch.spec.region_count; i++) {
+        region_tags_add(&tags, f->config.catalog, slot->launch.spec.regions[i].code);
+    }
+    r->tags = &tags;
+    refusal_send(slot->call, r);
+}
+
+static void launch_finish(struct front *f, struct launch_slot *slot)
+{
+    const struct launch_result *result = &slot->launch.result;
+    struct refusal r;
+
+    if (slot->together != NULL) {
+        f->parts->ended(f, slot);
+        return;
+    }
+    if (result->end == LAUNCH_OK) {
+        reply_vm(f, slot);
+    } else if (launch_kept(&slot->launch)) {
+        const Fly__V1__KeepReleaseReply reply = FLY__V1__KEEP_RELEASE_REPLY__INIT;
+        rpc_call_reply(slot->call, &reply.base);
+    } else if (result->end == LAUNCH_NOT_DONE) {
+        front_launch_say(f, &slot->launch, &r);
+        front_launch_refuse(f, slot, &r);
+    } else {
+        front_launch_say_unknown(result->text, &r);
+        refusal_send(slot->call, &r);
+    }
+    front_launch_over(f, slot);
+}
+
+void front_launch_over(struct front *f, struct launch_slot *slot)
+{
+    slot->call = NULL;
+    fly_list_drop(&slot->link);
+    fly_list_append(&f->free_launches, &slot->link); /* neighbours in time stay so in memory */
+    f->running_count--;
+    front_quota_over(slot->quota);
+}
+
+/* Makes the calls that the machine wants, and ends it when it has ended. */
+static void launch_run(struct front *f, struct launch_slot *slot, struct owner_now now)
+{
+    struct launch_call out;
+
+    while (launch_next_call(&slot->launch, &out)) {
+        if ((out.call.kind == OWNER_OPEN || out.call.kind == OWNER_HOLD) &&
+            workload_given(&out.call.workload)) { /* this owner may be the one to keep it */
+            front_env_describe(f, slot->call, out.to, &out.call);
+        }
+        bool sent = router_call(f->config.router, out.to, &out.call, front_token(slot->call),
+                                slot->call, now);
+        if (!sent && !out.off_path && slot->call != NULL) {
+            launch_not_sent(&slot->launch, out.call.ticket, now.boot_ms);
+        }
+        if (slot->call == NULL) {
+            return; /* an answer came at once and ended it */
+        }
+    }
+    if (launch_result(&slot->launch)->end != LAUNCH_RUNNING) {
+        launch_finish(f, slot);
+    } else if (launch_deadline(&slot->launch) < f->next_due_ms) {
+        f->next_due_ms = launch_deadline(&slot->launch);
+    }
+}
+
+/* The launch must end before its caller's patience does, so that the answer still arrives. */
+static int64_t launch_deadline_of(const struct rpc_call *call, struct owner_now now)
+{
+    int64_t deadline_ms = rpc_call_deadline_ms(call);
+
+    if (deadline_ms == 0) {
+        return now.boot_ms + FRONT_LAUNCH_MS;
+    }
+    int64_t left = deadline_ms - now.boot_ms;
+    int64_t margin = left / 10 < 100 ? left / 10 : 100;
+    return deadline_ms - margin;
+}
+
+/* In no list; NULL: all are taken. */
+static struct launch_slot *launch_slot_take(struct front *f)
+{
+    if (!fly_list_empty(&f->free_launches)) {
+        struct launch_slot *slot = FLY_CONTAINER(f->free_launches.next, struct launch_slot, link);
+        fly_list_drop(&slot->link);
+        return slot;
+    }
+    return f->fresh_launch < FRONT_LAUNCHES_MAX ? &f->launches[f->fresh_launch++] : NULL;
+}
+
+static void begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                  struct front_quota *quota, struct owner_now now)
+{
+    struct launch_slot *slot = launch_slot_take(f);
+
+    if (slot == NULL) {
+        front_refuse_overloaded(call, "launches");
+        front_quota_over(quota);
+        return;
+    }
+    fly_list_append(&f->running, &slot->link);
+    f->running_count++;
+    slot->call = call;
+    slot->quota = quota;
+    (void)fly_copy_string(spec->subject, sizeof spec->subject, front_user(call)->subject);
+    spec->root_tag = f->config.root_tag;
+    spec->deadline_ms = launch_deadline_of(call, now);
+    slot->together = NULL;
+    if (spec->together != 0) {
+        f->parts->begin(f, slot, spec);
+    }
+    front_launch_again(f, slot, spec, now);
+}
+
+void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                        struct owner_now now)
+{
+    if (!front_quota_holds(f, call, spec)) {
+        begin(f, call, spec, NULL, now);
+    }
+}
+
+void front_launch_again(struct front *f, struct launch_slot *slot, struct launch_spec *spec,
+                        struct owner_now now)
+{
+    if (spec->bounded && spec->count > spec->allowed) {
+        spec->count = spec->allowed;
+    }
+    if (spec->bounded && spec->allowed == 0) { /* home alone knows whether this key has a VM */
+        spec->only = LAUNCH_NOWHERE;
+        spec->region_count = 1;
+        spec->regions[0].candidate_count = 0;
+    }
+    slot->generation++;
+    const struct ticket first = {.kind = TICKET_LAUNCH,
+                                 .generation = slot->generation,
+                                 .place = (uint32_t)(slot - f->launches)};
+    launch_init(&slot->launch, spec, ticket_encode(first), fly_rng_next(&f->rng), now.boot_ms);
+    launch_run(f, slot, now);
+}
+
+static bool take_key(struct rpc_call *call, ProtobufCBinaryData key, struct launch_spec *spec)
+{
+    if (key.len == FLY_KEY_SIZE) {
+        memcpy(spec->key.bytes, key.data, FLY_KEY_SIZE);
+        if (key_valid(&spec->key)) {
+            return true;
+        }
+    }
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, false,
+                 "to create a key, send a zero byte followed by 15 random bytes",
+                 "invalid key: must be a well-formed key of %d bytes", FLY_KEY_SIZE);
+    return false;
+}
+
+static bool take_labels(struct rpc_call *call, const char *from, char out[static FLY_LABELS_SIZE])
+{
+    if (from[0] != '\0' && !labels_ok(from)) {
+        refuse_invalid(call,
+                       "labels must be unique, comma-separated, made of letters, digits and "
+                       "._=/:-, and at most 63 characters in total",
+                       "for example, --label db,prod");
+        return false;
+    }
+    return fly_copy_string(out, FLY_LABELS_SIZE, from);
+}
+
+bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
+                       struct launch_spec *spec)
+{
+    if (!front_launch_size(f, call, q, spec)) {
+        return false;
+    }
+    if (q->name[0] != '\0' && !fly_name_ok(q->name)) {
+        refuse_invalid(call, "a name must be 1 to 63 of a-z, 0-9 and -", "choose another --name");
+        return false;
+    }
+    if (!fly_copy_string(spec->arch, sizeof spec->arch, q->arch) ||
+        (q->arch[0] != '\0' && !workload_given(&spec->workload))) {
+        refuse_invalid(call, "an architecture applies only to programs and is a name such as arm64",
+                       "`flyrpc machines` shows each host's architecture");
+        return false;
+    }
+    if (q->ttl_s > WORKLOAD_TTL_MAX_S || (q->ttl_s != 0 && workload_given(&spec->workload))) {
+        refuse_invalid(call, "the TTL is at most 366 days; a program sets its TTL in the workload",
+                       "for example, --ttl 10m or --ttl 2h");
+        return false;
+    }
+    if (q->packing < FLY__V1__PACKING__PACKING_NONE ||
+        q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
+        refuse_invalid(call, "unknown placement strategy", "use --spread or --binpack");
+        return false;
+    }
+    if (!take_labels(call, q->labels, spec->labels) ||
+        !take_labels(call, q->not_with, spec->not_with)) {
+        return false;
+    }
+    if (strlen(q->labels) + strlen(q->name) > FLY_NAMED_MAX) {
+        refuse_invalid(call, "name and labels are limited to 78 characters together",
+                       "shorten the name or the labels");
+        return false;
+    }
+    if (((q->labels[0] != '\0' || q->not_with[0] != '\0') &&
+         !front_hosts_agree(f, call, SOFTWARE_LABELS)) ||
+        (q->ttl_s != 0 && !front_hosts_agree(f, call, SOFTWARE_TTL)) ||
+        (q->packing != FLY__V1__PACKING__PACKING_NONE &&
+         !front_hosts_agree(f, call, SOFTWARE_PACKING))) {
+        return false;
+    }
+    spec->ttl_s = q->ttl_s;
+    spec->packing = (enum vm_packing)q->packing;
+    spec->together = count_of(call);
+    if (spec->together != 0 && spec->packing == PACKING_NONE && workload_given(&spec->workload)) {
+        spec->packing = PACKING_SPREAD; /* copies are for the day when a host dies */
+    }
+    (void)fly_copy_string(spec->name, sizeof spec->name, q->name);
+    return take_key(call, q->key, spec) && front_launch_places(f, call, q, spec);
+}
+
+/* By chance, so that no slice gets everything, or those that the packing prefers. */
+static void choose_slices(struct front *f, const struct launch_spec *spec,
+                          struct launch_region *region)
+{
+    const struct catalog *c = f->config.catalog;
+    const uint32_t max = spec->together != 0 ? LAUNCH_CANDIDATES_MAX : 2;
+
+    region->candidate_count =
+        spec->packing == PACKING_NONE
+            ? catalog_choose(c, region->code, launch_cores(spec), launch_memory(spec), &f->rng,
+                             region->candidates, max)
+            : catalog_choose_best(c, region->code, launch_cores(spec), launch_memory(spec),
+                                  spec->packing == PACKING_BINPACK,
+                                  key_home(&spec->key, f->config.root_tag), &f->rng,
+                                  region->candidates, max);
+}
+
+/* The catalog lags behind a destroy or an uncordon that has been answered, so the other slices are
+ * asked before a region counts as full: a few for the whole launch, whose calls are bounded. */
+void front_launch_choose(struct front *f, struct launch_spec *spec)
+{
+    uint32_t left = LAUNCH_CANDIDATES_MAX;
+
+    for (uint32_t i = 0; i < spec->region_count && !launch_named(spec); i++) {
+        struct launch_region *r = &spec->regions[i];
+        choose_slices(f, spec, r);
+        const uint32_t likely = r->candidate_count;
+        r->candidate_count = catalog_add_others(
+            f->config.catalog, r->code, r->candidates, likely,
+            likely + left < LAUNCH_CANDIDATES_MAX ? likely + left : LAUNCH_CANDIDATES_MAX);
+        r->unlikely_count = r->candidate_count - likely;
+        left -= r->unlikely_count;
+    }
+}
+
+void front_launch(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__LaunchRequest *q =
+        count_of(in->call) != 0 ? ((const Fly__V1__RunRequest *)rpc_call_request(in->call))->launch
+                                : (const Fly__V1__LaunchRequest *)rpc_call_request(in->call);
+    struct launch_spec spec = {.cancel = false};
+
+    if (front_launch_read(f, in->call, q, &spec)) {
+        front_launch_choose(f, &spec);
+        front_launch_begin(f, in->call, &spec, in->now);
+    }
+}
+
+void front_cancel_key(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__CancelRequest *q = in->message;
+    struct launch_spec spec = {.cancel = true, .together = TOGETHER_MAX};
+
+    if (take_key(in->call, q->key, &spec)) {
+        front_launch_begin(f, in->call, &spec, in->now);
+    }
+}
+
+struct launch_slot *front_launch_of(struct front *f, uint64_t ticket)
+{
+    const struct ticket of = ticket_decode(ticket);
+
+    FLY_CHECK(of.place < f->fresh_launch);
+    struct launch_slot *slot = &f->launches[of.place];
+    return slot->call != NULL && slot->generation == of.generation ? slot : NULL;
+}
+
+static void pass_failpoint(const struct launch *l, const struct owner_answer *answer)
+{
+    if (l->at == LAUNCH_AT_OPEN && answer->code == OWNER_ELSEWHERE) {
+        failpoint_pass(FAILPOINT_EDGE_AFTER_OPEN);
+    } else if (l->at == LAUNCH_AT_HOLD && answer->code == OWNER_HELD) {
+        failpoint_pass(FAILPOINT_EDGE_AFTER_HOLD);
+    } else if (l->at == LAUNCH_AT_BIND && answer->code == OWNER_BOUND) {
+        failpoint_pass(FAILPOINT_EDGE_AFTER_BIND);
+    } else if (l->at == LAUNCH_AT_COMMIT && answer->code == OWNER_VM) {
+        failpoint_pass(FAILPOINT_EDGE_AFTER_COMMIT);
+    }
+}
+
+void front_launch_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)
+{
+    struct launch_slot *slot = front_launch_of(f, answer->ticket);
+
+    if (slot != NULL) {
+        rpc_call_prefetch(slot->call);
+        pass_failpoint(&slot->launch, answer);
+        launch_receive(&slot->launch, answer, now.boot_ms);
+        launch_run(f, slot, now);
+    }
+}
+
+void front_launch_not_sent(struct front *f, uint64_t ticket, struct owner_now now)
+{
+    struct launch_slot *slot = front_launch_of(f, ticket);
+
+    if (slot != NULL) {
+        launch_not_sent(&slot->launch, ticket, now.boot_ms);
+        launch_run(f, slot, now);
+    }
+}
+
+void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now)
+{
+    struct launch_slot *slot = front_launch_of(f, ticket);
+
+    if (slot != NULL) {
+        launch_lost(&slot->launch, ticket, now.boot_ms);
+        launch_run(f, slot, now);
+    }
+}
+
+void front_launch_turn(struct front *f, struct owner_now now)
+{
+    if (now.boot_ms < f->next_due_ms) {
+        return;
+    }
+    f->next_due_ms = INT64_MAX;
+    for (struct fly_list *at = f->running.next; at != &f->running;) {
+        struct launch_slot *slot = FLY_CONTAINER(at, struct launch_slot, link);
+        at = at->next;
+        if (slot->launch.result.end != LAUNCH_RUNNING) {
+            f->parts->turn(f, slot, now);
+            continue;
+        }
+        launch_tick(&slot->launch, now.boot_ms);
+        launch_run(f, slot, now);
+    }
+    struct front_quota *quota = NULL;
+    struct rpc_call *call = NULL;
+    struct launch_spec spec;
+    while ((quota = front_quota_next(f, &call, &spec)) != NULL) {
+        begin(f, call, &spec, quota, now);
+    }
+}
+
+void front_launch_abandon(struct front *f, struct owner_now now)
+{
+    front_quota_abandon(f);
+    while (!fly_list_empty(&f->running)) {
+        struct launch_slot *slot = FLY_CONTAINER(f->running.next, struct launch_slot, link);
+        if (slot->together != NULL) {
+            f->parts->abandon(f, slot);
+            continue;
+        }
+        slot->launch.spec.deadline_ms = now.boot_ms;
+        launch_tick(&slot->launch, now.boot_ms);
+        launch_finish(f, slot);
+    }
+}

@@ -1,0 +1,130 @@
+/*
+ * front_launch_regions - which regions a launch tries, in the order of its user's wish.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "node/placement/launch.h"
+#include "node/server/handler.h"
+#include "proto/base/bytes.h"
+
+enum { NEAR_MAX = 64, UNLIKELY_MAX = 4 };
+
+/* Each region once, as many as there is room for. */
+static void add(struct launch_spec *spec, const char *code)
+{
+    for (uint32_t i = 0; i < spec->region_count; i++) {
+        if (strcmp(spec->regions[i].code, code) == 0) {
+            return;
+        }
+    }
+    if (spec->region_count < REGION_LIST_MAX) {
+        (void)fly_copy_string(spec->regions[spec->region_count++].code, FLY_REGION_SIZE, code);
+    }
+}
+
+/* Regions that seem full, since the catalog lags behind a destroy: a few, for calls are bounded. */
+static void add_unlikely(const struct front *f, struct launch_spec *spec)
+{
+    const struct catalog *c = f->config.catalog;
+    const uint32_t max = spec->region_count + UNLIKELY_MAX;
+
+    for (uint32_t i = 0; i < catalog_region_count(c) && spec->region_count < max; i++) {
+        const struct catalog_region *r = catalog_region_at(c, i);
+        if (r->cores_total >= launch_cores(spec) && r->memory_total_bytes >= launch_memory(spec) &&
+            catalog_region_open(r) &&
+            (!workload_given(&spec->workload) || front_has_host(f, r->code))) {
+            add(spec, r->code);
+        }
+    }
+}
+
+/* Every region: that of the key's home first, where one call is enough, then the nearest ones. */
+static void add_any(const struct front *f, struct launch_spec *spec)
+{
+    const struct catalog *c = f->config.catalog;
+    const bool runs = workload_given(&spec->workload);
+    const uint32_t named = spec->region_count;
+    const struct catalog_region *near[NEAR_MAX];
+    const struct catalog_region *home = catalog_slice_fits(
+        c, key_home(&spec->key, f->config.root_tag), launch_cores(spec), launch_memory(spec));
+    const char *from = spec->region_count > 0     ? spec->regions[spec->region_count - 1].code
+                       : home != NULL             ? home->code
+                       : f->config.region != NULL ? f->config.region
+                                                  : "";
+
+    if (home != NULL && (!runs || front_has_host(f, home->code))) {
+        add(spec, home->code);
+    }
+    uint32_t count = catalog_near(c, from, launch_cores(spec), launch_memory(spec), near, NEAR_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!runs || front_has_host(f, near[i]->code)) {
+            add(spec, near[i]->code);
+        }
+    }
+    if (spec->region_count == named) {
+        add_unlikely(f, spec);
+    }
+    for (uint32_t i = 0; spec->region_count == 0 && i < catalog_region_count(c); i++) {
+        if (catalog_region_at(c, i)->machines > 0) { /* full as it seems; the key may have its VM */
+            add(spec, catalog_region_at(c, i)->code);
+        }
+    }
+}
+
+static void refuse(struct rpc_call *call, const char *what)
+{
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                 "--region SIN,NRT,any", "%s", what);
+}
+
+/* Behind what was asked so far; the digest of the key is over it. */
+static void note(struct launch_spec *spec, const char *word)
+{
+    (void)fly_append_string(spec->asked, sizeof spec->asked, spec->asked[0] != '\0' ? "," : "");
+    (void)fly_append_string(spec->asked, sizeof spec->asked, word);
+}
+
+bool front_launch_regions(struct front *f, struct rpc_call *call, const char *list,
+                          struct launch_spec *spec)
+{
+    const struct gate_peer *user = front_user(call);
+    char word[REGION_WORD_SIZE];
+    uint32_t words = 0;
+
+    for (const char *at = list; word_list_next(&at, word); words++) {
+        const struct catalog_region *region = catalog_region_find(f->config.catalog, word);
+        if (words == REGION_LIST_MAX) {
+            refuse(call, "a launch can list at most 8 regions");
+            return false;
+        }
+        if (region == NULL && region_is_any(word)) {
+            spec->any = true;
+            note(spec, "any");
+            continue;
+        }
+        if (region == NULL && (region = front_region(f, call, word)) == NULL) {
+            return false;
+        }
+        if (spec->any) {
+            refuse(call, "`any` must come last in the list of regions");
+            return false;
+        }
+        if (!front_may_be_in(call, user, region->code)) {
+            return false;
+        }
+        add(spec, region->code);
+        note(spec, region->code);
+    }
+    if (spec->any && user->region[0] != '\0') {
+        add(spec, user->region);
+        spec->any = false;
+    } else if (spec->any) {
+        add_any(f, spec);
+    }
+    if (spec->region_count == 0) {
+        refuse(call, "no region has machines");
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,205 @@
+/*
+ * front_named - launches that name their candidate machines.
+ *
+ * Each candidate becomes one entry of the launch's region list, so the launch state machine tries
+ * the candidates in turn under its usual rules: one key creates one VM. The candidates are not part
+ * of the key's digest, because a client that retries may have looked up fresh candidates.
+ */
+#include "node/placement/front_named.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/placement/launch.h"
+#include "proto/model/software.h"
+
+static bool refuse(struct rpc_call *call, const char *message)
+{
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                 "`flyrpc candidates` lists machines with capacity", "%s", message);
+    return false;
+}
+
+static bool check_request(struct rpc_call *call, const Fly__V1__LaunchRequest *q)
+{
+    if (q->n_candidates > REGION_LIST_MAX) {
+        return refuse(call, "a launch can name at most 8 candidates");
+    }
+    if (q->packing != FLY__V1__PACKING__PACKING_NONE) {
+        return refuse(call, "candidates are tried in order: omit the placement strategy");
+    }
+    for (size_t i = 0; i < q->n_candidates; i++) {
+        if (q->candidates[i][0] == '\0' || strlen(q->candidates[i]) >= FLY_NAME_SIZE) {
+            return refuse(call, "a candidate must be a machine name of 1 to 63 characters");
+        }
+    }
+    return true;
+}
+
+/* False: refused here. */
+static bool check_region(struct rpc_call *call, const struct launch_spec *spec,
+                         const struct catalog_machine *machine)
+{
+    char message[REFUSAL_TEXT_SIZE];
+    bool listed = spec->any;
+
+    for (uint32_t i = 0; i < spec->region_count; i++) {
+        listed = listed || strcmp(spec->regions[i].code, machine->region) == 0;
+    }
+    (void)snprintf(message, sizeof message, "candidate %s is in region %s, not in %.128s",
+                   machine->name, machine->region, spec->asked);
+    return front_may_be_in(call, front_user(call), machine->region) &&
+           (listed || refuse(call, message));
+}
+
+/* Replaces the spec's regions. False: refused here. */
+static bool take_candidates(const struct front *f, struct rpc_call *call,
+                            const Fly__V1__LaunchRequest *q, struct launch_spec *spec)
+{
+    struct launch_region named[REGION_LIST_MAX] = {0};
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < q->n_candidates; i++) {
+        struct catalog_machine machine;
+        const uint32_t slice =
+            catalog_machine_lookup(f->config.catalog, q->candidates[i], &machine);
+        if (slice == 0) { /* The launch only asks whether the key already has a VM. */
+            named[0] = (struct launch_region){.candidate_count = 0};
+            memcpy(named[0].code, spec->regions[0].code, sizeof named[0].code);
+            (void)fly_copy_string(named[0].machine, sizeof named[0].machine, q->candidates[i]);
+            count = 1;
+            break;
+        }
+        if (!check_region(call, spec, &machine)) {
+            return false;
+        }
+        struct launch_region *entry = &named[count++];
+        memcpy(entry->code, machine.region, sizeof entry->code);
+        memcpy(entry->machine, machine.name, sizeof entry->machine);
+        entry->candidates[entry->candidate_count++] = slice;
+    }
+    memcpy(spec->regions, named, sizeof named);
+    spec->region_count = count;
+    spec->any = false;
+    spec->packing = PACKING_NONE;
+    return true;
+}
+
+bool front_launch_places(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
+                         struct launch_spec *spec)
+{
+    if (q->n_candidates == 0) {
+        return front_launch_regions(f, call, q->region, spec);
+    }
+    return check_request(call, q) && front_hosts_agree(f, call, SOFTWARE_CANDIDATES) &&
+           front_launch_regions(f, call, q->region[0] != '\0' ? q->region : "any", spec) &&
+           take_candidates(f, call, q, spec);
+}
+
+/* --- refusals --- */
+
+/* A refusal has the status of its most promising candidate, which is the lowest value. */
+enum prospect { PROSPECT_UNREACHABLE, PROSPECT_FULL, PROSPECT_CORDONED, PROSPECT_NEVER };
+
+struct obstacle {
+    enum prospect prospect;
+    const char *text; /* follows the machine's name */
+};
+
+static struct obstacle host_obstacle(const struct launch_full *full)
+{
+    switch (full->lack) {
+    case HOST_LACKS_ARCH:
+        return (struct obstacle){PROSPECT_NEVER, "has another architecture"};
+    case HOST_LACKS_PROGRAM:
+        return (struct obstacle){PROSPECT_NEVER, "lacks the program"};
+    case HOST_LACKS_ACCESS:
+        return (struct obstacle){PROSPECT_NEVER, "does not allow the host access"};
+    case HOST_LACKS_VOLUME:
+        return (struct obstacle){PROSPECT_NEVER, "has the volume in use"};
+    case HOST_LACKS_MEMORY:
+    case HOST_LACKS_NOTHING:
+        break;
+    }
+    return (struct obstacle){PROSPECT_FULL, full->disk_short ? "has too little free disk"
+                                            : full->apart    ? "is excluded by --not-with"
+                                                             : "is full"};
+}
+
+static struct obstacle obstacle_of(const struct front *f, const struct launch *l, uint32_t index)
+{
+    const struct launch_spec *spec = &l->spec;
+    const struct launch_region *entry = &spec->regions[index];
+    const uint32_t slice = entry->candidates[0];
+    uint32_t host_count = 0;
+    const struct host_facts *hosts = hosts_all(f->config.hosts, &host_count);
+    struct catalog_machine machine;
+
+    if (catalog_machine_lookup(f->config.catalog, entry->machine, &machine) == 0) {
+        return (struct obstacle){PROSPECT_NEVER, "was removed"};
+    }
+    if (machine.cores < cores_rounded_up(RESERVED(spec).millicores) ||
+        machine.memory_bytes < launch_memory(spec)) {
+        return (struct obstacle){PROSPECT_NEVER, "is too small"};
+    }
+    if (spec->only != 0 && spec->only != slice) {
+        return (struct obstacle){PROSPECT_NEVER, "does not have the volume"};
+    }
+    if (l->result.full[index].silent != 0) {
+        return (struct obstacle){PROSPECT_UNREACHABLE, "is unreachable"};
+    }
+    if (workload_given(&spec->workload) &&
+        (!front_slice_runs(f, slice) ||
+         host_facts_find(hosts, host_count, slice, entry->machine) == NULL)) {
+        return (struct obstacle){PROSPECT_NEVER, "runs no programs"};
+    }
+    return machine.cordoned ? (struct obstacle){PROSPECT_CORDONED, "is cordoned"}
+                            : host_obstacle(&l->result.full[index]);
+}
+
+static void explain_unknown(const struct front *f, const char *machine, struct refusal *r)
+{
+    struct slice_texts unheard;
+
+    front_slices_fill(f, catalog_slice_unheard, true, &unheard);
+    if (unheard.count > 0) {
+        refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "try again; `flyrpc slice list` shows why",
+                    "unknown machine '%s': this edge has not heard from slice %s", machine,
+                    unheard.texts[0]);
+    } else {
+        refusal_set(r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                    "`flyrpc candidates` lists machines with capacity", "unknown machine '%s'",
+                    machine);
+    }
+}
+
+void front_named_explain(const struct front *f, const struct launch *l, struct refusal *r)
+{
+    static const struct {
+        enum fly_status status;
+        Fly__V1__Reason reason;
+    } codes[] = {
+        [PROSPECT_UNREACHABLE] = {FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE},
+        [PROSPECT_FULL] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL},
+        [PROSPECT_CORDONED] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED},
+        [PROSPECT_NEVER] = {FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE},
+    };
+    enum prospect best = PROSPECT_NEVER;
+    char list[REFUSAL_TEXT_SIZE] = "";
+
+    if (l->spec.regions[0].candidate_count == 0) {
+        explain_unknown(f, l->spec.regions[0].machine, r);
+        return;
+    }
+    for (uint32_t i = 0; i < l->spec.region_count; i++) {
+        const struct obstacle obstacle = obstacle_of(f, l, i);
+        const size_t used = strlen(list);
+        best = obstacle.prospect < best ? obstacle.prospect : best;
+        (void)snprintf(list + used, sizeof list - used, "%s%s %s", i > 0 ? ", " : "",
+                       l->spec.regions[i].machine, obstacle.text);
+    }
+    refusal_set(r, codes[best].status, codes[best].reason, best != PROSPECT_NEVER,
+                "look up fresh candidates, or launch without candidates",
+                "no candidate accepted the VM: %s", list);
+}

@@ -1,0 +1,29 @@
+/*
+ * front_quota - launches of those who have a quota wait until it is known what they have.
+ *
+ *   launches wait ▸ all owners count ▸ as many go on as fit ▸ they end ▸ owners count again …
+ *
+ * Owners count only while none of that user's launches is under way at this edge, so nothing is
+ * missed and nothing counted twice. One that does not fit still asks its key's home: the key may
+ * have its VM already. Edges do not tell each other what they let through (docs/decisions/0026).
+ */
+#ifndef FLY_NODE_PLACEMENT_FRONT_QUOTA_H
+#define FLY_NODE_PLACEMENT_FRONT_QUOTA_H
+
+#include "node/server/handler.h"
+
+/* True: the call waits here, or was refused. */
+bool front_quota_holds(struct front *f, struct rpc_call *call, const struct launch_spec *spec);
+/* A launch that waited, with what it is allowed; NULL: there is none now. */
+struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
+                                     struct launch_spec *spec);
+/* One of those has ended. NULL is fine. */
+void front_quota_over(struct front_quota *q);
+/* Why it was allowed no more. */
+void front_quota_say(const struct front_quota *q, struct refusal *r);
+/* Turns away all that wait. */
+void front_quota_abandon(struct front *f);
+/* No owner is being asked any more. */
+void front_quota_destroy(struct front *f);
+
+#endif

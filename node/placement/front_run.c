@@ -1,0 +1,213 @@
+/*
+ * front_run - Run and Want at the edge: a launch with something that runs, and what is wanted of it
+ * later.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/placement/core/place.h"
+#include "node/placement/launch.h"
+#include "node/server/front_round.h"
+#include "node/server/handler.h"
+#include "node/storage/storage.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/model/app_volumes.h"
+#include "proto/model/failover.h"
+#include "proto/model/mounts.h"
+#include "proto/model/software.h"
+#include "proto/model/workload.h"
+
+bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
+                    struct front_needs *needs)
+{
+    static _Alignas(16) uint8_t memory[WORKLOAD_ARENA_SIZE]; /* the loop's thread only */
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+    const Fly__V1__Workload *workload = NULL;
+    struct fly_error error;
+
+    if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK &&
+        app_volumes_check(workload, &error) == FLY_OK) {
+        needs->scopes = TOKEN_SCOPE_RUN | (workload_is_demo(workload) ? TOKEN_SCOPE_LAUNCH : 0);
+        bool env = workload->env_commitment.len > 0 || workload->n_env > 0; /* of an old edge */
+        bool more = workload->image != NULL || workload->n_volumes > 0 || workload->n_links > 0 ||
+                    workload->open;
+        bool modes = false;
+        for (size_t i = 0; i < workload->n_volumes; i++) {
+            modes = modes || workload->volumes[i]->read_only || workload->volumes[i]->shared;
+        }
+        bool links = workload->n_links > WORKLOAD_OLD_LINKS_MAX;
+        for (size_t i = 0; i < workload->n_links; i++) {
+            links = links || workload->links[i]->port == 0;
+        }
+        bool stops = workload->stop_timeout_ms != 0 || workload->stop_signal != 0;
+        needs->software = workload->sleep_ms != 0            ? SOFTWARE_SLEEP
+                          : workload->check != NULL          ? SOFTWARE_HEALTH_SETTINGS
+                          : links                            ? SOFTWARE_PRIVATE_NETWORK
+                          : stops                            ? SOFTWARE_GRACEFUL_STOP
+                          : modes                            ? SOFTWARE_VOLUME_MODES
+                          : workload->release != NULL        ? SOFTWARE_RELEASES
+                          : more                             ? SOFTWARE_IMAGES
+                          : env || workload->disk_bytes != 0 ? SOFTWARE_DISKS
+                          : workload->folder.len > 0         ? SOFTWARE_FOLDERS
+                                                             : SOFTWARE_RUNS;
+        needs->software = workload->unpublished ? SOFTWARE_PORTS : needs->software;
+        needs->software = workload->container != NULL ? SOFTWARE_CONTAINERS : needs->software;
+        needs->software = mounts_are_new(workload) ? SOFTWARE_MOUNTS : needs->software;
+        needs->workload = workload;
+        needs->image = workload->image != NULL;
+        needs->program =
+            workload->n_command > 0 && workload->image == NULL ? workload->command[0] : NULL;
+        return true;
+    }
+    front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
+                    error.text);
+    return false;
+}
+
+/* --- with volumes --- */
+
+/* Of the regions only the first that has them is left, with their host. False: `error` says what
+ * the first one lacks. */
+static bool place_by_volumes(struct launch_spec *spec, const Fly__V1__Workload *workload,
+                             const Fly__V1__VolumesReply *told, struct fly_error *error)
+{
+    const size_t count = spec->region_count + (spec->any ? told->n_volumes : 0);
+    struct fly_error later;
+
+    for (size_t i = 0; i < count; i++) {
+        const char *code = i < spec->region_count ? spec->regions[i].code
+                                                  : told->volumes[i - spec->region_count]->region;
+        if (volumes_place(workload, code, told, &spec->only, i == 0 ? error : &later) != FLY_OK) {
+            continue;
+        }
+        if (spec->only != 0 && !launch_named(spec)) {
+            struct launch_region region = {.candidates = {spec->only}, .candidate_count = 1};
+            (void)fly_copy_string(region.code, sizeof region.code, code);
+            spec->regions[0] = region;
+            spec->region_count = 1;
+        }
+        return true;
+    }
+    return false;
+}
+
+/* The hosts have told which volumes the user has, and the launch goes where they are. The call is
+ * read again: nothing else was kept of it. Two launches at the same moment may make one of a new
+ * name on two hosts; later ones go to one of these. */
+static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
+                       void *user)
+{
+    struct launch_spec *spec = user;
+    struct front_needs needs;
+    struct fly_bytes workload;
+    struct fly_error error = {0};
+
+    if (call == NULL || !front_env_take_out(f, call, &workload) ||
+        !front_workload(call, workload, &spec->workload, &needs)) {
+        free(spec);
+        return;
+    }
+    if (place_by_volumes(spec, needs.workload, (const Fly__V1__VolumesReply *)all, &error)) {
+        if (spec->only == 0) {
+            front_hosts_choose(f, spec, needs.program);
+        }
+        front_launch_begin(f, call, spec, host_now());
+    } else {
+        front_volumes_refuse(call, &error);
+    }
+    free(spec);
+}
+
+static void *copy_spec(const struct launch_spec *spec)
+{
+    struct launch_spec *copy = malloc(sizeof *copy);
+
+    FLY_CHECK(copy != NULL);
+    *copy = *spec;
+    return copy;
+}
+
+/* False: refused here. */
+static bool failover_agrees(const struct front *f, struct rpc_call *call,
+                            const struct launch_spec *spec, const Fly__V1__Workload *workload)
+{
+    if (failover_seconds(spec->labels) == 0) {
+        return true;
+    }
+    if (workload->n_volumes > 0) {
+        rpc_call_turn_away(
+            call, FLY_INVALID_ARGUMENT,
+            "an app with a volume has no failover, because a volume stays on its host",
+            (struct fly_bytes){.size = 0});
+        return false;
+    }
+    return front_hosts_agree(f, call, SOFTWARE_FAILOVER);
+}
+
+bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                    struct front_needs *needs, struct owner_now now)
+{
+    const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(call);
+    static const Fly__V1__LaunchRequest nothing = FLY__V1__LAUNCH_REQUEST__INIT;
+    struct fly_bytes workload;
+
+    return front_env_take_out(f, call, &workload) &&
+           front_workload(call, workload, &spec->workload, needs) &&
+           front_scope(f, call, front_user(call), needs->scopes, now) &&
+           front_launch_read(f, call, q->launch != NULL ? q->launch : &nothing, spec) &&
+           failover_agrees(f, call, spec, needs->workload) &&
+           front_hosts_agree(f, call,
+                             spec->arch[0] != '\0' && needs->software < SOFTWARE_ARCH
+                                 ? SOFTWARE_ARCH
+                                 : needs->software);
+}
+
+/* Who else has the name; NULL: the user may take it. An edge without a proxy must refuse the name
+ * too, or the VM would inherit it at the other edges. Such an edge admits releases: `deploy` checks
+ * the name first, and may have stopped the app's only replica since. */
+static const char *name_owner(const struct front *f, const char *name, const char *subject,
+                              const Fly__V1__Workload *workload)
+{
+    if (workload->port == 0) {
+        return NULL;
+    }
+    const char *other = ingress_other(f->config.ingress, name, subject);
+    const struct named_vm *holder = names_holder(f->config.names, name);
+
+    if (other == NULL && workload->release == NULL && holder != NULL && holder->port != 0 &&
+        holder->subject[0] != '\0' && strcmp(holder->subject, subject) != 0) {
+        return holder->subject;
+    }
+    return other;
+}
+
+void front_run(struct front *f, const struct front_request *in)
+{
+    struct launch_spec spec = {.cancel = false};
+    struct front_needs needs;
+
+    if (front_run_read(f, in->call, &spec, &needs, in->now)) {
+        const char *other = name_owner(f, spec.name, in->user->subject, needs.workload);
+        if (other != NULL) { /* home alone knows whether this key has a VM */
+            (void)fly_copy_string(spec.name_of, sizeof spec.name_of, other);
+            spec.only = LAUNCH_NOWHERE;
+            spec.region_count = 1;
+            front_launch_begin(f, in->call, &spec, in->now);
+            return;
+        }
+        spec.image = needs.image;
+        if (needs.workload->n_volumes > 0 && spec.together > 1) {
+            rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
+                               "a volume attaches to one VM: launch VMs with volumes one at a time",
+                               (struct fly_bytes){.size = 0});
+            return;
+        }
+        if (needs.workload->n_volumes > 0) {
+            front_volumes_of(f, in->call, in->user->subject, on_volumes, copy_spec(&spec));
+            return;
+        }
+        front_hosts_choose(f, &spec, needs.program);
+        front_launch_begin(f, in->call, &spec, in->now);
+    }
+}

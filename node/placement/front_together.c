@@ -1,0 +1,272 @@
+/*
+ * front_together - LaunchMany and Cancel at the edge: one launch after the other in the slot of the
+ * call, as together.h says, and one answer.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "node/placement/core/together.h"
+#include "node/placement/launch.h"
+#include "node/server/handler.h"
+#include "node/server/steps.h"
+#include "proto/base/check.h"
+#include "proto/model/software.h"
+
+struct together_run {
+    struct together t;
+    struct launch_spec spec; /* of the first part */
+    bool in_one;             /* an owner may make several with one entry */
+    bool choose;             /* other slices before the next part */
+    uint32_t chosen_at;      /* `made` when the present ones were chosen */
+    bool replayed;
+    uint32_t tries;
+    struct refusal why; /* the part that got no VM */
+    uint32_t undo_left; /* answers that are still to come */
+    bool undo_sure;
+    struct vm vms[];
+};
+
+void front_launch_many(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__RunRequest *q = in->message;
+
+    if (q->count < 1 || q->count > TOGETHER_MAX || q->launch == NULL) {
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     "use --count 1 to 1000", "invalid VM count: must be 1 to %d", TOGETHER_MAX);
+    } else if (q->workload.len > 0) {
+        front_run(f, in);
+    } else if (front_scope(f, in->call, in->user, TOKEN_SCOPE_LAUNCH, in->now)) {
+        front_launch(f, in);
+    }
+}
+
+static void begin(struct front *f, struct launch_slot *slot, struct launch_spec *spec)
+{
+    struct together_run *run = calloc(1, sizeof *run + spec->together * sizeof run->vms[0]);
+
+    FLY_CHECK(run != NULL);
+    if (spec->cancel) {
+        together_init_cancel(&run->t);
+    } else {
+        together_init(&run->t, spec->together,
+                      ((const Fly__V1__RunRequest *)rpc_call_request(slot->call))->partial != 0);
+    }
+    run->in_one = spec->packing != PACKING_SPREAD && !workload_given(&spec->workload) &&
+                  front_older_than(f, SOFTWARE_TOGETHER) == NULL;
+    spec->count = run->in_one ? spec->together : 0;
+    run->spec = *spec;
+    run->replayed = true;
+    slot->together = run;
+}
+
+/* Another candidate is the first for each VM, so that they spread over the slices. */
+static void turn_candidates(struct launch_spec *spec, uint32_t by)
+{
+    for (uint32_t i = 0; i < spec->region_count; i++) {
+        struct launch_region *region = &spec->regions[i];
+        const struct launch_region old = *region;
+        const uint32_t likely = old.candidate_count - old.unlikely_count;
+        for (uint32_t k = 0; k < likely; k++) {
+            region->candidates[k] = old.candidates[(k + by) % likely];
+        }
+    }
+}
+
+static void launch_part(struct front *f, struct launch_slot *slot, struct owner_now now)
+{
+    struct together_run *run = slot->together;
+
+    if (run->choose) {
+        front_launch_choose(f, &run->spec);
+        run->chosen_at = run->t.made;
+        run->choose = false;
+    }
+    struct launch_spec spec = run->spec;
+
+    spec.key = key_next(&spec.key, (int32_t)run->t.made);
+    spec.cancel = run->t.step == TOGETHER_CANCEL;
+    spec.count = run->in_one ? run->t.wanted - run->t.made : 0;
+    if (spec.packing == PACKING_SPREAD) {
+        turn_candidates(&spec, run->t.made);
+    }
+    front_launch_again(f, slot, &spec, now);
+}
+
+static void undo(struct front *f, struct launch_slot *slot, struct owner_now now)
+{
+    struct together_run *run = slot->together;
+    const struct ticket ticket = {.kind = TICKET_UNDO,
+                                  .generation = slot->generation,
+                                  .place = (uint32_t)(slot - f->launches)};
+    struct owner_call destroy = {.kind = OWNER_DESTROY, .ticket = ticket_encode(ticket)};
+
+    run->undo_left = run->t.made + 1; /* and the end of this function */
+    run->undo_sure = true;
+    memcpy(destroy.subject, run->spec.subject, sizeof destroy.subject);
+    for (uint32_t i = 0; i < run->t.made; i++) {
+        destroy.vm = run->vms[i].id;
+        destroy.key = key_next(&run->spec.key, (int32_t)i);
+        if (!router_call(f->config.router, vmid_tag(destroy.vm), &destroy, front_token(slot->call),
+                         slot->call, now)) {
+            front_together_undone(f, destroy.ticket, false);
+        }
+    }
+    front_together_undone(f, destroy.ticket, true);
+}
+
+static void reply(const struct front *f, struct launch_slot *slot)
+{
+    const struct together_run *run = slot->together;
+    const size_t count = run->t.made > 0 ? run->t.made : 1;
+    Fly__V1__LaunchManyReply launched = FLY__V1__LAUNCH_MANY_REPLY__INIT;
+    Fly__V1__CancelReply cancelled = FLY__V1__CANCEL_REPLY__INIT;
+    struct vm_message *vms = calloc(count, sizeof *vms);
+    struct ingress_place *places = calloc(count, sizeof *places);
+    Fly__V1__Vm **pointers = calloc(count, sizeof(Fly__V1__Vm *));
+
+    FLY_CHECK(vms != NULL && places != NULL && pointers != NULL);
+    for (uint32_t i = 0; i < run->t.made; i++) {
+        front_vm_fill_place(f, &vms[i], &run->vms[i], &places[i]);
+        pointers[i] = &vms[i].pb;
+        steps_put_vm(f->steps, rpc_call_trace(slot->call), run->vms[i].id);
+    }
+    launched.vms = pointers;
+    launched.n_vms = run->t.made;
+    launched.replayed = run->replayed;
+    launched.tries = run->tries;
+    if (run->t.made < run->t.wanted) {
+        launched.lack = (char *)run->why.message;
+    }
+    if (run->t.made > 0) {
+        cancelled.launched = true;
+        cancelled.vm = pointers[0];
+        cancelled.others = pointers + 1;
+        cancelled.n_others = run->t.made - 1;
+    }
+    rpc_call_reply(slot->call, run->t.cancel ? &cancelled.base : &launched.base);
+    free(vms);
+    free(places);
+    free(pointers);
+}
+
+/* All or none, and some had room. */
+static void say_how_many(struct together_run *run)
+{
+    char why[REFUSAL_TEXT_SIZE];
+
+    memcpy(why, run->why.message, sizeof why);
+    (void)snprintf(run->why.message, sizeof run->why.message, "only %u of %u VMs fit: %s",
+                   run->t.made, run->t.wanted, why);
+    (void)snprintf(run->why.hint, sizeof run->why.hint,
+                   "request fewer VMs, or launch as many as fit with --partial");
+}
+
+static void answer(struct front *f, struct launch_slot *slot)
+{
+    struct together_run *run = slot->together;
+    struct refusal r;
+
+    if (run->t.end == LAUNCH_OK) {
+        reply(f, slot);
+    } else if (run->t.end == LAUNCH_NOT_DONE) {
+        if (run->t.made > 0 && run->why.reason != FLY__V1__REASON__REASON_KEY_CANCELLED &&
+            run->why.reason != FLY__V1__REASON__REASON_FOLDER_MISSING) {
+            say_how_many(run);
+            run->why.settled = true; /* with those VMs went the key */
+        }
+        front_launch_refuse(f, slot, &run->why);
+    } else {
+        front_launch_say_unknown(slot->launch.result.text, &r);
+        refusal_send(slot->call, &r);
+    }
+    slot->together = NULL;
+    free(run);
+    front_launch_over(f, slot);
+}
+
+static void keep_vms(struct together_run *run, const struct launch_result *result)
+{
+    struct vm *to = &run->vms[run->t.made];
+
+    if (!result->has_vm) { /* all that home knows */
+        *to = (struct vm){.id = result->vm_id, .state = VM_STARTED};
+        return;
+    }
+    to[0] = result->vm;
+    for (uint32_t i = 0; i < result->more; i++) {
+        to[1 + i] = result->others[i];
+    }
+}
+
+static void ended(struct front *f, struct launch_slot *slot)
+{
+    struct together_run *run = slot->together;
+    const struct launch_result *result = &slot->launch.result;
+    bool launching = run->t.step == TOGETHER_LAUNCH;
+
+    bool runs = workload_given(&run->spec.workload);
+
+    run->tries += result->tries;
+    if (launching && result->end == LAUNCH_NOT_DONE && result->code == OWNER_ELSEWHERE && !runs &&
+        run->chosen_at != run->t.made) { /* the VMs before may have filled these slices */
+        run->choose = true;
+        f->next_due_ms = 0;
+        return;
+    }
+    if (result->end == LAUNCH_OK &&
+        (result->code == OWNER_VM || result->code == OWNER_VM_ELSEWHERE)) {
+        FLY_CHECK(run->t.made + 1 + result->more <= run->t.wanted);
+        keep_vms(run, result);
+        run->replayed = run->replayed && result->replayed;
+        if (run->spec.allowed > 0 && !result->replayed) {
+            run->spec.allowed -= 1 + result->more;
+        }
+        run->choose = !runs && !run->t.cancel && run->spec.packing != PACKING_SPREAD;
+    } else if ((launching || run->t.made == 0) && result->end == LAUNCH_NOT_DONE) {
+        front_launch_say(f, &slot->launch, &run->why);
+    }
+    together_launched(&run->t, result);
+    if (run->t.step == TOGETHER_END) {
+        answer(f, slot);
+    } else {
+        f->next_due_ms = 0; /* not from within: owners may answer at once, a thousand times */
+    }
+}
+
+static void turn(struct front *f, struct launch_slot *slot, struct owner_now now)
+{
+    struct together_run *run = slot->together;
+
+    if (run->t.step != TOGETHER_UNDO) {
+        launch_part(f, slot, now);
+    } else if (run->undo_left == 0) {
+        undo(f, slot, now);
+    }
+}
+
+void front_together_undone(struct front *f, uint64_t ticket, bool sure)
+{
+    struct launch_slot *slot = front_launch_of(f, ticket);
+    struct together_run *run = slot != NULL ? slot->together : NULL;
+
+    if (run == NULL || run->t.step != TOGETHER_UNDO) {
+        return;
+    }
+    run->undo_sure = run->undo_sure && sure;
+    if (--run->undo_left == 0) {
+        together_undone(&run->t, run->undo_sure);
+        answer(f, slot);
+    }
+}
+
+static void abandon(struct front *f, struct launch_slot *slot)
+{
+    slot->launch.result.text = "the node is stopping";
+    slot->together->t.end = LAUNCH_UNKNOWN;
+    answer(f, slot);
+}
+
+const struct launch_parts front_together_parts = {
+    .begin = begin, .ended = ended, .turn = turn, .abandon = abandon};

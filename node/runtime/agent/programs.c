@@ -1,0 +1,195 @@
+/*
+ * programs - where the programs are that an agent needs, and whether the host has those that users
+ * want to run.
+ */
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "node/runtime/agent/agent_parts.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/model/workload.h"
+
+bool agent_find_program(const char *name, char out[static PATH_MAX])
+{
+    static const char *const places[] = {"", "../libexec/flylight/"};
+    char self[PATH_MAX];
+    char path[PATH_MAX + 64];
+    ssize_t size = readlink("/proc/self/exe", self, sizeof self - 1);
+
+    self[size > 0 ? size : 0] = '\0';
+    const char *end = strrchr(self, '/');
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(places) && end != NULL; i++) {
+        (void)snprintf(path, sizeof path, "%.*s/%s%s", (int)(end - self), self, places[i], name);
+        if (access(path, X_OK) == 0 && fly_copy_string(out, PATH_MAX, path)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool can_run(const char *path)
+{
+    return access(path, X_OK) == 0;
+}
+
+/* Of the host, VMs see /usr, and not where links lead out of it. */
+static bool vm_can_run(const char *path)
+{
+    char real[PATH_MAX];
+
+    return realpath(path, real) != NULL && strncmp(real, "/usr/", 5) == 0 && can_run(real);
+}
+
+static bool in_path(const char *program, bool (*suits)(const char *path))
+{
+    static const char standard[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+    char path[PATH_MAX];
+
+    for (const char *at = standard; at[0] != '\0';) { /* as flykeeper looks for it */
+        size_t size = strcspn(at, ":");
+        (void)snprintf(path, sizeof path, "%.*s/%s", (int)size, at, program);
+        if (suits(path)) {
+            return true;
+        }
+        at += size + (at[size] == ':');
+    }
+    return false;
+}
+
+const char *agent_missing(const char *runtime)
+{
+    if (geteuid() != 0) {
+        if (access(AGENT_SOCKET, W_OK) != 0) {
+            return "programs in VMs need root: start flynode with sudo, or run flyagent too (sudo "
+                   "systemctl restart flyagent flynode)";
+        }
+        return runtime == NULL ? NULL
+                               : "`flynode run --runtime` applies only as root: set the runtime on "
+                                 "flyagent instead (sudo systemctl edit flyagent)";
+    }
+    if (runtime != NULL) {
+        return access(runtime, X_OK) == 0 ? NULL
+                                          : "the configured runtime does not point to an "
+                                            "executable (`flynode run --runtime`)";
+    }
+    return in_path("crun", can_run) ? NULL : "crun is missing: apt install crun slirp4netns";
+}
+
+/* --- what users want to run --- */
+
+/* Whether VMs find it; what is not the host's counts as there. */
+static bool is_there(const char *program)
+{
+    static const char *const of_host[] = {"/usr/", "/bin/", "/sbin/"};
+
+    if (strchr(program, '/') == NULL) {
+        return in_path(program, vm_can_run);
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(of_host); i++) {
+        if (strncmp(program, of_host[i], strlen(of_host[i])) == 0) {
+            return vm_can_run(program);
+        }
+    }
+    return true;
+}
+
+/* The next word of a line; "": there is none. */
+static const char *take_word(const char *at, char out[static NAME_MAX + 1])
+{
+    at += strspn(at, " \t");
+    size_t size = strcspn(at, " \t\r\n");
+
+    (void)snprintf(out, NAME_MAX + 1, "%.*s", (int)size, at);
+    return at + size;
+}
+
+/* The beginning of a file in a user's folder, and of nothing outside; "" if there is none. */
+static void read_line(struct agent *a, ProtobufCBinaryData folder, const char *path,
+                      char out[static NAME_MAX + 1])
+{
+    struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK,
+                           .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
+    char name[2 * FLY_WORKLOAD_SIZE + 1];
+
+    fly_hex_encode(folder.data, folder.len, name);
+    int dir = openat(a->folders.dir.fd, name, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int fd = dir >= 0 ? (int)syscall(SYS_openat2, dir, path, &how, sizeof how) : -1;
+    ssize_t size = fd >= 0 ? read(fd, out, NAME_MAX) : 0;
+    out[size > 0 ? size : 0] = '\0';
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (dir >= 0) {
+        (void)close(dir);
+    }
+}
+
+/* What runs a script of the folder: of "#!/usr/bin/env node" that is node. False: it is none. */
+static bool read_interpreter(struct agent *a, const Fly__V1__Workload *w,
+                             char out[static NAME_MAX + 1])
+{
+    static const char app[] = "/app/";
+    const char *script = w->command[0];
+    char line[NAME_MAX + 1];
+
+    script += strncmp(script, app, sizeof app - 1) == 0 ? sizeof app - 1 : 0;
+    if (w->folder.len != FLY_WORKLOAD_SIZE || strchr(w->command[0], '/') == NULL) {
+        return false;
+    }
+    read_line(a, w->folder, script, line);
+    if (strncmp(line, "#!", 2) != 0) {
+        return false;
+    }
+    const char *at = take_word(line + 2, out);
+    while (strcmp(out, "/usr/bin/env") == 0 || out[0] == '-' || strchr(out, '=') != NULL) {
+        at = take_word(at, out);
+    }
+    return out[0] != '\0';
+}
+
+enum fly_status programs_check(struct agent *a, struct fly_bytes description,
+                               struct fly_error *error)
+{
+    uint8_t memory[WORKLOAD_ARENA_SIZE] __attribute__((aligned(16)));
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+    const Fly__V1__Workload *w = NULL;
+    char interpreter[NAME_MAX + 1];
+    enum fly_status status = workload_check(description, &arena, &w, NULL, error);
+
+    if (status != FLY_OK || w->n_command == 0 || w->image != NULL) {
+        return status;
+    }
+    const char *program = read_interpreter(a, w, interpreter) ? interpreter : w->command[0];
+    return is_there(program) ? FLY_OK : fly_error_set(error, FLY_UNIMPLEMENTED, "%s", program);
+}
+
+enum fly_status programs_find(struct agent *a, const struct agent_config *given,
+                              struct fly_error *error)
+{
+    const char *missing = agent_missing(given->runtime);
+    char useless[PATH_MAX];
+
+    if (missing != NULL) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s", missing);
+    }
+    if (given->useless == NULL && agent_find_program("flyuseless", useless)) {
+        a->config.useless = strdup(useless);
+        FLY_CHECK(a->config.useless != NULL);
+    }
+    if (given->keeper != NULL) {
+        return fly_copy_string(a->keeper, sizeof a->keeper, given->keeper)
+                   ? FLY_OK
+                   : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                   "the path to flykeeper is too long");
+    }
+    return agent_find_program("flykeeper", a->keeper)
+               ? FLY_OK
+               : fly_error_set(error, FLY_FAILED_PRECONDITION,
+                               "flykeeper, which runs VMs, is missing: install it beside flynode");
+}

@@ -1,0 +1,63 @@
+#include "node/runtime/agent/trash/pins.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/runtime/trash/store.h"
+#include "proto/base/check.h"
+
+void pins_add(struct workload_pins *pins, const struct fly_workload *digest)
+{
+    pins->digests = reallocarray(pins->digests, pins->count + 1, sizeof *digest);
+    FLY_CHECK(pins->digests != NULL);
+    pins->digests[pins->count++] = *digest;
+}
+
+bool pins_include(const struct workload_pins *pins, const struct fly_workload *digest)
+{
+    for (size_t i = 0; i < pins->count; i++) {
+        if (memcmp(&pins->digests[i], digest, sizeof *digest) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool pins_read(int trash, const char *id, struct workload_pins *out)
+{
+    char path[TRASH_PATH_SIZE];
+    const int fd = openat(trash, trash_path(id, TRASH_DATA, path), O_RDONLY | O_CLOEXEC);
+    struct fly_workload digest;
+    ssize_t size = 0;
+
+    if (fd < 0) {
+        return errno == ENOENT;
+    }
+    while ((size = read(fd, &digest, sizeof digest)) == sizeof digest) {
+        pins_add(out, &digest);
+    }
+    (void)close(fd);
+    return size >= 0;
+}
+
+bool pins_read_all(const struct agent *a, struct workload_pins *out)
+{
+    const int trash = trash_open(a->volumes.dir.fd, TRASH_DIRECTORY);
+
+    if (trash < 0) {
+        return errno == ENOENT || a->volumes.dir.fd < 0;
+    }
+    const struct trash_listing all = trash_list(trash);
+    bool complete = all.complete;
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.entries[i].state == TRASH_KEPT && strcmp(all.entries[i].kind, TRASH_APP) == 0) {
+            complete = pins_read(trash, all.entries[i].id, out) && complete;
+        }
+    }
+    free(all.entries);
+    (void)close(trash);
+    return complete;
+}

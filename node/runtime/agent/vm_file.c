@@ -1,0 +1,299 @@
+#include <jansson.h>
+#include <string.h>
+
+#include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/service_file.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/model/mounts.h"
+#include "proto/model/workload.h"
+
+/* --- vm.json --- */
+
+static json_t *encode_command(const struct agent_config *config, const Fly__V1__Workload *w)
+{
+    json_t *list = json_array();
+
+    if (w->useless != 0) {
+        (void)json_array_append_new(list, json_sprintf("/app%s", strrchr(config->useless, '/')));
+    }
+    if (workload_is_site(w)) {
+        (void)json_array_append_new(list, json_string("/run/flysite"));
+    }
+    for (size_t i = 0; i < w->n_command; i++) {
+        (void)json_array_append_new(list, json_string(w->command[i]));
+    }
+    return list;
+}
+
+/* What a program may want to know of where it runs, and then the user's own: they win. */
+static json_t *encode_env(const struct agent_config *config, const char *id, const char *name,
+                          const Fly__V1__Workload *w)
+{
+    json_t *env = json_pack("{s:s*, s:s*, s:s, s:s}", "FLY_REGION", config->region, "FLY_MACHINE",
+                            config->machine, "FLY_VM", id, "FLY_NAME", name);
+
+    if (w->port != 0 && (w->container == NULL || w->container->port_variable)) {
+        (void)json_object_set_new(env, "PORT", json_sprintf("%u", w->port));
+    }
+    if (w->stop_signal != 0) { /* for flyinit */
+        (void)json_object_set_new(env, "FLY_STOP_SIGNAL", json_sprintf("%u", w->stop_signal));
+    }
+    for (size_t i = 0; i < w->n_env; i++) {
+        (void)json_object_set_new(env, w->env[i]->name, json_string(w->env[i]->value));
+    }
+    return env;
+}
+
+static const char *restart_name(Fly__V1__Restart restart)
+{
+    return restart == FLY__V1__RESTART__RESTART_ALWAYS ? "always"
+           : restart == FLY__V1__RESTART__RESTART_NO   ? "no"
+                                                       : "on-failure";
+}
+
+static json_t *encode_image(const char *dir, const Fly__V1__Image *image)
+{
+    json_t *layers = json_array();
+    char digest[2 * FLY_WORKLOAD_SIZE + 1];
+
+    for (size_t i = 0; i < image->n_layers; i++) {
+        fly_hex_encode(image->layers[i]->digest.data, image->layers[i]->digest.len, digest);
+        (void)json_array_append_new(layers, json_sprintf("%s/images/layers/%s", dir, digest));
+    }
+    return json_pack("{s:o, s:s, s:s}", "layers", layers, "user", image->user, "folder",
+                     image->folder);
+}
+
+static json_t *encode_links(const Fly__V1__Workload *w)
+{
+    json_t *links = json_array();
+
+    for (size_t i = 0; i < w->n_links; i++) {
+        (void)json_array_append_new(links, json_pack("{s:s, s:I}", "name", w->links[i]->name,
+                                                     "port", (json_int_t)w->links[i]->port));
+    }
+    return links;
+}
+
+static json_t *encode_strings(char *const *strings, size_t count)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(list, json_string(strings[i]));
+    }
+    return list;
+}
+
+static json_t *encode_check(const Fly__V1__HealthSettings *s)
+{
+    return json_pack("{s:o, s:o, s:i, s:i, s:i, s:i, s:i, s:b}", "command",
+                     encode_strings(s->command, s->n_command), "headers",
+                     encode_strings(s->headers, s->n_headers), "interval_ms", (int)s->interval_ms,
+                     "timeout_ms", (int)s->timeout_ms, "start_period_ms", (int)s->start_period_ms,
+                     "retries", (int)s->retries, "restart_after_ms", (int)s->restart_after_ms,
+                     "no_restart", s->no_restart);
+}
+
+char *vm_file_encode(const struct agent_config *config, const char *dir, const struct agent_vm *vm,
+                     const Fly__V1__Workload *w, const struct vm_file *file)
+{
+    char id[VMID_TEXT_SIZE];
+    char digest[2 * FLY_WORKLOAD_SIZE + 1];
+    char folder[PATH_MAX + sizeof digest + 16];
+
+    vmid_format(vm->id, id);
+    json_t *all = json_pack(
+        "{s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:I, s:I, s:s, s:s, s:I, s:I, s:I, s:b, s:I}", "id",
+        id, "name", vm->name, "cores", (json_int_t)vm->cores, "memory_bytes",
+        (json_int_t)vm->memory_bytes, "disk_bytes", (json_int_t)workload_disk(w), "command",
+        encode_command(config, w), "env", encode_env(config, id, vm->name, w), "port",
+        (json_int_t)w->port, "host_port", (json_int_t)file->host_port, "health", workload_health(w),
+        "restart", restart_name(w->restart), "turn", (json_int_t)vm->turn, "ids",
+        (json_int_t)file->ids, "restarts", (json_int_t)file->restarts, "remove", (int)file->remove,
+        "ttl_s", (json_int_t)file->ttl_s);
+    FLY_CHECK(all != NULL);
+    if (reservation_is_partial(vm->reservation)) {
+        (void)json_object_set_new(all, "reserved",
+                                  json_pack("{s:I, s:I}", "millicores",
+                                            (json_int_t)vm->reservation.millicores, "memory_bytes",
+                                            (json_int_t)vm->reservation.memory_bytes));
+    }
+    (void)json_object_update_new(all,
+                                 json_pack("{s:s*, s:s*, s:O*}", "bind", config->bind, "runtime",
+                                           config->runtime, "container", file->container));
+    if (file->env_file[0] != '\0') {
+        (void)json_object_set_new(all, "env_file", json_string(file->env_file));
+    }
+    if (w->image != NULL) {
+        (void)json_object_set_new(all, "image", encode_image(dir, w->image));
+    }
+    if (w->n_volumes + w->n_files > 0) {
+        (void)json_object_set_new(all, "volumes", volumes_encode(dir, w));
+    }
+    if (w->n_links > 0) {
+        (void)json_object_set_new(all, "links", encode_links(w));
+    }
+    if (vm->lease_ms != 0) {
+        (void)json_object_set_new(all, "lease_ms", json_integer(vm->lease_ms));
+    }
+    if (w->stop_timeout_ms != 0) {
+        (void)json_object_set_new(all, "stop_timeout_ms", json_integer(w->stop_timeout_ms));
+    }
+    if (w->sleep_ms != 0) {
+        (void)json_object_update_new(
+            all, json_pack("{s:I, s:b}", "sleep_ms", (json_int_t)w->sleep_ms, "asleep",
+                           vm->seen.reason == FLY__V1__VM_REASON__VM_REASON_SLEEPING));
+    }
+    if (w->check != NULL) {
+        (void)json_object_set_new(all, "check", encode_check(w->check));
+    }
+    if (w->open) {
+        (void)json_object_set_new(all, "open", json_true());
+    }
+    if (w->useless != 0) {
+        const char *end = strrchr(config->useless, '/');
+        (void)json_object_set_new(all, "folder",
+                                  json_stringn(config->useless, (size_t)(end - config->useless)));
+    } else if (w->folder.len != 0 && !mounts_use_folder(w)) {
+        fly_hex_encode(w->folder.data, w->folder.len, digest);
+        (void)snprintf(folder, sizeof folder, "%s/folders/%s", dir, digest);
+        (void)json_object_set_new(all, "folder", json_string(folder));
+    }
+    (void)json_object_set_new(all, "app",
+                              w->release != NULL ? json_sprintf("%s/%s", w->owner, w->release->app)
+                                                 : json_string(""));
+    service_file_add(all, w);
+    char *text = json_dumps(all, JSON_INDENT(1));
+    json_decref(all);
+    FLY_CHECK(text != NULL);
+    return text;
+}
+
+void vm_file_decode(const char *text, struct vm_file *out)
+{
+    json_int_t turn = 0;
+    json_int_t restarts = 0;
+    json_int_t port = 0;
+    json_int_t ids = 0;
+    json_int_t ttl = 0;
+    int remove = 0;
+    const char *restart = "";
+    json_t *all = json_loads(text, 0, NULL);
+
+    *out = (struct vm_file){.ids = 0};
+    if (json_unpack(all, "{s:I, s:I, s:I, s:I, s:s, s:b, s:I}", "turn", &turn, "ids", &ids,
+                    "host_port", &port, "restarts", &restarts, "restart", &restart, "remove",
+                    &remove, "ttl_s", &ttl) == 0) {
+        *out = (struct vm_file){.turn = (uint32_t)turn,
+                                .restarts = (uint32_t)restarts,
+                                .host_port = (uint16_t)port,
+                                .obeys_lan_limit = json_object_get(all, "app") != NULL,
+                                .ids = (uint32_t)ids,
+                                .once = strcmp(restart, "no") == 0,
+                                .remove = remove != 0,
+                                .ttl_s = (uint32_t)ttl};
+    }
+    json_decref(all);
+}
+
+/* --- state.json --- */
+
+static enum vm_state state_parse(const char *name)
+{
+    static const struct {
+        enum life_state from;
+        enum vm_state to;
+    } states[] = {
+        {LIFE_CREATING, VM_CREATING}, {LIFE_STARTED, VM_STARTED}, {LIFE_STOPPING, VM_STOPPING},
+        {LIFE_STOPPED, VM_STOPPED},   {LIFE_FAILED, VM_FAILED},
+    };
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(states); i++) {
+        if (strcmp(name, life_state_name(states[i].from)) == 0) {
+            return states[i].to;
+        }
+    }
+    return VM_CREATING;
+}
+
+/* The keeper's words are for people; the log has a number for the few that matter to programs. */
+static uint8_t find_reason(const struct agent_folder *f, bool ended)
+{
+    if (strstr(f->text, STATE_OVER_MEMORY) != NULL) {
+        return FLY__V1__VM_REASON__VM_REASON_MEMORY;
+    }
+    if (strstr(f->text, STATE_OVER_DISK) != NULL) {
+        return FLY__V1__VM_REASON__VM_REASON_DISK;
+    }
+    if (strstr(f->text, STATE_OVER_PROCESSES) != NULL) {
+        return FLY__V1__VM_REASON__VM_REASON_PROCESSES;
+    }
+    if (f->state == VM_FAILED && !ended) {
+        return FLY__V1__VM_REASON__VM_REASON_RUNTIME;
+    }
+    if (f->state == VM_STARTED && !f->seen.healthy) {
+        return FLY__V1__VM_REASON__VM_REASON_UNHEALTHY;
+    }
+    return FLY__V1__VM_REASON__VM_REASON_NONE;
+}
+
+bool vm_state_decode(const char *text, const struct vm_file *file, const char *boot_id,
+                     struct agent_folder *out)
+{
+    json_int_t turn = 0;
+    json_int_t restarts = 0;
+    json_int_t code = -1;
+    json_int_t signal = 0;
+    int healthy = 0;
+    const char *state = NULL;
+    const char *reason = "";
+    const char *boot = "";
+    json_t *all = json_loads(text, 0, NULL);
+    bool ok = json_unpack(all, "{s:I, s:s, s:b, s:I, s?I, s?I, s:s, s:s}", "turn", &turn, "state",
+                          &state, "healthy", &healthy, "restarts", &restarts, "exit_code", &code,
+                          "signal", &signal, "reason", &reason, "boot_id", &boot) == 0;
+
+    if (ok) {
+        out->turn = (uint32_t)turn;
+        out->state = state_parse(state);
+        out->outdated = json_integer_value(json_object_get(all, "keeper")) < STATE_KEEPER_REVISION;
+        out->past = strcmp(boot, boot_id) != 0;
+        out->seen = (struct vm_seen){.restarts = (uint32_t)restarts +
+                                                 (out->turn == file->turn ? file->restarts : 0),
+                                     .port = file->host_port,
+                                     .exit_code = (uint8_t)(code > 0 ? code : 0),
+                                     .signal = (uint8_t)signal,
+                                     .healthy = healthy != 0};
+        (void)fly_copy_string(out->text, sizeof out->text, reason);
+        out->seen.reason = find_reason(out, code >= 0 || signal != 0);
+        if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
+            json_is_true(json_object_get(all, "refused"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_RUNTIME;
+        }
+        if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
+            json_is_true(json_object_get(all, "child_killed"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_CHILD_MEMORY;
+        }
+        if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
+            json_is_true(json_object_get(all, "evicted"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY;
+        }
+        if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
+            json_is_true(json_object_get(all, "over_memory"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_MEMORY;
+        }
+        if (json_is_true(json_object_get(all, "checking"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_CHECKING;
+        } else if (json_is_true(json_object_get(all, "overdue"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_UNHEALTHY;
+        }
+        if (out->state == VM_STARTED && json_is_true(json_object_get(all, "sleeping"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_SLEEPING;
+        }
+    }
+    json_decref(all);
+    return ok;
+}

@@ -1,0 +1,195 @@
+/*
+ * flyinit - process 1 of a VM: runs one program, passes signals on to it, waits for what it leaves
+ * behind, and ends with it.
+ *
+ *   flyinit [OPTION...] PROGRAM [ARGUMENT...]
+ *                                started by flykeeper, with descriptors 3 and 4 (told.h); options.h
+ *   flyinit --guard              outside the VM: guard.h
+ *
+ * As any other process of the VM it stands over one more program there: session.h.
+ *
+ * The kernel ignores signals to a process 1 that has no handler for them, so a program that runs as
+ * one could not be stopped. Linked statically: the VM's libraries may be of another kind.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/runtime/guest/guard.h"
+#include "node/runtime/guest/options.h"
+#include "node/runtime/guest/session.h"
+#include "node/runtime/guest/told.h"
+#include "node/runtime/guest/user.h"
+
+enum { EXIT_REFUSED = 127 };
+
+/* Not at all, if the runtime did not hand the descriptor on. */
+static void wait_until_let_go(void)
+{
+    struct pollfd keeper = {.fd = LET_GO_FD};
+
+    (void)poll(&keeper, 1, -1);
+    (void)close(LET_GO_FD);
+}
+
+/* The VM ends when its keeper does, killed or not. */
+static void end_with_keeper(void)
+{
+    struct pollfd keeper = {.fd = TOLD_FD};
+
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (poll(&keeper, 1, 0) > 0 && (keeper.revents & POLLERR) != 0) {
+        _exit(EXIT_REFUSED); /* it was gone before that */
+    }
+}
+
+/* The child tells errno if it cannot become the program; nothing if it can. */
+static pid_t start(char **argv, const sigset_t *before)
+{
+    int failed[2];
+    int reason = 0;
+
+    if (pipe2(failed, O_CLOEXEC) != 0) {
+        told_refuse(errno);
+    }
+    pid_t pid = fork();
+    if (pid < 0) {
+        told_refuse(errno);
+    }
+    if (pid == 0) {
+        session_detach();
+        (void)sigprocmask(SIG_SETMASK, before, NULL);
+        (void)execvp(argv[0], argv);
+        reason = errno;
+        _exit(write(failed[1], &reason, sizeof reason) > 0 ? EXIT_REFUSED : EXIT_FAILURE);
+    }
+    (void)close(failed[1]);
+    if (read(failed[0], &reason, sizeof reason) == (ssize_t)sizeof reason) {
+        told_refuse(reason);
+    }
+    (void)close(failed[0]);
+    return pid;
+}
+
+struct stop {
+    int signal; /* chosen by the user or the image; 0: none */
+    bool asked;
+    bool group_told;
+};
+
+static int chosen_stop_signal(void)
+{
+    const char *text = getenv("FLY_STOP_SIGNAL");
+
+    text = text != NULL ? text : getenv("FLYLIGHT_STOP_SIGNAL");
+    const long number = text != NULL ? strtol(text, NULL, 10) : 0;
+    return number > 0 && number < NSIG ? (int)number : 0;
+}
+
+static bool is_shell(pid_t program)
+{
+    char text[256];
+
+    (void)snprintf(text, sizeof text, "/proc/%d/cmdline", program);
+    const int fd = open(text, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const ssize_t size = read(fd, text, sizeof text - 1);
+    (void)close(fd);
+    text[size > 0 ? size : 0] = '\0';
+    const char *name = strrchr(text, '/') != NULL ? strrchr(text, '/') + 1 : text;
+    return strcmp(name, "sh") == 0 || strcmp(name, "bash") == 0 || strcmp(name, "dash") == 0 ||
+           strcmp(name, "ash") == 0;
+}
+
+/* A program with a chosen stop signal tells its children itself. A shell does not. */
+static void ask_to_stop(pid_t program, struct stop *stop)
+{
+    stop->asked = true;
+    stop->group_told = stop->signal == 0 || is_shell(program);
+    (void)kill(stop->group_told ? -program : program, stop->signal != 0 ? stop->signal : SIGTERM);
+}
+
+/* Ends with the program. If it was asked to, then with the last of its group: a shell ends at once,
+ * and what it started may still have to store something. */
+static void reap(pid_t program, struct stop *stop)
+{
+    static int ended = -1; /* its status */
+    int status = 0;
+    pid_t pid;
+
+    while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+        ended = pid == program ? status : ended;
+    }
+    if (ended != -1 && stop->asked && !stop->group_told) {
+        stop->group_told = true;
+        (void)kill(-program, stop->signal);
+    }
+    if (ended != -1 && !(stop->asked && kill(-program, 0) == 0)) {
+        told_say(ended);
+        told_end(ended);
+    }
+}
+
+/* A change of user hides /proc/1/fd, through which programs write to the log. */
+static void become(const struct user *user)
+{
+    if (user != NULL && !user_become(user)) {
+        told_refuse(errno);
+    }
+    (void)prctl(PR_SET_DUMPABLE, 1);
+}
+
+int main(int argc, char **argv)
+{
+    static struct options options;
+    sigset_t all;
+    sigset_t before;
+    int signal = 0;
+
+    if (argc < 2) {
+        (void)fputs("Usage: flyinit PROGRAM [ARGUMENT...] (started by flykeeper)\n", stderr);
+        return EXIT_FAILURE;
+    }
+    if (argc == 2 && strcmp(argv[1], GUARD_OPTION) == 0) {
+        return guard_run();
+    }
+    (void)fcntl(TOLD_FD, F_SETFD, FD_CLOEXEC);
+    options_take(argv + 1, &options);
+    if (getpid() != 1) {
+        session_run(options.command, options.user);
+    }
+    (void)sigfillset(&all);
+    (void)sigprocmask(SIG_BLOCK, &all, &before); /* what comes from now on is heard below */
+    wait_until_let_go();
+    become(options.user);
+    end_with_keeper();
+    if (options.pid1) {
+        (void)sigprocmask(SIG_SETMASK, &before, NULL);
+        (void)execvp(options.command[0], options.command);
+        told_refuse(errno);
+    }
+    struct stop stop = {.signal = chosen_stop_signal()};
+    pid_t program = start(options.command, &before);
+    for (;;) {
+        if (sigwait(&all, &signal) != 0) {
+            continue;
+        }
+        if (signal == SIGCHLD) {
+            reap(program, &stop);
+        } else if (signal == SIGTERM) {
+            ask_to_stop(program, &stop);
+        } else {
+            (void)kill(-program, signal);
+        }
+    }
+}

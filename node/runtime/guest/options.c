@@ -1,0 +1,67 @@
+#include "node/runtime/guest/options.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/runtime/guest/env.h"
+#include "node/runtime/guest/told.h"
+
+/* NULL: it is another option. */
+static const char *value_of(const char *argument, const char *option)
+{
+    return strncmp(argument, option, strlen(option)) == 0 ? argument + strlen(option) : NULL;
+}
+
+static void add_group(const char *name, int index, struct user *user)
+{
+    FILE *file = fopen("/etc/group", "re");
+    const bool found = user_add_group(name, file, user);
+
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    if (!found) {
+        (void)fprintf(stderr, "the image has no group '%s'\n", name);
+        told_no_group(index);
+    }
+}
+
+void options_take(char **arguments, struct options *out)
+{
+    const char *user = arguments[1] != NULL ? value_of(arguments[0], "--user=") : NULL;
+    const bool container = user != NULL && strcmp(arguments[1], "--container") == 0;
+    int groups = 0;
+
+    /* a session's TERM describes the caller's terminal */
+    if (!env_take(container ? ENV_FILE_IN_DEV : ENV_FILE, getpid() != 1, arguments)) {
+        told_refuse(errno);
+    }
+    out->command = arguments;
+    if (user == NULL) {
+        return;
+    }
+    if (!user_take(user, &out->found)) {
+        (void)fprintf(stderr, "the image has no user '%s'\n", user);
+        told_no_user();
+    }
+    out->user = &out->found;
+    out->command = arguments + 1;
+    while (container && out->command[1] != NULL) {
+        const char *option = *out->command++;
+        const char *group = value_of(option, "--group=");
+        const char *surplus = value_of(option, "--surplus=");
+        if (strcmp(option, "--") == 0) {
+            return;
+        }
+        if (group != NULL) {
+            add_group(group, groups++, &out->found);
+        }
+        if (surplus != NULL) {
+            out->found.surplus = strtoull(surplus, NULL, 16);
+        }
+        out->pid1 = out->pid1 || strcmp(option, "--pid1") == 0;
+    }
+}

@@ -1,0 +1,29 @@
+/*
+ * options - flyinit's command line. A VM with an image has --user. The other options follow it
+ * only in a VM with Docker's settings, in this order.
+ *
+ *   --user=USER      user.h
+ *   --container      the variables are in ENV_FILE_IN_DEV (env.h)
+ *   --group=GROUP    a supplementary group; may be repeated
+ *   --surplus=HEX    capabilities to drop with the change of user
+ *   --pid1           process 1 becomes the program instead of supervising it
+ *   --               ends the options; required
+ */
+#ifndef FLY_NODE_RUNTIME_GUEST_OPTIONS_H
+#define FLY_NODE_RUNTIME_GUEST_OPTIONS_H
+
+#include <stdbool.h>
+
+#include "node/runtime/guest/user.h"
+
+struct options {
+    char **command;
+    const struct user *user; /* NULL: the user stays */
+    bool pid1;
+    struct user found;
+};
+
+/* Also loads the environment variables. After a failure it tells the keeper, and exits. */
+void options_take(char **arguments, struct options *out);
+
+#endif

@@ -1,0 +1,183 @@
+#include "node/runtime/guest/session.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/runtime/guest/told.h"
+
+enum {
+    EXIT_NOT_RUN = 126,
+    EXIT_NOT_FOUND = 127,
+    EXIT_HUNG_UP = 129,
+    TICK_NS = 100000000,
+    PATIENCE_TICKS = 20, /* for a program that was hung up */
+};
+
+/* The runtime has made us the leader of the terminal's session: the program is its foreground. */
+void session_detach(void)
+{
+    if (isatty(STDIN_FILENO) == 1) {
+        (void)setpgid(0, 0);
+        (void)tcsetpgrp(STDIN_FILENO, getpid());
+    } else {
+        (void)setsid();
+    }
+}
+
+static _Noreturn void become(char **argv, const struct user *user, const sigset_t *before)
+{
+    session_detach();
+    (void)sigprocmask(SIG_SETMASK, before, NULL);
+    if (user == NULL || user_become(user)) {
+        (void)execvp(argv[0], argv);
+    }
+    int reason = errno;
+    (void)fprintf(stderr, "%s: %s\n", argv[0], strerror(reason));
+    _exit(reason == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN);
+}
+
+static pid_t parent_of(const char *pid)
+{
+    char path[64];
+    char text[512];
+    int parent = 0;
+
+    (void)snprintf(path, sizeof path, "/proc/%.20s/stat", pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t size = fd >= 0 ? read(fd, text, sizeof text - 1) : 0;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    text[size > 0 ? size : 0] = '\0';
+    const char *name_end = strrchr(text, ')'); /* a name may hold anything */
+    return name_end != NULL && sscanf(name_end, ") %*c %d", &parent) == 1 ? parent : 0;
+}
+
+static void kill_children(void)
+{
+    DIR *all = opendir("/proc");
+    const struct dirent *entry = NULL;
+
+    while (all != NULL && (entry = readdir(all)) != NULL) {
+        if (parent_of(entry->d_name) == getpid()) {
+            (void)kill((pid_t)strtol(entry->d_name, NULL, 10), SIGKILL);
+        }
+    }
+    if (all != NULL) {
+        (void)closedir(all);
+    }
+}
+
+/* Whoever loses its parent becomes our child, so in the end there is none left. */
+static _Noreturn void hang_up(pid_t program)
+{
+    const struct timespec tick = {.tv_nsec = TICK_NS};
+    sigset_t child;
+    pid_t pid = 0;
+    int ticks = kill(program, 0) == 0 ? 0 : PATIENCE_TICKS;
+
+    (void)sigemptyset(&child);
+    (void)sigaddset(&child, SIGCHLD);
+    (void)kill(-program, SIGHUP);
+    (void)kill(-program, SIGCONT);
+    for (;;) {
+        while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
+            ticks = pid == program ? PATIENCE_TICKS : ticks;
+        }
+        if (pid < 0) {
+            _exit(EXIT_HUNG_UP);
+        }
+        if (ticks >= PATIENCE_TICKS) {
+            kill_children();
+        }
+        ticks += sigtimedwait(&child, NULL, &tick) < 0 ? 1 : 0;
+    }
+}
+
+/* It may have ended because whoever read its output has gone. */
+static _Noreturn void leave(pid_t program, int status)
+{
+    struct session_order order = {.signal = 1};
+
+    told_say(status);
+    while (order.signal != 0 || order.rows != 0) {
+        if (recv(TOLD_FD, &order, sizeof order, 0) <= 0) {
+            hang_up(program);
+        }
+    }
+    told_end(status);
+}
+
+static void reap(pid_t program)
+{
+    int status = 0;
+    pid_t pid;
+
+    while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+        if (pid == program) {
+            leave(program, status);
+        }
+    }
+}
+
+/* False: the other end is closed. */
+static bool obey(pid_t program)
+{
+    struct session_order order;
+    ssize_t size = recv(TOLD_FD, &order, sizeof order, MSG_DONTWAIT);
+
+    if (size == (ssize_t)sizeof order && order.signal != 0) {
+        (void)kill(-program, order.signal);
+    } else if (size == (ssize_t)sizeof order) {
+        const struct winsize window = {.ws_row = order.rows, .ws_col = order.columns};
+        (void)ioctl(STDIN_FILENO, TIOCSWINSZ, &window);
+    }
+    return size > 0 || (size < 0 && errno == EAGAIN);
+}
+
+void session_run(char **argv, const struct user *user)
+{
+    struct signalfd_siginfo signal;
+    sigset_t all;
+    sigset_t before;
+
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+    (void)sigfillset(&all);
+    (void)sigprocmask(SIG_BLOCK, &all, &before);
+    struct pollfd heard[] = {{.fd = TOLD_FD, .events = POLLIN},
+                             {.fd = signalfd(-1, &all, SFD_CLOEXEC), .events = POLLIN}};
+    pid_t program = fork();
+    if (program < 0 || heard[1].fd < 0) {
+        told_refuse(errno);
+    }
+    if (program == 0) {
+        become(argv, user, &before);
+    }
+    for (;;) {
+        (void)poll(heard, 2, -1);
+        if (heard[0].revents != 0 && !obey(program)) {
+            hang_up(program);
+        }
+        if (heard[1].revents == 0 || read(heard[1].fd, &signal, sizeof signal) < 0) {
+            continue;
+        }
+        if (signal.ssi_signo == SIGCHLD) {
+            reap(program);
+        } else if (signal.ssi_signo == SIGHUP || signal.ssi_signo == SIGTERM) {
+            hang_up(program);
+        }
+    }
+}

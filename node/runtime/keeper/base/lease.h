@@ -1,0 +1,24 @@
+/*
+ * lease - until when a VM may run, by the boot clock: soon afterwards another host starts it
+ * (proto/model/failover.h). That clock goes on while the machine sleeps, and the keeper looks at it
+ * whenever it wakes, before it does anything else. Shell.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_BASE_LEASE_H
+#define FLY_NODE_RUNTIME_KEEPER_BASE_LEASE_H
+
+#include "node/runtime/keeper/base/loop.h"
+
+struct lease {
+    struct loop *loop;
+    void (*over)(struct lease *lease); /* once */
+
+    int64_t until_ms; /* 0: there is none, or it is over */
+    struct loop_watch alarm;
+};
+
+/* What stands before `until_ms` is set. False: errno. */
+bool lease_open(struct lease *lease, int64_t until_ms);
+/* Nothing happens to one that is over. */
+void lease_renew(struct lease *lease, int64_t until_ms);
+
+#endif

@@ -1,0 +1,41 @@
+#include "node/runtime/keeper/drain.h"
+
+#include <stddef.h>
+
+#include "node/runtime/keeper/requests.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum { POLL_MIN_MS = 10, POLL_MAX_MS = 500 };
+
+static void on_poll(struct loop_timer *timer)
+{
+    struct drain *drain = FLY_CONTAINER(timer, struct drain, poll);
+    const int64_t elapsed_ms = fly_clock_boot_ms() - drain->since_ms;
+    const int64_t pause_ms = POLL_MIN_MS + elapsed_ms / 16;
+
+    if (elapsed_ms >= DRAIN_ACCEPT_MS) {
+        relay_shut(drain->relay);
+    }
+    if ((drain->unannounced && elapsed_ms < DRAIN_ACCEPT_MS) ||
+        (drain->relay->count > 0 && elapsed_ms < DRAIN_IDLE_MS) ||
+        requests_in_flight(drain->inside, elapsed_ms)) {
+        loop_set(drain->relay->loop, timer, pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS);
+        return;
+    }
+    relay_shut(drain->relay);
+    drain->done(drain);
+}
+
+void drain_start(struct drain *drain, bool unannounced)
+{
+    drain->since_ms = fly_clock_boot_ms();
+    drain->unannounced = unannounced;
+    drain->poll.due = on_poll;
+    loop_set(drain->relay->loop, &drain->poll, 0);
+}
+
+void drain_cancel(struct drain *drain)
+{
+    loop_unset(&drain->poll);
+}

@@ -1,0 +1,30 @@
+/*
+ * drain - lets requests finish before a program gets its stop signal. life.h limits the wait to the
+ * stop timeout. Shell.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_DRAIN_H
+#define FLY_NODE_RUNTIME_KEEPER_DRAIN_H
+
+#include "node/runtime/keeper/net/relay.h"
+
+enum {
+    DRAIN_ACCEPT_MS = 1000, /* the host port stays open for edges that learn of the stop late */
+    DRAIN_IDLE_MS = 30000,  /* a quiet connection to the host port may be a paused response */
+};
+
+struct drain {
+    struct relay *relay; /* of the host port */
+    const struct inside *inside;
+    void (*done)(struct drain *drain);
+
+    struct loop_timer poll;
+    int64_t since_ms;
+    bool unannounced;
+};
+
+/* Calls `done` later, once. `unannounced`: edges do not know of the stop yet. */
+void drain_start(struct drain *drain, bool unannounced);
+/* `done` is not called. Does nothing if no drain is in progress. */
+void drain_cancel(struct drain *drain);
+
+#endif

@@ -1,0 +1,153 @@
+#include "node/runtime/keeper/fs/thin.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/fs/host_space.h"
+#include "proto/base/disk_space.h"
+
+enum { PATH_SIZE = 64, NUMBER_SIZE = 24, STAT_BLOCK_BYTES = 512, DEFAULT_BLOCKS_MAX = 4096 };
+
+static int open_setting(const struct thin *thin, const char *name, int flags)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "/sys/fs/ext4/loop%" PRIu32 "/%s", thin->loop, name);
+    return open(path, flags | O_CLOEXEC);
+}
+
+static bool read_setting(const struct thin *thin, const char *name, uint64_t *out)
+{
+    char text[NUMBER_SIZE] = "";
+    const int fd = open_setting(thin, name, O_RDONLY);
+
+    if (fd < 0) {
+        return false;
+    }
+    const bool ok = read(fd, text, sizeof text - 1) > 0;
+    (void)close(fd);
+    *out = strtoull(text, NULL, 10);
+    return ok;
+}
+
+static void withhold(struct thin *thin, uint64_t blocks)
+{
+    if (blocks == thin->withheld_blocks && !thin->shared) {
+        return;
+    }
+    const int fd = open_setting(thin, "reserved_clusters", O_WRONLY);
+    if (fd >= 0) {
+        if (dprintf(fd, "%" PRIu64, blocks) > 0) {
+            thin->withheld_blocks = blocks;
+        }
+        (void)close(fd);
+    }
+}
+
+static bool find_loop(const char *mount, uint32_t *out)
+{
+    char path[PATH_SIZE];
+    char target[PATH_MAX] = "";
+    struct stat info;
+
+    if (stat(mount, &info) != 0) {
+        return false;
+    }
+    (void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u", major(info.st_dev),
+                   minor(info.st_dev));
+    const char *name =
+        readlink(path, target, sizeof target - 1) > 0 ? strstr(target, "/loop") : NULL;
+    if (name == NULL) {
+        errno = ENODEV;
+        return false;
+    }
+    *out = (uint32_t)strtoul(name + strlen("/loop"), NULL, 10);
+    return true;
+}
+
+bool thin_is_supported(void)
+{
+    return access("/sys/dev/block", W_OK) == 0; /* containers may mount /sys read-only */
+}
+
+bool thin_open(struct thin *thin)
+{
+    *thin = (struct thin){.image = "disk", .mount = "data"};
+    thin->open = find_loop(thin->mount, &thin->loop) &&
+                 read_setting(thin, "reserved_clusters", &thin->default_blocks) &&
+                 read_setting(thin, "errors_count", &thin->errors);
+    thin->withheld_blocks = thin->default_blocks;
+    if (thin->open) {
+        withhold(thin, 0);
+    }
+    return thin->open;
+}
+
+bool thin_open_shared(struct thin *thin, const char *image, const char *mount)
+{
+    /* the setting may hold another keeper's value, so the kernel's default is a constant here */
+    *thin = (struct thin){.image = image, .shared = true, .default_blocks = DEFAULT_BLOCKS_MAX};
+    (void)snprintf(thin->mount, sizeof thin->mount, "%s", mount);
+    thin->open = find_loop(mount, &thin->loop) && read_setting(thin, "errors_count", &thin->errors);
+    return thin->open;
+}
+
+bool thin_has_failed(const struct thin *thin)
+{
+    uint64_t errors = 0;
+
+    return read_setting(thin, "errors_count", &errors) && errors > thin->errors;
+}
+
+int64_t thin_limit(struct thin *thin)
+{
+    const char *const host_path = "."; /* a volume's image may be a mount point */
+    struct host_space host;
+    struct statvfs fs;
+    struct stat image;
+
+    if (statvfs(thin->mount, &fs) != 0 || stat(thin->image, &image) != 0) {
+        return DISK_SPACE_INTERVAL_MAX_MS;
+    }
+    const uint64_t used = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize;
+    const uint64_t stored = (uint64_t)image.st_blocks * STAT_BLOCK_BYTES;
+    const uint64_t unflushed = used > stored ? used - stored : 0;
+    host_space_claim(host_path, thin->loop, unflushed, 0);
+    if (!host_space_read(host_path, &host)) {
+        return DISK_SPACE_INTERVAL_MAX_MS;
+    }
+    /* A keeper that is late has not published what its VM wrote, but that is within its share. */
+    const uint64_t spare =
+        host.spare_bytes > host.share_bytes ? host.spare_bytes - host.share_bytes : 0;
+    const struct disk_allowance allowance =
+        disk_space_allowance(&(struct disk_demand){.spare_bytes = spare,
+                                                   .disks = host.disks,
+                                                   .used_bytes = used,
+                                                   .growing = used > thin->used_bytes});
+    const uint64_t allowed_blocks = allowance.bytes / fs.f_frsize;
+    const bool limited = fs.f_bfree > thin->default_blocks + allowed_blocks;
+
+    withhold(thin, limited ? fs.f_bfree - allowed_blocks : thin->default_blocks);
+    if (allowance.is_share) {
+        host_space_claim(host_path, thin->loop, unflushed, allowance.bytes);
+    }
+    thin->used_bytes = used;
+    thin->host_full = limited && allowance.bytes < DISK_SPACE_ALLOWANCE_MIN;
+    thin->failed = thin_has_failed(thin);
+    return allowance.interval_ms;
+}
+
+void thin_release(struct thin *thin)
+{
+    withhold(thin, 0);
+    host_space_release(thin->loop);
+}

@@ -1,0 +1,43 @@
+/*
+ * thin - keeps a sparse disk or volume within its allowance (proto/base/disk_space.h). Shell.
+ *
+ * A write to a sparse image on a full host would be an I/O error, long after the program wrote.
+ * Instead, the keeper withholds free blocks through `reserved_clusters` of the VM's ext4, so the
+ * program gets ENOSPC at once. The functions run in the keeper's directory.
+ * Source: Documentation/admin-guide/ext4.rst, "/sys entries".
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_FS_THIN_H
+#define FLY_NODE_RUNTIME_KEEPER_FS_THIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct thin {
+    const char *image;
+    char mount[64];
+    bool shared; /* other keepers limit it too, by the same rule */
+    bool open;
+    uint32_t loop;            /* number of the loop device */
+    uint64_t default_blocks;  /* that ext4 withholds by itself */
+    uint64_t withheld_blocks; /* now */
+    uint64_t errors;          /* that the file system had recorded before this mount */
+    uint64_t used_bytes;      /* at the previous check */
+    bool host_full;           /* the VM cannot write, although its disk has free blocks */
+    bool failed;              /* after an I/O error, the file system is read-only until remounted */
+};
+
+/* Whether this host can limit thin disks. If not, disks must be reserved. */
+bool thin_is_supported(void);
+/* After the mount of the image `disk` at `data`. False: errno. */
+bool thin_open(struct thin *thin);
+/* The same for a volume. `image` is borrowed. */
+bool thin_open_shared(struct thin *thin, const char *image, const char *mount);
+/* The present value for `failed`. */
+bool thin_has_failed(const struct thin *thin);
+/* Renews the allowance, and returns the milliseconds until the next call. */
+int64_t thin_limit(struct thin *thin);
+/* Withholds nothing while no program runs, as after thin_open: overlayfs needs a few blocks, and
+ * without them it mounts read-only. */
+void thin_release(struct thin *thin);
+
+#endif

@@ -1,0 +1,181 @@
+#include "node/runtime/keeper/fs/volume_bind.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/fs/idmap.h"
+#include "node/runtime/keeper/fs/unseal.h"
+
+#define COPIES "bundle/mounts/copies"
+
+enum { PATH_SIZE = 96, RESOLVE_TRIES = 100, COPY_STEP_BYTES = 1 << 20 };
+
+static void close_quietly(int fd)
+{
+    const int error = errno;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    errno = error;
+}
+
+static int open_resolved(int root, const char *path, int flags, uint64_t resolve)
+{
+    struct open_how how = {.flags = (unsigned)(flags | O_CLOEXEC),
+                           .resolve = resolve | RESOLVE_NO_MAGICLINKS};
+    int fd = -1;
+
+    /* any rename or mount on the host can interrupt the resolution of ".." */
+    for (int i = 0; i < RESOLVE_TRIES && fd < 0 && (i == 0 || errno == EAGAIN); i++) {
+        fd = (int)syscall(SYS_openat2, root, path, &how, sizeof how);
+    }
+    return fd;
+}
+
+int volume_open_beneath(const char *directory, const char *path, int flags)
+{
+    const int root = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    const int fd = root >= 0 ? open_resolved(root, path, flags, RESOLVE_BENEATH) : -1;
+
+    close_quietly(root);
+    return fd;
+}
+
+int volume_open_in_image(int image_root, const char *path, int flags)
+{
+    return open_resolved(image_root, path, flags | O_RDONLY, RESOLVE_IN_ROOT);
+}
+
+/* Each new directory gets its parent's owner. */
+static void make_subpath(const char *root, const char *subpath)
+{
+    char parent[PATH_MAX];
+    char name[NAME_MAX + 1];
+    struct stat info;
+
+    for (const char *at = subpath; *at != '\0'; at += *at == '/') {
+        const size_t size = strcspn(at, "/");
+        (void)snprintf(parent, sizeof parent, "./%.*s", (int)(at - subpath), subpath);
+        (void)snprintf(name, sizeof name, "%.*s", (int)size, at);
+        const int directory = volume_open_beneath(root, parent, O_RDONLY | O_DIRECTORY);
+        if (directory >= 0 && fstat(directory, &info) == 0 && mkdirat(directory, name, 0700) == 0) {
+            const int made = open_resolved(directory, name, O_RDONLY | O_DIRECTORY,
+                                           RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
+            (void)(made >= 0 && fchown(made, info.st_uid, info.st_gid) == 0 &&
+                   fchmod(made, 0755) == 0);
+            close_quietly(made);
+        }
+        close_quietly(directory);
+        at += size;
+    }
+}
+
+static uint32_t number_of(const json_t *entry, const char *key)
+{
+    return (uint32_t)json_integer_value(json_object_get(entry, key));
+}
+
+/* The copy is in a tmpfs that only this keeper and its VM have. False: errno. */
+static bool bind_copy(const struct vm *vm, const json_t *entry, const char *source,
+                      const char *target)
+{
+    char copy[PATH_SIZE];
+
+    if (mkdir(COPIES, 0755) == 0 &&
+        mount("copies", COPIES, "tmpfs", MS_NOSUID | MS_NODEV, "mode=711,size=64m") != 0) {
+        return false;
+    }
+    (void)snprintf(copy, sizeof copy, COPIES "%s", strrchr(target, '/'));
+    const int from = open(source, O_RDONLY | O_CLOEXEC);
+    const int to = from >= 0 ? open(copy, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+    ssize_t sent = to >= 0 ? 1 : -1;
+    if (to >= 0 && unseal_is_needed(from)) {
+        sent = unseal_copy(vm->env_file, from, to) ? 0 : -1;
+    }
+    while (sent > 0) {
+        sent = sendfile(to, from, NULL, COPY_STEP_BYTES);
+    }
+    const bool ok =
+        sent == 0 &&
+        fchown(to, vm->ids + number_of(entry, "uid"), vm->ids + number_of(entry, "gid")) == 0 &&
+        fchmod(to, number_of(entry, "mode")) == 0;
+    close_quietly(from);
+    close_quietly(to);
+    return ok && mknod(target, S_IFREG | 0600, 0) == 0 &&
+           mount(copy, target, NULL, MS_BIND, NULL) == 0;
+}
+
+enum fly_status volume_bind(const struct vm *vm, const json_t *entry, const char *root,
+                            const char *target, int ids, struct fly_error *error)
+{
+    const char *subpath = json_string_value(json_object_get(entry, "subpath"));
+    const bool project = json_is_true(json_object_get(entry, "project"));
+    const bool copied = number_of(entry, "mode") != 0;
+    char source[PATH_SIZE];
+    struct stat info = {0};
+
+    if (subpath != NULL && !project) {
+        make_subpath(root, subpath);
+    }
+    const int fd = volume_open_beneath(root, subpath != NULL ? subpath : ".", O_PATH);
+    (void)snprintf(source, sizeof source, "/proc/self/fd/%d", fd);
+    bool ok = fd >= 0 && fstat(fd, &info) == 0;
+    if (ok && copied) {
+        errno = EISDIR;
+        ok = S_ISREG(info.st_mode) && bind_copy(vm, entry, source, target);
+    } else if (ok) {
+        ok = idmap_mount(source, target, ids, project ? MOUNT_ATTR_RDONLY : 0);
+    }
+    close_quietly(fd);
+    if (ok) {
+        return FLY_OK;
+    }
+    return fly_error_set(error, FLY_FAILED_PRECONDITION, "cannot mount %s at %s: %s",
+                         project && subpath != NULL ? subpath : "the volume",
+                         json_string_value(json_object_get(entry, "path")),
+                         errno == EXDEV ? "a symbolic link leads outside" : idmap_error(errno));
+}
+
+static bool is_empty(const char *path)
+{
+    DIR *folder = opendir(path);
+    size_t count = 0;
+
+    while (folder != NULL && count <= 2 && readdir(folder) != NULL) {
+        count++;
+    }
+    if (folder != NULL) {
+        (void)closedir(folder);
+    }
+    return count == 2; /* . and .. */
+}
+
+void volume_adopt(const struct vm *vm, const json_t *entry, int image_root, const char *target)
+{
+    struct stat info;
+
+    if (json_object_get(entry, "project") != NULL || json_object_get(entry, "seed") != NULL) {
+        return;
+    }
+    const int covered = volume_open_in_image(
+        image_root, json_string_value(json_object_get(entry, "path")), O_DIRECTORY);
+    /* beside another VM, it keeps an owner which that VM has set */
+    const bool owned = json_is_true(json_object_get(entry, "shared")) && stat(target, &info) == 0 &&
+                       info.st_uid != vm->ids;
+    if (!owned && covered >= 0 && fstat(covered, &info) == 0 && is_empty(target)) {
+        (void)chown(target, info.st_uid, info.st_gid);
+        (void)chmod(target, info.st_mode & ALLPERMS);
+    }
+    close_quietly(covered);
+}

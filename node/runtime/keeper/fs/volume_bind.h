@@ -1,0 +1,23 @@
+/*
+ * volume_bind - shows one entry of "volumes" (volume_mounts.h) with a VM's user IDs. Shell.
+ *
+ * Running VMs may change the paths in a volume, and the project's and the image's files are the
+ * user's. So the kernel resolves every path, and never beyond the directory that it belongs to.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_BIND_H
+#define FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_BIND_H
+
+#include "node/runtime/keeper/base/vm.h"
+
+/* Both return -1 with errno. */
+int volume_open_beneath(const char *directory, const char *path, int flags);
+int volume_open_in_image(int image_root, const char *path, int flags);
+
+/* Mounts the entry's subpath of the directory `root` at `target`, which it creates. */
+enum fly_status volume_bind(const struct vm *vm, const json_t *entry, const char *root,
+                            const char *target, int ids, struct fly_error *error);
+/* An empty volume at `target` gets the owner and the mode of the image's directory that it covers:
+ * a program that is not root could not write to it otherwise. */
+void volume_adopt(const struct vm *vm, const json_t *entry, int image_root, const char *target);
+
+#endif

@@ -1,0 +1,283 @@
+#include "node/runtime/keeper/fs/volume_mounts.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/fs/volume.h"
+#include "node/runtime/keeper/fs/volume_bind.h"
+#include "node/runtime/keeper/fs/volume_image.h"
+#include "proto/base/check.h"
+#include "proto/base/disk_space.h"
+
+enum { PATH_SIZE = 64, TEXT_SIZE = 400 };
+
+static const char *text_of(const json_t *entry, const char *key)
+{
+    return json_string_value(json_object_get(entry, key));
+}
+
+static void disk_path(const struct volume_mounts *m, const struct mounted_volume *v,
+                      char out[static PATH_SIZE])
+{
+    (void)snprintf(out, PATH_SIZE, VOLUME_DISK, (size_t)(v - m->list));
+}
+
+static struct mounted_volume *find(const struct volume_mounts *m, const char *image)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        if (strcmp(m->list[i].image, image) == 0) {
+            return &m->list[i];
+        }
+    }
+    return NULL;
+}
+
+/* --- attaching --- */
+
+static bool keeper_lives(const char *vm)
+{
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "../%.32s/lock", vm);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const bool lives = fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return lives;
+}
+
+static bool has_predecessor(void)
+{
+    glob_t found;
+    bool lives = false;
+
+    if (glob(VOLUME_AFTER "*", GLOB_NOSORT, NULL, &found) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < found.gl_pathc && !lives; i++) {
+        lives = keeper_lives(found.gl_pathv[i] + strlen(VOLUME_AFTER));
+    }
+    globfree(&found);
+    return lives;
+}
+
+/* An imported image may have a symbolic link there, which would lead to the host's files. */
+static bool make_data_directory(const char *path)
+{
+    struct stat info;
+
+    if ((mkdir(path, 0755) != 0 && errno != EEXIST) || lstat(path, &info) != 0) {
+        return false;
+    }
+    errno = ENOTDIR;
+    return S_ISDIR(info.st_mode);
+}
+
+/* False: errno. */
+static bool attach(struct volume_mounts *m, const json_t *entry)
+{
+    struct mounted_volume *v = &m->list[m->count];
+    struct volume_image image;
+    char path[PATH_SIZE];
+    char data[PATH_SIZE + 8];
+
+    *v = (struct mounted_volume){.image = text_of(entry, "source"), .path = text_of(entry, "path")};
+    disk_path(m, v, path);
+    v->lock = mkdir(path, 0755) == 0
+                  ? volume_mount(v->image, path, json_is_true(json_object_get(entry, "shared")))
+                  : -1;
+    if (v->lock < 0) {
+        return false;
+    }
+    m->count++;
+    if (!volume_image_read(AT_FDCWD, v->image, &image)) {
+        return false;
+    }
+    v->nested = image.nested;
+    (void)snprintf(data, sizeof data, "%s/data", path);
+    return (!image.nested || make_data_directory(data)) &&
+           (!image.thin || thin_open_shared(&v->thin, v->image, path));
+}
+
+enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *vm,
+                                     struct fly_error *error)
+{
+    const size_t entries = json_array_size(vm->volumes);
+    struct stat info;
+
+    if (entries > 0 && has_predecessor()) {
+        return fly_error_set(error, FLY_ABORTED,
+                             "waiting for its volumes: their previous VM is still stopping");
+    }
+    m->list = calloc(entries + 1, sizeof *m->list);
+    FLY_CHECK(m->list != NULL);
+    for (size_t i = 0; i < entries; i++) {
+        const json_t *entry = json_array_get(vm->volumes, i);
+        const char *source = text_of(entry, "source");
+        if (stat(source, &info) != 0 || S_ISDIR(info.st_mode) || find(m, source) != NULL ||
+            attach(m, entry)) {
+            continue;
+        }
+        if (errno != EAGAIN && errno != EBUSY) {
+            return fly_error_set(error, FLY_UNAVAILABLE, "a volume cannot be mounted: %s",
+                                 strerror(errno));
+        }
+        return fly_error_set(
+            error, FLY_ABORTED,
+            "waiting for volume %s: its previous VM is still stopping, or it is being copied",
+            text_of(entry, "path"));
+    }
+    return FLY_OK;
+}
+
+/* --- space --- */
+
+/* Returns the milliseconds until the next check. */
+static int64_t check_volume(struct volume_mounts *m, struct mounted_volume *v)
+{
+    char path[PATH_SIZE];
+    char text[TEXT_SIZE];
+    struct statvfs fs;
+
+    disk_path(m, v, path);
+    if (statvfs(path, &fs) == 0) {
+        volume_write_usage(v->lock, (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize);
+    }
+    if (!v->thin.open) {
+        return DISK_SPACE_INTERVAL_MAX_MS;
+    }
+    const int64_t interval_ms = thin_limit(&v->thin);
+    const bool full = v->thin.host_full || v->thin.failed;
+    if (full && !v->told_full) {
+        (void)snprintf(text, sizeof text, "the volume at %s %s", v->path,
+                       v->thin.failed ? "is read-only after a write error on the host: free space "
+                                        "there, and stop and start all VMs that use the volume"
+                                      : "cannot grow: the host is out of disk space");
+        output_say(m->setup.output, text);
+    }
+    v->told_full = full;
+    return interval_ms;
+}
+
+static int64_t check_all(struct volume_mounts *m)
+{
+    int64_t next_ms = DISK_SPACE_INTERVAL_MAX_MS;
+
+    for (size_t i = 0; i < m->count; i++) {
+        const int64_t interval_ms = check_volume(m, &m->list[i]);
+        next_ms = interval_ms < next_ms ? interval_ms : next_ms;
+    }
+    return next_ms;
+}
+
+static void on_check(struct loop_timer *timer)
+{
+    struct volume_mounts *m = FLY_CONTAINER(timer, struct volume_mounts, check);
+    const int64_t next_ms = check_all(m);
+
+    if (m->life->alive || m->setup.child.pid != 0) {
+        loop_set(m->loop, timer, next_ms);
+    }
+}
+
+void volume_mounts_watch(struct volume_mounts *m)
+{
+    if (m->count > 0) {
+        loop_set(m->loop, &m->check, check_all(m));
+    }
+}
+
+bool volume_mounts_have_failed(const struct volume_mounts *m)
+{
+    bool failed = false;
+
+    for (size_t i = 0; i < m->count && !failed; i++) {
+        failed = m->list[i].thin.open && thin_has_failed(&m->list[i].thin);
+    }
+    return failed;
+}
+
+/* --- exposing --- */
+
+static struct volume_place place_of(const struct volume_mounts *m, const json_t *entry)
+{
+    struct volume_place place = {.entry = entry, .image = text_of(entry, "source")};
+    const struct mounted_volume *v = find(m, place.image);
+
+    if (v != NULL) {
+        disk_path(m, v, place.disk);
+        place.nested = v->nested;
+    }
+    return place;
+}
+
+enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *vm, int image_root,
+                                     int ids, struct fly_error *error)
+{
+    const size_t entries = json_array_size(vm->volumes);
+    enum fly_status status = FLY_OK;
+    char root[PATH_SIZE + 8];
+    char target[PATH_SIZE];
+
+    while (status == FLY_OK && m->setup.entry < entries) {
+        const struct volume_place place = place_of(m, json_array_get(vm->volumes, m->setup.entry));
+        status = volume_setup_advance(&m->setup, vm, &place, image_root, ids, error);
+    }
+    for (size_t i = 0; i < entries && status == FLY_OK; i++) {
+        const struct volume_place place = place_of(m, json_array_get(vm->volumes, i));
+        (void)snprintf(root, sizeof root, "%s%s", place.disk, place.nested ? "/data" : "");
+        (void)snprintf(target, sizeof target, "bundle/" VOLUME_MOUNT, i);
+        status =
+            volume_bind(vm, place.entry, root[0] != '\0' ? root : place.image, target, ids, error);
+        /* a fill has given the volume its owner already */
+        if (status == FLY_OK && image_root >= 0 &&
+            !(place.nested && json_object_get(place.entry, "fill") != NULL)) {
+            volume_adopt(vm, place.entry, image_root, target);
+        }
+    }
+    return status;
+}
+
+/* --- their life --- */
+
+void volume_mounts_init(struct volume_mounts *m, struct loop *loop, struct fly_list *children,
+                        struct output *output, const struct life *life)
+{
+    *m = (struct volume_mounts){.loop = loop, .life = life, .check.due = on_check};
+    volume_setup_init(&m->setup, children, output);
+}
+
+void volume_mounts_flush(struct volume_mounts *m)
+{
+    char path[PATH_SIZE];
+
+    loop_unset(&m->check);
+    volume_setup_cancel(&m->setup);
+    for (size_t i = 0; i < m->count; i++) {
+        disk_path(m, &m->list[i], path);
+        const int fd = open(path, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+        if (fd >= 0) {
+            (void)syncfs(fd);
+            (void)close(fd);
+        }
+    }
+}
+
+void volume_mounts_release(struct volume_mounts *m)
+{
+    while (m->count > 0) {
+        (void)close(m->list[--m->count].lock);
+    }
+    free(m->list);
+    m->list = NULL;
+}

@@ -1,0 +1,60 @@
+/*
+ * volume_mounts - a VM's volumes and file mounts: the entries of "volumes" in vm.json. Shell.
+ *
+ *   {"source": an image or a directory, "path": in the VM, "read_only", "shared", "subpath"}
+ *   a volume may have "fill": true, and "seed": a directory of the project
+ *   a file mount has "project": true, and for a private copy "mode", "uid" and "gid"
+ *
+ * Each image is mounted once, volume_setup.h brings files into it, and then each entry appears at
+ * VOLUME_MOUNT with the VM's user IDs. All functions run in the keeper's directory.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_MOUNTS_H
+#define FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_MOUNTS_H
+
+#include "node/runtime/keeper/base/life.h"
+#include "node/runtime/keeper/base/loop.h"
+#include "node/runtime/keeper/fs/thin.h"
+#include "node/runtime/keeper/fs/volume_setup.h"
+
+/* Below `bundle`, by the entry's index. */
+#define VOLUME_MOUNT "mounts/volume-%zu"
+/* The root of an image's file system, by its index in `list`. */
+#define VOLUME_DISK "bundle/mounts/disk-%zu"
+
+struct mounted_volume {
+    const char *image;
+    const char *path; /* of its first entry, for messages */
+    int lock;         /* from volume_mount */
+    bool nested;
+    bool told_full;
+    struct thin thin;
+};
+
+struct volume_mounts {
+    struct loop *loop;
+    const struct life *life;
+    struct volume_setup setup;
+    struct mounted_volume *list;
+    size_t count;
+    struct loop_timer check;
+};
+
+void volume_mounts_init(struct volume_mounts *m, struct loop *loop, struct fly_list *children,
+                        struct output *output, const struct life *life);
+/* Mounts the images. ABORTED: one is still in use. */
+enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *vm,
+                                     struct fly_error *error);
+/* Limits thin volumes and publishes usage, from now until the program has ended. */
+void volume_mounts_watch(struct volume_mounts *m);
+/* `image_root` is the image's mounted root, or -1; `ids` is from idmap_open. ABORTED: files are
+ * being copied, so call it again. */
+enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *vm, int image_root,
+                                     int ids, struct fly_error *error);
+/* Whether an I/O error has made a thin volume read-only. */
+bool volume_mounts_have_failed(const struct volume_mounts *m);
+/* Before the caller unmounts them: unmounting flushes nothing while another VM has the volume. */
+void volume_mounts_flush(struct volume_mounts *m);
+/* After that: lets the next VM have them. */
+void volume_mounts_release(struct volume_mounts *m);
+
+#endif

@@ -1,0 +1,239 @@
+#include "node/runtime/keeper/fs/volume_setup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/runtime/guest/user.h"
+#include "node/runtime/keeper/fs/idmap.h"
+#include "node/runtime/keeper/fs/volume_bind.h"
+#include "proto/base/check.h"
+
+#define TOOL "flylayer"
+#define ERROR_PREFIX "volume: "
+
+enum { NUMBER_SIZE = 48, WORDS_SIZE = 8192, LINE_SIZE = 700 };
+
+static const char *text_of(const struct volume_place *place, const char *key)
+{
+    const char *text = json_string_value(json_object_get(place->entry, key));
+
+    return text != NULL ? text : "";
+}
+
+static void close_if_open(int fd)
+{
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
+/* --- the tool --- */
+
+static void on_ended(struct child *child, int status)
+{
+    FLY_CONTAINER(child, struct volume_setup, child)->status = status;
+}
+
+static void find_tool(char out[static PATH_MAX])
+{
+    const ssize_t size = readlink("/proc/self/exe", out, PATH_MAX - sizeof TOOL);
+
+    out[size > 0 ? size : 0] = '\0';
+    char *slash = strrchr(out, '/');
+    memcpy(slash != NULL ? slash + 1 : out, TOOL, sizeof TOOL);
+}
+
+/* Closes `source`. `step` is the verb with its arguments. */
+static enum fly_status start(struct volume_setup *s, const struct volume_place *place, int source,
+                             int ids, const char *const step[static 4], struct fly_error *error)
+{
+    char tool[PATH_MAX];
+    const char *const argv[] = {tool, "volume", step[0], step[1], step[2], step[3], NULL};
+    const int tree = idmap_clone(place->disk, ids, 0);
+    const int volume = tree >= 0 ? openat(tree, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+
+    find_tool(tool);
+    s->words = volume >= 0 ? memfd_create("words", MFD_CLOEXEC) : -1;
+    const struct child_way way = {.argv = argv, .fds = {source, s->words, s->words, volume, ids}};
+    if (s->words >= 0 && child_start(s->children, &s->child, &way)) {
+        (void)fly_error_set(error, FLY_ABORTED, "copying files into the volume at %s",
+                            text_of(place, "path"));
+    } else {
+        (void)fly_error_set(error, FLY_UNAVAILABLE, "cannot prepare the volume at %s: %s",
+                            text_of(place, "path"), strerror(errno));
+    }
+    close_if_open(volume);
+    close_if_open(tree);
+    close_if_open(source);
+    return error->status;
+}
+
+/* Passes the tool's notes on to the VM's log. */
+static enum fly_status take_result(struct volume_setup *s, const struct volume_place *place,
+                                   struct fly_error *error)
+{
+    char words[WORDS_SIZE] = "";
+    char text[LINE_SIZE];
+    const char *reason = "the operation was killed";
+    char *rest = NULL;
+
+    (void)!pread(s->words, words, sizeof words - 1, 0);
+    (void)close(s->words);
+    s->words = -1;
+    for (const char *line = strtok_r(words, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest)) {
+        if (s->status != 0 && strncmp(line, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0) {
+            reason = line + strlen(ERROR_PREFIX);
+        } else {
+            (void)snprintf(text, sizeof text, "%.255s: %.400s", text_of(place, "path"), line);
+            output_say(s->output, text);
+        }
+    }
+    return s->status == 0
+               ? FLY_OK
+               : fly_error_set(error, FLY_UNAVAILABLE, "cannot prepare the volume at %s: %s",
+                               text_of(place, "path"), reason);
+}
+
+/* --- the steps. FLY_OK: there is nothing to do. --- */
+
+static enum fly_status fill(struct volume_setup *s, const struct volume_place *place,
+                            int image_root, int ids, struct fly_error *error)
+{
+    const char *const step[] = {"fill", text_of(place, "subpath"), NULL, NULL};
+    const bool wanted = place->nested && json_is_true(json_object_get(place->entry, "fill"));
+    const int source =
+        wanted ? volume_open_in_image(image_root, text_of(place, "path"), O_DIRECTORY) : -1;
+
+    return source >= 0 ? start(s, place, source, ids, step, error) : FLY_OK;
+}
+
+static FILE *open_database(int image_root, const char *path)
+{
+    const int fd = volume_open_in_image(image_root, path, O_NONBLOCK);
+    struct stat info;
+    FILE *file = fd >= 0 && fstat(fd, &info) == 0 && S_ISREG(info.st_mode) ? fdopen(fd, "r") : NULL;
+
+    if (file == NULL) {
+        close_if_open(fd);
+    }
+    return file;
+}
+
+/* An unknown user is root here; flyinit then refuses to start the program. */
+static void find_owner(const struct vm *vm, int image_root, char uid[static NUMBER_SIZE],
+                       char gid[static NUMBER_SIZE])
+{
+    FILE *const files[] = {open_database(image_root, "/etc/passwd"),
+                           open_database(image_root, "/etc/group")};
+    struct user user;
+    const bool found = user_find(vm->user, files[0], files[1], &user);
+
+    (void)snprintf(uid, NUMBER_SIZE, "%u", found ? user.uid : 0);
+    (void)snprintf(gid, NUMBER_SIZE, "%u", found ? user.gid : 0);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        if (files[i] != NULL) {
+            (void)fclose(files[i]);
+        }
+    }
+}
+
+/* A VM merges once into each image, so that the restart of an old VM does not undo a deploy. A
+ * restore or an import brings another image. */
+static bool is_seeded(const struct volume_setup *s, const struct volume_place *place, bool mark)
+{
+    char name[NUMBER_SIZE];
+    char identity[NUMBER_SIZE];
+    char recorded[NUMBER_SIZE] = "";
+    struct statx info = {0};
+
+    (void)statx(AT_FDCWD, place->image, 0, STATX_INO | STATX_BTIME, &info);
+    (void)snprintf(name, sizeof name, "seeded-%zu", s->entry);
+    (void)snprintf(identity, sizeof identity, "%llu-%u", (unsigned long long)info.stx_ino,
+                   info.stx_btime.tv_nsec);
+    if (mark) {
+        (void)unlink(name);
+        return symlink(identity, name) == 0;
+    }
+    return readlink(name, recorded, sizeof recorded - 1) > 0 && strcmp(recorded, identity) == 0;
+}
+
+static enum fly_status seed(struct volume_setup *s, const struct vm *vm,
+                            const struct volume_place *place, int image_root, int ids,
+                            struct fly_error *error)
+{
+    char uid[NUMBER_SIZE] = "0";
+    char gid[NUMBER_SIZE] = "0";
+    const char *const step[] = {"seed", uid, gid, place->image};
+
+    if (text_of(place, "seed")[0] == '\0' || is_seeded(s, place, false)) {
+        return FLY_OK;
+    }
+    if (!place->nested) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "the volume at %s cannot hold project files: export and import it",
+                             text_of(place, "path"));
+    }
+    const int source = volume_open_beneath(text_of(place, "project_directory"),
+                                           text_of(place, "seed"), O_RDONLY | O_DIRECTORY);
+    if (source < 0) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "the project's directory %s: %s",
+                             text_of(place, "seed"), strerror(errno));
+    }
+    if (!json_is_true(json_object_get(place->entry, "read_only"))) {
+        find_owner(vm, image_root, uid, gid);
+    }
+    return start(s, place, source, ids, step, error);
+}
+
+enum fly_status volume_setup_advance(struct volume_setup *s, const struct vm *vm,
+                                     const struct volume_place *place, int image_root, int ids,
+                                     struct fly_error *error)
+{
+    const bool ran = s->words >= 0;
+
+    if (s->child.pid != 0) {
+        return fly_error_set(error, FLY_ABORTED, "copying files into the volume at %s",
+                             text_of(place, "path"));
+    }
+    const enum fly_status status = ran         ? take_result(s, place, error)
+                                   : s->filled ? seed(s, vm, place, image_root, ids, error)
+                                               : fill(s, place, image_root, ids, error);
+    if (status != FLY_OK) {
+        return status;
+    }
+    if (ran && s->filled) {
+        (void)is_seeded(s, place, true);
+    }
+    s->entry += s->filled;
+    s->filled = !s->filled;
+    return FLY_OK;
+}
+
+void volume_setup_init(struct volume_setup *s, struct fly_list *children, struct output *output)
+{
+    *s = (struct volume_setup){
+        .children = children, .output = output, .child.ended = on_ended, .words = -1};
+}
+
+void volume_setup_cancel(struct volume_setup *s)
+{
+    if (s->children == NULL) {
+        return; /* it was never initialized */
+    }
+    if (s->child.pid != 0) {
+        (void)kill(s->child.pid, SIGKILL);
+        (void)waitpid(s->child.pid, NULL, 0);
+        fly_list_drop(&s->child.link);
+    }
+    close_if_open(s->words);
+    volume_setup_init(s, s->children, s->output);
+}

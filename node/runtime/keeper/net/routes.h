@@ -1,0 +1,27 @@
+/*
+ * routes - routing rules, routes and addresses in a VM's network namespace. `netlink` is a
+ * NETLINK_ROUTE socket of that namespace. False: errno. Source: rtnetlink(7). Shell; never waits.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_NET_ROUTES_H
+#define FLY_NODE_RUNTIME_KEEPER_NET_ROUTES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "node/runtime/keeper/net/source.h"
+
+/* Keeps all packets from the loopback address in the namespace, so that replies reach the sockets
+ * of source_bind(). */
+bool routes_keep_replies(int netlink, int family);
+
+/* A UDP socket that is bound to all addresses does not reply from the loopback address. So the
+ * datagrams from `port` to each added client are kept too. Repeating a call is harmless. */
+bool routes_add_udp_port(int netlink, int family, uint16_t port);
+bool routes_add_udp_client(int netlink, const union ip_address *client);
+bool routes_remove_udp_client(int netlink, const union ip_address *client);
+
+/* Gives the device an address in a /64, usable at once, and a default route. */
+bool routes_add_ipv6(int netlink, uint32_t device, const struct in6_addr *address,
+                     const struct in6_addr *gateway);
+
+#endif

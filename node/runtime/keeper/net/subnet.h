@@ -1,0 +1,22 @@
+/*
+ * subnet - the addresses that slirp4netns uses inside a VM. A machine of the LAN in the same /24
+ * would be unreachable, so the subnet is an unusual one that the host has no route to. Shell.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_NET_SUBNET_H
+#define FLY_NODE_RUNTIME_KEEPER_NET_SUBNET_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* slirp4netns cannot change these. */
+#define SUBNET_ADDRESS_V6 "fd00::100"
+#define SUBNET_GATEWAY_V6 "fd00::2"
+
+/* A /24, in host byte order. `routes_path` has the format of /proc/net/route. */
+uint32_t subnet_choose(const char *routes_path);
+/* Whether a VM may have this address, or its subnet's broadcast address. Host byte order. */
+bool subnet_is_local(uint32_t address);
+/* Whether the host has an IPv6 address other than loopback and link-local ones. */
+bool subnet_host_has_ipv6(void);
+
+#endif

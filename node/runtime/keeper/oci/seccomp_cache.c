@@ -1,0 +1,126 @@
+#include "node/runtime/keeper/oci/seccomp_cache.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/oci/process.h"
+#include "node/runtime/keeper/oci/seccomp.h"
+#include "proto/base/check.h"
+
+#define CACHE "/run/flylight-seccomp"
+#define CONFIG "bundle/config.json"
+#define ANNOTATION "{\"annotations\": {\"run.oci.seccomp_bpf_data\": \""
+
+enum { PATH_SIZE = 96, INSTRUCTION_SIZE = 8 };
+
+/* The name is an FNV-1a hash of the profile. Users choose only among a few thousand profiles.
+ * False: the VM has no filter that crun compiles. */
+static bool name_entry(const struct vm *vm, char out[static PATH_SIZE])
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+
+    if (vm->container.privileged || !vm_uses_crun(vm)) {
+        return false;
+    }
+    json_t *capabilities = process_capabilities(vm);
+    json_t *profile = seccomp_profile(capabilities);
+    char *text = json_dumps(profile, JSON_COMPACT);
+    FLY_CHECK(text != NULL);
+    for (const char *at = text; *at != '\0'; at++) {
+        hash = (hash ^ (unsigned char)*at) * UINT64_C(0x100000001b3);
+    }
+    (void)snprintf(out, PATH_SIZE, CACHE "/%016" PRIx64, hash);
+    free(text);
+    json_decref(profile);
+    json_decref(capabilities);
+    return true;
+}
+
+/* The whole file and a terminator, to be freed; NULL: it is missing or empty. */
+static char *read_all(const char *path, size_t *size)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    struct stat info;
+
+    if (fd < 0) {
+        return NULL;
+    }
+    *size = fstat(fd, &info) == 0 ? (size_t)info.st_size : 0;
+    char *data = *size > 0 ? calloc(1, *size + 1) : NULL;
+    if (data != NULL && read(fd, data, *size) != (ssize_t)*size) {
+        free(data);
+        data = NULL;
+    }
+    (void)close(fd);
+    return data;
+}
+
+static void put_base64(FILE *file, const unsigned char *data, size_t size)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+    for (size_t i = 0; i < size; i += 3) {
+        const size_t count = size - i < 3 ? size - i : 3;
+        uint32_t group = 0;
+        for (size_t k = 0; k < count; k++) {
+            group |= (uint32_t)data[i + k] << (16 - 8 * k);
+        }
+        for (size_t k = 0; k < 4; k++) {
+            (void)fputc(k <= count ? digits[group >> (18 - 6 * k) & 63] : '=', file);
+        }
+    }
+}
+
+/* Closes the file, which becomes `path` only if all of it was written. */
+static void commit(FILE *file, bool ok, const char *temporary, const char *path)
+{
+    if (fclose(file) != 0 || !ok || rename(temporary, path) != 0) {
+        (void)unlink(temporary);
+    }
+}
+
+void seccomp_cache_use(const struct vm *vm)
+{
+    char entry[PATH_SIZE];
+    size_t size = 0;
+    char *config = read_all(CONFIG, &size);
+    const bool wanted = config != NULL && strncmp(config, ANNOTATION, strlen(ANNOTATION)) != 0;
+    char *filter = wanted && name_entry(vm, entry) ? read_all(entry, &size) : NULL;
+    FILE *file = filter != NULL ? fopen(CONFIG ".new", "we") : NULL;
+
+    if (file != NULL) {
+        commit(file, fprintf(file, ANNOTATION "%s\"},%s", filter, config + 1) > 0, CONFIG ".new",
+               CONFIG);
+    }
+    free(filter);
+    free(config);
+}
+
+void seccomp_cache_fill(const struct vm *vm, const char *root)
+{
+    char entry[PATH_SIZE];
+    char temporary[2 * PATH_SIZE];
+    char compiled[PATH_MAX + 128];
+    size_t size = 0;
+
+    if (!name_entry(vm, entry) || access(entry, F_OK) == 0) {
+        return;
+    }
+    (void)mkdir(CACHE, 0700);
+    (void)snprintf(compiled, sizeof compiled, "%s/%s/seccomp.bpf", root, vm->id);
+    (void)snprintf(temporary, sizeof temporary, "%s.%s", entry, vm->id);
+    char *filter = read_all(compiled, &size);
+    FILE *file = filter != NULL && size % INSTRUCTION_SIZE == 0 ? fopen(temporary, "wxe") : NULL;
+    if (file != NULL) {
+        put_base64(file, (const unsigned char *)filter, size);
+        commit(file, fflush(file) == 0 && ferror(file) == 0 && fsync(fileno(file)) == 0, temporary,
+               entry);
+    }
+    free(filter);
+}

@@ -1,0 +1,190 @@
+#include "node/runtime/keeper/requests.h"
+
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <linux/sock_diag.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "proto/base/check.h"
+
+/* TCP states as bits. netinet/tcp.h has their numbers, but conflicts with linux/tcp.h. */
+enum { ESTABLISHED = 1 << 1, UNCONNECTED = 1 << 7, CLOSE_WAIT = 1 << 8, LISTENING = 1 << 10 };
+enum { BUFFER_SIZE = 32768, PORT_COUNT = 65536, EPHEMERAL_MIN = 32768 };
+
+struct survey {
+    int fd;
+    bool udp; /* lists UDP sockets instead */
+    int64_t draining_ms;
+    uint8_t listens[PORT_COUNT / 8]; /* one bit per port */
+    bool in_flight;
+    bool connected;
+    bool bound;
+    bool offered;
+};
+
+bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
+{
+    if (c->received_ms < 0) {
+        return false;
+    }
+    if (c->sent_ms < 0) {
+        return true; /* its first request has no response yet */
+    }
+    if (c->received_ms < c->sent_ms) { /* waiting, unless this is already a later request */
+        return c->sent_ms >= draining_ms;
+    }
+    return c->received_ms >= draining_ms && (c->unsent || c->sent_ms < REQUEST_QUIET_MS);
+}
+
+/* Links that the program opens lead to other loopback addresses than localhost. */
+enum place { LOCALHOST, OTHER_LOOPBACK, OUTSIDE };
+
+static enum place place_of(uint8_t family, const uint32_t words[static 4])
+{
+    const uint32_t v4 = ntohl(words[family == AF_INET ? 0 : 3]);
+    struct in6_addr v6;
+
+    memcpy(&v6, words, sizeof v6);
+    if (family == AF_INET6 && !IN6_IS_ADDR_V4MAPPED(&v6)) {
+        return IN6_IS_ADDR_LOOPBACK(&v6) ? LOCALHOST : OUTSIDE;
+    }
+    return v4 == INADDR_LOOPBACK                      ? LOCALHOST
+           : v4 >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET ? OTHER_LOOPBACK
+                                                      : OUTSIDE;
+}
+
+/* Either end counts: behind a full backlog, only the caller's end exists. */
+static bool is_of_caller(const struct inet_diag_msg *socket)
+{
+    const enum place near = place_of(socket->idiag_family, socket->id.idiag_src);
+    const enum place far = place_of(socket->idiag_family, socket->id.idiag_dst);
+
+    return (near == LOCALHOST && far == OUTSIDE) || (near == OUTSIDE && far == LOCALHOST);
+}
+
+static void inspect(struct survey *survey, const uint8_t *data, size_t size)
+{
+    struct inet_diag_msg socket;
+    struct tcp_info info = {0};
+    struct rtattr part;
+
+    memcpy(&socket, data, sizeof socket);
+    const uint16_t port = socket.id.idiag_sport;
+    if (survey->udp) { /* the keeper has sockets there too */
+        survey->bound =
+            survey->bound || (ntohs(port) < EPHEMERAL_MIN && socket.idiag_uid != geteuid());
+        return;
+    }
+    if (1 << socket.idiag_state == LISTENING) {
+        survey->listens[port / 8] |= (uint8_t)(1U << port % 8);
+        survey->offered =
+            survey->offered || (socket.idiag_uid != geteuid() &&
+                                place_of(socket.idiag_family, socket.id.idiag_src) == OUTSIDE);
+        return;
+    }
+    survey->connected = survey->connected || is_of_caller(&socket);
+    if ((survey->listens[port / 8] & 1U << port % 8) == 0) {
+        return; /* an outgoing connection */
+    }
+    for (size_t at = sizeof socket; at + sizeof part <= size; at += RTA_ALIGN(part.rta_len)) {
+        memcpy(&part, data + at, sizeof part);
+        if (part.rta_len < sizeof part || at + part.rta_len > size) {
+            break;
+        }
+        const size_t length = part.rta_len - sizeof part;
+        if (part.rta_type == INET_DIAG_INFO) {
+            memcpy(&info, data + at + sizeof part, length < sizeof info ? length : sizeof info);
+        }
+    }
+    const struct connection_activity activity = {
+        .received_ms = info.tcpi_data_segs_in > 0 ? (int64_t)info.tcpi_last_data_recv : -1,
+        .sent_ms = info.tcpi_data_segs_out > 0 ? (int64_t)info.tcpi_last_data_sent : -1,
+        .unsent = info.tcpi_notsent_bytes > 0};
+    survey->in_flight = survey->in_flight || request_in_flight(&activity, survey->draining_ms);
+}
+
+/* The kernel produces each part of the list during recv(), so this never waits. */
+static void list_sockets(struct survey *survey, uint8_t family, uint32_t states)
+{
+    const struct {
+        struct nlmsghdr head;
+        struct inet_diag_req_v2 body;
+    } request = {{.nlmsg_len = sizeof request,
+                  .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+                  .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+                 {.sdiag_family = family,
+                  .sdiag_protocol = survey->udp ? IPPROTO_UDP : IPPROTO_TCP,
+                  .idiag_ext = 1 << (INET_DIAG_INFO - 1),
+                  .idiag_states = states}};
+    uint8_t buffer[BUFFER_SIZE];
+    struct nlmsghdr head;
+    ssize_t size = send(survey->fd, &request, sizeof request, 0);
+
+    while (size > 0 && (size = recv(survey->fd, buffer, sizeof buffer, MSG_DONTWAIT)) > 0) {
+        for (size_t at = 0; at + sizeof head <= (size_t)size; at += NLMSG_ALIGN(head.nlmsg_len)) {
+            memcpy(&head, buffer + at, sizeof head);
+            if (head.nlmsg_type != SOCK_DIAG_BY_FAMILY || at + head.nlmsg_len > (size_t)size ||
+                head.nlmsg_len < sizeof head + sizeof(struct inet_diag_msg)) {
+                return; /* the end of the list, or an error */
+            }
+            inspect(survey, buffer + at + sizeof head, head.nlmsg_len - sizeof head);
+        }
+    }
+}
+
+static void take_survey(struct survey *survey, const struct inside *inside)
+{
+    if (inside->vm < 0 || inside->on_host || setns(inside->vm, CLONE_NEWNET) != 0) {
+        return;
+    }
+    survey->fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
+    if (survey->fd < 0) {
+        return;
+    }
+    list_sockets(survey, AF_INET, survey->udp ? UNCONNECTED : LISTENING);
+    list_sockets(survey, AF_INET6, survey->udp ? UNCONNECTED : LISTENING);
+    if (!survey->udp) {
+        list_sockets(survey, AF_INET, ESTABLISHED | CLOSE_WAIT);
+        list_sockets(survey, AF_INET6, ESTABLISHED | CLOSE_WAIT);
+    }
+    (void)close(survey->fd);
+}
+
+bool requests_in_flight(const struct inside *inside, int64_t draining_ms)
+{
+    struct survey survey = {.draining_ms = draining_ms};
+
+    take_survey(&survey, inside);
+    return survey.in_flight;
+}
+
+bool requests_tcp_offered(const struct inside *inside)
+{
+    struct survey survey = {.offered = false};
+
+    take_survey(&survey, inside);
+    return survey.offered;
+}
+
+bool requests_udp_bound(const struct inside *inside)
+{
+    struct survey survey = {.udp = true};
+
+    take_survey(&survey, inside);
+    return survey.bound;
+}
+
+bool requests_connected(const struct inside *inside)
+{
+    struct survey survey = {.connected = false};
+
+    take_survey(&survey, inside);
+    return survey.connected;
+}

@@ -1,0 +1,222 @@
+#include "node/runtime/layer/volume/clerk.h"
+
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/runtime/layer/volume/tool.h"
+#include "proto/base/bytes.h"
+#include "proto/base/clock.h"
+
+#define ARCHIVE "archive"
+#define REPORT "merge"
+
+enum { CLERK_FD = 3 };
+
+/* The first byte of a packet. The clerk answers all but DATA with an entry's id, or "". */
+enum tag { TAG_BEGIN, TAG_DATA, TAG_COMMIT, TAG_REPORT, TAG_FIRST_REPORT };
+
+struct beginning {
+    uint64_t bytes;
+    char detail[TRASH_DETAIL_SIZE];
+};
+
+static int connection = -1;
+
+/* --- the clerk's process, in the volume's directory --- */
+
+struct desk {
+    struct trash_entry entry; /* without an id: there is none */
+    const char *volumes;      /* the directory that has the trash */
+    bool is_sole_copy;        /* the user learns of a failure only through the entry's marker */
+    int trash;
+    int archive;
+};
+
+static void abandon(struct desk *d)
+{
+    if (d->archive >= 0) {
+        (void)close(d->archive);
+        d->archive = -1;
+    }
+    if (d->entry.id[0] != '\0') {
+        char path[TRASH_PATH_SIZE];
+        (void)unlinkat(d->trash, trash_path(d->entry.id, ARCHIVE, path), 0);
+        (d->is_sole_copy ? trash_evict_entry : trash_discard)(d->trash, d->entry.id);
+        trash_delete_gone(d->trash);
+        d->entry.id[0] = '\0';
+    }
+}
+
+static void begin(struct desk *d, const uint8_t *packet)
+{
+    char path[TRASH_PATH_SIZE];
+    struct trash_entry earlier;
+    struct beginning asked;
+
+    memcpy(&asked, packet, sizeof asked);
+    d->entry.bytes = asked.bytes;
+    d->entry.deleted_ms = fly_clock_wall_ms();
+    memcpy(d->entry.detail, asked.detail, sizeof asked.detail - 1);
+    (void)snprintf(path, sizeof path, "%s/" TRASH_DIRECTORY, d->volumes);
+    (void)mkdir(path, 0700);
+    d->trash = trash_open(AT_FDCWD, path);
+    if (d->entry.id[0] != '\0' && trash_read(d->trash, d->entry.id, &earlier)) {
+        if (earlier.state == TRASH_KEPT) { /* the run that saved it was interrupted afterwards */
+            d->entry.id[0] = '\0';
+            return;
+        }
+        trash_discard(d->trash, d->entry.id);
+        trash_delete_gone(d->trash);
+    }
+    const bool fits = tool_make_room(d->trash, asked.bytes);
+    if ((fits || d->is_sole_copy) && trash_begin(d->trash, &d->entry) && fits) {
+        d->archive = openat(d->trash, trash_path(d->entry.id, ARCHIVE, path),
+                            O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    }
+    if (d->archive < 0) {
+        abandon(d);
+    }
+}
+
+static void commit(struct desk *d)
+{
+    if (d->archive < 0 || fsync(d->archive) != 0 || !trash_commit(d->trash, d->entry.id, ARCHIVE)) {
+        abandon(d);
+        return;
+    }
+    (void)close(d->archive);
+    d->archive = -1;
+}
+
+static void store_report(const uint8_t *bytes, size_t size)
+{
+    const int fd = open(REPORT ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+    if (fd < 0) {
+        return;
+    }
+    if (write(fd, bytes, size) != (ssize_t)size || rename(REPORT ".new", REPORT) != 0) {
+        (void)unlink(REPORT ".new");
+    }
+    (void)close(fd);
+}
+
+static _Noreturn void serve(struct desk *d)
+{
+    static uint8_t packet[1 + CLERK_PACKET_BYTES];
+    ssize_t size = 0;
+
+    while ((size = recv(CLERK_FD, packet, sizeof packet, 0) - 1) >= 0) {
+        if (packet[0] == TAG_DATA) {
+            if (d->archive >= 0 && write(d->archive, packet + 1, (size_t)size) != size) {
+                abandon(d);
+            }
+            continue;
+        }
+        if (packet[0] == TAG_BEGIN) {
+            begin(d, packet + 1);
+        } else if (packet[0] == TAG_COMMIT) {
+            commit(d);
+        } else if (packet[0] == TAG_REPORT || access(REPORT, F_OK) != 0) {
+            store_report(packet + 1, (size_t)size);
+        }
+        (void)send(CLERK_FD, d->entry.id, sizeof d->entry.id, MSG_NOSIGNAL);
+    }
+    if (d->archive >= 0) { /* the merge was killed, and has removed nothing */
+        abandon(d);
+    }
+    _exit(EXIT_SUCCESS);
+}
+
+/* --- the merge's process --- */
+
+static void start(struct desk *desk, const char *directory)
+{
+    int ends[2] = {-1, -1};
+
+    tool_check(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0,
+               "cannot reach the trash");
+    const pid_t child = fork();
+    tool_check(child >= 0, "cannot reach the trash");
+    if (child == 0) { /* it must not keep the volume mounted or locked */
+        tool_check(chdir(directory) == 0 && dup2(ends[1], CLERK_FD) == CLERK_FD,
+                   "cannot open the volume's directory");
+        closefrom(CLERK_FD + 1);
+        serve(desk);
+    }
+    (void)close(ends[1]);
+    connection = ends[0];
+}
+
+void clerk_start(const char *image)
+{
+    struct desk desk = {.entry.kind = TRASH_FILES, .volumes = "../..", .trash = -1, .archive = -1};
+    char directory[PATH_MAX];
+    char path[PATH_MAX];
+
+    (void)fly_copy_string(directory, sizeof directory, image);
+    (void)fly_copy_string(path, sizeof path, dirname(directory));
+    (void)fly_copy_string(desk.entry.name, sizeof desk.entry.name, basename(path));
+    (void)fly_copy_string(desk.entry.owner, sizeof desk.entry.owner, basename(dirname(path)));
+    start(&desk, directory);
+}
+
+void clerk_start_for(const struct trash_entry *entry, const char *volumes)
+{
+    struct desk desk = {
+        .entry = *entry, .volumes = volumes, .is_sole_copy = true, .trash = -1, .archive = -1};
+
+    start(&desk, ".");
+}
+
+static void send_packet(enum tag tag, const void *bytes, size_t size)
+{
+    static uint8_t packet[1 + CLERK_PACKET_BYTES];
+
+    packet[0] = (uint8_t)tag;
+    memcpy(packet + 1, bytes, size);
+    tool_check(connection < 0 || send(connection, packet, 1 + size, MSG_NOSIGNAL) > 0,
+               "cannot reach the trash");
+}
+
+static void call(enum tag tag, const void *bytes, size_t size, char id[static TRASH_ID_SIZE])
+{
+    id[0] = '\0';
+    send_packet(tag, bytes, size);
+    tool_check(connection < 0 || recv(connection, id, TRASH_ID_SIZE, 0) == TRASH_ID_SIZE,
+               "cannot reach the trash");
+}
+
+bool clerk_begin(uint64_t bytes, const char *detail)
+{
+    struct beginning asked = {.bytes = bytes};
+    char id[TRASH_ID_SIZE];
+
+    (void)snprintf(asked.detail, sizeof asked.detail, "%s", detail);
+    call(TAG_BEGIN, &asked, sizeof asked, id);
+    return id[0] != '\0';
+}
+
+void clerk_write(const void *bytes, size_t size)
+{
+    send_packet(TAG_DATA, bytes, size);
+}
+
+void clerk_commit(char id[static TRASH_ID_SIZE])
+{
+    call(TAG_COMMIT, "", 0, id);
+}
+
+void clerk_report(const void *bytes, size_t size, bool replaces)
+{
+    char id[TRASH_ID_SIZE];
+
+    call(replaces ? TAG_REPORT : TAG_FIRST_REPORT, bytes, size, id);
+}

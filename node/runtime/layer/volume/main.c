@@ -1,0 +1,81 @@
+/* main - selects the verb of `flylayer volume`, and enters the VM's user namespace for some. */
+#include <grp.h>
+#include <sched.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/runtime/layer/volume/beneath.h"
+#include "node/runtime/layer/volume/clerk.h"
+#include "node/runtime/layer/volume/tool.h"
+#include "proto/base/check.h"
+#include "proto/base/parent_death.h"
+
+enum { VOLUME_FD = 3, USER_NAMESPACE_FD = 4 };
+
+static void need_space(char **arguments)
+{
+    const int here = beneath_open_directory(".");
+
+    tool_need_space(here, strtoull(arguments[0], NULL, 10));
+}
+
+/* Other VMs may use the volume meanwhile. The lock only excludes other runs of this program. */
+static void enter_volume(void)
+{
+    const pid_t keeper = getppid();
+
+    tool_check(setns(USER_NAMESPACE_FD, CLONE_NEWUSER) == 0 && setgroups(0, NULL) == 0 &&
+                   setgid(0) == 0 && setuid(0) == 0 && parent_death_signal(keeper, SIGKILL),
+               "cannot enter the VM's user namespace");
+    tool_check(fchdir(VOLUME_FD) == 0 && flock(VOLUME_FD, LOCK_EX) == 0, "cannot lock the volume");
+}
+
+void volume_tool_main(int argc, char **argv)
+{
+    static const struct {
+        const char *name;
+        void (*run)(char **arguments);
+        int arguments;
+        bool in_vm;
+    } verbs[] = {
+        {"need-space", need_space, 1, false},
+        {"mirror", volume_mirror, 3, false},
+        {"moment", volume_moment, 3, false},
+        {"data-bytes", volume_data_bytes, 1, false},
+        {"make-room", volume_make_room, 1, false},
+        {"trash", volume_trash, 4, false},
+        {"send-image", volume_send_image, 1, false},
+        {"receive-image", volume_receive_image, 1, false},
+        {"send-tar", volume_send_tar, 1, false},
+        {"receive-tar", volume_receive_tar, 1, false},
+        {"recover", volume_recover, 1, false},
+        {"list-databases", volume_list_databases, 6, false},
+        {"save-databases", volume_save_databases, 6, false},
+        {"fill", volume_fill, 1, true},
+        {"seed", volume_seed, 2, true},
+        {"seed", volume_seed, 3, true},
+    };
+
+    (void)umask(022);
+    tool_check(sodium_init() >= 0, "cannot initialize libsodium");
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(verbs); i++) {
+        if (argc == verbs[i].arguments + 1 && strcmp(argv[0], verbs[i].name) == 0) {
+            if (verbs[i].run == volume_seed && argc == 4) {
+                clerk_start(argv[3]);
+            }
+            if (verbs[i].in_vm) {
+                enter_volume();
+            }
+            verbs[i].run(argv + 1);
+            tool_check(fflush(stdout) == 0, "cannot write the output");
+            _exit(EXIT_SUCCESS); /* a confined process cannot run a sanitizer's exit checks */
+        }
+    }
+    tool_fail("unknown operation or wrong arguments");
+}

@@ -1,0 +1,101 @@
+/*
+ * tool - `flylayer volume VERB`, which moves the bytes of volumes for the agent and for keepers.
+ * Shell.
+ *
+ * Each verb runs once in its own process, and returns only on success. A failure is one line on
+ * stderr and the exit code 1.
+ */
+#ifndef FLY_NODE_RUNTIME_LAYER_VOLUME_TOOL_H
+#define FLY_NODE_RUNTIME_LAYER_VOLUME_TOOL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+    TOOL_BLOCK_BYTES = 4096,
+    TOOL_SPACE_CHECK_BYTES = 32 << 20, /* written between two calls of tool_need_space */
+};
+
+/* --- main.c --- */
+
+/* `argv` begins with the verb. */
+_Noreturn void volume_tool_main(int argc, char **argv);
+
+/* --- support.c --- */
+
+__attribute__((format(printf, 1, 2))) _Noreturn void tool_fail(const char *format, ...);
+/* Fails with the text and errno unless `ok`. */
+void tool_check(bool ok, const char *what);
+/* Fails unless the file system of `fd` has this much space above the host's reserve. In a
+ * volume's directory, a large request first takes the space of the trash. */
+void tool_need_space(int fd, uint64_t bytes);
+/* Whether the disk has so much space above the mark at which the agent evicts entries of `trash`.
+ * Older entries give way if that suffices. */
+bool tool_make_room(int trash, uint64_t bytes);
+bool tool_is_zero(const uint8_t *bytes, size_t size);
+/* Moves *start to the next block that is not zero, and returns the length of the run of such
+ * blocks. 0: there is none. */
+size_t tool_next_run(const uint8_t *bytes, size_t size, size_t *start);
+/* The first offset from `at` on that is not in a hole; `size` if there is none. */
+uint64_t tool_next_data(int fd, uint64_t at, uint64_t size);
+/* The bytes of the file that are not in holes. */
+uint64_t tool_count_data(int fd, uint64_t size);
+/* Fewer bytes than `size` only at the end of the input. */
+size_t tool_read(int fd, void *out, size_t size);
+void tool_write(int fd, const void *bytes, size_t size);
+void tool_write_at(int fd, const void *bytes, size_t size, uint64_t at);
+
+/* --- mirror.c: mirror IMAGE COPY SUMS, data-bytes IMAGE --- */
+
+/* Makes COPY begin with IMAGE. A second run writes only the chunks whose checksum has changed. */
+void volume_mirror(char **arguments);
+/* Prints how many bytes that reads. */
+void volume_data_bytes(char **arguments);
+
+/* --- snapshot.c: make-room BYTES, trash FILE KIND DETAIL ID --- */
+
+/* Both run in a volume's directory. */
+void volume_make_room(char **arguments);
+/* Links FILE into a new entry of the trash. The id is random if ID is empty or already in use. */
+void volume_trash(char **arguments);
+
+/* --- image.c: send-image IMAGE, receive-image IMAGE --- */
+
+void volume_send_image(char **arguments);
+void volume_send_open_image(int image);
+void volume_receive_image(char **arguments);
+
+/* --- moment.c: moment DIRECTORY 'NAME:STAMP ...' PAUSE-LIMIT-MS --- */
+
+/* Writes VOLUME_FORMAT_MOMENT for these volumes in an owner's directory. After a failure, the
+ * caller must thaw the volumes and remove their files `new` and `sums`. */
+void volume_moment(char **arguments);
+
+/* --- tar.c: send-tar DIRECTORY, receive-tar DIRECTORY --- */
+
+/* Both run in a directory on the host's disk, and are then confined to DIRECTORY. */
+void volume_send_tar(char **arguments);
+void volume_receive_tar(char **arguments);
+
+/* --- recover.c: recover DIRECTORY --- */
+
+/* Runs in a directory on the host's disk. stdin is the archive of an entry of the trash. */
+void volume_recover(char **arguments);
+
+/* --- databases.c: list-databases and save-databases ID OWNER APP PROCESS IDS LAYOUT --- */
+
+/* Both run in a replica's directory (node/runtime/keeper/fs/visit.h). The first prints a packed
+ * fly.v1.TrashReply with the entry that the second would create. */
+void volume_list_databases(char **arguments);
+void volume_save_databases(char **arguments);
+
+/* --- fill.c: fill SUBPATH; seed.c: seed UID GID [IMAGE] --- */
+
+/* Both run as the VM's root user, in the root of a nested volume that they have locked. stdin is
+ * the source directory, and each line on stdout goes to the VM's log. With IMAGE, a merge
+ * puts the files that it removes into the trash (clerk.h). */
+void volume_fill(char **arguments);
+void volume_seed(char **arguments);
+
+#endif

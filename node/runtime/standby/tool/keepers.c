@@ -1,0 +1,254 @@
+#include "node/runtime/standby/tool/keepers.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <jansson.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/base/vm.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+#define VM_FILES "../../vms/*/vm.json"
+#define VOLUME_MOUNTS "bundle/mounts/disk-*"
+
+enum {
+    DRAIN_MS = 400, /* for requests that are in progress; the app is unavailable meanwhile */
+    UNMOUNT_MS = 60000,
+};
+
+struct keeper {
+    pid_t pid;
+    int pidfd;
+    int dir;
+    int64_t stop_timeout_ms;
+};
+
+static bool uses_group(const struct group *g, const json_t *vm)
+{
+    const json_t *volumes = json_object_get(vm, "volumes");
+    char path[PATH_MAX];
+
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const char *source =
+            json_string_value(json_object_get(json_array_get(volumes, i), "source"));
+        for (size_t k = 0; source != NULL && k < g->copy->n_volumes; k++) {
+            if (strcmp(source, group_path(g, k, PLACE_LIVE, "disk", path)) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The lock file outlives its keeper, so another process may have that id now. -1: none runs. */
+static int open_keeper(int dir, pid_t *out)
+{
+    char text[32] = "";
+    char path[32];
+    struct stat own;
+    struct stat its;
+    const int lock = openat(dir, "lock", O_RDONLY | O_CLOEXEC);
+
+    if (lock < 0) {
+        return -1;
+    }
+    const pid_t pid = read(lock, text, sizeof text - 1) > 0 ? (pid_t)strtol(text, NULL, 10) : 0;
+    (void)close(lock);
+    *out = pid;
+    const int pidfd = pid > 0 ? pidfd_open(pid, 0) : -1;
+    (void)snprintf(path, sizeof path, "/proc/%d/cwd", pid);
+    if (pidfd >= 0 && (fstat(dir, &own) != 0 || stat(path, &its) != 0 || own.st_dev != its.st_dev ||
+                       own.st_ino != its.st_ino)) {
+        (void)close(pidfd);
+        return -1;
+    }
+    return pidfd;
+}
+
+static bool find(const struct group *g, const char *file, struct keeper *out)
+{
+    char dir[PATH_MAX];
+    json_t *vm = json_load_file(file, 0, NULL);
+    const bool uses = uses_group(g, vm);
+    const int64_t timeout_ms = json_integer_value(json_object_get(vm, "stop_timeout_ms"));
+
+    json_decref(vm);
+    (void)snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(file, '/') - file), file);
+    out->dir = uses ? open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    out->pidfd = out->dir >= 0 ? open_keeper(out->dir, &out->pid) : -1;
+    out->stop_timeout_ms = timeout_ms > 0 ? timeout_ms : VM_STOP_TIMEOUT_MS;
+    if (out->pidfd < 0 && out->dir >= 0) {
+        (void)close(out->dir);
+    }
+    return out->pidfd >= 0;
+}
+
+/* The keeper kills its program, and unmounts. */
+static void ask_to_end(const struct keeper *k)
+{
+    static const char end[] = "{\"do\":\"end\"}\n";
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    (void)snprintf(at.sun_path, sizeof at.sun_path, "/proc/self/fd/%d/ctl", k->dir);
+    if (fd < 0 || connect(fd, (const struct sockaddr *)&at, sizeof at) != 0 ||
+        send(fd, end, sizeof end - 1, MSG_NOSIGNAL) < 0) {
+        (void)pidfd_send_signal(k->pidfd, SIGKILL, NULL, 0);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
+static bool exits_by(const struct keeper *k, int64_t until_ms)
+{
+    struct pollfd exit = {.fd = k->pidfd, .events = POLLIN};
+    const int64_t left_ms = until_ms - fly_clock_boot_ms();
+
+    return poll(&exit, 1, left_ms > 0 ? (int)left_ms : 0) > 0;
+}
+
+static void end_all(const struct keeper *all, size_t count, bool gracefully)
+{
+    const int64_t began_ms = fly_clock_boot_ms();
+
+    for (size_t i = 0; i < count; i++) {
+        if (gracefully) {
+            (void)pidfd_send_signal(all[i].pidfd, SIGTERM, NULL, 0);
+        } else {
+            ask_to_end(&all[i]);
+        }
+    }
+    for (size_t i = 0; i < count && gracefully; i++) {
+        if (!exits_by(&all[i], began_ms + DRAIN_MS)) {
+            (void)pidfd_send_signal(all[i].pidfd, SIGURG, NULL, 0);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const int64_t stop_ms = gracefully ? 2 * all[i].stop_timeout_ms : 0;
+        if (!exits_by(&all[i], began_ms + stop_ms + UNMOUNT_MS)) {
+            (void)pidfd_send_signal(all[i].pidfd, SIGKILL, NULL, 0);
+        }
+        (void)close(all[i].pidfd);
+        (void)close(all[i].dir);
+    }
+}
+
+/* Returns how many there are. The caller frees *out. */
+static size_t find_all(const struct group *g, struct keeper **out)
+{
+    glob_t files;
+    size_t count = 0;
+
+    *out = NULL;
+    if (glob(VM_FILES, GLOB_NOSORT, NULL, &files) != 0) {
+        return 0;
+    }
+    *out = calloc(files.gl_pathc, sizeof **out);
+    FLY_CHECK(*out != NULL);
+    for (size_t i = 0; i < files.gl_pathc; i++) {
+        count += find(g, files.gl_pathv[i], &(*out)[count]);
+    }
+    globfree(&files);
+    return count;
+}
+
+void keepers_end(const struct group *g, bool gracefully)
+{
+    struct keeper *all = NULL;
+    const size_t count = find_all(g, &all);
+
+    end_all(all, count, gracefully);
+    free(all);
+}
+
+/* Takes the descriptor of a mounted volume over. */
+typedef void mount_visit(void *user, int fd);
+
+/* A keeper's working directory leads into its mount namespace. */
+static void each_mount(const struct group *g, mount_visit *visit, void *user)
+{
+    struct keeper *all = NULL;
+    const size_t count = find_all(g, &all);
+    char pattern[64];
+
+    for (size_t i = 0; i < count; i++) {
+        glob_t mounts = {.gl_pathc = 0};
+        (void)snprintf(pattern, sizeof pattern, "/proc/%d/cwd/" VOLUME_MOUNTS, all[i].pid);
+        (void)glob(pattern, GLOB_NOSORT, NULL, &mounts);
+        for (size_t k = 0; k < mounts.gl_pathc; k++) {
+            const int fd = open(mounts.gl_pathv[k], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+            if (fd >= 0) {
+                visit(user, fd);
+            }
+        }
+        globfree(&mounts);
+        (void)close(all[i].pidfd);
+        (void)close(all[i].dir);
+    }
+    free(all);
+}
+
+static void sync_mount(void *user, int fd)
+{
+    (void)user;
+    (void)syncfs(fd);
+    (void)close(fd);
+}
+
+void keepers_sync(const struct group *g)
+{
+    each_mount(g, sync_mount, NULL);
+}
+
+struct wanted_mount {
+    dev_t device;
+    int fd;
+};
+
+static void match_mount(void *user, int fd)
+{
+    struct wanted_mount *wanted = user;
+    struct stat info;
+
+    if (wanted->fd < 0 && fstat(fd, &info) == 0 && info.st_dev == wanted->device) {
+        wanted->fd = fd;
+    } else {
+        (void)close(fd);
+    }
+}
+
+int keepers_open_mount(const struct group *g, dev_t device)
+{
+    struct wanted_mount wanted = {device, -1};
+
+    each_mount(g, match_mount, &wanted);
+    return wanted.fd;
+}
+
+bool keepers_any(const struct group *g)
+{
+    glob_t files;
+    bool any = false;
+
+    if (glob(VM_FILES, GLOB_NOSORT, NULL, &files) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < files.gl_pathc && !any; i++) {
+        json_t *vm = json_load_file(files.gl_pathv[i], 0, NULL);
+        any = uses_group(g, vm);
+        json_decref(vm);
+    }
+    globfree(&files);
+    return any;
+}

@@ -1,0 +1,21 @@
+/*
+ * keepers - the keepers of the VMs that use a group's volumes. If they are ended, the agent starts
+ * new ones when the group is permitted again.
+ */
+#ifndef FLY_NODE_RUNTIME_STANDBY_TOOL_KEEPERS_H
+#define FLY_NODE_RUNTIME_STANDBY_TOOL_KEEPERS_H
+
+#include <sys/types.h>
+
+#include "node/runtime/standby/tool/group.h"
+
+/* Returns when they have exited. `gracefully`: each program gets its stop signal and timeout. */
+void keepers_end(const struct group *g, bool gracefully);
+/* Flushes what the programs have written to the volumes without syncing it. */
+void keepers_sync(const struct group *g);
+/* The root directory of the file system on that device. -1: no keeper has mounted it. */
+int keepers_open_mount(const struct group *g, dev_t device);
+/* Whether a VM of this host names one of the volumes, running or not. */
+bool keepers_any(const struct group *g);
+
+#endif

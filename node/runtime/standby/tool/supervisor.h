@@ -1,0 +1,18 @@
+/*
+ * supervisor - the tracker's own process: it runs qemu-storage-daemon and enforces the lease.
+ *
+ * It outlives node and agent. When the lease ends it kills the daemon, which cuts every VM off from
+ * the images. When the daemon has exited it ends those VMs. The dead FUSE mounts stay over the
+ * images, so that nothing writes to them until the node has decided.
+ */
+#ifndef FLY_NODE_RUNTIME_STANDBY_TOOL_SUPERVISOR_H
+#define FLY_NODE_RUNTIME_STANDBY_TOOL_SUPERVISOR_H
+
+#include "node/runtime/standby/tool/group.h"
+
+#define SUPERVISOR_DAEMON "qemu-storage-daemon"
+
+/* In the group's directory. The daemon inherits the open images. */
+_Noreturn void supervisor_run(const char *state_dir, int64_t until_ms);
+
+#endif

@@ -1,0 +1,278 @@
+#include "node/runtime/standby/tool/tracker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/runtime/standby/tool/keepers.h"
+#include "node/runtime/standby/tool/qmp.h"
+#include "node/runtime/standby/tool/supervisor.h"
+#include "proto/base/clock.h"
+
+enum { GRANULARITY = 4096, START_MS = 30000, START_POLL_MS = 5, STOP_MS = 90000, RESCAN_MS = 200 };
+
+/* Returns the child, or -1 with errno. */
+static pid_t spawn(const char *const *argv, const char *log)
+{
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    pid_t pid = -1;
+
+    require(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attributes) == 0,
+            "start a program");
+    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+    (void)posix_spawn_file_actions_addopen(&files, STDERR_FILENO, log, O_WRONLY | O_CREAT | O_TRUNC,
+                                           0600);
+    (void)posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
+    const int error =
+        posix_spawnp(&pid, argv[0], &files, &attributes, (char *const *)argv, environ);
+    (void)posix_spawn_file_actions_destroy(&files);
+    (void)posix_spawnattr_destroy(&attributes);
+    errno = error;
+    return error == 0 ? pid : -1;
+}
+
+void tracker_check(void)
+{
+    static const char *const argv[] = {SUPERVISOR_DAEMON, "--version", NULL};
+    const pid_t pid = spawn(argv, "/dev/null");
+    int status = -1;
+
+    if (pid < 0 || waitpid(pid, &status, 0) != pid || status != 0) {
+        fail(SUPERVISOR_DAEMON " is not installed: apt install qemu-system-common");
+    }
+    const int fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    require(fuse >= 0, "open /dev/fuse (modprobe fuse)");
+    (void)close(fuse);
+}
+
+/* Opens and locks what is at the image's path, once its loop device is gone. A keeper that was
+ * starting when the others were ended may still come. -1: there is no such file. */
+static int take_image(const struct group *g, size_t volume, bool gracefully)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + STOP_MS;
+    char path[PATH_MAX];
+    const int fd =
+        open(group_path(g, volume, group_place(g, volume), "disk", path), O_RDWR | O_CLOEXEC);
+
+    require(fd >= 0 || errno == ENOENT, "open a volume's image");
+    while (fd >= 0 && !lock_within(fd, RESCAN_MS)) {
+        if (fly_clock_boot_ms() >= until_ms) {
+            fail("volume '%s' is still in use", g->copy->volumes[volume]);
+        }
+        keepers_end(g, gracefully);
+    }
+    return fd;
+}
+
+/* Returns whether a volume was exported. */
+static bool unmount_all(const struct group *g)
+{
+    char path[PATH_MAX];
+    bool any = false;
+
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        while (umount2(group_path(g, i, PLACE_LIVE, "disk", path), MNT_DETACH) == 0) {
+            any = true;
+        }
+    }
+    return any;
+}
+
+static void end_daemon(const struct group *g)
+{
+    const int lock = open("tracker", O_RDONLY | O_CLOEXEC);
+
+    (void)layout_set_lease(AT_FDCWD, 1);
+    if (lock >= 0) {
+        if (!lock_within(lock, STOP_MS)) {
+            fail(SUPERVISOR_DAEMON " does not exit");
+        }
+        (void)close(lock);
+    }
+    if (unmount_all(g)) {
+        keepers_end(g, false); /* their file systems have failed */
+    }
+}
+
+void tracker_stop(const struct group *g)
+{
+    end_daemon(g);
+    keepers_end(g, false);
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        const int fd = take_image(g, i, false);
+        if (fd >= 0) {
+            require(fsync(fd) == 0, "sync a volume's image");
+            (void)close(fd);
+        }
+    }
+}
+
+/* Like a VM, the tracker gets a scope of its own, which survives a restart of the agent's unit. At
+ * shutdown systemd stops it after the VMs. */
+static pid_t spawn_supervisor(const struct group *g, int64_t until_ms)
+{
+    char self[PATH_MAX] = "";
+    char until[24];
+    char unit[80];
+    const char *const argv[] = {
+        "systemd-run", "--quiet",     "--collect",
+        "--scope",     unit,          "--property=Before=flylight-vms.service",
+        self,          "--supervise", g->state_dir,
+        until,         NULL};
+    enum { SCOPE_WORDS = 6 };
+
+    require(readlink("/proc/self/exe", self, sizeof self - 1) > 0, "find flyvolume");
+    (void)snprintf(until, sizeof until, "%" PRId64, until_ms);
+    (void)snprintf(unit, sizeof unit, "--unit=flyvolume-%s-%d", g->name, getpid());
+    return spawn(access("/run/systemd/system", F_OK) == 0 ? argv : argv + SCOPE_WORDS,
+                 "daemon.log");
+}
+
+void tracker_add_bitmap(size_t volume, const char *name, bool disabled)
+{
+    (void)qmp_run("block-dirty-bitmap-add",
+                  json_pack("{s:s, s:s, s:i, s:b}", "node", qmp_name("disk", volume), "name", name,
+                            "granularity", GRANULARITY, "disabled", disabled));
+}
+
+static void add_nodes(size_t volume, int fd, uint64_t round)
+{
+    char name[LAYOUT_NAME_SIZE];
+
+    (void)qmp_run("blockdev-add", json_pack("{s:s, s:s, s:o, s:s, s:s}", "driver", "file",
+                                            "node-name", qmp_name("disk", volume), "filename",
+                                            json_sprintf("/proc/self/fd/%d", fd), "locking", "off",
+                                            "discard", "unmap"));
+    (void)qmp_run("blockdev-add", json_pack("{s:s, s:s, s:s, s:s}", "driver", "raw", "node-name",
+                                            qmp_name("top", volume), "file",
+                                            qmp_name("disk", volume), "discard", "unmap"));
+    if (round != 0) {
+        tracker_add_bitmap(volume, layout_name("r", round, name), false);
+    }
+}
+
+static void start_daemon(const struct group *g, int64_t until_ms, uint64_t round)
+{
+    int images[STANDBY_VOLUMES_MAX] = {0};
+    const size_t count = g->copy->n_volumes;
+
+    end_daemon(g);
+    keepers_end(g, true);
+    for (size_t i = 0; i < count; i++) {
+        images[i] = take_image(g, i, true);
+        if (images[i] < 0) {
+            fail("volume '%s' does not exist on the host", g->copy->volumes[i]);
+        }
+        require(fcntl(images[i], F_SETFD, 0) == 0, "pass an image on");
+    }
+    const int64_t began_ms = fly_clock_boot_ms();
+    if (until_ms <= began_ms) {
+        fail("the lease ended while the app was stopping");
+    }
+    (void)unlink("qmp");
+    const pid_t pid = spawn_supervisor(g, until_ms);
+    require(pid > 0, "start the tracker");
+    while (!qmp_connect()) {
+        if (waitpid(pid, NULL, WNOHANG) == pid || fly_clock_boot_ms() - began_ms > START_MS) {
+            fail(SUPERVISOR_DAEMON " did not start: see %s/standby/%s/daemon.log", g->state_dir,
+                 g->name);
+        }
+        pause_ms(START_POLL_MS);
+    }
+    for (size_t i = 0; i < count; i++) {
+        add_nodes(i, images[i], round);
+        (void)close(images[i]);
+    }
+}
+
+static void mark_sealed(void)
+{
+    require(mknod("sealed", S_IFREG | 0600, 0) == 0 || errno == EEXIST, "seal the volumes");
+}
+
+static void end_exports(const struct group *g)
+{
+    int locks[STANDBY_VOLUMES_MAX] = {0};
+    const size_t count = g->copy->n_volumes;
+    char path[PATH_MAX];
+    struct stat dir;
+    struct stat image;
+
+    keepers_end(g, true);
+    for (size_t i = 0; i < count; i++) {
+        const bool exported = stat(group_path(g, i, PLACE_LIVE, "", path), &dir) == 0 &&
+                              stat(group_path(g, i, PLACE_LIVE, "disk", path), &image) == 0 &&
+                              dir.st_dev != image.st_dev;
+        locks[i] = exported ? take_image(g, i, true) : -1;
+    }
+    if (!qmp_unexport("fuse")) {
+        fail(SUPERVISOR_DAEMON " does not end its exports");
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (locks[i] >= 0) {
+            (void)close(locks[i]);
+        }
+    }
+    (void)unmount_all(g);
+}
+
+static void discard_daemon(void)
+{
+    (void)layout_set_lease(AT_FDCWD, 1);
+}
+
+void tracker_start(const struct group *g, int64_t until_ms, uint64_t round)
+{
+    char path[PATH_MAX];
+
+    group_lock_volumes(g);
+    mark_sealed();
+    on_failure(discard_daemon); /* the next attempt must not meet a half-configured one */
+    if (layout_set_lease(AT_FDCWD, until_ms) && qmp_connect()) {
+        end_exports(g);
+    } else {
+        start_daemon(g, until_ms, round);
+    }
+    group_put(g, PLACE_LIVE);
+    group_mark(g, true);
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        (void)qmp_run("block-export-add",
+                      json_pack("{s:s, s:s, s:s, s:s, s:b, s:s}", "type", "fuse", "id",
+                                qmp_name("fuse", i), "node-name", qmp_name("top", i), "mountpoint",
+                                group_path(g, i, PLACE_LIVE, "disk", path), "writable", true,
+                                "allow-other", "off"));
+    }
+    keepers_end(g, false); /* a keeper that began before may not see the new mounts */
+    require(unlink("sealed") == 0, "unseal the volumes");
+    on_failure(NULL);
+}
+
+void tracker_seal(const struct group *g)
+{
+    if (!qmp_connect()) {
+        fail(SUPERVISOR_DAEMON " is not running");
+    }
+    mark_sealed();
+    end_exports(g);
+}
+
+void tracker_release(const struct group *g)
+{
+    group_lock_volumes(g);
+    if (layout_is_tracked(AT_FDCWD)) {
+        tracker_seal(g);
+    }
+    if (access("tracker", F_OK) == 0) {
+        tracker_stop(g);
+    }
+    group_put(g, PLACE_LIVE);
+    group_mark(g, false);
+}

@@ -1,0 +1,100 @@
+/*
+ * store - a host's trash. Shell. The agent and the tools that it starts may use it concurrently.
+ *
+ * The trash is the directory `.trash` among the volumes, so a volume enters it by a rename.
+ *
+ *   ID/entry     "KIND DELETED_MS BYTES OWNER NAME", and a second line for people
+ *   ID/data      the deleted data: a file, or a directory of files. It appears last, by a rename
+ *   ID/evicted   `entry` after the host has needed the space; its modification time says when
+ *   .gone-ID/    an entry that is being deleted
+ *
+ * A kind may add files to ID/. Expiry and eviction work for every kind, also for an unknown one.
+ */
+#ifndef FLY_NODE_RUNTIME_TRASH_STORE_H
+#define FLY_NODE_RUNTIME_TRASH_STORE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define TRASH_DIRECTORY ".trash"
+#define TRASH_DATA "data"
+#define TRASH_GONE ".gone-"
+
+#define TRASH_VOLUME "volume"     /* `data` is the volume's directory */
+#define TRASH_FILES "files"       /* `data` is a tar archive of paths in the volume NAME */
+#define TRASH_DATABASE "database" /* `data` is a tar archive from a replica of the app NAME */
+#define TRASH_APP "app"           /* `data` lists stored workloads, which the agent then keeps */
+/* `data` is a directory with the file TRASH_DISK, an earlier state of the volume NAME. */
+#define TRASH_SNAPSHOT "snapshot"
+#define TRASH_UPGRADE "upgrade" /* the same, but taken automatically */
+#define TRASH_DISK "disk"
+
+#define TRASH_KEPT_MS (INT64_C(7) * 86400000)
+
+enum {
+    TRASH_ID_DIGITS = 12,
+    TRASH_ID_SIZE = TRASH_ID_DIGITS + 1,
+    TRASH_KIND_SIZE = 16,
+    TRASH_NAME_SIZE = 64,
+    TRASH_DETAIL_SIZE = 160,
+    TRASH_PATH_SIZE = 64, /* of a file of an entry, relative to the trash */
+    TRASH_ENTRIES_MAX = 10000,
+};
+
+enum trash_state { TRASH_PENDING, TRASH_KEPT, TRASH_EVICTED };
+
+struct trash_entry {
+    char id[TRASH_ID_SIZE];
+    char kind[TRASH_KIND_SIZE];
+    char owner[TRASH_NAME_SIZE];
+    char name[TRASH_NAME_SIZE];
+    char detail[TRASH_DETAIL_SIZE];
+    uint64_t bytes; /* that deleting `data` frees */
+    int64_t deleted_ms;
+    int64_t evicted_ms;
+    enum trash_state state;
+};
+
+struct trash_listing {
+    struct trash_entry *entries; /* the oldest first; the caller frees it */
+    size_t count;
+    bool complete; /* false: an entry could not be read */
+};
+
+/* Opens the trash `path`, relative to the directory `at`. -1: errno. */
+int trash_open(int at, const char *path);
+/* "ID/FILE". Returns `out`. */
+const char *trash_path(const char *id, const char *file, char out[static TRASH_PATH_SIZE]);
+
+/* Creates a pending entry, with a random id unless it has one. False: errno, and nothing is left.
+ */
+bool trash_begin(int trash, struct trash_entry *entry);
+/* Adds a durable file to an entry. The file TRASH_DATA completes the entry. False: errno. */
+bool trash_write(int trash, const char *id, const char *file, const void *bytes, size_t size);
+/* Completes an entry with its file `file`, which the caller has synced. False: errno. */
+bool trash_commit(int trash, const char *id, const char *file);
+/* False: errno; ENOENT if there is no such entry, or it is damaged. */
+bool trash_read(int trash, const char *id, struct trash_entry *out);
+struct trash_listing trash_list(int trash);
+
+/* Takes an entry out of the trash at once. Its space is free after trash_delete_gone. */
+void trash_discard(int trash, const char *id);
+void trash_delete_gone(int trash);
+/* Discards expired entries, the oldest beyond TRASH_ENTRIES_MAX, and what a crash has left. Returns
+ * their number. */
+size_t trash_expire(int trash, int64_t now_ms);
+
+/* The space that evicting every entry would free. */
+uint64_t trash_bytes(int trash);
+/* Deletes the data of the oldest entries until `bytes` are freed. Returns their number. */
+size_t trash_evict(int trash, uint64_t bytes);
+/* Deletes the data of one entry, which stays as a marker. */
+void trash_evict_entry(int trash, const char *id);
+/* Evicts for a request that lacks `bytes`, but it evicts only entries that free space, and none
+ * unless they suffice. Returns whether they did. */
+bool trash_make_room(int trash, uint64_t bytes);
+/* trash_make_room for the trash `path`, if that exists. */
+bool trash_make_room_at(int at, const char *path, uint64_t bytes);
+
+#endif

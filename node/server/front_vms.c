@@ -1,0 +1,194 @@
+/*
+ * front_vms - the VMs of the slice that is hosted here, page by page in the order of their
+ * creation.
+ *
+ * A page begins with the ids that come next: where few VMs are gone and most are wanted it is full
+ * at once. Else the rest is looked for among all records, of which the first ones are kept in a
+ * heap.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "node/server/handler.h"
+#include "proto/base/check.h"
+#include "proto/model/word_list.h"
+
+enum { WALK_FACTOR = 4 }; /* ids that are tried for each VM of the page */
+
+/* Whether the VM's id begins with the prefix of so many base32 digits. */
+static bool id_starts_with(uint64_t id, size_t digits, uint64_t value)
+{
+    return digits == 0 || id >> 5 * (VMID_DIGITS - digits) == value;
+}
+
+static bool is_any(const char *wanted)
+{
+    return wanted == NULL || wanted[0] == '\0';
+}
+
+static bool has_label(const char *labels, const char *wanted)
+{
+    char word[WORD_LIST_WORD_SIZE];
+
+    for (const char *at = labels; word_list_next(&at, word);) {
+        if (strcmp(word, wanted) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool front_vm_named(const struct vm_query *q, const char *region, const char *machine,
+                    const char *name, const char *subject, const char *labels)
+{
+    return (is_any(q->region) || strcmp(q->region, region) == 0) &&
+           (is_any(q->machine) || strcasecmp(q->machine, machine) == 0) &&
+           (is_any(q->name_prefix) ||
+            strncasecmp(q->name_prefix, name, strlen(q->name_prefix)) == 0) &&
+           (is_any(q->subject) || strcmp(q->subject, subject) == 0) &&
+           (is_any(q->label) || has_label(labels, q->label));
+}
+
+static bool vm_matches(const struct vm_query *q, const struct slice_record *r)
+{
+    return r->kind == RECORD_VM && r->number > q->after &&
+           (q->any_state || (q->state != 0 ? r->state == q->state : r->state != VM_DESTROYED)) &&
+           (!q->running || workload_given(&r->workload)) &&
+           id_starts_with(r->vm, q->prefix_digits, q->prefix) &&
+           front_vm_named(q, r->region, r->machine_name, r->name, r->subject, r->labels);
+}
+
+static int by_number(const void *a, const void *b)
+{
+    const struct found_vm *x = a;
+    const struct found_vm *y = b;
+    return x->number < y->number ? -1 : x->number > y->number;
+}
+
+/* Of a heap whose first has the highest number, the last place of the page. */
+static void sink(struct found_vm *heap, size_t at, size_t count)
+{
+    for (size_t below = 2 * at + 1; below < count; below = 2 * at + 1) {
+        below += below + 1 < count && heap[below + 1].number > heap[below].number;
+        if (heap[at].number >= heap[below].number) {
+            return;
+        }
+        const struct found_vm moved = heap[at];
+        heap[at] = heap[below];
+        heap[below] = moved;
+        at = below;
+    }
+}
+
+/* The first `max` among all records, in no order. */
+static size_t scan(const struct slice_state *s, const struct vm_query *q, size_t max,
+                   struct found_vm *out)
+{
+    size_t count = 0;
+
+    for (uint32_t slot = 0; max > 0 && slot < slice_record_slots(s); slot++) {
+        const struct slice_record *r = slice_record_at(s, slot);
+        if ((count == max && r->number > out[0].number) || !vm_matches(q, r)) {
+            continue;
+        }
+        const bool full = count == max;
+        out[full ? 0 : count++] = (struct found_vm){.number = r->number, .slot = slot};
+        for (size_t i = full ? 1 : count == max ? max / 2 + 1 : 0; i-- > 0;) {
+            sink(out, i, count);
+        }
+    }
+    return count;
+}
+
+/* The same by trying one id after the other; q->after is then behind the last one tried. */
+static size_t walk(const struct slice_state *s, struct vm_query *q, size_t max,
+                   struct found_vm *out)
+{
+    const struct slice_totals *sum = slice_totals(s);
+    size_t count = 0;
+
+    for (size_t left = WALK_FACTOR * max; left > 0 && count < max && q->after < sum->vms_created;
+         left--) {
+        const uint64_t number = q->after + 1;
+        uint32_t slot = slice_vm_find(s, vmid_make(sum->tag, number));
+        if (slot != SLICE_NONE && vm_matches(q, slice_record_at(s, slot))) {
+            out[count++] = (struct found_vm){.number = number, .slot = slot};
+        }
+        q->after = number;
+    }
+    return count;
+}
+
+size_t front_find_vms(const struct slice_state *s, const struct vm_query *query, size_t max,
+                      struct found_vm **out)
+{
+    const size_t slots = slice_record_slots(s);
+    struct vm_query q = *query;
+    size_t count = 0;
+
+    max = max < slots ? max : slots;
+    *out = calloc(max + 1, sizeof **out);
+    FLY_CHECK(*out != NULL);
+    if (q.prefix_digits == VMID_DIGITS) {
+        uint32_t slot = slice_vm_find(s, q.prefix);
+        if (slot == SLICE_NONE || !vm_matches(&q, slice_record_at(s, slot))) {
+            return 0;
+        }
+        **out = (struct found_vm){.number = slice_record_at(s, slot)->number, .slot = slot};
+        return 1;
+    }
+    if (WALK_FACTOR * max < slots) {
+        count = walk(s, &q, max, *out);
+    }
+    if (count < max && q.after < slice_totals(s)->vms_created) {
+        size_t more = scan(s, &q, max - count, *out + count);
+        qsort(*out + count, more, sizeof **out, by_number);
+        count += more;
+    }
+    return count;
+}
+
+void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__SliceListRequest *q)
+{
+    const struct slice_state *state = owner_state(owner);
+    Fly__V1__SliceListReply reply = FLY__V1__SLICE_LIST_REPLY__INIT;
+    const struct vm_query query = {.region = q->region,
+                                   .state = (enum vm_state)q->state,
+                                   .any_state = q->any_state,
+                                   .running = q->running,
+                                   .prefix_digits = q->prefix_digits,
+                                   .prefix = q->prefix,
+                                   .after = q->after,
+                                   .machine = q->machine,
+                                   .name_prefix = q->name_prefix,
+                                   .subject = q->subject,
+                                   .label = q->label};
+    uint32_t limit = q->limit == 0 || q->limit > FRONT_LIST_MAX ? FRONT_LIST_MAX : q->limit;
+    if (q->prefix_digits > VMID_DIGITS) {
+        rpc_call_fail(call, FLY_INVALID_ARGUMENT, "an id prefix must have at most 12 digits",
+                      (struct fly_bytes){.size = 0});
+        return;
+    }
+    struct found_vm *found = NULL;
+    size_t count = front_find_vms(state, &query, (size_t)limit + 1, &found);
+    size_t shown = count < limit ? count : limit;
+    struct vm_message *vms = calloc(shown + 1, sizeof *vms);
+    Fly__V1__Vm **pointers = calloc(shown + 1, sizeof(Fly__V1__Vm *));
+    FLY_CHECK(vms != NULL && pointers != NULL);
+    for (size_t i = 0; i < shown; i++) {
+        struct vm vm;
+        FLY_CHECK(owner_vm_at(owner, found[i].slot, &vm));
+        vm_message_fill(&vms[i], &vm);
+        pointers[i] = &vms[i].pb;
+    }
+    reply.incarnation = slice_totals(state)->incarnation;
+    reply.seq = slice_totals(state)->seq;
+    reply.n_vms = shown;
+    reply.vms = pointers;
+    reply.next = count > shown ? found[shown - 1].number : 0;
+    rpc_call_reply(call, &reply.base);
+    free(pointers);
+    free(vms);
+    free(found);
+}

@@ -1,0 +1,273 @@
+#include "node/server/worker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/landlock.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/server/handler.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+#include "proto/model/edge_worker.h"
+
+enum { CHILD_FDS = EDGE_WORKER_ARCHIVE_FD + 1, READS_MAX = 16, EXIT_KILLED = 75 };
+
+static const char *const inherited[] = {
+    "PATH",     "TMPDIR",       "https_proxy",   "HTTPS_PROXY",  "no_proxy",
+    "NO_PROXY", "ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", EDGE_WORKER_TRUST_VARIABLES};
+
+int deploy_archive_file(void)
+{
+    const char *directory = getenv("TMPDIR");
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/flylight-archive-XXXXXX",
+                   directory != NULL && directory[0] == '/' ? directory : "/var/tmp");
+    const int fd = mkostemp(path, O_CLOEXEC);
+    if (fd >= 0) {
+        (void)unlink(path);
+    }
+    return fd;
+}
+
+/* --- starting --- */
+
+/* This node if it is an edge, or else any edge that serves. False: there is none. */
+static bool find_edge(const struct front *f, char url[static DIRECTORY_URL_SIZE])
+{
+    const struct directory *d = f->config.directory;
+    const struct gossip_member *edge = NULL;
+
+    if (f->config.links == NULL) {
+        return f->own_url != NULL && fly_copy_string(url, DIRECTORY_URL_SIZE, f->own_url);
+    }
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if ((m->credential.roles & m->meta.roles & NODE_ROLE_EDGE) != 0 &&
+            (m->self || (edge == NULL && directory_serves(m)))) {
+            edge = m;
+        }
+    }
+    if (edge != NULL) {
+        directory_rpc_url(edge, url);
+    }
+    return edge != NULL;
+}
+
+/* Beside this program, or else on the PATH. */
+static const char *find_program(char out[static PATH_MAX])
+{
+    static const char name[] = "/flyrpc";
+    const ssize_t size = readlink("/proc/self/exe", out, PATH_MAX - sizeof name);
+
+    out[size > 0 ? size : 0] = '\0';
+    char *slash = strrchr(out, '/');
+    if (slash != NULL) {
+        memcpy(slash, name, sizeof name);
+    }
+    return slash != NULL && access(out, X_OK) == 0 ? out : "flyrpc";
+}
+
+static void warn_if_unconfined(void)
+{
+    static bool checked;
+
+    if (!checked && syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) <
+                        EDGE_WORKER_LANDLOCK_MIN) {
+        fly_log_warn(
+            "deploy.unconfined",
+            F_STR("cause", "Landlock is not available: it needs Linux 5.19 or later"),
+            F_STR("effect", "only flyrpc's own checks keep deploys from this node's files"));
+    }
+    checked = true;
+}
+
+static int memory_file(const char *text, size_t size)
+{
+    const int fd = memfd_create("deploy", MFD_CLOEXEC);
+
+    if (fd >= 0 && pwrite(fd, text, size, 0) != (ssize_t)size) {
+        (void)close(fd);
+        return -1;
+    }
+    return fd;
+}
+
+static size_t inherit_environment(char **out)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(inherited); i++) {
+        const char *value = getenv(inherited[i]);
+        if (value != NULL) { /* it points into NAME=VALUE */
+            out[count++] = (char *)(uintptr_t)(value - strlen(inherited[i]) - 1);
+        }
+    }
+    return count;
+}
+
+/* The child gets fds[i] as descriptor i, and no others. Returns an errno. */
+static int spawn(struct deploy_worker *w, const int fds[static CHILD_FDS], const char *url,
+                 const char *token)
+{
+    const char *const argv[] = {"flyrpc", w->option, NULL};
+    char *environment[FLY_ARRAY_COUNT(inherited) + 4] = {NULL};
+    size_t count = inherit_environment(environment);
+    char address[DIRECTORY_URL_SIZE + 16];
+    char secret[TOKEN_TEXT_MAX + 16];
+    char ca[32];
+    char path[PATH_MAX];
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    sigset_t signals;
+
+    (void)snprintf(address, sizeof address, "FLYRPC_ADDR=%s", url);
+    (void)snprintf(secret, sizeof secret, "FLYRPC_TOKEN=%s", token);
+    (void)snprintf(ca, sizeof ca, "FLYRPC_CA=/dev/fd/%d", EDGE_WORKER_CA_FD);
+    environment[count++] = address;
+    environment[count++] = secret;
+    environment[count] = strncmp(url, "tls", 3) == 0 ? ca : NULL;
+    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attributes) == 0);
+    for (int i = 0; i < CHILD_FDS; i++) {
+        FLY_CHECK(posix_spawn_file_actions_adddup2(&files, fds[i], i) == 0);
+    }
+    FLY_CHECK(posix_spawn_file_actions_addclosefrom_np(&files, CHILD_FDS) == 0);
+    (void)sigemptyset(&signals);
+    FLY_CHECK(posix_spawnattr_setsigmask(&attributes, &signals) == 0);
+    (void)sigfillset(&signals);
+    FLY_CHECK(posix_spawnattr_setsigdefault(&attributes, &signals) == 0 &&
+              posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
+                                                        POSIX_SPAWN_SETSID) == 0);
+    const int failed = posix_spawnp(&w->pid, find_program(path), &files, &attributes,
+                                    (char *const *)(uintptr_t)argv, environment);
+    (void)posix_spawnattr_destroy(&attributes);
+    (void)posix_spawn_file_actions_destroy(&files);
+    explicit_bzero(secret, sizeof secret);
+    return failed;
+}
+
+static void close_fd(int *fd)
+{
+    if (*fd >= 0) {
+        (void)close(*fd);
+    }
+    *fd = -1;
+}
+
+/* The node's end never blocks. */
+static bool open_pipe(int *child, int *own, bool child_reads)
+{
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return false;
+    }
+    *child = ends[!child_reads];
+    *own = ends[child_reads];
+    return fcntl(*own, F_SETFL, O_NONBLOCK) == 0;
+}
+
+enum fly_status deploy_worker_start(struct deploy_worker *w, const struct front *f,
+                                    const struct deploy_arguments *arguments, const char *token,
+                                    int archive, struct fly_error *error)
+{
+    const char *ca = f->config.identity->tls.ca;
+    int fds[CHILD_FDS] = {-1, -1, -1, -1, -1, -1};
+    char url[DIRECTORY_URL_SIZE];
+
+    const char *option = w->option != NULL ? w->option : EDGE_WORKER_OPTION;
+    *w = (struct deploy_worker){.option = option, .control = -1, .out = -1, .err = -1};
+    if (!find_edge(f, url)) {
+        return fly_error_set(error, FLY_UNAVAILABLE, "no edge is running");
+    }
+    if (strcmp(option, EDGE_WORKER_OPTION) == 0) {
+        warn_if_unconfined();
+    }
+    bool opened = open_pipe(&fds[STDIN_FILENO], &w->control, true) &&
+                  open_pipe(&fds[STDOUT_FILENO], &w->out, false) &&
+                  open_pipe(&fds[STDERR_FILENO], &w->err, false);
+    fds[EDGE_WORKER_CA_FD] = memory_file(ca, strlen(ca));
+    fds[EDGE_WORKER_ARGUMENTS_FD] = memory_file(arguments->text, arguments->size);
+    fds[EDGE_WORKER_ARCHIVE_FD] =
+        archive >= 0 ? fcntl(archive, F_DUPFD_CLOEXEC, CHILD_FDS) : memory_file("", 0);
+    for (int i = 0; i < CHILD_FDS; i++) {
+        opened = opened && fds[i] >= 0;
+    }
+    const int failed = opened ? spawn(w, fds, url, token) : EMFILE;
+    for (int i = 0; i < CHILD_FDS; i++) {
+        close_fd(&fds[i]);
+    }
+    if (failed == 0) {
+        return FLY_OK;
+    }
+    deploy_worker_abandon(w);
+    return failed == ENOENT
+               ? fly_error_set(error, FLY_FAILED_PRECONDITION,
+                               "flyrpc was not found on node %s: install flyrpc in the same "
+                               "directory as flynode",
+                               f->config.node_name)
+               : fly_error_set(error, FLY_UNAVAILABLE, "node %s cannot start flyrpc: %s",
+                               f->config.node_name, strerror(failed));
+}
+
+/* --- while it runs --- */
+
+static void drain(int fd, struct deploy_output *output,
+                  void (*add)(struct deploy_output *, const char *, size_t))
+{
+    char text[4096];
+
+    for (int i = 0; i < READS_MAX; i++) { /* as much as a pipe holds */
+        const ssize_t size = read(fd, text, sizeof text);
+        if (size <= 0) {
+            return;
+        }
+        add(output, text, (size_t)size);
+    }
+}
+
+bool deploy_worker_poll(struct deploy_worker *w, struct deploy_output *output)
+{
+    int status = 0;
+    const pid_t ended = waitpid(w->pid, &status, WNOHANG);
+
+    drain(w->out, output, deploy_output_add_result);
+    drain(w->err, output, deploy_output_add_text);
+    if (ended == 0) {
+        return false;
+    }
+    w->exit_code = ended > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_KILLED;
+    deploy_worker_abandon(w);
+    return true;
+}
+
+void deploy_worker_interrupt(struct deploy_worker *w)
+{
+    if (w->control >= 0) {
+        const ssize_t written = write(w->control, "", 1);
+        (void)written; /* it fails only if the process has ended */
+    }
+    close_fd(&w->control);
+}
+
+void deploy_worker_terminate(struct deploy_worker *w)
+{
+    close_fd(&w->control);
+}
+
+void deploy_worker_abandon(struct deploy_worker *w)
+{
+    close_fd(&w->control);
+    close_fd(&w->out);
+    close_fd(&w->err);
+    w->pid = 0;
+}

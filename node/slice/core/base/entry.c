@@ -1,0 +1,493 @@
+#include "node/slice/core/base/entry.h"
+
+#include <string.h>
+
+#include "proto/base/check.h"
+
+enum { MAGIC = 0xf1, COMMAND_HEAD_SIZE = 3, COUNT_AT = 2 };
+
+void hold_put(struct fly_writer *w, const struct hold_id *hold)
+{
+    fly_put_u32(w, hold->slice);
+    fly_put_u64(w, hold->term);
+    fly_put_u64(w, hold->boot);
+    fly_put_u64(w, hold->counter);
+}
+
+void hold_get(struct fly_reader *r, struct hold_id *out)
+{
+    out->slice = fly_get_u32(r);
+    out->term = fly_get_u64(r);
+    out->boot = fly_get_u64(r);
+    out->counter = fly_get_u64(r);
+}
+
+static void key_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_bytes(w, c->key.bytes, FLY_KEY_SIZE);
+    fly_put_string8(w, c->subject);
+}
+
+static void key_get(struct fly_reader *r, struct command *c)
+{
+    fly_get_copy(r, c->key.bytes, FLY_KEY_SIZE);
+    fly_get_string8(r, c->subject, sizeof c->subject);
+}
+
+static void machine_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_string8(w, c->name);
+    if (c->type == COMMAND_MACHINE_ADD) {
+        fly_put_string8(w, c->region);
+    }
+    if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
+        fly_put_u32(w, c->cores);
+        fly_put_u64(w, c->memory_bytes);
+    }
+}
+
+static void machine_get(struct fly_reader *r, struct command *c)
+{
+    fly_get_string8(r, c->name, sizeof c->name);
+    if (c->type == COMMAND_MACHINE_ADD) {
+        fly_get_string8(r, c->region, sizeof c->region);
+    }
+    if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
+        c->cores = fly_get_u32(r);
+        c->memory_bytes = fly_get_u64(r);
+    }
+}
+
+static void launch_put(struct fly_writer *w, const struct command *c)
+{
+    key_put(w, c);
+    fly_put_bytes(w, c->digest.bytes, FLY_DIGEST_SIZE);
+    hold_put(w, &c->hold);
+    hold_put(w, &c->replaces);
+    fly_put_u32(w, c->machine);
+    reservation_put_size(w, c->cores, c->memory_bytes, c->reservation);
+    fly_put_string8(w, c->name);
+    if (c->type == COMMAND_LAUNCH_FOR) {
+        fly_put_u32(w, c->ttl_s);
+    }
+}
+
+static void launch_get(struct fly_reader *r, struct command *c)
+{
+    key_get(r, c);
+    fly_get_copy(r, c->digest.bytes, FLY_DIGEST_SIZE);
+    hold_get(r, &c->hold);
+    hold_get(r, &c->replaces);
+    c->machine = fly_get_u32(r);
+    reservation_get_size(r, &c->cores, &c->memory_bytes, &c->reservation);
+    fly_get_string8(r, c->name, sizeof c->name);
+    if (c->type == COMMAND_LAUNCH_FOR) {
+        c->ttl_s = fly_get_u32(r);
+        r->failed = r->failed || c->ttl_s == 0;
+    }
+}
+
+/* Another VM like that of the command before, which `c` still is. */
+static void follow_get(struct fly_reader *r, struct command *c)
+{
+    c->hold = (struct hold_id){.slice = 0};
+    c->replaces = c->hold;
+    c->machine = fly_get_u32(r);
+    c->follows = true;
+}
+
+bool command_launches(enum command_type type)
+{
+    return type == COMMAND_LAUNCH || type == COMMAND_LAUNCH_FOR || type == COMMAND_RUN;
+}
+
+/* What stands before the body of a launch that has labels. */
+static void labelled_get(struct fly_reader *r, struct command *c)
+{
+    *c = (struct command){.type = (enum command_type)fly_get_u8(r)};
+    fly_get_string8(r, c->labels, sizeof c->labels);
+    r->failed = r->failed || !labels_ok(c->labels) || !command_launches(c->type);
+}
+
+/* Of what runs in VMs. */
+static void run_put(struct fly_writer *w, const struct command *c)
+{
+    if (c->type == COMMAND_RUN) {
+        launch_put(w, c);
+        fly_put_bytes(w, c->workload.bytes, FLY_WORKLOAD_SIZE);
+        return;
+    }
+    fly_put_u64(w, c->vm);
+    fly_put_u32(w, c->turn);
+    if (c->type == COMMAND_WANT) {
+        fly_put_u8(w, (uint8_t)c->want);
+        return;
+    }
+    fly_put_u64(w, c->seq);
+    fly_put_u8(w, (uint8_t)c->state);
+    vm_seen_put(w, &c->seen);
+}
+
+static void run_get(struct fly_reader *r, struct command *c)
+{
+    if (c->type == COMMAND_RUN) {
+        launch_get(r, c);
+        fly_get_copy(r, c->workload.bytes, FLY_WORKLOAD_SIZE);
+        r->failed = r->failed || !workload_given(&c->workload);
+        return;
+    }
+    c->vm = fly_get_u64(r);
+    c->turn = fly_get_u32(r);
+    if (c->type == COMMAND_WANT) {
+        c->want = (enum vm_want)fly_get_u8(r);
+        r->failed = r->failed || c->want < VM_WANT_RUN || c->want > VM_WANT_RESTART;
+        return;
+    }
+    c->seq = fly_get_u64(r);
+    c->state = (enum vm_state)fly_get_u8(r);
+    vm_seen_get(r, &c->seen);
+}
+
+static void body_put(struct fly_writer *w, const struct command *c)
+{
+    switch (c->type) {
+    case COMMAND_FOUND:
+        fly_put_u32(w, c->tag);
+        fly_put_u64(w, c->incarnation);
+        fly_put_u32(w, c->machines_max);
+        fly_put_u32(w, c->records_max);
+        break;
+    case COMMAND_LEAD:
+        fly_put_u64(w, c->term);
+        break;
+    case COMMAND_MACHINE_ADD:
+    case COMMAND_MACHINE_RESIZE:
+    case COMMAND_MACHINE_REMOVE:
+    case COMMAND_MACHINE_CORDON:
+    case COMMAND_MACHINE_UNCORDON:
+        machine_put(w, c);
+        break;
+    case COMMAND_SERIES:
+        break;
+    case COMMAND_LOSS:
+        fly_put_u64(w, c->incarnation);
+        fly_put_u64(w, c->seq);
+        fly_put_u64(w, c->margin);
+        break;
+    case COMMAND_MEMORY:
+        fly_put_u64(w, c->memory_bytes);
+        fly_put_u32(w, c->whole_max);
+        break;
+    case COMMAND_LAUNCH:
+    case COMMAND_LAUNCH_FOR:
+        launch_put(w, c);
+        break;
+    case COMMAND_RUN:
+    case COMMAND_OBSERVE:
+    case COMMAND_WANT:
+        run_put(w, c);
+        break;
+    case COMMAND_BIND:
+        key_put(w, c);
+        fly_put_bytes(w, c->digest.bytes, FLY_DIGEST_SIZE);
+        hold_put(w, &c->hold);
+        hold_put(w, &c->replaces);
+        break;
+    case COMMAND_DONE:
+        key_put(w, c);
+        hold_put(w, &c->hold);
+        fly_put_u64(w, c->vm);
+        break;
+    case COMMAND_CANCEL:
+        key_put(w, c);
+        hold_put(w, &c->replaces);
+        break;
+    case COMMAND_DESTROY:
+        fly_put_u64(w, c->vm);
+        break;
+    case COMMAND_RELEASE:
+        key_put(w, c);
+        fly_put_u64(w, c->vm);
+        break;
+    case COMMAND_LAUNCH_NEXT:
+    case COMMAND_LABELLED:
+    default:
+        FLY_UNREACHABLE();
+    }
+}
+
+/* False: a type of a newer node. */
+static bool body_get(struct fly_reader *r, struct command *c)
+{
+    switch (c->type) {
+    case COMMAND_FOUND:
+        c->tag = fly_get_u32(r);
+        c->incarnation = fly_get_u64(r);
+        c->machines_max = fly_get_u32(r);
+        c->records_max = fly_get_u32(r);
+        return true;
+    case COMMAND_LEAD:
+        c->term = fly_get_u64(r);
+        return true;
+    case COMMAND_MACHINE_ADD:
+    case COMMAND_MACHINE_RESIZE:
+    case COMMAND_MACHINE_REMOVE:
+    case COMMAND_MACHINE_CORDON:
+    case COMMAND_MACHINE_UNCORDON:
+        machine_get(r, c);
+        return true;
+    case COMMAND_LOSS:
+        c->incarnation = fly_get_u64(r);
+        c->seq = fly_get_u64(r);
+        c->margin = fly_get_u64(r);
+        return true;
+    case COMMAND_MEMORY:
+        c->memory_bytes = fly_get_u64(r);
+        c->whole_max = fly_get_u32(r);
+        return true;
+    case COMMAND_SERIES:
+        return true;
+    case COMMAND_LAUNCH:
+    case COMMAND_LAUNCH_FOR:
+        launch_get(r, c);
+        return true;
+    case COMMAND_RUN:
+    case COMMAND_OBSERVE:
+    case COMMAND_WANT:
+        run_get(r, c);
+        return true;
+    case COMMAND_BIND:
+        key_get(r, c);
+        fly_get_copy(r, c->digest.bytes, FLY_DIGEST_SIZE);
+        hold_get(r, &c->hold);
+        hold_get(r, &c->replaces);
+        return true;
+    case COMMAND_DONE:
+        key_get(r, c);
+        hold_get(r, &c->hold);
+        c->vm = fly_get_u64(r);
+        return true;
+    case COMMAND_CANCEL:
+        key_get(r, c);
+        hold_get(r, &c->replaces);
+        return true;
+    case COMMAND_DESTROY:
+        c->vm = fly_get_u64(r);
+        return true;
+    case COMMAND_RELEASE:
+        key_get(r, c);
+        c->vm = fly_get_u64(r);
+        return true;
+    case COMMAND_LAUNCH_NEXT:
+    case COMMAND_LABELLED:
+    default:
+        return false;
+    }
+}
+
+void batch_head_put(struct fly_writer *w, uint16_t count, const struct batch_head *head)
+{
+    fly_put_u16(w, count);
+    fly_put_u64(w, (uint64_t)head->wall_ms);
+    fly_put_u64(w, (uint64_t)head->slice_ms);
+    fly_put_u64(w, head->boot);
+    fly_put_u64(w, head->batch);
+}
+
+void entry_begin(struct fly_writer *w, void *out, size_t max, const struct batch_head *head)
+{
+    FLY_CHECK(max >= ENTRY_HEAD_SIZE);
+    *w = fly_writer_over(out, max);
+    fly_put_u8(w, MAGIC);
+    fly_put_u8(w, ENTRY_VERSION);
+    batch_head_put(w, 0, head);
+}
+
+static uint16_t batch_count(const struct fly_writer *w)
+{
+    return (uint16_t)(w->data[COUNT_AT] | w->data[COUNT_AT + 1] << 8);
+}
+
+static void set_count(struct fly_writer *w, unsigned count)
+{
+    w->data[COUNT_AT] = (uint8_t)count;
+    w->data[COUNT_AT + 1] = (uint8_t)(count >> 8);
+}
+
+bool entry_put(struct fly_writer *w, const struct command *command)
+{
+    uint8_t body[ENTRY_COMMAND_BYTES_MAX];
+    struct fly_writer b = fly_writer_over(body, sizeof body);
+    unsigned count = batch_count(w);
+    const bool labelled = command->labels[0] != '\0';
+
+    if (command->follows) {
+        fly_put_u32(&b, command->machine);
+    } else {
+        if (labelled) {
+            fly_put_u8(&b, (uint8_t)command->type);
+            fly_put_string8(&b, command->labels);
+        }
+        body_put(&b, command);
+    }
+    FLY_CHECK(!b.failed);
+    if (count >= SLICE_BATCH_COMMANDS_MAX || w->max - w->size < COMMAND_HEAD_SIZE + b.size) {
+        return false;
+    }
+    fly_put_u8(w, (uint8_t)(command->follows ? COMMAND_LAUNCH_NEXT
+                            : labelled       ? COMMAND_LABELLED
+                                             : command->type));
+    fly_put_u16(w, (uint16_t)b.size);
+    fly_put_bytes(w, body, b.size);
+    set_count(w, count + 1);
+    if (reservation_is_partial(command->reservation)) {
+        w->data[1] = ENTRY_VERSION_RESERVATIONS;
+    }
+    return true;
+}
+
+bool entry_has_room(const struct fly_writer *w, uint32_t behind)
+{
+    size_t bytes = (size_t)(COMMAND_HEAD_SIZE + 4) * behind;
+
+    return batch_count(w) + behind < SLICE_BATCH_COMMANDS_MAX &&
+           w->max - w->size >= COMMAND_HEAD_SIZE + ENTRY_COMMAND_BYTES_MAX + bytes;
+}
+
+bool entry_asker(const struct command *c)
+{
+    static const struct fly_key nobodys;
+
+    return c->type == COMMAND_RELEASE && key_equal(&c->key, &nobodys);
+}
+
+bool entry_put_asked(struct fly_writer *w, char asker[static FLY_SUBJECT_SIZE],
+                     const struct command *command)
+{
+    bool asked = command->type == COMMAND_DESTROY || command->type == COMMAND_WANT;
+
+    if (!asked || strcmp(asker, command->subject) == 0) {
+        return entry_put(w, command);
+    }
+    struct command teller = {.type = COMMAND_RELEASE, .vm = command->vm};
+    unsigned count = batch_count(w);
+    size_t size = w->size;
+    memcpy(teller.subject, command->subject, sizeof teller.subject);
+    if (entry_put(w, &teller) && entry_put(w, command)) {
+        memcpy(asker, command->subject, FLY_SUBJECT_SIZE);
+        return true;
+    }
+    w->size = size;
+    set_count(w, count);
+    return false;
+}
+
+size_t entry_end(struct fly_writer *w)
+{
+    FLY_CHECK(!w->failed && batch_count(w) > 0);
+    return w->size;
+}
+
+enum fly_status batch_head_get(struct fly_reader *r, unsigned commands_max, struct batch_head *out,
+                               struct fly_error *error)
+{
+    out->count = fly_get_u16(r);
+    out->wall_ms = (int64_t)fly_get_u64(r);
+    out->slice_ms = (int64_t)fly_get_u64(r);
+    out->boot = fly_get_u64(r);
+    out->batch = fly_get_u64(r);
+    if (r->failed || out->count < 1 || out->count > commands_max) {
+        return fly_error_set(error, FLY_DATA_LOSS, "truncated batch header or bad count %u",
+                             out->count);
+    }
+    if (out->wall_ms < 0 || out->wall_ms > SLICE_TIME_MAX || out->slice_ms < 0 ||
+        out->slice_ms > SLICE_TIME_MAX) {
+        return fly_error_set(error, FLY_DATA_LOSS, "batch has an invalid timestamp");
+    }
+    return FLY_OK;
+}
+
+enum fly_status entry_head_decode(struct fly_reader *r, struct batch_head *out,
+                                  struct fly_error *error)
+{
+    uint8_t magic = fly_get_u8(r);
+    uint8_t version = fly_get_u8(r);
+
+    if (r->failed || magic != MAGIC) {
+        return fly_error_set(error, FLY_DATA_LOSS, "not a batch of slice commands");
+    }
+    if (version < ENTRY_VERSION_FIRST) {
+        return fly_error_set(error, FLY_DATA_LOSS, "invalid batch version %u", version);
+    }
+    if (version > ENTRY_VERSION_RESERVATIONS) {
+        return fly_error_set(error, FLY_UNIMPLEMENTED,
+                             "batch version %u is newer than this node's %u: upgrade flynode",
+                             version, ENTRY_VERSION_RESERVATIONS);
+    }
+    out->version = version;
+    return batch_head_get(r, SLICE_BATCH_COMMANDS_MAX, out, error);
+}
+
+/* All but what takes a hash: the check of its key, and the key of one that follows. */
+static enum fly_status command_get(struct fly_reader *r, struct command *out,
+                                   struct fly_error *error)
+{
+    unsigned type = fly_get_u8(r);
+    size_t size = fly_get_u16(r);
+    const uint8_t *body = fly_get_bytes(r, size);
+
+    if (body == NULL) {
+        return fly_error_set(error, FLY_DATA_LOSS, "command is truncated");
+    }
+    struct fly_reader b = fly_reader_over(body, size);
+    if (type == COMMAND_LAUNCH_NEXT) {
+        if (out->type != COMMAND_LAUNCH && out->type != COMMAND_LAUNCH_FOR) {
+            return fly_error_set(error, FLY_DATA_LOSS,
+                                 "command of type %u does not follow a launch", type);
+        }
+        follow_get(&b, out);
+    } else if (type == COMMAND_LABELLED) {
+        labelled_get(&b, out);
+    } else {
+        *out = (struct command){.type = (enum command_type)type};
+    }
+    if (type != COMMAND_LAUNCH_NEXT && !b.failed && !body_get(&b, out)) {
+        return fly_error_set(error, FLY_UNIMPLEMENTED,
+                             "command type %u is not known to this node: upgrade flynode", type);
+    }
+    if (!fly_reader_done(&b)) {
+        return fly_error_set(error, FLY_DATA_LOSS, "command of type %u is malformed", type);
+    }
+    return FLY_OK;
+}
+
+enum fly_status entry_command_check(struct fly_reader *r, struct command *out,
+                                    struct fly_error *error)
+{
+    enum fly_status status = command_get(r, out, error);
+
+    /* that of zeros, which a command without a key has, is a valid one */
+    if (status == FLY_OK && !out->follows && !key_valid(&out->key)) {
+        return fly_error_set(error, FLY_DATA_LOSS, "command of type %u is malformed", out->type);
+    }
+    return status;
+}
+
+void entry_command_read(struct fly_reader *r, struct command *out)
+{
+    FLY_CHECK(command_get(r, out, NULL) == FLY_OK);
+    if (out->follows) {
+        out->key = key_next(&out->key, 1);
+    }
+}
+
+enum fly_status entry_command_decode(struct fly_reader *r, struct command *out,
+                                     struct fly_error *error)
+{
+    enum fly_status status = entry_command_check(r, out, error);
+
+    if (status == FLY_OK && out->follows) {
+        out->key = key_next(&out->key, 1);
+    }
+    return status;
+}

@@ -1,0 +1,154 @@
+/*
+ * entry - the commands of a slice's log and their bytes: one log entry is one batch of commands.
+ *
+ * A command is a request, not a fact: apply() may refuse it. Time, chance and the machine are
+ * stamped in by the leader, so that apply() is a pure function (DESIGN 3.2).
+ *
+ *   batch   0 magic F1 | 1 version 2 | 2 count u16 | 4 wall_ms i64 | 12 slice_ms i64 | 20 boot u64
+ *           28 batch u64 | 36 commands
+ *   command type u8 | size u16 | body[size]                          (all little-endian)
+ *
+ * docs/internals/PROTOCOL.md has every body. Version 1 differs in one thing: the name that a VM
+ * gets that was given none (0004: what apply() depends on is a constant of the version). An unknown
+ * version or type is FLY_UNIMPLEMENTED: the replica stops, it never skips. Pure, no allocation.
+ */
+#ifndef FLY_NODE_SLICE_CORE_BASE_ENTRY_H
+#define FLY_NODE_SLICE_CORE_BASE_ENTRY_H
+
+#include <stdint.h>
+
+#include "node/slice/core/base/limits.h"
+#include "proto/base/bytes.h"
+#include "proto/base/status.h"
+#include "proto/model/key.h"
+#include "proto/model/placement.h"
+
+enum {
+    ENTRY_VERSION = 2,
+    ENTRY_VERSION_RESERVATIONS = 3, /* of a batch in which a launch has a partial reservation */
+    ENTRY_VERSION_FIRST = 1,
+    ENTRY_HEAD_SIZE = 36,
+    ENTRY_COMMAND_BYTES_MAX = 512
+};
+
+enum command_type {
+    COMMAND_FOUND = 1, /* first of a log: tag, incarnation, the bounds of its tables */
+    COMMAND_LEAD = 2,  /* first entry of a term: the leader's boot becomes the valid one */
+    COMMAND_MACHINE_ADD = 3,
+    COMMAND_MACHINE_RESIZE = 4, /* refused below what is committed */
+    COMMAND_MACHINE_REMOVE = 5, /* refused with VMs */
+    COMMAND_LAUNCH = 6,         /* VM and key record in one */
+    COMMAND_BIND = 7,           /* home: key belongs to a hold elsewhere */
+    COMMAND_DONE = 8,           /* home: the bound hold became this VM */
+    COMMAND_CANCEL = 9,         /* home: nothing will ever come of this key */
+    COMMAND_DESTROY = 10,
+    COMMAND_RELEASE = 11,        /* home: the VM elsewhere is gone, the key's last life begins */
+    COMMAND_MACHINE_CORDON = 12, /* nothing new is placed on it; its VMs stay */
+    COMMAND_MACHINE_UNCORDON = 13,
+    COMMAND_LOSS = 14,    /* events of this log, or another log of this tag, are lost for good */
+    COMMAND_RUN = 15,     /* LAUNCH with a workload */
+    COMMAND_OBSERVE = 16, /* what the agent saw of a VM with a workload */
+    COMMAND_WANT = 17,    /* what a user wants of it: run, stop, restart */
+    COMMAND_MEMORY = 18,  /* from here on VMs and keys are bounded by the memory that they take */
+    COMMAND_LAUNCH_FOR = 19,  /* LAUNCH of a VM whose time is up some day */
+    COMMAND_LAUNCH_NEXT = 20, /* the launch before it once more: only on the wire, see `follows` */
+    COMMAND_LABELLED = 21,    /* a launch of any type with labels: only on the wire */
+    COMMAND_SERIES = 22, /* from here on keys that end one behind the other share a brief record */
+    COMMAND_LAST = COMMAND_SERIES
+};
+
+/* It makes a VM: LAUNCH, LAUNCH_FOR, RUN. */
+bool command_launches(enum command_type type);
+
+/* One command; which fields count is told by the type. */
+struct command {
+    enum command_type type;
+    /* LAUNCH RUN BIND DONE CANCEL RELEASE; what counts for LAUNCH does for RUN and LAUNCH_FOR */
+    struct fly_key key;
+    char subject[FLY_SUBJECT_SIZE]; /* DESTROY WANT: who asks; "" where nobody is known */
+    struct fly_digest digest;       /* LAUNCH BIND */
+    struct hold_id hold; /* LAUNCH: the hold it fulfils; BIND: the hold elsewhere; DONE: likewise */
+    struct hold_id replaces; /* LAUNCH BIND CANCEL: the bound hold, proven dead by Close; or none */
+    uint64_t vm;             /* DONE DESTROY RELEASE OBSERVE WANT: VM id */
+    /* LAUNCH; MACHINE_ADD and RESIZE: of the machine */
+    uint32_t machine; /* LAUNCH: slot */
+    uint32_t cores;
+    uint64_t memory_bytes;          /* MEMORY: of all VMs and keys */
+    struct reservation reservation; /* LAUNCH */
+    char name[FLY_NAME_SIZE];       /* VM's, may be empty; machine's for MACHINE_* */
+    char region[FLY_REGION_SIZE];   /* MACHINE_ADD */
+    /* FOUND */
+    uint32_t tag;
+    uint64_t incarnation;  /* LOSS: of the log that lost */
+    uint32_t machines_max; /* what apply() allows, on every replica alike */
+    uint32_t records_max;
+    /* MEMORY */
+    uint32_t whole_max; /* keys in their last life that stay whole */
+    /* LEAD */
+    uint64_t term;
+    /* LOSS */
+    uint64_t seq;    /* the last event that somebody saw; OBSERVE: the VM's, as the agent knew it */
+    uint64_t margin; /* to jump over beyond it */
+    struct fly_workload workload; /* RUN */
+    uint32_t ttl_s;               /* LAUNCH_FOR: 1.. */
+    char labels[FLY_LABELS_SIZE]; /* LAUNCH LAUNCH_FOR RUN */
+    bool follows;      /* LAUNCH LAUNCH_FOR: what the command before it is, under the next key, and
+                        * refused if that was */
+    uint32_t turn;     /* OBSERVE: in which it was seen; WANT: that was known, 0: any */
+    enum vm_want want; /* WANT */
+    enum vm_state state; /* OBSERVE */
+    struct vm_seen seen; /* OBSERVE */
+};
+
+/* What stands before the commands of a batch. */
+struct batch_head {
+    uint8_t version; /* of a decoded batch; what is written has ENTRY_VERSION */
+    uint16_t count;
+    int64_t wall_ms;  /* leader's wall clock: shown to people, compared with mint times */
+    int64_t slice_ms; /* slice time: monotonic, runs life spans (DESIGN 7) */
+    uint64_t boot;    /* leader's boot */
+    uint64_t batch;   /* leader's counter, so that it knows its own */
+};
+
+/* Opens a batch in out[max]; commands follow with entry_put, entry_end writes the count. */
+void entry_begin(struct fly_writer *w, void *out, size_t max, const struct batch_head *head);
+/* False when the command does not fit (nothing is written then) or the batch is full. One that
+ * follows another must stand right behind that. */
+bool entry_put(struct fly_writer *w, const struct command *command);
+/* The same; and before a DESTROY or WANT stands who asks, in a command of its own (entry_asker),
+ * unless it is `asker`, who asked for the one before. That is "" when the batch begins. */
+bool entry_put_asked(struct fly_writer *w, char asker[static FLY_SUBJECT_SIZE],
+                     const struct command *command);
+/* Writes the count into the head; returns the whole size. */
+size_t entry_end(struct fly_writer *w);
+
+/* Whether the batch takes any command now, and so many that follow it. */
+bool entry_has_room(const struct fly_writer *w, uint32_t behind);
+
+/* What all kinds of batches have behind magic and version. DATA_LOSS: cut, of no or too many
+ * commands, or of no possible time. */
+void batch_head_put(struct fly_writer *w, uint16_t count, const struct batch_head *head);
+enum fly_status batch_head_get(struct fly_reader *r, unsigned commands_max, struct batch_head *out,
+                               struct fly_error *error);
+
+/* DATA_LOSS: malformed; UNIMPLEMENTED: a version or type of a newer node. */
+enum fly_status entry_head_decode(struct fly_reader *r, struct batch_head *out,
+                                  struct fly_error *error);
+/* `out` holds the command before it, and for the first one anything else than a launch. */
+enum fly_status entry_command_decode(struct fly_reader *r, struct command *out,
+                                     struct fly_error *error);
+/* The same in two passes, each with one half of the hashes that keys take: the first leaves out the
+ * key of a command that follows, the second is for bytes that passed the first. */
+enum fly_status entry_command_check(struct fly_reader *r, struct command *out,
+                                    struct fly_error *error);
+void entry_command_read(struct fly_reader *r, struct command *out);
+
+/* Whether `c` does nothing but tell who asks for each DESTROY and WANT behind it, until the next of
+ * its kind: it releases the key of zeros, which is nobody's. So every node can read it, also one
+ * that does not know what it tells. */
+bool entry_asker(const struct command *c);
+
+void hold_put(struct fly_writer *w, const struct hold_id *hold);
+void hold_get(struct fly_reader *r, struct hold_id *out);
+
+#endif

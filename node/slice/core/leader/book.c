@@ -1,0 +1,226 @@
+#include "node/slice/core/leader/book.h"
+
+#include <string.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+
+enum { SLOT_BITS = 16 };
+
+static size_t aligned(size_t size)
+{
+    return (size + 15) & ~(size_t)15;
+}
+
+size_t book_size(uint32_t flights_max, uint32_t machines_max)
+{
+    return aligned(flights_max * sizeof(struct flight)) + aligned(index_size(flights_max)) +
+           aligned(machines_max * sizeof(uint64_t)) + aligned(machines_max * sizeof(uint32_t)) +
+           aligned(rooms_size(machines_max)) + aligned(labels_size());
+}
+
+void book_init(struct book *b, void *memory, const struct slice_state *state, const char *apart,
+               uint32_t flights_max, uint32_t machines_max, uint64_t hash_seed)
+{
+    uint8_t *p = memory;
+
+    FLY_CHECK(flights_max >= 1 && flights_max < UINT32_C(1) << SLOT_BITS);
+    *b = (struct book){.flights_max = flights_max, .state = state, .apart = apart};
+    key_hash_init(&b->key_hash, hash_seed);
+    b->flights = memory;
+    p += aligned(flights_max * sizeof(struct flight));
+    index_init(&b->by_key, p, flights_max);
+    p += aligned(index_size(flights_max));
+    b->memory_held = (uint64_t *)(void *)p;
+    p += aligned(machines_max * sizeof(uint64_t));
+    b->millicores_held = (uint32_t *)(void *)p;
+    p += aligned(machines_max * sizeof(uint32_t));
+    rooms_init(&b->rooms, p, hash_seed);
+    p += aligned(rooms_size(machines_max));
+    labels_init(&b->labels, p, hash_seed);
+    for (unsigned i = 0; i < FLY_ARRAY_COUNT(b->lists); i++) {
+        fly_list_init(&b->lists[i]);
+    }
+}
+
+static uint32_t hash_key(const struct book *b, const struct fly_key *key)
+{
+    return key_hash_scatter(key_hash_of(&b->key_hash, key));
+}
+
+static uint32_t slot_of(const struct book *b, const struct flight *f)
+{
+    return (uint32_t)(f - b->flights);
+}
+
+struct flight *book_first(const struct book *b, enum flight_state state)
+{
+    const struct fly_list *head = &b->lists[state];
+
+    return fly_list_empty(head) ? NULL : FLY_CONTAINER(head->next, struct flight, link);
+}
+
+struct flight *book_add(struct book *b, const struct command *command, enum flight_state state,
+                        const struct reserve *reserve)
+{
+    struct flight *f = book_first(b, FLIGHT_FREE);
+
+    if (f != NULL) {
+        fly_list_drop(&f->link);
+    } else if (b->fresh < b->flights_max) {
+        f = &b->flights[b->fresh++];
+    } else {
+        return NULL;
+    }
+    f->command = *command; /* most of it, and so not zeroed before */
+    memset(&f->reserve, 0, sizeof *f - offsetof(struct flight, reserve));
+    f->state = state;
+    fly_list_append(&b->lists[state], &f->link);
+    b->flight_count++;
+    f->keyed = command_launches(command->type) || command->type == COMMAND_BIND ||
+               command->type == COMMAND_CANCEL;
+    if (f->keyed) {
+        f->hash = hash_key(b, &command->key);
+        index_add(&b->by_key, f->hash, slot_of(b, f));
+    }
+    if (reserve != NULL) {
+        f->reserve = *reserve;
+        b->millicores_held[reserve->machine] += reserve->millicores;
+        b->memory_held[reserve->machine] += reserve->memory_bytes;
+        book_look(b, reserve->machine);
+        labels_add(&b->labels, command->subject, command->labels, reserve->machine);
+    }
+    return f;
+}
+
+void book_move(struct book *b, struct flight *f, enum flight_state state)
+{
+    FLY_CHECK(f->state != FLIGHT_FREE && state != FLIGHT_FREE);
+    fly_list_drop(&f->link);
+    fly_list_append(&b->lists[state], &f->link);
+    f->state = state;
+}
+
+void book_drop(struct book *b, struct flight *f)
+{
+    const struct reserve *r = &f->reserve;
+
+    FLY_CHECK(f->state != FLIGHT_FREE);
+    if (f->keyed) {
+        index_drop(&b->by_key, f->hash, slot_of(b, f));
+    }
+    FLY_CHECK(b->millicores_held[r->machine] >= r->millicores);
+    FLY_CHECK(b->memory_held[r->machine] >= r->memory_bytes);
+    b->millicores_held[r->machine] -= r->millicores;
+    b->memory_held[r->machine] -= r->memory_bytes;
+    labels_drop(&b->labels, f->command.subject, f->command.labels, r->machine);
+    if (r->millicores != 0 || r->memory_bytes != 0) {
+        book_look(b, r->machine);
+    }
+    fly_list_drop(&f->link);
+    f->state = FLIGHT_FREE;
+    f->id = (struct hold_id){.slice = 0};
+    fly_list_append(&b->lists[FLIGHT_FREE], &f->link);
+    b->flight_count--;
+}
+
+struct flight *book_find(const struct book *b, const char *subject, const struct fly_key *key)
+{
+    struct index_cursor at = index_search(&b->by_key, hash_key(b, key));
+
+    for (;;) {
+        uint32_t slot = index_next(&b->by_key, &at);
+        if (slot == UINT32_MAX) {
+            return NULL;
+        }
+        struct flight *f = &b->flights[slot];
+        if (key_equal(&f->command.key, key) && strcmp(f->command.subject, subject) == 0) {
+            return f;
+        }
+    }
+}
+
+struct flight *book_find_hold(const struct book *b, const struct hold_id *id)
+{
+    uint32_t slot = (uint32_t)(id->counter & ((UINT32_C(1) << SLOT_BITS) - 1));
+
+    if (slot >= b->fresh || id->slice == 0) {
+        return NULL;
+    }
+    struct flight *f = &b->flights[slot];
+    return f->state != FLIGHT_FREE && hold_equal(&f->id, id) ? f : NULL;
+}
+
+bool flight_wait(struct flight *f, uint64_t ticket, enum owner_call_kind kind)
+{
+    if (f->waiter_count == FLIGHT_WAITERS_MAX) {
+        return false;
+    }
+    f->waiters[f->waiter_count++] = (struct waiter){.ticket = ticket, .kind = kind};
+    return true;
+}
+
+static uint32_t millicores_free(const struct book *b, const struct slice_machine *m,
+                                uint32_t machine)
+{
+    uint32_t taken = m->millicores_used + b->millicores_held[machine];
+
+    return taken < m->cores * MILLICORES ? m->cores * MILLICORES - taken : 0;
+}
+
+static uint64_t memory_free(const struct book *b, const struct slice_machine *m, uint32_t machine)
+{
+    uint64_t taken = m->memory_used_bytes + b->memory_held[machine];
+
+    return taken < m->memory_bytes ? m->memory_bytes - taken : 0;
+}
+
+uint32_t book_millicores_free(const struct book *b, const struct slice_state *s, uint32_t machine)
+{
+    return millicores_free(b, slice_machine_at(s, machine), machine);
+}
+
+uint64_t book_memory_free(const struct book *b, const struct slice_state *s, uint32_t machine)
+{
+    return memory_free(b, slice_machine_at(s, machine), machine);
+}
+
+static bool serves(const struct slice_machine *m, const char *region)
+{
+    return m->name[0] != '\0' && !m->cordoned && strcmp(m->region, region) == 0;
+}
+
+bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,
+               const char *region, struct reservation amount)
+{
+    const struct slice_machine *m = slice_machine_at(s, machine);
+
+    return serves(m, region) && millicores_free(b, m, machine) >= amount.millicores &&
+           memory_free(b, m, machine) >= amount.memory_bytes;
+}
+
+static struct room room_of(const char *region, uint32_t millicores, uint64_t memory_bytes)
+{
+    struct room room = {.cores = millicores, .memory_bytes = memory_bytes};
+
+    FLY_CHECK(fly_copy_string(room.region, sizeof room.region, region));
+    return room;
+}
+
+void book_look(struct book *b, uint32_t machine)
+{
+    const struct slice_machine *m = slice_machine_at(b->state, machine);
+    const struct room room =
+        room_of(m->region, millicores_free(b, m, machine), memory_free(b, m, machine));
+    bool takes = m->name[0] != '\0' && !m->cordoned && strcmp(m->name, b->apart) != 0;
+
+    rooms_put(&b->rooms, machine, takes ? &room : NULL);
+}
+
+uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,
+                     bool least)
+{
+    const struct room wanted = room_of(region, amount.millicores, amount.memory_bytes);
+
+    return rooms_find(&b->rooms, &wanted, least);
+}

@@ -1,0 +1,73 @@
+/*
+ * owner_labels - labels as the leader counts them, and machines for VMs that keep away from them.
+ */
+#include <string.h>
+
+#include "node/slice/core/leader/owner_parts.h"
+
+void owner_labels_lead(struct owner *o)
+{
+    char labels[FLY_LABELS_SIZE];
+
+    if (slice_totals(o->state)->labelled == 0) {
+        return;
+    }
+    for (uint32_t slot = 0; slot < slice_record_slots(o->state); slot++) {
+        slice_vm_labels(o->state, slot, labels);
+        const struct slice_record *r = labels[0] != '\0' ? slice_record_at(o->state, slot) : NULL;
+        if (r != NULL && r->state != VM_DESTROYED) {
+            labels_add(&o->book.labels, r->subject, labels, r->machine);
+        }
+    }
+}
+
+void owner_labels_applied(struct owner *o)
+{
+    const struct slice_effects *e = &o->effects;
+    char labels[FLY_LABELS_SIZE];
+
+    if (!o->leading || slice_totals(o->state)->labelled == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < e->result_count; i++) {
+        const struct slice_result *r = &e->results[i];
+        const enum command_type type = e->types[i];
+        const bool came = command_launches(type);
+        if (r->code != SLICE_OK || (!came && type != COMMAND_DESTROY)) {
+            continue;
+        }
+        slice_vm_labels(o->state, r->record, labels);
+        if (labels[0] != '\0') {
+            (came ? labels_add : labels_drop)(
+                &o->book.labels, slice_record_at(o->state, r->record)->subject, labels, r->machine);
+        }
+    }
+}
+
+/* O(machines): no order of them knows their labels. An allocation leaves the host free for programs
+ * where it can. A call that names a machine gets that machine or none. */
+uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
+{
+    const uint32_t host = slice_machine_find(o->state, o->host);
+    const bool least = c->packing == PACKING_BINPACK;
+    uint32_t best = SLICE_NONE;
+    uint32_t best_free = 0;
+    const bool named = c->machine[0] != '\0';
+    const uint32_t first = named ? slice_machine_find(o->state, c->machine) : 0;
+    const uint32_t end = named && first != SLICE_NONE ? first + 1 : slice_machine_slots(o->state);
+
+    for (uint32_t slot = first; slot < end; slot++) {
+        if ((slot != host && workload_given(&c->workload)) ||
+            !book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) ||
+            (c->not_with[0] != '\0' && labels_on(&o->book.labels, c->subject, c->not_with, slot))) {
+            continue;
+        }
+        uint32_t free = book_millicores_free(&o->book, o->state, slot);
+        bool better = least ? free < best_free : free > best_free;
+        if (best == SLICE_NONE || best == host || (slot != host && better)) {
+            best = slot;
+            best_free = free;
+        }
+    }
+    return best;
+}

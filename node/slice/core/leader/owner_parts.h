@@ -1,0 +1,77 @@
+/*
+ * owner_parts - the insides of an owner, for owner.c (the log's side), owner_call.c (the calls),
+ * owner_vm.c (those about VMs that are there) and owner_machine.c (the inventory).
+ */
+#ifndef FLY_NODE_SLICE_CORE_LEADER_OWNER_PARTS_H
+#define FLY_NODE_SLICE_CORE_LEADER_OWNER_PARTS_H
+
+#include "node/slice/core/base/ending.h"
+#include "node/slice/core/leader/book.h"
+#include "node/slice/core/leader/owner.h"
+#include "node/slice/core/queue/desk.h"
+#include "proto/events/retain.h"
+
+struct owner {
+    struct owner_config config;
+    struct slice_state *state;
+    struct book book;
+    struct retain retain;
+    struct fly_rng rng;
+    bool leading;
+    bool ready; /* an entry of the own term was applied */
+    bool applying;
+    bool stopped; /* for good */
+    enum fly_status stop_status;
+    const char *stop_text;
+    enum fly_status quarantine_status; /* OK: none */
+    const char *quarantine_text;
+    struct desk desk;         /* the slice's queues */
+    struct ending ending;     /* VMs whose time is up some day */
+    int64_t ending_due_ms;    /* boot clock */
+    bool memory_asked;        /* a MEMORY or SERIES is under way */
+    char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
+    uint64_t term;
+    int64_t lead_boot_ms; /* slice time = lead_slice_ms + boot clock since lead_boot_ms */
+    int64_t lead_slice_ms;
+    uint64_t batch;    /* counter of the last batch encoded */
+    struct vm *others; /* of the answer that was taken last */
+    struct owner_answer *answers;
+    uint32_t answers_max;
+    uint32_t answer_first; /* [first, end): not yet taken */
+    uint32_t answer_end;
+    struct owner_counters counters;
+    struct slice_effects effects; /* of the entry being applied */
+};
+
+/* owner_ending.c. Begins to lead; an entry was applied; time has passed. */
+void owner_ending_lead(struct owner *o);
+void owner_ending_applied(struct owner *o);
+void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
+
+/* owner_labels.c. Begins to lead; an entry was applied. */
+void owner_labels_lead(struct owner *o);
+void owner_labels_applied(struct owner *o);
+/* A machine for a call that names labels beside which its VM is not to stand; SLICE_NONE: none. */
+uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c);
+
+/* Room for one answer; both marks go back to 0 when all were taken. */
+struct owner_answer *owner_answer_new(struct owner *o, uint64_t ticket, enum owner_call_kind kind,
+                                      enum owner_code code);
+void owner_answer_refused(struct owner *o, uint64_t ticket, enum owner_call_kind kind,
+                          enum fly_status status, const char *text);
+/* Answers with what a record says: its VM, where it is bound, that it was cancelled. Whoever
+ * launched several VMs puts into `more` how many there may be behind the first. */
+struct owner_answer *owner_answer_record(struct owner *o, uint64_t ticket,
+                                         enum owner_call_kind kind, uint32_t slot, bool replayed);
+/* The command that a call asks for, without what only the leader can fill in. */
+struct command owner_command_of(const struct owner_call *c, enum command_type type);
+/* A command for the next batch, with its caller waiting. NULL: refused, the book is full. */
+struct flight *owner_propose(struct owner *o, const struct owner_call *c,
+                             const struct command *command, const struct reserve *reserve);
+void owner_call_machine(struct owner *o, const struct owner_call *c);
+void owner_call_destroy(struct owner *o, const struct owner_call *c);
+void owner_call_run(struct owner *o, const struct owner_call *c); /* WANT, OBSERVE */
+/* What apply() made of a change of the inventory, for one waiter. */
+void owner_answer_machine(struct owner *o, const struct waiter *w, enum slice_code code);
+
+#endif

@@ -1,0 +1,41 @@
+/*
+ * owner_vm - calls about VMs that are there: Destroy, and what users want and agents see of
+ * programs.
+ */
+#include "node/slice/core/leader/owner_parts.h"
+
+void owner_call_destroy(struct owner *o, const struct owner_call *c)
+{
+    uint32_t slot = slice_vm_find(o->state, c->vm);
+
+    if (slot == SLICE_NONE) {
+        (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
+    } else if (slice_record_at(o->state, slot)->state == VM_DESTROYED) {
+        (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+    } else {
+        const struct command destroy = owner_command_of(c, COMMAND_DESTROY);
+        (void)owner_propose(o, c, &destroy, NULL);
+    }
+}
+
+void owner_call_run(struct owner *o, const struct owner_call *c)
+{
+    bool want = c->kind == OWNER_WANT;
+    uint32_t slot = slice_vm_find(o->state, c->vm);
+    const struct slice_record *r = slice_record_at(o->state, slot);
+    const struct command command = owner_command_of(c, want ? COMMAND_WANT : COMMAND_OBSERVE);
+
+    if (slot == SLICE_NONE) {
+        (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
+    } else if (!workload_given(&r->workload)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+                             "nothing runs in this VM: it was launched without a workload");
+    } else if (want && (c->want < VM_WANT_RUN || c->want > VM_WANT_RESTART)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+                             "the action must be start, stop or restart");
+    } else if (!slice_vm_moves(r, &command)) {
+        (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+    } else {
+        (void)owner_propose(o, c, &command, NULL);
+    }
+}

@@ -1,0 +1,33 @@
+/*
+ * apply_parts - one command's application under way, for apply.c (keys and VMs), apply_machine.c
+ * (the inventory), apply_run.c (what runs in VMs), apply_work.c (queues) and apply_emit.c (events).
+ */
+#ifndef FLY_NODE_SLICE_CORE_STATE_APPLY_PARTS_H
+#define FLY_NODE_SLICE_CORE_STATE_APPLY_PARTS_H
+
+#include "node/slice/core/state/state.h"
+#include "node/slice/core/state/state_parts.h"
+
+struct step {
+    struct slice_state *s;
+    const struct batch_head *head;
+    struct slice_effects *out;
+    struct slice_result *result;
+    const char *by; /* who asked for it; "": not known */
+};
+
+/* The next event of the slice, numbered and dated; its caller fills in what changed. */
+struct event *step_emit(struct step *t, enum event_type type);
+/* The event of a VM as its record is; returns its number. */
+uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_record *r);
+/* MACHINE_*. */
+enum slice_code apply_machine(struct step *t, const struct command *c);
+/* apply_work.c: an entry for queues; what it did is in work_effects. */
+enum fly_status apply_work(struct slice_state *s, const uint8_t *data, size_t size,
+                           struct slice_effects *out, struct fly_error *error);
+/* An entry of this time is applied. */
+void apply_time(struct slice_state *s, const struct batch_head *head);
+/* WANT, OBSERVE. */
+enum slice_code apply_run(struct step *t, const struct command *c);
+
+#endif

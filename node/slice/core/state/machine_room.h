@@ -1,0 +1,34 @@
+/*
+ * machine_room - counts the reservations of a machine's VMs. Amounts come from RESERVED. Pure.
+ */
+#ifndef FLY_NODE_SLICE_CORE_STATE_MACHINE_ROOM_H
+#define FLY_NODE_SLICE_CORE_STATE_MACHINE_ROOM_H
+
+#include "node/slice/core/state/state.h"
+#include "proto/base/check.h"
+
+static inline bool machine_has_room(const struct slice_machine *m, struct reservation amount)
+{
+    return m->cores * MILLICORES - m->millicores_used >= amount.millicores &&
+           m->memory_bytes - m->memory_used_bytes >= amount.memory_bytes;
+}
+
+static inline void machine_charge(struct slice_machine *m, struct reservation amount)
+{
+    m->millicores_used += amount.millicores;
+    m->cores_used = (uint32_t)cores_rounded_up(m->millicores_used);
+    m->memory_used_bytes += amount.memory_bytes;
+    m->vm_count++;
+}
+
+static inline void machine_refund(struct slice_machine *m, struct reservation amount)
+{
+    FLY_CHECK(m->millicores_used >= amount.millicores &&
+              m->memory_used_bytes >= amount.memory_bytes);
+    m->millicores_used -= amount.millicores;
+    m->cores_used = (uint32_t)cores_rounded_up(m->millicores_used);
+    m->memory_used_bytes -= amount.memory_bytes;
+    m->vm_count--;
+}
+
+#endif

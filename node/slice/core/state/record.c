@@ -1,0 +1,320 @@
+#include "node/slice/core/state/record.h"
+
+#include <string.h>
+
+#include "node/slice/core/state/state_parts.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/model/vmid.h"
+
+enum { LEADER_SIZE = 20 };
+
+#define LOW_48 ((UINT64_C(1) << 48) - 1)
+
+static const void *item_at(const struct chunks *c, uint32_t slot, bool pictured)
+{
+    return pictured ? chunks_picture_at(c, slot) : chunks_at(c, slot);
+}
+
+static void copy_string(const struct slice_state *s, uint32_t number, bool pictured, char *out)
+{
+    const struct shared_string *string = shared_at(&s->strings, number, pictured);
+
+    memcpy(out, string->bytes, string->size);
+    out[string->size] = '\0';
+}
+
+/* --- the hold: a few leaders made them all --- */
+
+static uint32_t take_leader(struct slice_state *s, const struct hold_id *hold)
+{
+    uint8_t bytes[LEADER_SIZE];
+
+    if (hold->slice == 0 && hold->term == 0 && hold->boot == 0) {
+        return 0;
+    }
+    fly_store_u32(bytes, hold->slice);
+    fly_store_u64(bytes + 4, hold->term);
+    fly_store_u64(bytes + 12, hold->boot);
+    return shared_take(&s->strings, bytes, sizeof bytes);
+}
+
+static struct hold_id open_hold(const struct slice_state *s, const struct packed_record *p,
+                                bool pictured)
+{
+    const struct shared_string *leader = shared_at(&s->strings, p->hold_leader, pictured);
+    const uint8_t *bytes = (const uint8_t *)leader->bytes;
+
+    if (leader->size == 0) {
+        return (struct hold_id){.counter = p->hold_counter};
+    }
+    return (struct hold_id){.slice = fly_load_u32(bytes),
+                            .term = fly_load_u64(bytes + 4),
+                            .boot = fly_load_u64(bytes + 12),
+                            .counter = p->hold_counter};
+}
+
+/* --- where a VM is, or was: its machine may be gone --- */
+
+static uint32_t take_place(struct slice_state *s, const struct slice_record *r)
+{
+    char place[FLY_NAME_SIZE + FLY_REGION_SIZE];
+    size_t name = strlen(r->machine_name) + 1;
+    size_t region = strlen(r->region);
+
+    memcpy(place, r->machine_name, name);
+    memcpy(place + name, r->region, region);
+    return shared_take(&s->strings, place, name + region);
+}
+
+static void open_place(const struct slice_state *s, const struct packed_record *p, bool pictured,
+                       struct slice_record *out)
+{
+    if (p->state != VM_DESTROYED) {
+        const struct slice_machine *m = item_at(&s->machines, p->machine, pictured);
+        out->machine = p->machine;
+        memcpy(out->machine_name, m->name, sizeof out->machine_name);
+        memcpy(out->region, m->region, sizeof out->region);
+        return;
+    }
+    const struct shared_string *place = shared_at(&s->strings, p->machine, pictured);
+    size_t name = strlen(place->bytes) + 1;
+    memcpy(out->machine_name, place->bytes, name);
+    memcpy(out->region, place->bytes + name, place->size - name);
+    out->region[place->size - name] = '\0';
+}
+
+/* --- what its user calls it: the name, if there is one, and labels behind a NUL --- */
+
+static uint32_t take_name(struct slice_state *s, const struct slice_record *r)
+{
+    char text[SHARED_BYTES];
+    size_t size = r->named == NAMED_BY_USER ? strlen(r->name) : 0;
+    size_t labels = strlen(r->labels);
+
+    memcpy(text, r->name, size);
+    if (labels > 0) {
+        text[size] = '\0';
+        memcpy(text + size + 1, r->labels, labels);
+        size += 1 + labels;
+    }
+    return shared_take(&s->strings, text, size);
+}
+
+static void open_name(const struct slice_state *s, const struct packed_record *p, bool pictured,
+                      char out[static FLY_NAME_SIZE])
+{
+    const struct shared_string *string = shared_at(&s->strings, p->name, pictured);
+    size_t size = strnlen(string->bytes, string->size);
+
+    memcpy(out, string->bytes, size);
+    out[size] = '\0';
+}
+
+/* Of a VM, "" without any. */
+static void open_labels(const struct slice_state *s, const struct packed_record *p, bool pictured,
+                        char out[static FLY_LABELS_SIZE])
+{
+    const struct shared_string *string = shared_at(&s->strings, p->name, pictured);
+    const char *end = memchr(string->bytes, '\0', string->size);
+    size_t size = end == NULL ? 0 : (size_t)(string->bytes + string->size - end) - 1;
+
+    if (size > 0) {
+        memcpy(out, end + 1, size);
+    }
+    out[size] = '\0';
+}
+
+/* A VM has come with labels, or goes with them. */
+static void count_labels(struct slice_state *s, const struct packed_record *p, uint32_t by)
+{
+    const struct shared_string *string = shared_at(&s->strings, p->name, false);
+
+    if (memchr(string->bytes, '\0', string->size) != NULL) {
+        s->core.totals.labelled += by;
+    }
+}
+
+void slice_vm_labels(const struct slice_state *s, uint32_t slot, char out[static FLY_LABELS_SIZE])
+{
+    const struct packed_record *p = item_at(&s->records, slot, false);
+
+    out[0] = '\0';
+    if (s->core.totals.labelled > 0 && p != NULL && p->kind == RECORD_VM) {
+        open_labels(s, p, false, out);
+    }
+}
+
+/* --- what its user has in all --- */
+
+/* `by`: 1, or UINT64_MAX for one less. */
+static void count_use(struct slice_state *s, uint32_t slot, const struct packed_record *p,
+                      uint64_t by)
+{
+    const struct packed_run *run =
+        p->kind == RECORD_VM && p->partial ? item_at(&s->runs, slot, false) : NULL;
+
+    s->core.totals.partial += run != NULL ? (uint32_t)by : 0;
+    if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
+        const struct reservation amount = reservation_amount(
+            p->cores, p->memory_bytes, run != NULL ? run->reservation : (struct reservation){0, 0});
+        struct slice_use *use = &s->uses[p->subject];
+        use->vms += by;
+        use->millicores += by * amount.millicores;
+        use->memory_bytes += by * amount.memory_bytes;
+    }
+}
+
+struct slice_use slice_use_of(const struct slice_state *s, const char *subject)
+{
+    return s->uses[shared_find(&s->strings, subject, strlen(subject))];
+}
+
+/* --- all of it --- */
+
+static void open_vm(const struct slice_state *s, uint32_t slot, const struct packed_record *p,
+                    bool pictured, struct slice_record *out)
+{
+    const struct packed_run *run = item_at(&s->runs, slot, pictured);
+
+    out->number = vmid_number(p->vm);
+    out->cores = p->cores;
+    out->memory_bytes = p->memory_bytes;
+    out->state = (enum vm_state)p->state;
+    *(out->state == VM_DESTROYED ? &out->destroyed_ms : &out->ends_ms) = (int64_t)p->over_ms;
+    out->seq = p->seq;
+    out->named = (enum record_named)p->named;
+    open_labels(s, p, pictured, out->labels);
+    if (p->named == NAMED_BY_USER) {
+        open_name(s, p, pictured, out->name);
+    } else {
+        (p->named == NAMED_BY_NUMBER ? vmid_name_1 : vmid_name)(p->vm, out->name);
+    }
+    open_place(s, p, pictured, out);
+    if (p->partial) {
+        out->reservation = run->reservation;
+    }
+    if (run != NULL && run->want != 0) {
+        out->workload = run->workload;
+        out->want = (enum vm_want)run->want;
+        out->turn = run->turn;
+        out->seen = run->seen;
+    }
+}
+
+void record_open(const struct slice_state *s, uint32_t slot, bool pictured,
+                 struct slice_record *out)
+{
+    const struct packed_record *p = item_at(&s->records, slot, pictured);
+
+    *out = (struct slice_record){.machine = SLICE_NONE};
+    if (p == NULL || p->kind == RECORD_FREE) {
+        out->machine = 0;
+        return;
+    }
+    out->kind = (enum record_kind)p->kind;
+    out->key = p->key;
+    out->digest = p->digest;
+    out->vm = p->vm;
+    out->hold = open_hold(s, p, pictured);
+    out->created_ms = (int64_t)p->created_ms;
+    out->expires_ms = (int64_t)p->expires_ms;
+    copy_string(s, p->subject, pictured, out->subject);
+    if (p->kind == RECORD_VM) {
+        open_vm(s, slot, p, pictured, out);
+    } else {
+        out->generation = (uint32_t)p->memory_bytes;
+    }
+}
+
+static void pack_run(struct slice_state *s, uint32_t slot, const struct slice_record *r)
+{
+    if (r->want != 0 || reservation_is_partial(r->reservation) ||
+        chunks_at(&s->runs, slot) != NULL) {
+        struct packed_run *run = chunks_write(&s->runs, slot);
+        *run = (struct packed_run){.workload = r->workload,
+                                   .reservation = r->reservation,
+                                   .seen = r->seen,
+                                   .turn = r->turn,
+                                   .want = (uint8_t)r->want};
+    }
+}
+
+/* The numbers of strings that a record holds, beside its subject. */
+struct held_strings {
+    uint32_t leader;
+    uint32_t name;
+    uint32_t place;
+};
+
+static struct held_strings held_by(const struct packed_record *p)
+{
+    bool gone = p->kind == RECORD_VM && p->state == VM_DESTROYED;
+
+    return (struct held_strings){
+        .leader = p->hold_leader, .name = p->name, .place = gone ? p->machine : 0};
+}
+
+static void give_back(struct slice_state *s, const struct held_strings *held)
+{
+    shared_give_back(&s->strings, held->leader);
+    shared_give_back(&s->strings, held->name);
+    shared_give_back(&s->strings, held->place);
+}
+
+void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record *r)
+{
+    struct packed_record *p = chunks_write(&s->records, slot);
+    const struct held_strings before = held_by(p);
+    bool vm = r->kind == RECORD_VM;
+
+    if (s->core.totals.labelled > 0) {
+        count_labels(s, p, UINT32_MAX);
+    }
+    count_use(s, slot, p, UINT64_MAX);
+    p->digest = r->digest;
+    p->vm = r->vm;
+    p->hold_counter = r->hold.counter;
+    p->hold_leader = take_leader(s, &r->hold) & SHARED_MAX;
+    p->memory_bytes = vm ? r->memory_bytes : r->generation;
+    p->seq = r->seq & LOW_48;
+    p->created_ms = (uint64_t)r->created_ms & LOW_48;
+    p->over_ms = (uint64_t)(r->state == VM_DESTROYED ? r->destroyed_ms : r->ends_ms) & LOW_48;
+    p->expires_ms = (uint64_t)r->expires_ms & LOW_48;
+    p->cores = r->cores & 0x1ffff;
+    p->kind = r->kind & 7;
+    p->state = r->state & 15;
+    p->named = r->named & 3;
+    p->partial = vm && reservation_is_partial(r->reservation);
+    p->name = vm ? take_name(s, r) & SHARED_MAX : 0;
+    if (r->labels[0] != '\0') {
+        count_labels(s, p, 1);
+    }
+    p->machine = vm && r->state == VM_DESTROYED ? take_place(s, r) : r->machine;
+    give_back(s, &before); /* after the new ones were taken: most are the same */
+    if (vm) {
+        pack_run(s, slot, r);
+    }
+    count_use(s, slot, p, 1);
+}
+
+void record_release(struct slice_state *s, uint32_t slot)
+{
+    const struct packed_record *p = chunks_at(&s->records, slot);
+    const struct held_strings held = held_by(p);
+
+    count_labels(s, p, UINT32_MAX);
+    count_use(s, slot, p, UINT64_MAX);
+    give_back(s, &held);
+    shared_give_back(&s->strings, p->subject);
+}
+
+void record_forget(struct slice_state *s, uint32_t slot)
+{
+    for (unsigned i = 0; i < SLICE_OPEN_MAX; i++) {
+        if (s->open->slot[i] == slot) {
+            FLY_CHECK(s->open->changing != i);
+            s->open->slot[i] = SLICE_NONE;
+        }
+    }
+}

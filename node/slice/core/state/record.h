@@ -1,0 +1,54 @@
+/*
+ * record - a slice's records as memory keeps them: packed to about a hundred bytes, with their
+ * strings shared. slice_record is the same thing opened.
+ *
+ * For state.c and snapshot.c only. Pure.
+ */
+#ifndef FLY_NODE_SLICE_CORE_STATE_RECORD_H
+#define FLY_NODE_SLICE_CORE_STATE_RECORD_H
+
+#include "node/slice/core/state/state.h"
+
+/* Times are of 48 bits: they last for 8,900 years. Numbers of strings are shared.h's. */
+struct packed_record {
+    struct fly_key key;
+    struct fly_digest digest;
+    uint64_t vm;
+    uint64_t hold_counter;
+    uint64_t memory_bytes; /* BOUND, DONE, CANCELLED: the generation */
+    uint64_t seq : 48;
+    uint64_t created_ms : 48;
+    uint64_t over_ms : 48; /* when it was destroyed; before that `ends_ms` */
+    uint64_t expires_ms : 48;
+    uint32_t next;    /* behind it in its expiry queue, or in the list of free slots */
+    uint32_t machine; /* slot; of a destroyed VM the string with the machine's name and region */
+    uint32_t cores : 17;
+    uint32_t kind : 3;
+    uint32_t state : 4;
+    uint32_t named : 2;
+    uint32_t partial : 1; /* its packed_run has a reservation */
+    uint32_t subject : 24;
+    uint32_t name : 24;        /* as its user gave it; behind a NUL its labels, if it has any */
+    uint32_t hold_leader : 24; /* slice, term and boot of the hold */
+} __attribute__((packed));
+
+/* What runs in a VM, and its partial reservation; beside the records, by the same slots. */
+struct packed_run {
+    struct fly_workload workload;
+    struct reservation reservation;
+    struct vm_seen seen;
+    uint32_t turn;
+    uint8_t want;
+};
+
+/* `pictured`: as it was when the view was taken; also from another thread. */
+void record_open(const struct slice_state *s, uint32_t slot, bool pictured,
+                 struct slice_record *out);
+/* Everything but key, subject and `next`, which state_record_add and the queues write. */
+void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record *r);
+/* Gives back the strings of a record that is dropped. */
+void record_release(struct slice_state *s, uint32_t slot);
+/* What stands in this slot is not the same any more: it is opened anew. */
+void record_forget(struct slice_state *s, uint32_t slot);
+
+#endif

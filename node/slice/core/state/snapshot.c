@@ -1,0 +1,474 @@
+#include "node/slice/core/state/snapshot.h"
+
+#include <string.h>
+
+#include "node/slice/core/state/machine_room.h"
+#include "node/slice/core/state/record.h"
+#include "node/slice/core/state/snapshot_record.h"
+#include "node/slice/core/state/state_parts.h"
+#include "proto/base/check.h"
+#include "proto/model/vmid.h"
+
+#define MAGIC UINT32_C(0x53594c46) /* "FLYS" */
+
+/* A u32 of seconds. */
+#define TTL_MAX_MS (INT64_C(1000) * UINT32_MAX)
+
+enum {
+    VERSION = SNAPSHOT_RESERVATIONS,
+    VERSION_FIRST = 1,
+    HEAD_BYTES = 192,
+    MACHINE_BYTES_MAX = 128,
+    RECORD_BYTES_MAX = 512,
+    FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
+    FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
+};
+
+static const struct slice_machine *machine_in(const struct slice_view *view, uint32_t slot)
+{
+    return chunks_picture_at(&view->state->machines, slot);
+}
+
+size_t snapshot_size_max(const struct slice_view *view)
+{
+    return HEAD_BYTES + (size_t)view->core.machines_used * MACHINE_BYTES_MAX +
+           (size_t)view->core.totals.records * RECORD_BYTES_MAX +
+           (size_t)view->core.totals.finished * FINISHED_BYTES_MAX +
+           work_snapshot_size_max(&view->state->work);
+}
+
+uint64_t snapshot_size_settled(const struct slice_totals *sum)
+{
+    return (uint64_t)sum->finished * FINISHED_BYTES_MIN;
+}
+
+static unsigned version_of(const struct slice_view *view)
+{
+    struct slice_record r;
+    bool runs = false;
+
+    if (view->core.totals.series) {
+        return view->core.totals.partial != 0 ? SNAPSHOT_RESERVATIONS : SNAPSHOT_SERIES;
+    }
+    if (work_viewed(&view->state->work)) {
+        return SNAPSHOT_WORK;
+    }
+    if (view->core.totals.labelled != 0) {
+        return SNAPSHOT_LABELS;
+    }
+    if (view->core.totals.memory_max != 0) {
+        return SNAPSHOT_MEMORY;
+    }
+    for (uint32_t slot = 0; slot < view->core.records_used; slot++) {
+        record_open(view->state, slot, true, &r);
+        if (r.ends_ms != 0) {
+            return SNAPSHOT_MEMORY;
+        }
+        runs |= workload_given(&r.workload);
+    }
+    return runs ? SNAPSHOT_RUNS : SNAPSHOT_ALLOCATIONS;
+}
+
+static void put_head(struct fly_writer *w, unsigned version, const struct slice_core *core)
+{
+    const struct slice_totals *sum = &core->totals;
+
+    fly_put_u32(w, MAGIC);
+    fly_put_u16(w, (uint16_t)version);
+    fly_put_u32(w, sum->tag);
+    fly_put_u64(w, sum->incarnation);
+    fly_put_u32(w, sum->machines_max);
+    fly_put_u32(w, sum->records_max);
+    fly_put_u64(w, sum->seq);
+    fly_put_u64(w, sum->vms_created);
+    fly_put_u64(w, sum->term);
+    fly_put_u64(w, sum->boot);
+    fly_put_u64(w, (uint64_t)sum->slice_ms);
+    fly_put_u64(w, (uint64_t)sum->wall_ms);
+    fly_put_u64(w, (uint64_t)sum->founded_ms);
+    for (unsigned i = 0; i < SLICE_LOST_MAX; i++) {
+        fly_put_u64(w, sum->lost[i]);
+    }
+    fly_put_u64(w, (uint64_t)sum->lost_ms);
+    fly_put_u32(w, sum->purged_mint_s);
+    fly_put_u32(w, sum->machines);
+    fly_put_u32(w, sum->records);
+    if (version >= SNAPSHOT_MEMORY) {
+        fly_put_u64(w, sum->memory_max);
+        fly_put_u32(w, sum->whole_max);
+        fly_put_u32(w, sum->finished);
+    }
+}
+
+static void put_machines(struct fly_writer *w, const struct slice_view *view)
+{
+    for (uint32_t slot = 0; slot < view->core.machines_used; slot++) {
+        const struct slice_machine *m = machine_in(view, slot);
+        if (m != NULL && m->name[0] != '\0') {
+            fly_put_u32(w, slot);
+            fly_put_string8(w, m->name);
+            fly_put_string8(w, m->region);
+            fly_put_u32(w, m->cores);
+            fly_put_u64(w, m->memory_bytes);
+            fly_put_u8(w, m->cordoned);
+        }
+    }
+}
+
+static void put_finished(struct fly_writer *w, unsigned version, const struct slice_view *view,
+                         struct snapshot_before *before)
+{
+    char subject[FLY_SUBJECT_SIZE];
+    uint32_t count = 0;
+
+    for (uint32_t at = 0; at < view->core.totals.finished; at += count) {
+        const struct finished *f = finished_pictured(view, at, &count);
+        for (uint32_t i = 0; i < count; i++) {
+            const bool same = at + i > 0 && f[i].subject == before->finished.subject;
+            if (!same) {
+                const struct shared_string *s =
+                    shared_at(&view->state->strings, f[i].subject, true);
+                memcpy(subject, s->bytes, s->size);
+                subject[s->size] = '\0';
+            }
+            snapshot_finished_put(w, version, before, &f[i], same ? NULL : subject);
+        }
+    }
+}
+
+/* The living first, then each expiry queue in its order: decoding rebuilds the queues by it. */
+static void put_records(struct fly_writer *w, unsigned version, const struct slice_view *view)
+{
+    const struct slice_core *core = &view->core;
+    struct snapshot_before before = {.subject = ""};
+    struct slice_record r;
+
+    for (uint32_t slot = 0; slot < core->records_used; slot++) {
+        record_open(view->state, slot, true, &r);
+        if (r.kind != RECORD_FREE && r.expires_ms == 0) {
+            snapshot_record_put(w, version, &before, &r);
+        }
+    }
+    for (unsigned q = 0; q < QUEUE_COUNT; q++) {
+        for (uint32_t slot = core->queues[q].head; slot != SLICE_NONE;
+             slot = state_queue_next(view, slot)) {
+            record_open(view->state, slot, true, &r);
+            snapshot_record_put(w, version, &before, &r);
+        }
+    }
+    put_finished(w, version, view, &before);
+}
+
+size_t snapshot_encode(const struct slice_view *view, uint8_t *out, size_t max)
+{
+    struct fly_writer w = fly_writer_over(out, max);
+    unsigned version = version_of(view);
+
+    FLY_CHECK(max >= snapshot_size_max(view));
+    put_head(&w, version, &view->core);
+    put_machines(&w, view);
+    put_records(&w, version, view);
+    if (version >= SNAPSHOT_SERIES) {
+        fly_put_u8(&w, work_viewed(&view->state->work));
+    }
+    if (work_viewed(&view->state->work)) {
+        work_snapshot_put(&view->state->work, &w);
+    }
+    FLY_CHECK(!w.failed);
+    return w.size;
+}
+
+static enum fly_status damaged(struct fly_error *error, const char *what)
+{
+    return fly_error_set(error, FLY_DATA_LOSS, "snapshot is damaged: %s", what);
+}
+
+static bool time_possible(int64_t ms)
+{
+    return ms >= 0 && ms <= SLICE_TIME_MAX;
+}
+
+static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct slice_totals *sum,
+                                struct fly_error *error)
+{
+    if (fly_get_u32(r) != MAGIC) {
+        return damaged(error, "not a slice snapshot");
+    }
+    *version = fly_get_u16(r);
+    if (r->failed || *version < VERSION_FIRST) {
+        return damaged(error, "head");
+    }
+    if (*version > VERSION) {
+        return fly_error_set(error, FLY_UNIMPLEMENTED,
+                             "snapshot version %u is newer than this node's %d: upgrade flynode",
+                             *version, VERSION);
+    }
+    sum->series = *version >= SNAPSHOT_SERIES;
+    sum->tag = fly_get_u32(r);
+    sum->incarnation = fly_get_u64(r);
+    sum->machines_max = fly_get_u32(r);
+    sum->records_max = fly_get_u32(r);
+    sum->seq = fly_get_u64(r);
+    sum->vms_created = fly_get_u64(r);
+    sum->term = fly_get_u64(r);
+    sum->boot = fly_get_u64(r);
+    sum->slice_ms = (int64_t)fly_get_u64(r);
+    sum->wall_ms = (int64_t)fly_get_u64(r);
+    sum->founded_ms = *version >= 2 ? (int64_t)fly_get_u64(r) : 0;
+    for (unsigned i = 0; i < SLICE_LOST_MAX && *version >= 2; i++) {
+        sum->lost[i] = fly_get_u64(r);
+    }
+    sum->lost_ms = *version >= 2 ? (int64_t)fly_get_u64(r) : 0;
+    sum->purged_mint_s = fly_get_u32(r);
+    sum->machines = fly_get_u32(r);
+    sum->records = fly_get_u32(r);
+    if (*version >= SNAPSHOT_MEMORY) {
+        sum->memory_max = fly_get_u64(r);
+        sum->whole_max = fly_get_u32(r);
+        sum->finished = fly_get_u32(r);
+    }
+    if (r->failed || sum->tag > FLY_TAG_MAX || sum->vms_created > VMID_NUMBER_MAX ||
+        sum->seq > SLICE_SEQ_MAX || !time_possible(sum->slice_ms) || !time_possible(sum->wall_ms) ||
+        (sum->memory_max != 0 && sum->memory_max < SLICE_MEMORY_MIN)) {
+        return damaged(error, "head");
+    }
+    return FLY_OK;
+}
+
+static enum fly_status get_machines(struct slice_state *s, struct fly_reader *r, unsigned version,
+                                    uint32_t count, struct fly_error *error)
+{
+    if (count > s->core.totals.machines_max) {
+        return damaged(error, "more machines than the slice allows");
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice_machine m = {.cores = 0};
+        uint32_t slot = fly_get_u32(r);
+        fly_get_string8(r, m.name, sizeof m.name);
+        fly_get_string8(r, m.region, sizeof m.region);
+        m.cores = fly_get_u32(r);
+        m.memory_bytes = fly_get_u64(r);
+        unsigned cordoned = version >= 2 ? fly_get_u8(r) : 0; /* version 1 knew no cordon */
+        m.cordoned = cordoned == 1;
+        if (r->failed || cordoned > 1 || slot >= s->core.totals.machines_max || m.name[0] == '\0' ||
+            (i > 0 && slot < s->core.machines_used) ||
+            slice_machine_find(s, m.name) != SLICE_NONE) {
+            return damaged(error, "machine");
+        }
+        state_machine_put(s, slot, &m);
+    }
+    return FLY_OK;
+}
+
+static bool state_possible(const struct slice_record *r)
+{
+    if (!workload_given(&r->workload)) {
+        return r->state == VM_STARTED || r->state == VM_DESTROYED;
+    }
+    return (r->want == VM_WANT_RUN || r->want == VM_WANT_STOP) && r->turn >= 1 &&
+           (r->state == VM_DESTROYED || vm_state_follows(r->want, r->state));
+}
+
+/* The two bytes that a minted key ends in take longer than all else here: they count where the key
+ * is asked for its home again. */
+static bool key_possible(const struct slice_record *r)
+{
+    static const struct fly_key none;
+
+    return r->kind == RECORD_VM ? !key_equal(&r->key, &none) : key_valid(&r->key);
+}
+
+/* Whether a log could have made this record. */
+static bool record_possible(const struct slice_state *s, const struct slice_record *r)
+{
+    bool last_life = r->expires_ms > 0;
+
+    if (!key_possible(r) || !time_possible(r->created_ms) || !time_possible(r->destroyed_ms) ||
+        r->ends_ms < 0 || r->ends_ms > SLICE_TIME_MAX + TTL_MAX_MS || r->expires_ms < 0 ||
+        r->expires_ms > SLICE_TIME_MAX + SLICE_HASHED_KEY_LIFE_MS) {
+        return false;
+    }
+    switch (r->kind) {
+    case RECORD_BOUND:
+        return !last_life;
+    case RECORD_DONE:
+        return true;
+    case RECORD_CANCELLED:
+        return last_life;
+    case RECORD_VM:
+        return state_possible(r) && last_life == (r->state == VM_DESTROYED) && r->number >= 1 &&
+               r->number <= s->core.totals.vms_created && r->seq >= 1 &&
+               r->seq <= s->core.totals.seq && r->cores >= 1 &&
+               r->cores <= SLICE_MACHINE_CORES_MAX && r->memory_bytes >= 1 &&
+               r->vm == vmid_make(s->core.totals.tag, r->number);
+    case RECORD_FREE:
+    default:
+        return false;
+    }
+}
+
+/* Takes the VM's size from its machine again. `named`: the record says where it is by name too. */
+static bool charge_machine(struct slice_state *s, const struct slice_record *r, bool named)
+{
+    const struct slice_machine *m = slice_machine_at(s, r->machine);
+
+    if (m->name[0] == '\0' ||
+        (named && (strcmp(m->name, r->machine_name) != 0 || strcmp(m->region, r->region) != 0))) {
+        return false;
+    }
+    if (!machine_has_room(m, RESERVED(r))) {
+        return false;
+    }
+    machine_charge(state_machine_write(s, r->machine), RESERVED(r));
+    s->core.totals.vms_started++;
+    return true;
+}
+
+static bool queue_in_order(const struct slice_state *s, const struct slice_record *r)
+{
+    uint32_t tail = s->core.queues[state_queue_of(r)].tail;
+    return tail == SLICE_NONE || slice_record_at(s, tail)->expires_ms <= r->expires_ms;
+}
+
+/* The tables have room for what any log makes; only a damaged snapshot has more. */
+static bool strings_fit(const struct slice_state *s)
+{
+    return s->strings.count + 4 <= s->strings.max;
+}
+
+/* Looking for each key and VM would take half of the time. Snapshots of many are read that way only
+ * since version 4, and their checksum speaks for them. */
+static bool is_there(const struct slice_state *s, unsigned version, const struct slice_record *in)
+{
+    return version < SNAPSHOT_MEMORY &&
+           (slice_record_find(s, in->subject, &in->key) != SLICE_NONE ||
+            (in->kind == RECORD_VM && slice_vm_find(s, in->vm) != SLICE_NONE));
+}
+
+static const char *take_record(struct slice_state *s, unsigned version,
+                               const struct slice_record *in)
+{
+    if (!record_possible(s, in) || !strings_fit(s) || is_there(s, version, in)) {
+        return "record";
+    }
+    if (in->expires_ms > 0 && !queue_in_order(s, in)) {
+        return "expiry out of order";
+    }
+    if (in->kind == RECORD_VM && in->state != VM_DESTROYED &&
+        !charge_machine(s, in, version < SNAPSHOT_MEMORY)) {
+        return "a machine's allocations exceed its capacity";
+    }
+    uint32_t slot = state_record_add(s, in->subject, &in->key);
+    record_pack(s, slot, in);
+    if (in->kind == RECORD_VM) {
+        state_vm_index(s, slot);
+    }
+    if (in->expires_ms > 0) {
+        state_queue_append(s, state_queue_of(in), slot);
+    }
+    return NULL;
+}
+
+static enum fly_status get_records(struct slice_state *s, struct fly_reader *r, unsigned version,
+                                   struct snapshot_before *before, uint32_t count,
+                                   struct fly_error *error)
+{
+    const struct slice_totals *sum = &s->core.totals;
+    struct slice_record in;
+
+    if (count > (sum->memory_max == 0 ? sum->records_max : s->finished.first_slot)) {
+        return damaged(error, "more records than the slice allows");
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        snapshot_record_get(r, version, before, &in);
+        const char *wrong = r->failed ? "record" : take_record(s, version, &in);
+        if (wrong != NULL) {
+            return damaged(error, wrong);
+        }
+    }
+    return FLY_OK;
+}
+
+static enum fly_status get_finished(struct slice_state *s, struct fly_reader *r, unsigned version,
+                                    struct snapshot_before *before, uint32_t count,
+                                    struct fly_error *error)
+{
+    struct finished *f = &before->finished;
+
+    if (count > s->finished.max - CHUNK_ITEMS) {
+        return damaged(error, "more finished keys than the slice allows");
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t last_s = f->expires_s;
+        const bool other = snapshot_finished_get(r, version, before) || i == 0;
+        if (r->failed || !finished_possible(s, f) || f->expires_s < last_s || !strings_fit(s)) {
+            return damaged(error, "finished key");
+        }
+        if (other) {
+            f->subject =
+                shared_take(&s->strings, before->subject, strlen(before->subject)) & SHARED_MAX;
+        } else {
+            shared_take_again(&s->strings, f->subject);
+        }
+        finished_add(s, f);
+    }
+    return FLY_OK;
+}
+
+static enum fly_status get_work(struct slice_state *s, struct fly_reader *r, unsigned version,
+                                struct fly_error *error)
+{
+    const unsigned queues = version >= SNAPSHOT_SERIES ? fly_get_u8(r) : version == SNAPSHOT_WORK;
+
+    if (queues > 1) {
+        return damaged(error, "queue header");
+    }
+    return queues == 1 ? work_snapshot_get(&s->work, r, error) : FLY_OK;
+}
+
+enum fly_status snapshot_decode(struct slice_state *s, const uint8_t *data, size_t size,
+                                struct fly_error *error)
+{
+    struct fly_reader r = fly_reader_over(data, size);
+    struct slice_totals sum = {.tag = 0};
+    unsigned version = 0;
+    enum fly_status status = get_head(&r, &version, &sum, error);
+
+    FLY_CHECK(s->core.totals.tag == 0 && s->core.records_used == 0);
+    if (status == FLY_OK) {
+        status = state_fits(s, sum.machines_max, sum.records_max, error);
+    }
+    if (status == FLY_OK) {
+        status = state_fits_memory(s, sum.memory_max, error);
+    }
+    if (status != FLY_OK) {
+        return status;
+    }
+    uint32_t machines = sum.machines;
+    uint32_t records = sum.records;
+    uint32_t finished = sum.finished;
+    struct snapshot_before before = {.subject = ""};
+    sum.machines = 0; /* counted again as they come in */
+    sum.records = 0;
+    sum.finished = 0;
+    s->core.totals = sum;
+    state_expect(s, records, version >= SNAPSHOT_MEMORY);
+    if (sum.tag == 0 && (machines > 0 || records > 0 || finished > 0)) {
+        return damaged(error, "content without a slice");
+    }
+    status = get_machines(s, &r, version, machines, error);
+    if (status == FLY_OK) {
+        status = get_records(s, &r, version, &before, records, error);
+    }
+    if (status == FLY_OK) {
+        status = get_finished(s, &r, version, &before, finished, error);
+    }
+    if (status == FLY_OK) {
+        status = get_work(s, &r, version, error);
+    }
+    if (status == FLY_OK && !fly_reader_done(&r)) {
+        status = damaged(error, "trailing bytes after the last record");
+    }
+    state_loaded(s);
+    return status;
+}

@@ -1,0 +1,114 @@
+/*
+ * host - one slice hosted by this node: its owner over its log, and recovery between them.
+ *
+ * When an append fails after its submission the owner stops (every proposal UNKNOWN), the log is
+ * closed and opened again, with a pause that doubles, and a new owner with a new boot reads it from
+ * its start: only then is any key spoken of again (DESIGN 4.7). Damage is not repaired here, and a
+ * journal that is stuck cannot be opened again by this process: `fatal` is called and the node
+ * stops.
+ *
+ * The log is a journal in the slice's folder, or in etcd, and moves from one to the other when it
+ * is told to. In etcd another node may lead the slice; without a folder this is such a standby: it
+ * follows the log, leads when it is told to, and then its owner keeps what there is and takes no
+ * new VMs. Shell; all on the loop's thread.
+ */
+#ifndef FLY_NODE_SLICE_HOST_H
+#define FLY_NODE_SLICE_HOST_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <uv.h>
+
+#include "node/slice/core/leader/owner.h"
+#include "node/slice/journal/journal.h"
+
+struct host;
+
+#define HOST_MEMBERS "members" /* as `etcd_servers`: those that the nodes run */
+
+struct host_hooks {
+    /* An answer to a host_call. May call host_call. */
+    void (*answer)(void *user, const struct owner_answer *answer);
+    /* The state was read from its snapshot and the log behind it. The events that led there, as far
+     * as they are kept, were told before. */
+    void (*restored)(void *user, const struct slice_state *state);
+    /* An applied event, in order, and as retain.h keeps it; of those before this start the last
+     * ones that are kept. */
+    void (*event)(void *user, const struct event *event, struct fly_bytes body);
+    /* The slice leads: calls are decided from now on. Again after every recovery. */
+    void (*ready)(void *user);
+    /* Only with etcd: it does not any more, and another may. */
+    void (*lost)(void *user);
+    /* The log cannot be read or understood. The host answers nothing any more. */
+    void (*fatal)(void *user, const struct fly_error *error);
+};
+
+struct host_config {
+    const char *dir; /* the slice's folder, must exist; copied by the journal. "": a standby */
+    uv_loop_t *loop;
+    uint32_t tag;
+    uint32_t root_tag;
+    uint64_t memory_max; /* of the slice's VMs and keys */
+    struct etcd *etcd;   /* NULL: the log is in `dir` */
+    bool stays; /* where it is, until host_share; else it belongs into etcd, if there is one */
+    const char *etcd_servers;
+    const char *cluster;
+    struct host_hooks hooks;
+    void *user;
+};
+
+struct host_stats {
+    struct journal_stats journal;
+    struct owner_counters owner;
+    uint64_t recoveries; /* journals opened again after a failure */
+    uint64_t failures;   /* failed() and failed opens */
+    bool ready;
+};
+
+/* Both clocks, as they stand. */
+struct owner_now host_now(void);
+
+/* Opens the slice; answers wait for ready(). Errors as journal_open. */
+enum fly_status host_open(struct host **out, const struct host_config *config,
+                          struct fly_error *error);
+/* Answers everything that waits, closes the journal, frees the host, then calls closed(). */
+void host_close(struct host *h, void (*closed)(void *user));
+/* False: its journal is stuck, host_close will never call closed(). */
+bool host_closes(const struct host *h);
+
+/* Whether a standby is to lead. Who leads goes on until another node takes it. */
+void host_want(struct host *h, bool wanted);
+/* Who leads has come to this event. */
+void host_follow_to(struct host *h, uint64_t seq);
+
+/* Where the log belongs: in etcd, or in the folder. It moves there when it is read again, which is
+ * at once: calls under way are UNKNOWN, and the next ones wait for that. */
+void host_share(struct host *h, bool together);
+/* What is in etcd may have changed under it: it is read again. */
+void host_read_again(struct host *h);
+/* It is in etcd, so that others can lead it. */
+bool host_shares(const struct host *h);
+
+/* One call to the owner; its answer comes through hooks.answer during host_turn, later or now. */
+void host_call(struct host *h, const struct owner_call *call, struct owner_now now);
+/* Expiries; hands out answers until none is left; appends what waits. Once or more per turn. */
+void host_turn(struct host *h, struct owner_now now);
+/* Boot ms of the next thing to do; INT64_MAX: none. */
+int64_t host_deadline(const struct host *h);
+/* All nodes can read a log that bounds its slice's memory: from now on ours does. */
+void host_bound_memory(struct host *h);
+/* Likewise one that joins finished keys to series. */
+void host_allow_series(struct host *h);
+/* The slice was founded by this process: it had no log before. */
+bool host_founded(const struct host *h);
+/* Leads, and its disk answers: what health says. */
+bool host_serving(const struct host *h);
+/* For reads; NULL while the slice is not ready, or may have another leader since a while. */
+struct owner *host_owner(struct host *h);
+/* The same, however long its last entry took: for what that entry has brought. */
+struct owner *host_ready_owner(struct host *h);
+/* In its hooks, where a slow log may have made host_owner NULL already. */
+const struct slice_state *host_state(const struct host *h);
+void host_stats(const struct host *h, struct host_stats *out);
+
+#endif

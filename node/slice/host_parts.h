@@ -1,0 +1,90 @@
+/*
+ * host_parts - the insides of a host: host.c (its log, opened and opened again, and its turns),
+ * host_move.c (where the log is, and how it moves) and host_owner.c (its owner, and what the log
+ * tells it).
+ */
+#ifndef FLY_NODE_SLICE_HOST_PARTS_H
+#define FLY_NODE_SLICE_HOST_PARTS_H
+
+#include "node/slice/gather.h"
+#include "node/slice/host.h"
+#include "node/slice/host_log.h"
+#include "node/slice/moved.h"
+#include "node/slice/picture.h"
+#include "proto/base/list.h"
+
+struct host {
+    struct host_config config;
+    struct host_log log;
+    bool log_closing;
+    struct owner *owner; /* NULL between a failure and the reopening */
+    size_t owner_bytes;
+    uint64_t memory_max; /* that the owner has room for: the log may say more than the settings */
+    struct picture picture;
+    bool together;          /* the log belongs in etcd */
+    bool switches;          /* it is closed to move */
+    bool moves;             /* to etcd, since this process led it in the folder */
+    struct moved moved;     /* to etcd */
+    uint64_t moving_term;   /* of the log that moves now; 0: none does */
+    struct fly_bytes state; /* … its state */
+    uv_work_t write;        /* of it, into the folder */
+    bool writes;
+    bool waits; /* the log was closed meanwhile */
+    struct fly_error write_error;
+    int64_t home_ms; /* not tried before */
+    struct fly_list unproved;
+    struct gather gather;
+    uint64_t told; /* seq of the last event handed out */
+    uv_timer_t reopen;
+    int64_t reopen_ms; /* pause before the next opening; 0 once the slice is ready */
+    bool reopening;    /* after a failure */
+    bool standby;
+    bool wanted;  /* to lead */
+    bool reading; /* the log: nobody is told of it before all is read */
+    bool founded; /* the log was empty when this process opened it */
+    uint64_t recoveries;
+    uint64_t failures;
+    int64_t look_ms; /* when to look at the disk's silence again; INT64_MAX: nothing is under way */
+    bool silent;     /* the disk owes an answer for long */
+    unsigned looks;  /* how often it was found silent in a row */
+    bool dead;       /* fatal() was called */
+    bool closing;
+    void (*closed)(void *user);
+    uint8_t batch[SLICE_BATCH_BYTES_MAX];
+};
+
+/* The hooks of a log that tell its owner; lead and failed are host.c's. */
+extern const struct journal_hooks host_owner_hooks;
+void host_on_proved(void *user, uint64_t mark);
+void host_owner_make(struct host *h);
+/* A log that could not be read for want of memory may take more the next time. */
+void host_owner_unmake(struct host *h);
+/* host_move.c. Where the log is. */
+enum fly_status host_find_log(struct host *h, struct fly_error *error);
+enum host_way {
+    HOST_STAYS,   /* the log is where it belongs */
+    HOST_GOES,    /* to the other place, with its state */
+    HOST_IS_BACK, /* etcd has nothing of it: the folder counts */
+};
+/* What who leads does before it says anything. */
+enum host_way host_way(struct host *h);
+/* Notes that the log is in etcd from now on, or soon. False: the disk did not take that. */
+bool host_note(struct host *h, bool under_way);
+/* Etcd has the log no more. False: host_die was called. */
+bool host_came_home(struct host *h);
+/* False: the state cannot be pictured yet. */
+bool host_take_state(struct host *h);
+void host_drop_state(struct host *h);
+/* In the pool: the state into the folder. */
+void host_write_home(uv_work_t *work);
+/* All that was in the log is known, and is told. */
+void host_was_read(struct host *h);
+void host_hand_out(struct host *h);
+/* The owner says nothing more. */
+void host_owner_stop(struct host *h, enum fly_status status, const char *text);
+/* There is no going on. */
+void host_die(struct host *h, const struct fly_error *error);
+/* Not 0. */
+uint64_t host_random(void);
+
+#endif

@@ -1,0 +1,304 @@
+#include "node/slice/reconcile.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/slice/ticket.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+
+enum { WAITING_MAX = 1024 };
+
+_Static_assert((int)INVENTORY_MACHINES_MAX <= (int)TICKET_PLACES_MAX &&
+                   (int)SLICE_MACHINES_MAX <= (int)TICKET_PLACES_MAX,
+               "a machine's place fits its ticket");
+
+static void end_round(struct reconcile *r)
+{
+    inventory_match_destroy(r->match);
+    inventory_known_fini(&r->known);
+    r->match = NULL;
+}
+
+/* Written before any change: a name that the slice does not have yet does no harm. */
+static void keep_known(const struct reconcile *r)
+{
+    struct inventory_known now = {0};
+    struct fly_error error;
+
+    FLY_CHECK(inventory_match_keep(r->match, &r->known, &now));
+    if (r->inventory->state[0] != '\0' &&
+        inventory_known_write(r->inventory->state, &r->known, &now, &error) != FLY_OK) {
+        fly_log_warn("inventory.not_kept", F_STR("error", error.text),
+                     F_STR("effect", "a renamed machine will be treated as a new machine"));
+    }
+    inventory_known_fini(&now);
+}
+
+void reconcile_begin(struct reconcile *r, const struct inventory *inventory, struct host *host)
+{
+    const struct slice_state *s = host_state(host);
+    struct fly_error error;
+
+    end_round(r);
+    *r = (struct reconcile){.inventory = inventory, .host = host, .active = true};
+    r->slots = slice_machine_slots(s);
+    if (inventory->untold) {
+        return;
+    }
+    if (inventory_known_read(inventory->state, &r->known, &error) != FLY_OK) {
+        fly_log_warn("inventory.not_kept", F_STR("error", error.text));
+    }
+    r->match = inventory_match_create(inventory, s, &r->known);
+    FLY_CHECK(r->match != NULL);
+    if (inventory->host != 0 && inventory_match_listed(r->match) == NULL) {
+        struct inventory_machine m;
+        inventory_match_wanted(r->match, inventory->host - 1, &m);
+        (void)fly_copy_string(r->host_name, sizeof r->host_name, m.name);
+    }
+    keep_known(r);
+}
+
+static const struct slice_state *state_of(const struct reconcile *r)
+{
+    return r->host != NULL && host_owner(r->host) != NULL ? host_state(r->host) : NULL;
+}
+
+static void mark_open(struct reconcile *r, const char *name)
+{
+    const struct slice_state *s = state_of(r);
+    uint32_t slot = s != NULL ? slice_machine_find(s, name) : SLICE_NONE;
+
+    if (slot != SLICE_NONE) {
+        r->open[slot / 8] |= (uint8_t)(1u << slot % 8);
+    }
+}
+
+/* `kind` says whether `place` is one of the inventory or a slot of the slice. */
+static void change(struct reconcile *r, struct owner_now now, enum owner_machine_change what,
+                   enum ticket_kind kind, size_t place, const struct inventory_machine *m)
+{
+    const struct ticket ticket = {.kind = kind, .place = (uint32_t)place, .step = what};
+    struct owner_call call = {.kind = OWNER_MACHINE,
+                              .ticket = ticket_encode(ticket),
+                              .machine_change = what,
+                              .cores = m->cores,
+                              .memory_bytes = m->memory_bytes};
+
+    (void)fly_copy_string(call.name, sizeof call.name, m->name);
+    (void)fly_copy_string(call.region, sizeof call.region, m->region);
+    r->waiting++;
+    host_call(r->host, &call, now);
+}
+
+/* A row whose machine has VMs under another name: it is not brought a second time. */
+static void tell_other_name(struct reconcile *r, size_t place, const char *name)
+{
+    const struct inventory_machine *m = &r->inventory->machines[place];
+    char reason[1024];
+
+    (void)snprintf(reason, sizeof reason,
+                   "%s:%u: %s is already machine %s, which has VMs and cannot be renamed: name it "
+                   "%s in the file, or destroy its VMs and restart",
+                   r->inventory->file, m->line, m->address, name, name);
+    fly_log_warn("inventory.refused", F_STR("change", "rename"), F_STR("machine", m->name),
+                 F_STR("reason", reason));
+    r->refused++;
+}
+
+static void tell_listed(struct reconcile *r, const struct inventory_machine *m)
+{
+    char reason[1024];
+
+    (void)snprintf(reason, sizeof reason,
+                   "%s:%u: machine %s is this host, which --host also adds: remove the row, or "
+                   "start without --host",
+                   r->inventory->file, m->line, m->name);
+    fly_log_warn("inventory.refused", F_STR("change", "add"), F_STR("machine", m->name),
+                 F_STR("reason", reason));
+    r->refused++;
+}
+
+static void compare_machine(struct reconcile *r, struct owner_now now, size_t place)
+{
+    const struct slice_state *s = host_state(r->host);
+    const struct inventory_machine *listed = inventory_match_listed(r->match);
+    uint32_t slot = inventory_match_slot(r->match, place);
+    struct inventory_machine m;
+
+    if (place + 1 == r->inventory->host && listed != NULL) {
+        tell_listed(r, listed);
+        return;
+    }
+    inventory_match_wanted(r->match, place, &m);
+    if (slot == SLICE_NONE) {
+        change(r, now, OWNER_MACHINE_ADD, TICKET_LISTED, place, &m);
+        if (m.cordoned) { /* right behind: no VM comes between */
+            change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
+        }
+        return;
+    }
+    const struct slice_machine *there = slice_machine_at(s, slot);
+    if (m.line != 0 && strcmp(m.name, r->inventory->machines[place].name) != 0) {
+        tell_other_name(r, place, m.name);
+    }
+    if (!m.cordoned) {
+        mark_open(r, m.name);
+    }
+    if (m.cordoned && !there->cordoned) {
+        change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
+    } else if (!m.cordoned && there->cordoned && !r->keep_cordons) {
+        change(r, now, OWNER_MACHINE_UNCORDON, TICKET_LISTED, place, &m);
+    }
+    if (strcmp(there->region, m.region) != 0) {
+        fly_log_warn("inventory.moved", F_STR("machine", m.name), F_STR("from", there->region),
+                     F_STR("to", m.region),
+                     F_STR("hint", "remove the machine, start the node once, then add the machine "
+                                   "in the other region"));
+        r->refused++;
+    } else if (there->cores != m.cores || there->memory_bytes != m.memory_bytes) {
+        change(r, now, OWNER_MACHINE_RESIZE, TICKET_LISTED, place, &m);
+    }
+}
+
+/* A machine of the slice that the inventory does not have, or has under another name as well. */
+static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slot)
+{
+    const struct slice_machine *there = slice_machine_at(host_state(r->host), slot);
+    uint32_t place = inventory_match_doubled(r->match, slot);
+    struct inventory_machine m = {.cores = there->cores_used,
+                                  .memory_bytes = there->memory_used_bytes};
+
+    (void)fly_copy_string(m.name, sizeof m.name, there->name);
+    if (inventory_match_gone(r->match, slot)) {
+        change(r, now, OWNER_MACHINE_REMOVE, TICKET_MACHINE, slot, &m);
+        return;
+    }
+    if (place == SLICE_NONE) {
+        return;
+    }
+    struct inventory_machine same;
+    inventory_match_wanted(r->match, place, &same);
+    fly_log_warn(
+        "machine.doubled", F_STR("machine", m.name), F_STR("same_as", same.name),
+        F_STR("effect", "cordoned; the machine is removed at the next start once it has no VMs"));
+    if (!there->cordoned) {
+        change(r, now, OWNER_MACHINE_CORDON, TICKET_MACHINE, slot, &m);
+    }
+    if (there->cores != m.cores || there->memory_bytes != m.memory_bytes) {
+        change(r, now, OWNER_MACHINE_RESIZE, TICKET_MACHINE, slot, &m);
+    }
+}
+
+/* The host goes by the name that it was first stored with. */
+static void tell_hostname(const struct reconcile *r)
+{
+    struct inventory_machine m;
+
+    if (r->inventory->host == 0 || inventory_match_listed(r->match) != NULL) {
+        return;
+    }
+    const char *hostname = r->inventory->machines[r->inventory->host - 1].name;
+    const char *before = inventory_match_hostname(r->match);
+    if (strcmp(hostname, before) != 0) {
+        inventory_match_wanted(r->match, r->inventory->host - 1, &m);
+        fly_log_info("host.renamed", F_STR("machine", m.name), F_STR("from", before),
+                     F_STR("to", hostname), F_STR("effect", "the machine keeps its name"));
+    }
+}
+
+/* What goes is taken out first: no machine counts twice meanwhile. */
+bool reconcile_step(struct reconcile *r, struct owner_now now)
+{
+    if (host_owner(r->host) == NULL) {
+        return false;
+    }
+    if (r->inventory->untold) {
+        return true;
+    }
+    for (; r->next_slot < r->slots && r->waiting < WAITING_MAX; r->next_slot++) {
+        compare_slot(r, now, r->next_slot);
+    }
+    for (; r->next_slot == r->slots && r->next_machine < r->inventory->machine_count &&
+           r->waiting < WAITING_MAX;
+         r->next_machine++) {
+        compare_machine(r, now, r->next_machine);
+    }
+    if (r->waiting > 0 || r->next_machine < r->inventory->machine_count) {
+        return false;
+    }
+    tell_hostname(r);
+    end_round(r);
+    return true;
+}
+
+bool reconcile_set_cordon(struct reconcile *r, const char *name, bool cordon, struct owner_now now)
+{
+    const struct slice_state *s = state_of(r);
+    uint32_t slot = s != NULL ? slice_machine_find(s, name) : SLICE_NONE;
+    struct inventory_machine m = {.cores = 0};
+
+    if (slot == SLICE_NONE) {
+        return false;
+    }
+    (void)fly_copy_string(m.name, sizeof m.name, name);
+    change(r, now, cordon ? OWNER_MACHINE_CORDON : OWNER_MACHINE_UNCORDON, TICKET_MACHINE, slot,
+           &m);
+    return true;
+}
+
+bool reconcile_has_open(const struct reconcile *r, const char *name)
+{
+    const struct slice_state *s = state_of(r);
+    uint32_t slot = s != NULL ? slice_machine_find(s, name) : SLICE_NONE;
+
+    return slot != SLICE_NONE && (r->inventory->untold || (r->open[slot / 8] >> slot % 8 & 1) != 0);
+}
+
+static void machine_of(const struct reconcile *r, struct ticket t, struct inventory_machine *out)
+{
+    const struct slice_state *s = state_of(r);
+
+    *out = (struct inventory_machine){.name = ""};
+    if (t.kind == TICKET_LISTED && r->match != NULL) {
+        inventory_match_wanted(r->match, t.place, out);
+    } else if (t.kind == TICKET_MACHINE && s != NULL) {
+        (void)fly_copy_string(out->name, sizeof out->name, slice_machine_at(s, t.place)->name);
+    }
+}
+
+void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
+{
+    static const char *const words[] = {[OWNER_MACHINE_ADD] = "add",
+                                        [OWNER_MACHINE_RESIZE] = "resize",
+                                        [OWNER_MACHINE_REMOVE] = "remove",
+                                        [OWNER_MACHINE_CORDON] = "cordon",
+                                        [OWNER_MACHINE_UNCORDON] = "uncordon"};
+    const struct ticket ticket = ticket_decode(answer->ticket);
+    const enum owner_machine_change what = (enum owner_machine_change)ticket.step;
+    struct inventory_machine m;
+
+    if (r->waiting == 0) {
+        return; /* of a round that was begun again */
+    }
+    r->waiting--;
+    if (answer->code == OWNER_DONE_OK) {
+        if (what == OWNER_MACHINE_ADD) {
+            machine_of(r, ticket, &m);
+        }
+        if (what == OWNER_MACHINE_ADD && !m.cordoned) {
+            mark_open(r, m.name);
+        }
+        r->added += what == OWNER_MACHINE_ADD;
+        r->resized += what == OWNER_MACHINE_RESIZE;
+        r->removed += what == OWNER_MACHINE_REMOVE;
+        r->cordoned += what == OWNER_MACHINE_CORDON;
+        r->uncordoned += what == OWNER_MACHINE_UNCORDON;
+    } else if (answer->code != OWNER_UNKNOWN && answer->status != FLY_UNAVAILABLE) {
+        r->refused++; /* otherwise the log failed: ready() begins again */
+        machine_of(r, ticket, &m);
+        fly_log_warn("inventory.refused", F_STR("change", words[what]), F_STR("machine", m.name),
+                     F_STR("reason", answer->text != NULL ? answer->text : "no such machine"));
+    }
+}

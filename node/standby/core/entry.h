@@ -1,0 +1,81 @@
+/*
+ * entry - the coordinator's changes to a group's entry in the app's record (fly.v1.AppStandby).
+ * Pure.
+ *
+ * A move ends when the primary reports that it has handed over; the record only follows. A failover
+ * takes two changes. The first sets a fence, after which the primary cannot renew its lease. The
+ * second promotes the standby, once that has known the fence for longer than any lease lasts.
+ *
+ * Leases need etcd, so the coordinator suspends failover before the cluster leaves etcd. That
+ * change goes through etcd too, and therefore no promotion can follow it.
+ */
+#ifndef FLY_NODE_STANDBY_CORE_ENTRY_H
+#define FLY_NODE_STANDBY_CORE_ENTRY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "fly/v1/standby_record.pb-c.h"
+
+enum {
+    STANDBY_VOLUMES_MAX = 256, /* of one group */
+    STANDBY_INTERVAL_MS = 10000,
+    STANDBY_INTERVAL_MIN_MS = 1000,
+    STANDBY_INTERVAL_MAX_MS = 86400000,
+    STANDBY_FAILOVER_S = 15,
+};
+
+/* One host's report on the group. */
+struct entry_witness {
+    uint32_t slice;
+    bool current; /* the host has this very version of the record */
+    const Fly__V1__StandbyReport *report;
+};
+
+/* What the cluster's use of etcd means for failover. */
+enum entry_store {
+    ENTRY_STORE_UNDECIDED,
+    ENTRY_STORE_LASTS,  /* suspended failover resumes */
+    ENTRY_STORE_ENDS,   /* failover is to be suspended */
+    ENTRY_STORE_ABSENT, /* this change does not go through etcd, so it cannot end a lease */
+};
+
+struct entry_view {
+    const struct entry_witness *witnesses;
+    size_t count;
+    bool primary_away; /* by membership */
+    uint64_t random;   /* not 0 */
+    enum entry_store store;
+};
+
+enum entry_change {
+    ENTRY_UNCHANGED,
+    ENTRY_ADJUSTED,
+    ENTRY_SUSPENDED,
+    ENTRY_RESUMED,
+    ENTRY_MOVE_FAILED,
+    ENTRY_MOVED, /* the last two change the primary */
+    ENTRY_PROMOTED,
+};
+
+/* The entry may borrow a report's text. */
+enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view *view);
+/* Whether membership alone shows that the entry needs no decision. */
+bool entry_is_steady(const Fly__V1__AppStandby *entry, bool primary_away);
+/* Whether failover is neither to be suspended nor to resume. */
+bool entry_suits_store(const Fly__V1__AppStandby *entry, enum entry_store store);
+/* The failover time that is in force; 0: the primary needs no lease. */
+uint32_t entry_failover_s(const Fly__V1__AppStandby *entry);
+/* Whether the report calls for a decision. */
+bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);
+/* Whether the report is of a complete copy that may be promoted. */
+bool entry_can_promote(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);
+/* Begins the next epoch. The former primary becomes the standby. */
+void entry_promote(Fly__V1__AppStandby *entry, uint32_t slice);
+/* Names the standby. `random` is not 0. */
+void entry_pair(Fly__V1__AppStandby *entry, uint32_t slice, uint64_t random);
+void entry_end_move(Fly__V1__AppStandby *entry, const char *failure);
+void entry_turn_off(Fly__V1__AppStandby *entry);
+
+#endif

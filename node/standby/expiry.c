@@ -1,0 +1,81 @@
+#include "node/standby/expiry.h"
+
+#include "node/apps/apps.h"
+#include "node/apps/core/standby/groups.h"
+#include "node/standby/calls.h"
+#include "node/standby/table.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+
+enum { LOOK_MS = 10000 };
+
+static const Fly__V1__AppStandby *entry_of(const struct standby *s,
+                                           const Fly__V1__StandbyCopy *copy)
+{
+    return groups_entry(apps_find(s->front, copy->owner, copy->app), copy->id);
+}
+
+int64_t expiry_of(const struct standby *s, const Fly__V1__StandbyCopy *copy)
+{
+    return copy_expiry_ms(copy, entry_of(s, copy), s->list->copies, s->list->n_copies);
+}
+
+/* An old copy may be all that is left, so it stays while the group lacks one of its two hosts. */
+static bool is_spare(const struct standby *s, const Fly__V1__StandbyCopy *old, int64_t wall_ms)
+{
+    const struct group *g = group_find(s, old->id);
+    const Fly__V1__StandbyCopy *copy = g != NULL ? g->copy : NULL;
+    const Fly__V1__AppStandby *entry = entry_of(s, old);
+    const struct gossip_member *primary =
+        directory_host(s->front->config.directory, entry->primary);
+    const struct gossip_member *standby =
+        directory_host(s->front->config.directory, entry->standby);
+
+    if (!entry->armed || entry->fence != 0 || primary == NULL || !directory_serves(primary) ||
+        standby == NULL || !directory_serves(standby)) {
+        return false;
+    }
+    return entry->standby != s->front->config.tag ||
+           (copy_is_complete(copy) && wall_ms - copy->round->time_ms < DUTY_STALE_MS);
+}
+
+static void on_removed(void *user, uint64_t context, const Fly__V1__StandbyAnswer *answer,
+                       const char *error)
+{
+    (void)context;
+    (void)answer;
+    if (error != NULL) {
+        fly_log_warn("standby.failed", F_STR("app", ""), F_STR("error", error));
+    }
+    groups_want_list(user);
+}
+
+int64_t expiry_turn(struct standby *s, int64_t now_ms)
+{
+    const int64_t wall_ms = fly_clock_wall_ms();
+    bool any = false;
+
+    if (s->list == NULL || !apps_synced(s->front)) {
+        return s->list == NULL ? INT64_MAX : now_ms + LOOK_MS;
+    }
+    if (now_ms < s->expiry_ms) {
+        return s->expiry_ms;
+    }
+    s->expiry_ms = now_ms + LOOK_MS;
+    for (size_t i = 0; i < s->list->n_copies; i++) {
+        Fly__V1__StandbyCopy *copy = s->list->copies[i];
+        const int64_t expires_ms = expiry_of(s, copy);
+        any = any || expires_ms != 0;
+        if (expires_ms != 0 && expires_ms <= wall_ms && is_spare(s, copy, wall_ms)) {
+            Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+            order.verb = STANDBY_VERB(REMOVE);
+            order.copy = copy;
+            order.name = (char *)(uintptr_t)copy_name(copy);
+            order.keep_snapshots = true;
+            fly_log_info("standby.step", F_STR("app", copy->app), F_STR("step", "expire"),
+                         F_U64("epoch", copy->epoch));
+            calls_order(s, &order, on_removed, s, 0);
+        }
+    }
+    return any ? s->expiry_ms : INT64_MAX;
+}

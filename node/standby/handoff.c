@@ -1,0 +1,73 @@
+#include "node/standby/handoff.h"
+
+#include <string.h>
+
+#include "node/apps/apps.h"
+#include "node/apps/core/standby/groups.h"
+#include "node/standby/table.h"
+#include "proto/base/check.h"
+
+static bool overlap(char *const *volumes, size_t count, const Fly__V1__StandbyCopy *copy)
+{
+    for (size_t i = 0; copy != NULL && i < count; i++) {
+        if (app_names_include(copy->volumes, copy->n_volumes, volumes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether `other` is about to claim volumes of the copy. A failure ends the wait for it. */
+static bool is_claiming(struct group *other, const Fly__V1__StandbyCopy *copy)
+{
+    const struct duty_facts facts = group_facts(other);
+
+    return facts.entry != NULL && facts.entry->standby != 0 && facts.entry->primary == facts.self &&
+           (facts.copy == NULL || facts.regroups) && other->cause[0] == '\0' &&
+           overlap(facts.entry->volumes, facts.entry->n_volumes, copy);
+}
+
+/* Whether `other` has yet to release volumes of the copy. */
+static bool is_releasing(struct group *other, const Fly__V1__StandbyCopy *copy)
+{
+    const struct duty_facts facts = group_facts(other);
+
+    return facts.copy != NULL && facts.copy->role == ROLE_PRIMARY &&
+           overlap(copy->volumes, copy->n_volumes, facts.copy) &&
+           (facts.entry == NULL || facts.entry->standby == 0 ||
+            !overlap(facts.entry->volumes, facts.entry->n_volumes, copy));
+}
+
+bool handoff_delays(const struct group *g, enum duty_step step)
+{
+    const struct fly_list *groups = &g->standby->groups;
+
+    if (step != DUTY_TRACK && step != DUTY_RELEASE) {
+        return false;
+    }
+    for (struct fly_list *at = groups->next; at != groups; at = at->next) {
+        struct group *other = FLY_CONTAINER(at, struct group, link);
+        if (other != g && strcmp(other->owner, g->owner) == 0 &&
+            (step == DUTY_TRACK ? is_releasing : is_claiming)(other, g->copy)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t handoff_staying(const struct group *g, const struct duty_facts *facts,
+                       char *out[static STANDBY_VOLUMES_MAX])
+{
+    const Fly__V1__App *app = apps_find(g->standby->front, g->owner, g->app);
+    struct volume_names used;
+    size_t count = 0;
+
+    for (size_t i = 0; app != NULL && facts->entry != NULL && i < g->copy->n_volumes; i++) {
+        char *volume = g->copy->volumes[i];
+        if (!app_names_include(facts->entry->volumes, facts->entry->n_volumes, volume) &&
+            groups_find(app_target(app), volume, &used) && used.slice == facts->self) {
+            out[count++] = volume;
+        }
+    }
+    return count;
+}

@@ -1,0 +1,193 @@
+/* receiver - answers other hosts: a primary's rounds, and questions about a group's status. */
+#include <string.h>
+
+#include "fly/v1/standby_nodes.rpc.h"
+#include "node/apps/apps.h"
+#include "node/apps/core/standby/groups.h"
+#include "node/apps/progress.h"
+#include "node/standby/calls.h"
+#include "node/standby/table.h"
+
+static uint32_t caller_of(const struct rpc_call *call)
+{
+    const struct peer *peer = rpc_call_peer(call);
+
+    return peer->node.slice_tag;
+}
+
+/* Whether the app could start here without a download. */
+static bool is_stocked(const struct group *g, const Fly__V1__AppStandby *entry)
+{
+    const struct app_entry *app =
+        table_find(&g->standby->front->reconciler->table, g->app, g->owner);
+    const Fly__V1__AppRelease *release = app != NULL ? app_target(app->app) : NULL;
+
+    for (size_t i = 0; entry != NULL && release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        const struct stock *stock = progress_find(app, p->release, p->digest);
+        if (groups_include(entry, p) && (stock == NULL || stock->state != APP_STOCK_STORED)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Without `answer` and `busy`, the reply says that the host does not take the caller's rounds. */
+static void reply(struct group *g, struct rpc_call *call, const Fly__V1__StandbyAnswer *answer,
+                  bool busy)
+{
+    Fly__V1__StandbyExchangeReply message = FLY__V1__STANDBY_EXCHANGE_REPLY__INIT;
+    const struct duty_facts facts = group_facts(g);
+
+    duty_answer(&g->duty, &facts, caller_of(call), answer != NULL && answer->present, &message);
+    message.stocked = is_stocked(g, facts.entry);
+    message.busy = busy;
+    message.answer = (Fly__V1__StandbyAnswer *)(uintptr_t)answer;
+    rpc_call_reply(call, &message.base);
+}
+
+static void on_answer(void *user, uint64_t ticket, const Fly__V1__StandbyAnswer *answer,
+                      const char *error)
+{
+    struct group *g = user;
+    struct rpc_call *call = front_slot_give(&g->standby->front->served, ticket);
+
+    if (call != NULL && error != NULL) {
+        front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL, "%s",
+                     error);
+    } else if (call != NULL) {
+        reply(g, call, answer, false);
+    }
+}
+
+static void on_changed(void *user, uint64_t ticket, const Fly__V1__StandbyAnswer *answer,
+                       const char *error)
+{
+    struct group *g = user;
+
+    g->receiving = false;
+    group_changed(g);
+    on_answer(g, ticket, answer, error);
+}
+
+static void on_hashed(void *user, uint64_t context, const Fly__V1__StandbyAnswer *answer,
+                      const char *error)
+{
+    struct group *g = user;
+
+    (void)context;
+    (void)answer;
+    g->receiving = false;
+    g->hashing_failed = error != NULL;
+    group_set_cause(g, error);
+}
+
+/* The primary asks again until the hashes exist. */
+static void on_hashes_read(void *user, uint64_t ticket, const Fly__V1__StandbyAnswer *answer,
+                           const char *error)
+{
+    struct group *g = user;
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+
+    if (error == NULL || g->hashing_failed || g->hashed) {
+        on_answer(g, ticket, answer, error != NULL && g->hashing_failed ? g->cause : error);
+        g->hashing_failed = g->hashed = false;
+        return;
+    }
+    struct rpc_call *call = front_slot_give(&g->standby->front->served, ticket);
+    if (call != NULL) {
+        reply(g, call, NULL, true);
+    }
+    if (!g->receiving) {
+        g->receiving = g->hashed = true;
+        order.verb = STANDBY_VERB(HASH);
+        calls_order_for(g, &order, on_hashed, 0);
+    }
+}
+
+static void forward(struct group *g, const struct front_request *in,
+                    const Fly__V1__AppStandby *entry)
+{
+    static const struct {
+        Fly__V1__StandbyVerb verb;
+        order_done *done;
+    } topics[] = {
+        [STANDBY_TOPIC(STATUS)] = {STANDBY_VERB(PRESENT), on_answer},
+        [STANDBY_TOPIC(OFFER)] = {STANDBY_VERB(OFFER), on_changed},
+        [STANDBY_TOPIC(HASHES)] = {STANDBY_VERB(READ), on_hashes_read},
+        [STANDBY_TOPIC(PUT)] = {STANDBY_VERB(WRITE), on_answer},
+        [STANDBY_TOPIC(COMMIT)] = {STANDBY_VERB(APPLY), on_changed},
+    };
+    const Fly__V1__StandbyExchangeRequest *q = in->message;
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+    Fly__V1__StandbyCopy copy = FLY__V1__STANDBY_COPY__INIT;
+    Fly__V1__StandbyRound round = FLY__V1__STANDBY_ROUND__INIT;
+    const uint64_t ticket = front_slot_take(&g->standby->front->served, in->call);
+
+    if (ticket == 0) {
+        front_refuse_overloaded(in->call, "calls");
+        return;
+    }
+    copy.id = g->id;
+    if (q->topic == STANDBY_TOPIC(STATUS) || q->topic == STANDBY_TOPIC(OFFER)) {
+        copy.owner = g->owner;
+        copy.app = g->app;
+        copy.volumes = entry->volumes;
+        copy.n_volumes = entry->n_volumes;
+    }
+    round = q->round != NULL ? *q->round : round;
+    round.time_ms = in->now.wall_ms - (round.time_ms > 0 ? round.time_ms : 0);
+    order.verb = topics[q->topic].verb;
+    order.copy = &copy;
+    order.round = &round;
+    order.offset = q->offset;
+    order.data = q->data;
+    g->receiving = g->receiving || topics[q->topic].done == on_changed;
+    calls_order_for(g, &order, topics[q->topic].done, ticket);
+}
+
+static bool admits(const struct duty_facts *facts, const Fly__V1__StandbyRound *round)
+{
+    return duty_admits(facts, round) &&
+           (round->roster == 0 ||
+            round->roster == copy_roster(facts->entry->volumes, facts->entry->n_volumes));
+}
+
+static void exchange(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__StandbyExchangeRequest *q = in->message;
+
+    if (f->standby->list == NULL || f->standby->closed) {
+        front_refuse(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE, true, NULL,
+                     "its agent is not ready");
+        return;
+    }
+    if ((unsigned)q->topic > STANDBY_TOPIC(COMMIT) || q->data.len > STANDBY_PIECE_BYTES ||
+        (q->topic != STANDBY_TOPIC(STATUS) &&
+         (q->round == NULL || q->round->primary != caller_of(in->call)))) {
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
+                     "invalid request");
+        return;
+    }
+    if (groups_entry(apps_find(f, q->owner, q->app), q->id) == NULL &&
+        group_find(f->standby, q->id) == NULL) {
+        const Fly__V1__StandbyExchangeReply nothing = FLY__V1__STANDBY_EXCHANGE_REPLY__INIT;
+        rpc_call_reply(in->call, &nothing.base);
+        return;
+    }
+    struct group *g = group_open(f->standby, q->id, q->owner, q->app);
+    const struct duty_facts facts = group_facts(g);
+    if (facts.entry == NULL || (q->topic != STANDBY_TOPIC(STATUS) && !admits(&facts, q->round))) {
+        reply(g, in->call, NULL, false);
+    } else if (q->topic != STANDBY_TOPIC(STATUS) && q->topic != STANDBY_TOPIC(PUT) &&
+               (g->receiving || g->step != DUTY_WAIT)) {
+        reply(g, in->call, NULL, true);
+    } else {
+        forward(g, in, facts.entry);
+    }
+}
+
+const struct front_method standby_receiver_methods[] = {
+    {&rpc_standby_nodes_exchange, .roles = NODE_ROLE_PEER, .handle = exchange},
+    {.method = NULL},
+};

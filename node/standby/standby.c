@@ -1,0 +1,268 @@
+#include "node/standby/standby.h"
+
+#include <stdlib.h>
+
+#include "node/apps/apps.h"
+#include "node/standby/calls.h"
+#include "node/standby/expiry.h"
+#include "node/standby/handoff.h"
+#include "node/standby/hooks.h"
+#include "node/standby/sender.h"
+#include "node/standby/table.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+
+enum { TICK_MS = 200, ASK_MS = 3000, LEASE_OVER_MS = 1 };
+
+static const struct {
+    Fly__V1__StandbyVerb verb;
+    const char *name; /* for the log */
+} orders[] = {
+    [DUTY_ADOPT] = {STANDBY_VERB(ADOPT), "adopt"},
+    [DUTY_TRACK] = {STANDBY_VERB(TRACK), "track"},
+    [DUTY_SEAL] = {STANDBY_VERB(SEAL), "seal"},
+    [DUTY_HAND_OVER] = {STANDBY_VERB(HAND_OVER), "hand_over"},
+    [DUTY_ACTIVATE] = {STANDBY_VERB(ACTIVATE), "activate"},
+    [DUTY_RELEASE] = {STANDBY_VERB(RELEASE), "release"},
+    [DUTY_RETIRE] = {STANDBY_VERB(RETIRE), "retire"},
+    [DUTY_DROP] = {STANDBY_VERB(DROP), "drop"},
+    [DUTY_REGROUP] = {STANDBY_VERB(REGROUP), "regroup"},
+};
+
+/* --- steps --- */
+
+static void end_step(struct group *g, const struct duty_outcome *outcome, const char *error)
+{
+    const struct duty_facts facts = group_facts(g);
+    const uint64_t failed_move = g->duty.failed_move;
+
+    duty_done(&g->duty, &facts, g->step, outcome);
+    if (g->duty.failed_move != failed_move) {
+        (void)fly_copy_string(g->move_failure, sizeof g->move_failure, error);
+    }
+    if (g->step != DUTY_ASK) {
+        /* a round for the group's former volumes is expected to fail */
+        group_set_cause(g, g->step == DUTY_ROUND && facts.regroups ? NULL : error);
+        group_changed(g);
+    }
+    g->step = DUTY_WAIT;
+    g->standby->due_ms = 0;
+}
+
+static void on_ordered(void *user, uint64_t epoch, const Fly__V1__StandbyAnswer *answer,
+                       const char *error)
+{
+    struct group *g = user;
+
+    (void)answer;
+    if (error == NULL) {
+        fly_log_info("standby.step", F_STR("app", g->app), F_STR("step", orders[g->step].name),
+                     F_U64("epoch", epoch));
+    }
+    g->permitted_ms = 0;
+    end_step(g, &(struct duty_outcome){.ok = error == NULL}, error);
+}
+
+static void give_order(struct group *g, const struct duty_facts *facts)
+{
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+    Fly__V1__StandbyCopy copy = FLY__V1__STANDBY_COPY__INIT;
+    Fly__V1__StandbyRound kept = FLY__V1__STANDBY_ROUND__INIT;
+    char *staying[STANDBY_VOLUMES_MAX];
+
+    copy.id = g->id;
+    copy.owner = g->owner;
+    copy.app = g->app;
+    if (facts->entry != NULL) {
+        copy.epoch = facts->entry->epoch;
+        copy.peer = facts->entry->standby;
+    }
+    if (facts->entry != NULL &&
+        (g->step == DUTY_ADOPT || g->step == DUTY_REGROUP || g->step == DUTY_ACTIVATE)) {
+        copy.volumes = facts->entry->volumes;
+        copy.n_volumes = facts->entry->n_volumes;
+    } else if (g->step == DUTY_RETIRE) {
+        copy.volumes = staying;
+        copy.n_volumes = handoff_staying(g, facts, staying);
+    }
+    kept.id = g->duty.dispensable_round;
+    order.verb = orders[g->step].verb;
+    order.copy = &copy;
+    order.round = g->step == DUTY_HAND_OVER ? g->sending.round : &kept;
+    order.until_ms = duty_lease_ms(&g->duty, facts);
+    calls_order_for(g, &order, on_ordered, copy.epoch);
+}
+
+static void on_status(struct group *g, uint64_t round, const Fly__V1__StandbyExchangeReply *reply,
+                      const char *error)
+{
+    const struct duty_facts facts = group_facts(g);
+
+    if (reply != NULL) {
+        duty_heard(&g->duty, &facts, reply, round);
+    }
+    end_step(g, &(struct duty_outcome){.ok = reply != NULL}, error);
+}
+
+static void begin_step(struct group *g, const struct duty_facts *facts)
+{
+    Fly__V1__StandbyExchangeRequest status = FLY__V1__STANDBY_EXCHANGE_REQUEST__INIT;
+
+    g->step = duty_next(&g->duty, facts);
+    g->step = handoff_delays(g, g->step) ? DUTY_WAIT : g->step;
+    if (g->step == DUTY_ASK) {
+        calls_exchange(g, duty_peer(facts), &status, ASK_MS, on_status, copy_round(facts->copy));
+    } else if (g->step == DUTY_ROUND) {
+        sender_begin(g, facts, end_step);
+    } else if (g->step != DUTY_WAIT) {
+        give_order(g, facts);
+    }
+}
+
+/* --- the lease, which no step may delay --- */
+
+static void on_proved(struct store_read *read, bool ok)
+{
+    struct group *g = FLY_CONTAINER(read, struct group, proof);
+    const struct duty_facts facts = group_facts(g);
+
+    if (ok) {
+        duty_proved(&g->duty, &facts, g->proof_ms);
+    }
+    g->proof_ms = 0;
+    g->standby->due_ms =
+        ok && facts.entry != NULL && facts.entry->fence == 0 ? 0 : g->standby->due_ms;
+}
+
+static void on_permitted(void *user, uint64_t lease_s, const Fly__V1__StandbyAnswer *answer,
+                         const char *error)
+{
+    struct group *g = user;
+    const bool open = error == NULL && answer->present;
+
+    g->permitting = false;
+    g->duty.lease_s = open ? (uint32_t)lease_s : 0;
+}
+
+static void permit(struct group *g, const struct duty_facts *facts)
+{
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+    const Fly__V1__StandbyCopy *copy = facts->copy;
+
+    if (g->permitting || copy == NULL || copy->role != ROLE_PRIMARY || !copy->tracked) {
+        return;
+    }
+    order.verb = STANDBY_VERB(PERMIT);
+    order.until_ms =
+        duty_is_deposed(&g->duty, facts) ? LEASE_OVER_MS : duty_lease_ms(&g->duty, facts);
+    const uint32_t lease_s = order.until_ms > LEASE_OVER_MS ? entry_failover_s(facts->entry) : 0;
+    const bool repeats =
+        order.until_ms == g->permitted_ms &&
+        (copy->permitted || copy->sealed || g->permitted_list == g->standby->lists_done);
+    if (order.until_ms == 0 || repeats) {
+        return;
+    }
+    g->permitting = true;
+    g->permitted_ms = order.until_ms;
+    g->permitted_list = g->standby->lists_done;
+    g->duty.lease_s = g->duty.lease_s == lease_s ? lease_s : 0;
+    calls_order_for(g, &order, on_permitted, lease_s);
+}
+
+static void group_turn(struct group *g)
+{
+    struct standby *s = g->standby;
+    const struct duty_facts facts = group_facts(g);
+    const bool attention = hooks_need_decision(g);
+
+    if (attention != g->attention) {
+        g->attention = attention;
+        reconciler_wake(s->front);
+    }
+    if (g->proof_ms == 0 && duty_needs_proof(&g->duty, &facts)) {
+        g->proof_ms = facts.now_ms;
+        g->proof = (struct store_read){.r = s->front->reconciler, .done = on_proved};
+        store_read_app(&g->proof, g->app, g->owner);
+    } else if (g->proof_ms != 0) {
+        store_press_read(&g->proof, facts.now_ms);
+    }
+    permit(g, &facts);
+    if (g->step == DUTY_WAIT && s->lists_done >= g->needed_list) {
+        begin_step(g, &facts);
+    }
+}
+
+/* --- its life --- */
+
+void standby_create(struct front *f)
+{
+    struct standby *s = calloc(1, sizeof *s);
+
+    FLY_CHECK(s != NULL);
+    s->front = f;
+    s->seen_records = UINT64_MAX;
+    fly_list_init(&s->groups);
+    f->standby = s;
+    f->reconciler->standby = &standby_hooks;
+}
+
+static bool is_idle(const struct front *f)
+{
+    return f->standby->closed || f->config.fetch == NULL || f->config.tag == 0;
+}
+
+void standby_turn(struct front *f, int64_t now_ms)
+{
+    struct standby *s = f->standby;
+
+    if (is_idle(f) || (now_ms < s->due_ms && s->seen_records == apps_version(f))) {
+        return;
+    }
+    s->due_ms = INT64_MAX;
+    groups_turn(s, now_ms);
+    for (struct fly_list *at = s->groups.next; s->list != NULL && at != &s->groups; at = at->next) {
+        group_turn(FLY_CONTAINER(at, struct group, link));
+    }
+    const int64_t expiry_ms = expiry_turn(s, now_ms);
+    s->due_ms = earlier_ms(expiry_ms, s->due_ms);
+    if (!fly_list_empty(&s->groups)) {
+        s->due_ms = earlier_ms(s->due_ms, now_ms + TICK_MS);
+    } else if (s->list == NULL && !s->listing) {
+        s->due_ms = earlier_ms(s->due_ms, s->list_ms);
+    }
+}
+
+int64_t standby_deadline(const struct front *f)
+{
+    return is_idle(f)                                    ? INT64_MAX
+           : f->standby->seen_records != apps_version(f) ? 0
+                                                         : f->standby->due_ms;
+}
+
+void standby_close(struct front *f)
+{
+    struct standby *s = f->standby;
+
+    s->closed = true;
+    for (struct fly_list *at = s->groups.next; at != &s->groups; at = at->next) {
+        struct group *g = FLY_CONTAINER(at, struct group, link);
+        if (g->proof_ms != 0) {
+            store_give_up_read(&g->proof);
+            g->proof_ms = 0;
+        }
+    }
+}
+
+void standby_destroy(struct front *f)
+{
+    struct standby *s = f->standby;
+
+    for (struct fly_list *at = s->groups.next, *next = NULL; at != &s->groups; at = next) {
+        next = at->next;
+        group_free(FLY_CONTAINER(at, struct group, link));
+    }
+    message_free(s->list);
+    message_free(s->partial);
+    free(s);
+    f->standby = NULL;
+}

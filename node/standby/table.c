@@ -1,0 +1,219 @@
+#include "node/standby/table.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/apps/apps.h"
+#include "node/apps/core/standby/groups.h"
+#include "node/runtime/standby/layout.h"
+#include "node/standby/calls.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+
+enum { LIST_MS = 1000, FIRST_LIST_MS = 200, PATIENT_LISTS = 100 };
+
+struct group *group_find(const struct standby *s, uint64_t id)
+{
+    for (struct fly_list *at = s->groups.next; at != &s->groups; at = at->next) {
+        if (FLY_CONTAINER(at, struct group, link)->id == id) {
+            return FLY_CONTAINER(at, struct group, link);
+        }
+    }
+    return NULL;
+}
+
+struct group *group_open(struct standby *s, uint64_t id, const char *owner, const char *app)
+{
+    struct group *g = group_find(s, id);
+
+    if (g == NULL) {
+        g = calloc(1, sizeof *g);
+        FLY_CHECK(g != NULL);
+        g->standby = s;
+        g->id = id;
+        (void)fly_copy_string(g->owner, sizeof g->owner, owner);
+        (void)fly_copy_string(g->app, sizeof g->app, app);
+        fly_list_append(&s->groups, &g->link);
+        s->due_ms = 0;
+    }
+    return g;
+}
+
+void group_free(struct group *g)
+{
+    fly_list_drop(&g->link);
+    front_timer_unset(&g->sending.again);
+    message_free(g->sending.theirs);
+    message_free(g->sending.round);
+    free(g);
+}
+
+struct duty_facts group_facts(struct group *g)
+{
+    const struct front *f = g->standby->front;
+    const Fly__V1__App *app = apps_find(f, g->owner, g->app);
+    const Fly__V1__AppStandby *entry = groups_entry(app, g->id);
+    const bool regroups = entry != NULL && g->copy != NULL &&
+                          copy_roster(entry->volumes, entry->n_volumes) !=
+                              copy_roster(g->copy->volumes, g->copy->n_volumes);
+    const struct duty_facts facts = {.self = f->config.tag,
+                                     .entry = entry,
+                                     .regroups = regroups,
+                                     .copy = g->copy,
+                                     .quorum = store_guards(f->reconciler, app),
+                                     .synced = apps_synced(f),
+                                     .now_ms = fly_clock_boot_ms(),
+                                     .wall_ms = fly_clock_wall_ms()};
+
+    if (g->standby->list != NULL) {
+        duty_observe(&g->duty, &facts);
+    }
+    return facts;
+}
+
+void groups_want_list(struct standby *s)
+{
+    s->lists_wanted = s->lists_begun + 1;
+    s->due_ms = 0;
+}
+
+void group_changed(struct group *g)
+{
+    groups_want_list(g->standby);
+    g->needed_list = g->standby->lists_wanted;
+}
+
+void group_set_cause(struct group *g, const char *cause)
+{
+    if (cause != NULL && strcmp(cause, g->cause) != 0 && !g->standby->closed) {
+        fly_log_warn("standby.failed", F_STR("app", g->app), F_STR("error", cause));
+    }
+    (void)fly_copy_string(g->cause, sizeof g->cause, cause != NULL ? cause : "");
+}
+
+/* --- the agent's list --- */
+
+const char *copy_name(const Fly__V1__StandbyCopy *copy)
+{
+    const char *slash = strrchr(copy->directory, '/');
+
+    return slash != NULL ? slash + 1 : copy->directory;
+}
+
+static void take_list(struct standby *s)
+{
+    message_free(s->list);
+    s->list = s->partial;
+    s->partial = NULL;
+    s->lists_done = s->lists_begun;
+    for (struct fly_list *at = s->groups.next; at != &s->groups; at = at->next) {
+        FLY_CONTAINER(at, struct group, link)->copy = NULL;
+    }
+    for (size_t i = 0; i < s->list->n_copies; i++) {
+        const Fly__V1__StandbyCopy *copy = s->list->copies[i];
+        if (strncmp(copy_name(copy), LAYOUT_OLD, strlen(LAYOUT_OLD)) != 0) {
+            group_open(s, copy->id, copy->owner, copy->app)->copy = copy;
+        }
+    }
+}
+
+/* Protobuf merges the messages of a concatenation. */
+static void append_page(struct standby *s, const Fly__V1__StandbyAnswer *page)
+{
+    const size_t size =
+        s->partial != NULL ? fly__v1__standby_answer__get_packed_size(s->partial) : 0;
+    uint8_t *both = malloc(size + fly__v1__standby_answer__get_packed_size(page) + 1);
+
+    FLY_CHECK(both != NULL);
+    if (s->partial != NULL) {
+        (void)fly__v1__standby_answer__pack(s->partial, both);
+    }
+    message_free(s->partial);
+    s->partial = fly__v1__standby_answer__unpack(
+        NULL, size + fly__v1__standby_answer__pack(page, both + size), both);
+    FLY_CHECK(s->partial != NULL);
+    free(both);
+}
+
+static void on_page(void *user, uint64_t context, const Fly__V1__StandbyAnswer *page,
+                    const char *error)
+{
+    struct standby *s = user;
+
+    (void)context;
+    s->listing = false;
+    s->due_ms = 0;
+    if (error != NULL) { /* a node without an agent goes on asking, but seldom */
+        message_free(s->partial);
+        s->partial = NULL;
+        s->lists_wanted = 0;
+        s->list_ms =
+            fly_clock_boot_ms() + (s->lists_begun < PATIENT_LISTS ? FIRST_LIST_MS : LIST_MS);
+        return;
+    }
+    append_page(s, page);
+    if (!page->more || page->n_copies == 0) {
+        take_list(s);
+        s->list_ms = fly_clock_boot_ms() + LIST_MS;
+    }
+}
+
+static void list_turn(struct standby *s, int64_t now_ms)
+{
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+    const bool polls = s->list == NULL || !fly_list_empty(&s->groups);
+
+    if (s->listing || (s->partial == NULL && s->lists_wanted <= s->lists_begun &&
+                       !(polls && now_ms >= s->list_ms))) {
+        return;
+    }
+    if (s->partial != NULL) {
+        order.name = (char *)(uintptr_t)copy_name(s->partial->copies[s->partial->n_copies - 1]);
+    } else {
+        s->lists_begun++;
+    }
+    s->listing = true;
+    order.verb = STANDBY_VERB(LIST);
+    calls_order(s, &order, on_page, s, 0);
+}
+
+/* --- the records --- */
+
+static bool has_place(const Fly__V1__AppStandby *entry, uint32_t slice)
+{
+    return entry != NULL && entry->standby != 0 &&
+           (entry->primary == slice || entry->standby == slice);
+}
+
+static void follow_records(struct standby *s)
+{
+    const struct front *f = s->front;
+
+    s->seen_records = apps_version(f);
+    for (size_t i = 0; i < apps_count(f); i++) {
+        const Fly__V1__App *app = apps_at(f, i);
+        for (size_t k = 0; k < app->n_standbys; k++) {
+            if (has_place(app->standbys[k], f->config.tag)) {
+                (void)group_open(s, app->standbys[k]->id, app->owner, app->name);
+            }
+        }
+    }
+}
+
+void groups_turn(struct standby *s, int64_t now_ms)
+{
+    if (s->seen_records != apps_version(s->front)) {
+        follow_records(s);
+    }
+    for (struct fly_list *at = s->groups.next, *next = NULL; at != &s->groups; at = next) {
+        struct group *g = FLY_CONTAINER(at, struct group, link);
+        next = at->next;
+        if (g->copy == NULL && g->calls == 0 && g->step == DUTY_WAIT && g->proof_ms == 0 &&
+            s->lists_done >= g->needed_list &&
+            !has_place(group_facts(g).entry, s->front->config.tag)) {
+            group_free(g);
+        }
+    }
+    list_turn(s, now_ms);
+}

@@ -1,0 +1,23 @@
+/*
+ * release_store - stores a workload of a release on this host without a VM, and first copies the
+ * files that the host lacks from other hosts. The loop's thread only.
+ */
+#ifndef FLY_NODE_STORAGE_RELEASE_STORE_H
+#define FLY_NODE_STORAGE_RELEASE_STORE_H
+
+#include <stdbool.h>
+
+#include "fly/v1/slice.pb-c.h"
+#include "proto/base/status.h"
+
+struct front;
+
+/* `error` is the agent's (see agent_store), or file_fetch's if `fetching` is set. */
+typedef void release_stored(void *user, const struct fly_error *error, bool fetching);
+
+/* Copies `staged`, whose workload has passed workload_check and has a release. Calls `done` once,
+ * after this function has returned. This node must have an agent. */
+void release_store(struct front *f, const Fly__V1__StagedWorkload *staged, release_stored *done,
+                   void *user);
+
+#endif

@@ -1,0 +1,183 @@
+/*
+ * front_destroy - Destroy and Want at the edge, once the VM is known: one call to its slice's
+ * owner.
+ */
+#include "fly/v1/edge.rpc.h"
+#include "node/server/handler.h"
+#include "node/server/steps.h"
+#include "node/vms/vm.h"
+#include "proto/base/bytes.h"
+#include "proto/model/software.h"
+#include "proto/model/vmid.h"
+
+static void refuse_unreached(struct rpc_call *call)
+{
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "try again; `flyrpc slice list` shows why",
+                    "the owner of %s is unreachable: nothing was changed",
+                    rpc_call_method(call) == &rpc_edge_login ? "the cluster's first slice"
+                                                             : "the VM's slice");
+}
+
+static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,
+                  struct owner_now now)
+{
+    c->ticket = front_slot_take(&f->directs, call);
+    if (c->ticket == 0) {
+        front_refuse_overloaded(call, "calls");
+        return;
+    }
+    steps_put_vm(f->steps, rpc_call_trace(call), c->vm);
+    (void)fly_copy_string(c->subject, sizeof c->subject, front_user(call)->subject);
+    if (!router_call(f->config.router, vmid_tag(c->vm), c, front_token(call), call, now)) {
+        refuse_unreached(front_slot_give(&f->directs, c->ticket));
+    }
+}
+
+static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm,
+                                struct owner_now now)
+{
+    struct owner_call destroy = {.kind = OWNER_DESTROY, .vm = vm};
+    struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
+
+    /* If another node leads the slice, that node checks the ownership. */
+    if (owner == NULL || front_may_destroy(call, owner, front_user(call), vm)) {
+        begin(f, call, &destroy, now);
+    }
+}
+
+static void destroy_found(struct front *f, const struct front_request *in, const struct vm *vm)
+{
+    if (workload_given(&vm->workload) ? front_may_use(in, vm)
+                                      : front_may_be_in(in->call, in->user, vm->region)) {
+        front_destroy_begin(f, in->call, vm->id, in->now);
+    }
+}
+
+/* No slice leader checks a token's region, and an old leader does not check ownership. */
+static bool edge_must_check(const struct front *f, const struct gate_peer *user, uint64_t vm)
+{
+    const struct gossip_member *leader = directory_owner(f->config.directory, vmid_tag(vm));
+
+    return user->region[0] != '\0' ||
+           (leader != NULL && leader->meta.software < SOFTWARE_OWNED_PROGRAMS);
+}
+
+static void front_destroy_vm(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__DestroyRequest *q = in->message;
+    uint64_t id = 0;
+
+    if (vmid_parse(q->vm, &id) && !edge_must_check(f, in->user, id) &&
+        streams_find(f->config.streams, vmid_tag(id)) != NULL) {
+        front_destroy_begin(f, in->call, id, in->now);
+    } else {
+        front_look_up(f, in->call, destroy_found, q->vm, NULL, in->now);
+    }
+}
+
+static void front_want_begin(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__WantRequest *q = in->message;
+    struct owner_call want = {.kind = OWNER_WANT, .vm = in->vm, .want = (enum vm_want)q->want};
+
+    begin(f, in->call, &want, in->now);
+}
+
+/* The key of a VM that lived away from its home is free there from now on (DESIGN 4.9). Nobody
+ * waits for it: what is lost here, home's sweep finds. */
+void front_destroy_release(struct front *f, const struct owner_answer *a, struct owner_now now)
+{
+    struct launch_call release;
+
+    if (release_after_destroy(a, f->config.root_tag, &release)) {
+        release.call.ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+        (void)router_call(f->config.router, release.to, &release.call, NULL, NULL, now);
+    }
+}
+
+static void reply_vm(const struct front *f, struct rpc_call *call, const struct owner_answer *a)
+{
+    Fly__V1__DestroyReply destroyed = FLY__V1__DESTROY_REPLY__INIT;
+    Fly__V1__StatusReply wanted = FLY__V1__STATUS_REPLY__INIT;
+    struct vm_message vm;
+
+    front_vm_fill(f, &vm, &a->vm);
+    destroyed.vm = wanted.vm = &vm.pb;
+    destroyed.already = a->replayed;
+    rpc_call_reply(call, rpc_call_method(call) == &rpc_edge_want ? &wanted.base : &destroyed.base);
+}
+
+static void answered(struct front *f, struct rpc_call *call, const struct owner_answer *a,
+                     struct owner_now now)
+{
+    bool destroys = rpc_call_method(call) == &rpc_edge_destroy;
+    struct refusal r;
+
+    (void)now;
+    if (a->code == OWNER_VM) {
+        reply_vm(f, call, a);
+        return;
+    }
+    if (a->code == OWNER_NOT_FOUND) {
+        refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false, NULL,
+                    "no such VM");
+    } else if (a->code == OWNER_UNKNOWN) {
+        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
+                    destroys ? "destroying the VM again is safe" : "repeat the request",
+                    "the outcome is not known: the slice's log failed");
+    } else if (a->status == FLY_PERMISSION_DENIED) {
+        refusal_set(&r, a->status, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                    "ask the VM's owner, or use a token with the scope admin", "%s",
+                    a->text != NULL ? a->text : "the VM belongs to another user");
+    } else if (a->status == FLY_FAILED_PRECONDITION && !destroys) { /* it will say so again */
+        refusal_set(&r, a->status, FLY__V1__REASON__REASON_NONE, false, NULL, "%s",
+                    a->text != NULL ? a->text : "the slice owner rejected the request");
+    } else {
+        refusal_set(&r, a->status != FLY_OK ? a->status : FLY_UNAVAILABLE,
+                    FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL, "%s",
+                    a->text != NULL ? a->text : "the slice owner rejected the request");
+    }
+    refusal_send(call, &r);
+}
+
+void front_destroy_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)
+{
+    struct rpc_call *call = front_slot_give(&f->directs, answer->ticket);
+
+    front_destroy_release(f, answer, now);
+    if (call != NULL) {
+        front_method_of(f, call)->answer(f, call, answer, now);
+    }
+}
+
+void front_destroy_not_sent(struct front *f, uint64_t ticket)
+{
+    struct rpc_call *call = front_slot_give(&f->directs, ticket);
+
+    if (call != NULL) {
+        refuse_unreached(call);
+    }
+}
+
+void front_destroy_lost(struct front *f, uint64_t ticket, struct owner_now now)
+{
+    const struct owner_answer unknown = {.code = OWNER_UNKNOWN, .ticket = ticket};
+
+    front_destroy_answer(f, &unknown, now);
+}
+
+void front_destroy_abandon(struct front *f, struct owner_now now)
+{
+    for (uint32_t i = 0; i < f->directs.fresh && f->directs.count > 0; i++) {
+        front_destroy_lost(f, front_slot_ticket(&f->directs, i), now);
+    }
+}
+
+const struct front_method lifecycle_methods[] = {
+    {&rpc_edge_destroy, .scope = TOKEN_SCOPE_DESTROY, .route = ROUTE_EDGE, .answer = answered,
+     .handle = front_destroy_vm},
+    {&rpc_edge_want, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM, .collaborators = true,
+     .answer = answered, .handle = front_want_begin},
+    {.method = NULL},
+};

@@ -1,0 +1,125 @@
+#include "proto/model/placing.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct {
+    const char *code;
+    const char *words;
+} lacks_table[PLACING_LACKS] = {
+    [PLACING_UNREACHABLE] = {"unreachable", "slice owner unreachable"},
+    [PLACING_CORDONED] = {"cordoned", "cordoned"},
+    [PLACING_CORES] = {"cores", "too few cores"},
+    [PLACING_CORES_FREE] = {"cores_free", "too few cores free"},
+    [PLACING_MEMORY] = {"memory", "too little memory"},
+    [PLACING_MEMORY_FREE] = {"memory_free", "too little memory free"},
+    [PLACING_NO_PROGRAMS] = {"no_programs", "cannot run programs"},
+    [PLACING_ARCH] = {"arch", "different architecture"},
+    [PLACING_HOST_MEMORY] = {"host_memory", "memory in use by other programs on the host"},
+};
+
+static uint32_t bit(bool lacks, enum placing_lack lack)
+{
+    return (uint32_t)lacks << lack;
+}
+
+uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spec)
+{
+    const Fly__V1__Host *host = m->host;
+    const struct reservation needs = RESERVED(spec);
+    const uint64_t cores = cores_rounded_up(needs.millicores); /* a machine reports whole cores */
+
+    return bit(strcmp(m->state, "unreachable") == 0, PLACING_UNREACHABLE) |
+           bit(m->cordoned, PLACING_CORDONED) | bit(m->cores < cores, PLACING_CORES) |
+           bit(m->cores >= cores && m->cores_free < cores, PLACING_CORES_FREE) |
+           bit(m->memory_bytes < needs.memory_bytes, PLACING_MEMORY) |
+           bit(m->memory_bytes >= needs.memory_bytes && m->memory_free_bytes < needs.memory_bytes,
+               PLACING_MEMORY_FREE) |
+           bit(spec->runs && !m->programs, PLACING_NO_PROGRAMS) |
+           bit(spec->runs && spec->arch != NULL && host != NULL &&
+                   strcmp(host->arch, spec->arch) != 0,
+               PLACING_ARCH) |
+           bit(spec->runs && m->programs && host != NULL &&
+                   host->memory_free_bytes < needs.memory_bytes,
+               PLACING_HOST_MEMORY);
+}
+
+uint64_t placing_fits(const Fly__V1__Machine *m, const struct placing_spec *spec)
+{
+    const struct reservation needs = RESERVED(spec);
+
+    if (placing_lacks(m, spec) != 0 || spec->cores == 0 || needs.memory_bytes == 0) {
+        return 0;
+    }
+    uint64_t by_cores = needs.millicores == 0
+                            ? UINT64_MAX
+                            : (uint64_t)m->cores_free * MILLICORES / needs.millicores;
+    uint64_t by_memory = m->memory_free_bytes / needs.memory_bytes;
+    return by_cores < by_memory ? by_cores : by_memory;
+}
+
+const char *placing_code(enum placing_lack lack)
+{
+    return lacks_table[lack].code;
+}
+
+void placing_words(uint32_t lacks, char out[static PLACING_WORDS_SIZE])
+{
+    size_t size = 0;
+
+    out[0] = '\0';
+    for (enum placing_lack i = 0; i < PLACING_LACKS; i++) {
+        if ((lacks >> i & 1) != 0) {
+            size += (size_t)snprintf(out + size, PLACING_WORDS_SIZE - size, "%s%s",
+                                     size > 0 ? ", " : "", lacks_table[i].words);
+        }
+    }
+}
+
+uint64_t placing_rank(const Fly__V1__Machine *m, const struct placing_spec *spec)
+{
+    const uint64_t spare = spec->runs || !m->programs; /* a host is for programs */
+    const bool least = spec->packing == PACKING_BINPACK;
+
+    return placing_lacks(m, spec) != 0
+               ? 0
+               : 1 + (spare << 32 | (least ? UINT32_MAX - m->cores_free : m->cores_free));
+}
+
+/* Above 0: the packing prefers a slice with so many free cores on one machine. */
+static int compare(uint32_t most, uint32_t other, enum vm_packing packing)
+{
+    int more = (most > other) - (most < other);
+
+    return packing == PACKING_SPREAD ? more : packing == PACKING_BINPACK ? -more : 0;
+}
+
+size_t placing_next(const Fly__V1__Machine **machines, size_t count,
+                    const struct placing_spec *spec)
+{
+    uint32_t kept_most = 0;
+    size_t kept = 0;
+
+    for (size_t i = 0, end = 0; i < count; i = end) {
+        uint64_t best = 0;
+        uint32_t most = 0;
+        for (; end < count && strcmp(machines[end]->slice, machines[i]->slice) == 0; end++) {
+            const Fly__V1__Machine *m = machines[end];
+            uint64_t its = placing_rank(m, spec);
+            best = its > best ? its : best;
+            most = its > 0 && m->cores_free > most ? m->cores_free : most;
+        }
+        int better = kept > 0 ? compare(most, kept_most, spec->packing) : 0;
+        if (best == 0 || better < 0) {
+            continue;
+        }
+        kept = better > 0 ? 0 : kept;
+        kept_most = most;
+        for (size_t k = i; k < end; k++) {
+            if (placing_rank(machines[k], spec) == best) {
+                machines[kept++] = machines[k];
+            }
+        }
+    }
+    return kept;
+}

@@ -1,0 +1,50 @@
+#!/bin/bash
+# A deploy survives the loss of its edge and of the coordinator, and changed secrets need a second host.
+# Labels: slow
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
+
+app=$tmp/shop
+scopes=regions,launch,run,read,destroy,exec
+declare -A ports
+start() { start_member "$1" --host --host-cores 4 --vm-ports "${ports[$1]}"; }
+two_hosts() {
+    flyrpc rpc call --json fly.v1.Edge/Machines '{}' | jq -e '[.machines[].programs] == [true, true]' >/dev/null
+}
+rolls_out() { flyrpc apps --json | jq -e '.[0].state == "updating"' >/dev/null; }
+
+cluster_init a --region SIN
+take_vm_ports
+ports[a]=$vm_ports
+start a
+cluster_join b --roles peer,edge --region SIN
+take_vm_ports
+ports[b]=$vm_ports
+start b
+use_edges "$scopes" a b
+wait_for 60 "both hosts" two_hosts
+mkdir "$app"
+echo 'web: python3 -m http.server 8080' >"$app/Procfile"
+expect_exit 0 flyrpc deploy "$app" --disk 10MB --memory 100MB --secret KEY=1
+echo 'web: sleep 5; exec python3 -m http.server 8080' >"$app/Procfile"
+
+for pair in a:b b:a; do
+    victim=${pair%:*}
+    step "node $victim dies during a rollout"
+    use_edges "$scopes" "$victim" "${pair#*:}"
+    flyrpc deploy "$app" --env "VICTIM=$victim" --json >"$tmp/result" 2>"$tmp/said" &
+    client=$!
+    wait_for 60 "the rollout" rolls_out
+    kill9_node "$victim"
+    wait "$client" || fail "$(cat "$tmp/said")"
+    expect_exit 0 flyrpc env list shop
+    expect_text "$out" "VICTIM=$victim"
+    expect_exit 75 flyrpc secrets set shop KEY=2
+    expect_text "$err" "two hosts"
+    start "$victim"
+    wait_for 60 "both nodes" members_are alive a b
+done
+
+expect_exit 0 flyrpc apps destroy shop
+stop_node b
+stop_node a

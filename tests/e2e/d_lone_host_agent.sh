@@ -1,6 +1,0 @@
-#!/bin/bash
-# d_lone_host.sh with a node that has no root, and flyagent on a private /run.
-[ "$(id -u)" -eq 0 ] || { echo "d_lone_host_agent: skipped: needs root"; exit 77; }
-# shellcheck disable=SC2016 # expanded by the inner shell
-LONE_FLYAGENT=1 exec unshare --mount bash -c 'mount -t tmpfs none /run && exec bash "$0"' \
-    "$(dirname "${BASH_SOURCE[0]}")/d_lone_host.sh"

@@ -1,0 +1,150 @@
+#!/bin/bash
+# Dockerfiles and registry images, with buildah and a registry that mirrors Docker Hub. The test runs in a network
+# namespace without a route, and a script stands in for Docker.
+# Labels: slow
+if [ -z "${FLY_PRIVATE_NETWORK:-}" ]; then
+    unshare --net true 2>/dev/null || { echo "deploy/dockerfile: skipped: needs network namespaces"; exit 77; }
+    "$(dirname "${BASH_SOURCE[0]}")/../../runner/fetch" debs docker-registry || exit 77
+    FLY_PRIVATE_NETWORK=1 exec unshare --net bash "$0"
+fi
+ip link set lo up
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
+
+. "$root/tests/unpacked.sh"
+unpacked docker-registry docker-registry
+PATH=$tmp/bin:$PATH:${program%/*}
+needs buildah skopeo umoci setarch
+mkdir -p "$tmp/bin" "$tmp/home/.config/containers" "$tmp/root/bin" "$tmp/app/logs/old" "$tmp/plain"
+export HOME=$tmp/home TMPDIR=$tmp CONTAINERS_STORAGE_CONF=$tmp/storage.conf
+printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/store"\nrunroot = "%s/run"\n' "$tmp" "$tmp" >"$tmp/storage.conf"
+printf '[[registry]]\nlocation = "docker.io"\n[[registry.mirror]]\nlocation = "127.0.0.1:5000"\ninsecure = true\n' \
+    >"$HOME/.config/containers/registries.conf"
+cat >"$tmp/bin/docker" <<END
+#!/bin/sh
+echo "\$*" >>"$tmp/docker.log"
+[ -e "$tmp/docker-runs" ] || exit 1
+[ "\$1" != save ] || skopeo copy -q "oci:$tmp/oci:base" "docker-archive:\$3"
+END
+chmod +x "$tmp/bin/docker"
+app=$tmp/app
+deploy() { flyrpc deploy --disk 20MB --memory 64MB --worker --json "$@"; }
+inside() { expect_exit 0 flyrpc exec "$1" -- sh -c "$2"; }
+
+step "a registry with a base image"
+printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: %s/blobs}}\nhttp: {addr: "127.0.0.1:5000"}\n' "$tmp" \
+    >"$tmp/registry.yml"
+docker-registry serve "$tmp/registry.yml" >"$tmp/registry.log" 2>&1 &
+for name in sh sleep cat find; do
+    cp -L "$(command -v "$name")" "$tmp/root/bin/"
+    ldd "$(command -v "$name")" | grep -o '/[^ ]*' | xargs cp -L --parents -t "$tmp/root"
+done
+expect_exit 0 umoci init --layout "$tmp/oci"
+expect_exit 0 umoci new --image "$tmp/oci:base"
+expect_exit 0 umoci insert --image "$tmp/oci:base" "$tmp/root" /
+expect_exit 0 umoci config --image "$tmp/oci:base" --config.env PATH=/bin --config.cmd sleep --config.cmd 1000
+wait_for 60 "the registry" curl -sf -o /dev/null http://127.0.0.1:5000/v2/
+push() { expect_exit 0 skopeo copy -q --dest-tls-verify=false "oci:$tmp/oci:$1" "docker://127.0.0.1:5000/library/$2"; }
+push base golang:1.22
+
+cluster_init host --region SIN
+start_member host --host
+use_edges regions,run,launch,exec,read,destroy,watch host
+has_host() { flyrpc machines --json 2>"$err" | jq -e 'length == 1 and .[0].host != null' >/dev/null; }
+wait_for 30 "the host" has_host
+
+step "a short name, arguments, a target and ignore files"
+# buildah does not wait for its copy of a step's last output. A step that goes on to write more than a pipe holds
+# cannot end before its message was copied.
+cat >"$app/Dockerfile" <<'END'
+FROM golang:1.22 AS first
+ARG A
+ARG B
+ARG C
+RUN echo "building with $A $B $C" && printf '%100000s\n' . && echo "$A $B $C" >/args
+COPY . /app
+ENTRYPOINT ["sh", "-c", "echo \"entry point: $RELEASE_COMMAND $0\"; exec \"$0\" \"$@\""]
+CMD ["sleep", "1000"]
+FROM first AS broken
+RUN echo "own" error && printf '%100000s\n' . && exit 3
+END
+printf '[build]\nignorefile = "other"\n[build.args]\nA = "from file"\nB = 1\n[deploy]\nrelease_command = "cat /args"\n' \
+    >"$app/fly.toml"
+printf '*\n!public\n!logs/*/keep\n' >"$app/other"
+echo public >"$app/.dockerignore"
+touch "$app/"{public,private,logs/a,logs/old/keep}
+C=environment expect_exit 0 deploy "$app" --build-target first --build-arg B=2 --build-arg C
+expect_json 'type == "object"'
+expect_text "$err" "building with from file 2 environment"
+expect_text "$err" "entry point: 1 cat"
+inside app 'cat /args; find /app -type f'
+expect_equal "$(sort "$out" | xargs)" "/app/logs/old/keep /app/public from file 2 environment" "the image"
+
+step "the target is kept, and a failed build ends with its own error"
+expect_exit 0 deploy "$app" --plan
+expect_json '.build_target == "first" and .build_args == {A: "from file", B: "1"}'
+expect_exit 64 deploy "$app" --unset build-target
+expect_text "$err" "own error"
+
+step "a repository builds from a registry, and reads no image from this computer's files"
+git init -q "$tmp/cloned"
+cloned() { # EXIT-CODE DOCKERFILE
+    printf '%b' "$2" >"$tmp/cloned/Dockerfile"
+    git -C "$tmp/cloned" add .
+    git -C "$tmp/cloned" -c user.name=a -c user.email=a@example.org commit -q -m a
+    expect_exit "$1" deploy "file://$tmp/cloned"
+}
+cloned 64 "FROM oci:$tmp/oci:base"
+expect_text "$err" "Dockerfile:1: a repository can name only registry images"
+expect_exit 0 skopeo copy -q "oci:$tmp/oci:base" "docker-archive:$tmp/own.tar:own:1"
+cloned 64 "ARG A=docker\nFROM \${A}-archive:$tmp/own.tar"
+expect_text "$err" "is rejected by policy"
+cloned 0 'FROM golang:1.22 AS first\nFROM first\nCOPY --from=golang:1.22 /bin/cat /cat'
+expect_exit 0 flyrpc apps destroy cloned
+
+step "syntax that buildah lacks is named, or built with Docker"
+printf 'FROM golang:1.22\nRUN --security=insecure true\n' >"$app/Dockerfile"
+rm "$app/fly.toml"
+expect_exit 64 deploy "$app" --unset build-target
+expect_text "$err" "Dockerfile:2: buildah"
+expect_text "$err" "does not support RUN --security"
+touch "$tmp/docker-runs"
+expect_exit 0 deploy "$app" --unset build-target --build-arg A=1
+expect_text "$tmp/docker.log" "--build-arg A=1"
+
+step "an index is resolved for Linux and the hosts, and large transfers show their bytes in a log"
+head -c 20000000 /dev/urandom >"$tmp/large"
+expect_exit 0 umoci insert --image "$tmp/oci:base" --tag large "$tmp/large" /large
+expect_exit 0 umoci config --image "$tmp/oci:large" --config.env PORT=3000 --config.env FLY_X=1 \
+    --config.exposedports 22/tcp
+push base multi:small
+push large multi:large
+other=$(setarch linux32 uname -m)
+arch=$(flyrpc machines --json | jq -r '.[0].host.arch')
+entry() {
+    skopeo inspect --raw --tls-verify=false "docker://127.0.0.1:5000/library/multi:$1" >"$tmp/manifest"
+    printf '{"mediaType":"application/vnd.oci.image.manifest.v1+json","digest":"sha256:%s","size":%s,' \
+        "$(sha256sum <"$tmp/manifest" | head -c 64)" "$(wc -c <"$tmp/manifest")"
+    printf '"platform":{"os":"%s","architecture":"%s"}}' "$2" "$3"
+}
+expect_exit 0 curl -sf -X PUT -H 'Content-Type: application/vnd.oci.image.index.v1+json' \
+    -d "{\"schemaVersion\":2,\"manifests\":[$(entry small linux "$other"),$(entry small freebsd "$arch"),
+        $(entry large linux "$arch")]}" http://127.0.0.1:5000/v2/library/multi/manifests/1
+expect_exit 0 setarch linux32 flyrpc deploy multi:1 --disk 20MB --memory 64MB --health none --json
+for text in "pulling the image: 0 B of 2" "uploading the program: 2" "(100%)" "variable FLY_X"; do
+    expect_text "$err" "$text"
+done
+inside multi "test -f /large && echo \$PORT"
+expect_equal "$(cat "$out")" 3000 "PORT"
+
+step "an upload omits ignored files"
+echo 'worker: sleep 1000' >"$tmp/plain/Procfile"
+mkdir "$tmp/plain/logs"
+touch "$tmp/plain/"{.env,logs/a,logs/keep}
+printf '.*\nlogs\n!logs/keep\n' >"$tmp/plain/.flylightignore"
+expect_exit 0 deploy "$tmp/plain"
+inside plain 'find . -type f'
+expect_equal "$(sort "$out" | xargs)" "./Procfile ./logs/keep" "the uploaded files"
+for name in app multi plain; do
+    expect_exit 0 flyrpc apps destroy "$name"
+done

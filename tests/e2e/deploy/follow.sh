@@ -1,0 +1,96 @@
+#!/bin/bash
+# Branches that the cluster follows: the handover from the client, good and broken commits, a git server that is away,
+# and the end of the user's rights. The script has its own network, with a git server.
+# Labels: slow
+if [ -z "${FLY_OWN_NET:-}" ] && unshare --net --mount true 2>/dev/null; then
+    FLY_OWN_NET=1 exec unshare --net --mount bash "$0" "$@"
+fi
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/run.sh"
+. "$root/tests/e2e/lib/git_server.sh"
+[ -n "${FLY_OWN_NET:-}" ] || skip "needs a network of its own"
+
+token_for() { flyrpc token create --state "$tmp/a/state" --subject "$1" --scope regions,launch,run,read,destroy,exec; }
+# push REPOSITORY FILE TEXT - commits the file, and sets `head`
+push() {
+    [ -d "$tmp/$1" ] || { git init -q -b main "$tmp/$1" && git init -q --bare -b main "$tmp/git/$1.git"; }
+    echo "$3" >"$tmp/$1/$2"
+    git -C "$tmp/$1" add .
+    git -C "$tmp/$1" -c user.name=t -c user.email=t@example.com commit -qm "$3"
+    git -C "$tmp/$1" push -q "$tmp/git/$1.git" main
+    head=$(git -C "$tmp/$1" rev-parse HEAD)
+}
+# follows APP FILTER - the filter is true of the app's followed branch
+follows() { flyrpc follow status "$1" --json >"$out" 2>"$err" && jq -e ".follow | $2" "$out" >/dev/null; }
+# runs APP TEXT - the newest release was made from the commit with this text
+runs() {
+    expect_exit 0 flyrpc releases "$1" --json
+    expect_json ".[0].from | endswith(\" $2\")"
+}
+
+step "a node that runs programs"
+start_git_server
+start_node a --host --host-cores 16 --region SIN
+use a admin,read
+admin=$FLYRPC_TOKEN
+FLYRPC_TOKEN=$(token_for ada)
+ci=$(token_for ci)
+
+step "the client keeps following what the cluster cannot clone"
+push own index.html one
+flyrpc deploy --follow main "$tmp/git/own.git" >"$tmp/own.log" 2>&1 &
+client=$!
+wait_for 60 "the client's reason" grep -q "from this computer.*only https" "$tmp/own.log"
+follows own '. == null' || fail "the record has a branch"
+kill "$client"
+wait "$client"
+expect_equal "$?" 130 "the exit code after an interrupt"
+
+step "the cluster takes over from the client, and from Deploys.Start"
+push shop index.html one
+flyrpc deploy --follow main "$git_url/shop.git" >"$tmp/shop.log" 2>&1 &
+client=$!
+wait_for 60 "the handover" grep -q "the cluster now follows main" "$tmp/shop.log"
+follows shop ".by == \"ada\" and .branch == \"main\" and .commit == \"$head\"" || fail "the record lacks the branch"
+kill "$client"
+wait "$client"
+expect_text "$tmp/shop.log" "the cluster keeps following main"
+push blog index.html one
+expect_exit 0 flyrpc rpc call --json fly.v1.Deploys/Start \
+    "{\"git_url\":\"$git_url/blog.git\",\"branch\":\"main\",\"follow\":true}"
+wait_for 60 "the second branch" follows blog ".commit == \"$head\""
+push away index.html one
+expect_exit 0 flyrpc deploy --follow main "$git_url/away.git" --detach
+push shared index.html one
+expect_exit 0 flyrpc deploy "$git_url/shared.git"
+expect_exit 0 flyrpc apps share shared ci
+FLYRPC_TOKEN=$ci expect_exit 0 flyrpc deploy --follow main "$git_url/shared.git" --detach
+
+step "a good commit, a broken one, a repository that is away, and a revoked token"
+id=$(flyrpc token inspect "$ci" --json | jq -er .id) || fail "no token id"
+FLYRPC_TOKEN=$admin expect_exit 0 flyrpc token revoke "$id"
+push shared index.html two
+push away index.html two
+mv "$tmp/git/away.git" "$tmp/git/hidden.git"
+push blog Procfile "web: exit 3"
+broken=$head
+push shop index.html two
+wait_for 90 "the good commit" follows shop ".commit == \"$head\" and .failure == null"
+runs shop two
+wait_for 90 "the broken commit" follows blog ".commit == \"$broken\" and .failure != null"
+runs blog one
+wait_for 90 "the failed poll" follows away '.failure // "" | test("retrying: cannot read")'
+mv "$tmp/git/hidden.git" "$tmp/git/away.git"
+wait_for 90 "the revocation" follows shared '.paused // "" | test("revoked")'
+
+step "following stops, and only the temporary failure is tried again"
+FLYRPC_TOKEN=$(token_for eve) expect_exit 77 flyrpc follow stop shop
+expect_exit 0 flyrpc follow stop shop
+follows shop '. == null' || fail "the record still has the branch"
+wait_for 90 "the commit that waited" follows away ".commit == \"$(git -C "$tmp/away" rev-parse HEAD)\" and .failure == null"
+runs away two
+runs shared one
+expect_exit 0 flyrpc follow sync --app blog
+expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"blog"}'
+expect_json '.status.app.lastNumber == 2'
+stop_node a

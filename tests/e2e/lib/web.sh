@@ -1,0 +1,15 @@
+# web.sh - the browser of scripts that look at the dashboard, after lib.sh: Debian's Chromium, and its
+# driver from dash/web's packages. Ends the script as skipped where one is missing.
+# shellcheck shell=bash disable=SC2154
+
+chromium=${CHROMIUM:-/usr/bin/chromium}
+needs "$chromium"
+said=$("$root/tests/runner/fetch" web) || skip "${said##*skipped: }"
+FLY_WEB=$root/build/web
+export FLY_WEB CHROMIUM=$chromium
+
+# browse SCRIPT SECONDS - a script of tests/e2e/lib/web, with the dashboard at $DASH_URL
+browse() {
+    timeout --preserve-status -k 5 "$2" node "$root/tests/e2e/lib/web/$1.mjs" >"$out" 2>"$err" || fail "the browser's part"
+    cat "$out"
+}

@@ -1,0 +1,150 @@
+/*
+ * lib - Debian's Chromium on the dashboard of a real node, for the scripts beside it and for
+ * tests/bench/dash. playwright-core and axe-core are those of dash/web's lock file.
+ *
+ * From the environment: DASH_URL, DASH_TOKEN; CHROMIUM (/usr/bin/chromium); FLY_WEB: where they are
+ * installed (dash/web).
+ */
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+
+export const web = process.env.FLY_WEB ?? new URL('../../../../dash/web', import.meta.url).pathname
+const need = createRequire(`${web}/package.json`)
+const { chromium } = need('playwright-core')
+const axeSource = readFileSync(need.resolve('axe-core/axe.min.js'), 'utf8')
+
+export const url = process.env.DASH_URL ?? 'http://127.0.0.1:7403'
+export const token = process.env.DASH_TOKEN ?? ''
+export const WAIT_MS = Number(process.env.DASH_WAIT_MS ?? 180000)
+
+export async function browser(more = [], options = {}) {
+  return chromium.launch({
+    ...options,
+    executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+    args: ['--no-sandbox', '--disable-gpu', ...more],
+  })
+}
+
+/** A page that fails the script on an error of its own: an exception, or a refused style or script. */
+export async function page(from, { width = 1280, height = 900, scheme = 'dark', motion = 'no-preference', zone } = {}) {
+  const context = await from.newContext({
+    viewport: { width, height },
+    colorScheme: scheme,
+    reducedMotion: motion,
+    ...(zone === undefined ? {} : { timezoneId: zone }),
+  })
+  context.setDefaultTimeout(WAIT_MS)
+  const one = await context.newPage()
+  one.wrong = []
+  one.outside = []
+  one.on('pageerror', (error) => one.wrong.push(String(error)))
+  one.on('console', (message) => {
+    const words = `${message.text()} ${message.location().url}`
+    // 401 of the first look is how the page learns that nobody is signed in; and a VM or an app may be
+    // destroyed while the page asks about it
+    const right = /status of 40[139]|v1.live' failed: HTTP Auth|status of 404 .*\/v1\/(vms\/\w+\/(stats|logs)|apps\/[\w-]+)\b/
+    if (message.type() === 'error' && !right.test(words)) {
+      one.wrong.push(words)
+    }
+  })
+  one.on('request', (request) => {
+    if (!request.url().startsWith(url) && !request.url().startsWith(url.replace(/^http/, 'ws'))) {
+      one.outside.push(request.url())
+    }
+  })
+  return one
+}
+
+/** By the keyboard, as a person does. In words that both Playwright and Puppeteer know. */
+export async function signIn(one, with_ = token) {
+  await one.goto(url)
+  await one.waitForSelector('#token')
+  await one.focus('#token')
+  await (one.keyboard.insertText ?? one.keyboard.type).call(one.keyboard, with_) // Puppeteer cannot paste
+  await one.keyboard.press('Enter')
+  await one.waitForSelector('[data-link="live"]')
+}
+
+/** What axe finds that is serious or critical, in words. */
+export async function axe(one) {
+  // by the debugger's own evaluate: the page's policy allows no foreign script tag
+  await one.evaluate(axeSource)
+  const found = await one.evaluate(async () => {
+    const result = await window.axe.run(document, {
+      runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'best-practice'],
+    })
+    return result.violations.map((one) => ({
+      id: one.id,
+      impact: one.impact,
+      nodes: one.nodes.slice(0, 4).map((node) => `${node.target.join(' ')}: ${node.failureSummary.replaceAll('\n', ' ')}`),
+    }))
+  })
+  return {
+    serious: found.filter((one) => one.impact === 'serious' || one.impact === 'critical'),
+    minor: found.filter((one) => one.impact !== 'serious' && one.impact !== 'critical'),
+  }
+}
+
+/** Fails the script, with what its pages show and have complained of. */
+export async function failed(chrome, step, error) {
+  console.error(`while: ${step}\n${error.stack}`)
+  process.exitCode = 1
+  for (const one of chrome.contexts().flatMap((context) => context.pages())) {
+    const shown = await one.innerText('body', { timeout: 5000 }).catch(String)
+    console.error(`${one.url()} complained of [${one.wrong ?? ''}] and shows: ${shown.replace(/\s+/g, ' ')}`)
+  }
+}
+
+export function check(condition, words) {
+  if (!condition) {
+    throw new Error(words)
+  }
+}
+
+/** Tab until what has the focus matches: everything must be in the way of the Tab key. */
+export async function tabTo(one, selector, most = 120) {
+  const usable = (what) => [...document.querySelectorAll(what)].some((found) => found.checkVisibility() && !found.disabled && found.ariaDisabled !== 'true')
+  await until(selector, () => one.evaluate(usable, selector))
+  for (let i = 0; i < most; i++) {
+    if (await one.evaluate((what) => document.activeElement?.matches(what) ?? false, selector)) {
+      return
+    }
+    await one.keyboard.press('Tab')
+  }
+  throw new Error(`Tab does not come to ${selector}`)
+}
+
+export async function pressAt(one, selector) {
+  await tabTo(one, selector)
+  await one.keyboard.press('Enter')
+}
+
+/** The page as it is fits the screen, and axe finds nothing serious in either colour; SHOTS: pictures go there. */
+export async function lookAt(one, name) {
+  const wide = await one.evaluate(() => document.documentElement.scrollWidth - window.innerWidth)
+  check(wide <= 0, `${name} is ${wide} px wider than the screen`)
+  const small = await one.evaluate(() =>
+    [...document.querySelectorAll('input, select')].some((field) => innerWidth < 760 && parseFloat(getComputedStyle(field).fontSize) < 16),
+  )
+  check(!small, `${name} has a field that a phone would zoom in on`)
+  for (const colorScheme of ['light', 'dark']) {
+    await one.emulateMedia({ colorScheme })
+    await one.evaluate(async () => {
+      await new Promise(requestAnimationFrame)
+      await Promise.allSettled(document.getAnimations().flatMap((change) => (change instanceof CSSTransition ? change.finished : [])))
+    })
+    const { serious } = await axe(one)
+    check(serious.length === 0, `${name}, ${colorScheme}: ${JSON.stringify(serious)}`)
+    if (process.env.SHOTS !== undefined) {
+      await one.screenshot({ path: `${process.env.SHOTS}/${name}-${colorScheme}.png`, fullPage: true })
+    }
+  }
+}
+
+export async function until(words, condition) {
+  const limit = performance.now() + WAIT_MS
+  while (!(await condition())) {
+    check(performance.now() < limit, `waited in vain: ${words}`)
+    await new Promise((resolve) => setTimeout(resolve, 20))
+  }
+}

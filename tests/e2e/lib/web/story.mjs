@@ -1,0 +1,61 @@
+/*
+ * story - the overview, the history, a failed release and the machines, for the app `shop` of dashboard/web_story.sh.
+ */
+import { execFileSync } from 'node:child_process'
+import { browser, check, failed, lookAt, page, signIn, url } from './lib.mjs'
+
+const flyrpc = (...words) => JSON.parse(execFileSync('flyrpc', [...words, '--json'], { encoding: 'utf8' }))
+
+let now = ''
+function step(words) {
+  now = words
+  console.log(words)
+}
+
+const chrome = await browser()
+try {
+  const one = await page(chrome)
+  const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor()
+  const colourOf = (selector) => one.locator(`${selector} .board i`).evaluate((bar) => getComputedStyle(bar).backgroundColor)
+  await signIn(one)
+
+  step('recent events and the history tell of the app, not of its replicas')
+  await shows('[aria-labelledby="news-title"] li', /shop: release 4 failed: .*exited with code 1/)
+  await shows('[aria-labelledby="news-title"] li', 'shop: rolled back to release 1')
+  await lookAt(one, 'overview')
+  await one.goto(`${url}/history`)
+  await shows('[data-app-event="shop"]', 'rolled back to release 1')
+  check((await one.locator('tbody tr', { hasText: /destroyed|stopping/ }).count()) === 0, 'the history tells of replicas that merely ended')
+  await lookAt(one, 'history')
+  await one.goto(`${url}/history?kind=vms`)
+  await shows('tbody tr', /shop\s*destroyed/)
+
+  step('a release that failed on the command line shows its cause')
+  await one.goto(`${url}/app/shop`)
+  await shows('[data-failed]', 'release 4 failed')
+  await shows('[data-failure-log]', "Cannot find module 'cart'")
+  await lookAt(one, 'failed')
+
+  step('tiles name the service and its use')
+  await one.goto(`${url}/machines`)
+  await shows('[data-machine] li', /shop\/mailer\s*uses [\d.]+ [kM]B/)
+  check((await one.locator('[data-highlight], .is-full').count()) === 0, 'a machine is lit up or full before the launch')
+
+  step('a launch lights up its machine, and a full machine has its own colour and a word')
+  const [largest] = flyrpc('machines').sort((a, b) => b.cores_free - a.cores_free)
+  const vm = flyrpc('launch', '--region', 'SIN', '--cores', String(largest.cores_free), '--memory', '64MB')
+  const filled = `[data-machine="${vm.machine}"]`
+  await one.locator(`${filled} [data-highlight]`).waitFor({ state: 'attached' })
+  await shows(`${filled} .is-full`, 'full')
+  if (process.env.SHOTS !== undefined) {
+    await one.screenshot({ path: `${process.env.SHOTS}/launch.png` })
+  }
+  check((await one.locator('[data-highlight]').count()) === 1, 'another machine is lit up too')
+  check((await colourOf(filled)) !== (await colourOf('article:not(.full) >> nth=0 >>')), 'a full machine has the colour of the others')
+  await lookAt(one, 'machines')
+  check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
+} catch (error) {
+  await failed(chrome, now, error)
+} finally {
+  await chrome.close()
+}

@@ -1,0 +1,147 @@
+/* checks - what must hold at every tick. sim_standby's disk.c checks the volume's writers. */
+#include "proto/model/failover.h"
+#include "tests/sim/failover/cluster.h"
+
+enum { SERVES_AGAIN_MS = 30000 };
+
+static bool is_healthy(const struct cluster *c, int host)
+{
+    return c->w.hosts[host].powered && !c->peers[host].isolated;
+}
+
+void check_leases(struct cluster *c)
+{
+    for (int i = 0; i < HOSTS_MAX && !c->excused; i++) {
+        const struct machine *m = &c->w.hosts[i].machine;
+        const int64_t replica_ms = c->peers[i].proved_ms + failover_lease_ms(FAILOVER_S);
+        const bool ends =
+            (m->tracked && m->vm_runs && m->lease_ms <= c->w.now_ms) ||
+            (replicas_serve(c, i, WORKER, MAIN) && replica_ms <= c->w.now_ms + TICK_MS);
+        const bool could_renew = c->w.now_ms >= c->peers[i].mended_ms + SECOND;
+        check(&c->w, !ends || !is_healthy(c, i) || !could_renew,
+              "n%d is healthy, and loses its lease", i);
+    }
+}
+
+static bool may_serve(const struct cluster *c, int host)
+{
+    const struct peer *p = &c->peers[host];
+
+    return p->m.phase == SERVING && p->m.evacuating_ms == 0 && quorate(c, host);
+}
+
+/* A host with a quorum is the primary, or a standby to which the shop may fail over. Without
+ * failover, a primary that has rebooted needs the answer of its standby. */
+static bool shop_is_owed(const struct cluster *c)
+{
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        const Fly__V1__AppStandby *e = entry_of(c->peers[i].records[SHOP]);
+        const struct disk *d = &c->w.hosts[i].disk;
+        if (e == NULL || !may_serve(c, i)) {
+            continue;
+        }
+        const bool current = d->has_copy && copy_is_complete(&d->copy) && d->copy.epoch == e->epoch;
+        if (e->primary == (uint32_t)i + 1 ? !e->suspended || connected(c, i, (int)e->standby - 1)
+                                          : e->standby == (uint32_t)i + 1 && e->armed && current) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A host with a quorum can run the worker, or take over from every host that might. */
+static bool worker_is_owed(const struct cluster *c)
+{
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        const Fly__V1__App *app = c->peers[i].records[WORKER];
+        bool owed = app != NULL && may_serve(c, i);
+        for (size_t k = 0; owed && k < app->n_slots; k++) {
+            const int host = (int)app->slots[k]->slice - 1;
+            owed = host == i || (c->peers[host].shares && c->peers[i].shares);
+        }
+        if (owed) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The main service must be on the same side of a partition as the others. */
+static bool app_serves(const struct cluster *c, int app)
+{
+    const int services = app == SHOP && c->is_whole ? SERVICES : 1;
+
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        bool serves = replicas_serve(c, i, app, MAIN);
+        for (int service = MAIN + 1; serves && service < services; service++) {
+            serves = false;
+            for (int k = 0; k < HOSTS_MAX; k++) {
+                serves = serves || (replicas_serve(c, k, app, service) &&
+                                    (k == i || (is_healthy(c, i) && is_healthy(c, k))));
+            }
+        }
+        if (serves) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void check_apps(struct cluster *c)
+{
+    int workers = 0;
+
+    for (int app = 0; app < APPS; app++) {
+        const bool serves = app_serves(c, app);
+        if (serves || c->event_ms == c->w.now_ms ||
+            !(app == SHOP ? shop_is_owed(c) : worker_is_owed(c))) {
+            c->owed_ms[app] = c->w.now_ms;
+        }
+        check(&c->w, c->w.now_ms - c->owed_ms[app] <= SERVES_AGAIN_MS,
+              "the %s has a quorum and a current copy, and has not served for 30 s",
+              app == SHOP ? "shop" : "worker");
+    }
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        for (size_t k = 0; k < c->peers[i].vm_count; k++) {
+            workers += c->peers[i].vms[k].app == WORKER && c->peers[i].vms[k].started_ms != 0;
+        }
+    }
+    check(&c->w, workers <= 1, "the worker runs twice");
+}
+
+static bool store_is_whole(const struct cluster *c)
+{
+    bool whole = c->member_count == COUNCIL_LEAST;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        whole = whole && !c->members[i].learns && member_runs(c, &c->members[i]);
+    }
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        const struct peer *p = &c->peers[i];
+        whole = whole && (!p->member || (p->m.phase == SERVING && p->shares && p->leader == i &&
+                                         !council_is_local(p->choice)));
+    }
+    return whole;
+}
+
+bool has_current_standby(const struct cluster *c)
+{
+    const Fly__V1__AppStandby *e = entry_of(c->stored[SHOP]);
+    const struct disk *d = &c->w.hosts[e->standby - 1].disk;
+
+    check(&c->w, c->stored[SHOP]->n_standbys == 1 && e->n_volumes == (c->is_whole ? 2U : 1U),
+          "the shop's volumes are not in one group");
+    return e->armed && e->fence == 0 && e->move == 0 && c->peers[e->standby - 1].member &&
+           d->has_copy && d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
+}
+
+bool is_protected(const struct cluster *c)
+{
+    bool protected = store_is_whole(c);
+
+    for (int app = 0; app < APPS; app++) {
+        const bool serves = app_serves(c, app);
+        protected = protected && (!c->has[app] || (serves && c->stored[app]->rollout == NULL));
+    }
+    return protected && (entry_of(c->stored[SHOP]) == NULL || has_current_standby(c));
+}

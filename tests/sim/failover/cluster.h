@@ -1,0 +1,191 @@
+/*
+ * cluster - three or four hosts with the etcd that they run themselves, and two protected apps:
+ * "shop" has a volume with a standby, and "worker" has a replica with a lease. In some runs the
+ * shop is protected as a whole, and has a second volume and a service without one.
+ *
+ * node/cluster/managed_etcd, node/standby/core and node/apps/core decide. Gossip, etcd, the slices'
+ * logs and the shells around those cores are models. The volume, its tracker and the node's duty
+ * are sim_standby's. Host 0 is the first node. Each part calls only those declared before it.
+ */
+#ifndef FLY_TESTS_SIM_FAILOVER_CLUSTER_H
+#define FLY_TESTS_SIM_FAILOVER_CLUSTER_H
+
+#include "node/apps/core/decide/change.h"
+#include "node/apps/core/timers.h"
+#include "node/cluster/managed_etcd/council.h"
+#include "proto/base/arena.h"
+#include "tests/sim/standby/world.h"
+
+enum { SHOP, WORKER, APPS };
+enum { MAIN, FILES, CACHE, SERVICES }; /* of the shop */
+enum { NOBODY = -1, VMS_MAX = 10, VERSIONS_MAX = 4096, SECOND = 1000, FAILOVER_S = 15 };
+
+#define TEXT(literal) ((char *)(uintptr_t)(literal))
+#define VM_MEMORY UINT64_C(100000000)
+
+/* What one node knows of another by gossip. */
+struct rumor {
+    bool known;
+    struct council_node node;
+    bool serving;
+    bool shares;
+    bool suspends;
+    bool leads_root;
+    uint16_t choice;
+    int64_t heard_ms;
+    int64_t served_ms; /* when it was last seen to serve */
+};
+
+enum phase { OFF, STARTING, SERVING, LEAVING };
+
+/* What a node loses when it stops. */
+struct memory {
+    enum phase phase;
+    int64_t began_ms;
+    struct rumor rumors[HOSTS_MAX];
+    bool together;
+    int64_t together_ms;
+    bool suspends;
+    bool stands_in;
+    int64_t step_ms; /* of the council's next step */
+    bool is_old;     /* it stops as 0.13.0 does, which knows nothing of leases */
+    bool hands_over;
+    int64_t leaving_ms;
+    int64_t evacuating_ms; /* 0: its host is not shutting down */
+    int64_t records_ms;    /* when one of its records last changed */
+    struct app_timers timers[APPS];
+};
+
+struct sim_vm {
+    int app;
+    int service;
+    Fly__V1__Vm logged;
+    Fly__V1__AppReplica replica;
+    char id[12];
+    char labels[APP_LABELS_SIZE];
+    bool destroyed;
+    int64_t started_ms; /* 0: its program does not run */
+};
+
+struct peer {
+    bool member; /* it has joined, and is not revoked */
+    bool left;   /* its node said good-bye */
+    bool isolated;
+    int64_t mended_ms;  /* when its isolation ended */
+    bool halts;         /* its host powers off once the node has stopped */
+    int64_t start_ms;   /* when its node starts; 0: not by itself */
+    int64_t silence_ms; /* after which the others declare it dead */
+    uint16_t choice;
+    uint32_t seat;
+    int64_t seated_ms; /* when its etcd member started */
+    const Fly__V1__App *records[APPS];
+    struct memory m;
+    /* its slice: */
+    bool shares;
+    bool forgotten;
+    int leader;
+    int64_t led_ms;
+    int64_t proved_ms;
+    struct sim_vm vms[VMS_MAX];
+    size_t vm_count;
+};
+
+struct tally {
+    uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions, stand_ins,
+        roots_lost, replacements;
+};
+
+struct cluster {
+    struct world w; /* first */
+    bool verbose;
+    struct fly_arena arena;
+    struct peer peers[HOSTS_MAX];
+    unsigned rotation; /* of the order in which nodes coordinate */
+    bool is_whole;     /* the shop has all services, and `flyrpc protect` */
+    struct council_member members[COUNCIL_SEATS_MAX + 1];
+    size_t member_count;
+    int64_t members_ms;  /* when they last changed */
+    int64_t election_ms; /* etcd has no leader before */
+    uint32_t serial;
+    bool has[APPS];
+    const Fly__V1__App *stored[APPS];           /* in etcd */
+    const Fly__V1__App *versions[VERSIONS_MAX]; /* of the shop, by the id of a struct record */
+    size_t version_count;
+    int64_t event_ms;      /* of the latest event */
+    bool excused;          /* the events so far may cost a healthy host its quorum */
+    int64_t owed_ms[APPS]; /* since when the app could have served, and has not */
+    struct tally *tally;
+};
+
+/* --- cluster.c --- */
+
+__attribute__((format(printf, 2, 3))) void trace(const struct cluster *c, const char *format, ...);
+/* Zeroed memory that lasts as long as the seed. */
+void *cluster_alloc(struct cluster *c, size_t size);
+bool chance(struct cluster *c, unsigned per_mille);
+int between(struct cluster *c, int low, int high);
+bool connected(const struct cluster *c, int from, int to);
+struct node_id id_of(int node);
+/* Whether the node of this etcd member runs it. */
+bool member_runs(const struct cluster *c, const struct council_member *m);
+bool quorate(const struct cluster *c, int node);
+/* As store_guards. */
+bool guarded(const struct cluster *c, int node, int app);
+/* NULL: the shop has no standby yet. */
+const Fly__V1__AppStandby *entry_of(const Fly__V1__App *shop);
+struct record record_of(struct cluster *c, const Fly__V1__App *shop);
+/* A copy that lasts as long as the seed. */
+const Fly__V1__App *keep_record(struct cluster *c, const Fly__V1__App *app);
+void merge_record(struct cluster *c, int node, int app, const Fly__V1__App *incoming);
+
+/* --- gossip.c --- */
+
+void gossip_turn(struct cluster *c, int node);
+/* The live node that says it leads the root slice, or the first serving one once that slice is
+ * forgotten; NULL: none. */
+const struct rumor *gossip_root(const struct cluster *c, int node);
+
+/* --- seats.c --- */
+
+void seats_turn(struct cluster *c, int node);
+/* False: the node may stop now. */
+bool seats_leaving(struct cluster *c, int node);
+/* `flyrpc store local` or `together`. False: the node refuses. */
+bool seats_choose(struct cluster *c, int node, bool local);
+void slice_turn(struct cluster *c, int host);
+
+/* --- replicas.c --- */
+
+/* Returns whether the node has more to do for the app in the slice of `host`. */
+bool replicas_reconcile(struct cluster *c, int node, int host, int app, bool acts);
+void replicas_run(struct cluster *c, int host);
+bool replicas_serve(const struct cluster *c, int host, int app, int service);
+
+/* --- coordinator.c --- */
+
+void coordinator_turn(struct cluster *c, int node);
+/* False: no coordinator has committed the change. */
+bool coordinator_change(struct cluster *c, int app, Fly__V1__ChangeAppRequest *request);
+
+/* --- checks.c --- */
+
+/* Before the machines take their turn. */
+void check_leases(struct cluster *c);
+void check_apps(struct cluster *c);
+bool has_current_standby(const struct cluster *c);
+/* Whether any one host may fail. */
+bool is_protected(const struct cluster *c);
+
+/* --- events.c --- */
+
+void start_node(struct cluster *c, int node);
+void tick(struct cluster *c);
+/* One to three events, and then the recovery from them. */
+void play_episode(struct cluster *c);
+/* The host of the shop's standby stays off until the cluster has chosen another one. */
+void play_long_absence(struct cluster *c);
+/* The first node is removed while the slices are local. */
+void play_lost_root(struct cluster *c);
+void await_protection(struct cluster *c);
+
+#endif

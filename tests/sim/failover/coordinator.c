@@ -1,0 +1,199 @@
+/* coordinator - gathers reports, and drives app_plan and app_change as node/apps does.
+ */
+#include "node/apps/core/decide/plan.h"
+#include "tests/sim/failover/cluster.h"
+
+struct gathering {
+    struct app_view view;
+    struct app_host hosts[HOSTS_MAX];
+    Fly__V1__AppHostReport ups[HOSTS_MAX];
+    Fly__V1__AppReport reports[HOSTS_MAX];
+    Fly__V1__StandbyReport copies[HOSTS_MAX];
+    Fly__V1__StandbyReport *copy_pointers[HOSTS_MAX];
+    Fly__V1__AppReplica *replicas[HOSTS_MAX * VMS_MAX];
+};
+
+static const char *const host_names[HOSTS_MAX] = {"n0", "n1", "n2", "n3"};
+static struct app_draft draft;
+
+static bool coordinates(const struct cluster *c, int node)
+{
+    for (unsigned i = 0; i < HOSTS_MAX; i++) {
+        const int first = (int)((i + c->rotation) % HOSTS_MAX);
+        if (c->peers[node].m.rumors[first].serving) {
+            return first == node;
+        }
+    }
+    return false;
+}
+
+static bool answers(const struct cluster *c, int node, int other)
+{
+    return connected(c, node, other) && c->peers[node].m.rumors[other].node.lives;
+}
+
+/* As store_outlook. */
+static enum entry_store outlook(const struct cluster *c, int node, int app)
+{
+    const struct rumor *root = gossip_root(c, node);
+
+    return !guarded(c, node, app) ? ENTRY_STORE_ABSENT
+           : root == NULL         ? ENTRY_STORE_UNDECIDED
+           : root->suspends       ? ENTRY_STORE_ENDS
+           : root->node.together  ? ENTRY_STORE_LASTS
+                                  : ENTRY_STORE_UNDECIDED;
+}
+
+static void add_report(struct cluster *c, int host, int app, struct gathering *g,
+                       struct app_host *out)
+{
+    const struct peer *p = &c->peers[host];
+    Fly__V1__AppHostReport *up = &g->ups[host];
+    Fly__V1__AppReport *report = &g->reports[host];
+
+    fly__v1__app_report__init(report);
+    out->report = report;
+    if (app == SHOP && entry_of(p->records[SHOP]) != NULL) {
+        const struct duty_facts facts = facts_of(&c->w, &c->w.hosts[host]);
+        Fly__V1__StandbyReport *copy = g->copy_pointers[host] = &g->copies[host];
+        fly__v1__standby_report__init(copy);
+        duty_report(&c->w.hosts[host].node.duty, &facts, copy);
+        copy->id = facts.entry->id;
+        copy->failure = TEXT("the standby is unreachable");
+        report->standbys = &g->copy_pointers[host];
+        report->n_standbys = 1;
+    }
+    if (p->leader != host) {
+        return;
+    }
+    fly__v1__app_host_report__init(up);
+    up->slice = out->slice;
+    up->machine = TEXT(host_names[host]);
+    up->region = TEXT("LAB");
+    up->cores = VMS_MAX;
+    up->millicores_free = VMS_MAX * MILLICORES;
+    up->memory_bytes = up->memory_free_bytes = VMS_MAX * VM_MEMORY;
+    up->evacuating = p->m.evacuating_ms != 0;
+    out->up = up;
+    out->away_ms = 0;
+    report->step_id = p->records[app] != NULL ? p->records[app]->step_id : 0;
+    report->stored = 1;
+    report->busy = replicas_reconcile(c, host, host, app, false);
+}
+
+/* The view lasts until the next call. */
+static const struct app_view *gather(struct cluster *c, int node, int app)
+{
+    static struct gathering g;
+
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        if (answers(c, node, i)) {
+            merge_record(c, i, app, c->peers[node].records[app]);
+            merge_record(c, node, app, c->peers[i].records[app]);
+        }
+    }
+    g.view = (struct app_view){.hosts = g.hosts,
+                               .replicas = g.replicas,
+                               .store = outlook(c, node, app),
+                               .has_store = c->peers[node].shares,
+                               .may_regroup = true,
+                               .wall_ms = c->w.now_ms,
+                               .boot_ms = c->w.now_ms,
+                               .step_id = random_id(&c->w)};
+    for (int i = 0; i < (int)c->w.count; i++) {
+        struct peer *p = &c->peers[i];
+        const struct rumor *r = &c->peers[node].m.rumors[i];
+        struct app_host *host = &g.hosts[g.view.host_count++];
+        *host = (struct app_host){.slice = (uint32_t)i + 1,
+                                  .name = host_names[i],
+                                  .away_ms = r->serving ? 0 : c->w.now_ms - r->served_ms + 1,
+                                  .forgotten = p->forgotten,
+                                  .departed = !r->known};
+        if (answers(c, node, i)) {
+            add_report(c, i, app, &g, host);
+        }
+        for (size_t k = 0; k < p->vm_count && p->leader != NOBODY; k++) {
+            if (answers(c, node, p->leader) && p->vms[k].app == app && !p->vms[k].destroyed) {
+                g.replicas[g.view.replica_count++] = &p->vms[k].replica;
+            }
+        }
+    }
+    if (c->peers[node].records[app] != NULL) {
+        draft_begin(&draft, c->peers[node].records[app]);
+    } else {
+        draft_begin_empty(&draft, "ada", app == SHOP ? "shop" : "worker");
+    }
+    return &g.view;
+}
+
+/* The swap fails if etcd has a version that the coordinator has not seen. */
+static bool commit(struct cluster *c, int node, int app)
+{
+    const Fly__V1__App *before = c->peers[node].records[app];
+    const bool in_etcd = guarded(c, node, app);
+
+    if (in_etcd && !quorate(c, node)) {
+        return false;
+    }
+    const Fly__V1__App *record = keep_record(c, &draft.app);
+    merge_record(c, node, app, in_etcd ? c->stored[app] : NULL);
+    if (c->peers[node].records[app] != before) {
+        return false;
+    }
+    merge_record(c, node, app, record);
+    c->stored[app] = in_etcd ? record : c->stored[app];
+    if (in_etcd && app == SHOP) {
+        c->w.stored = record_of(c, record);
+    }
+    const Fly__V1__AppStandby *entry = entry_of(record);
+    if (entry != NULL && entry_of(before) != NULL) {
+        c->tally->suspensions += entry->suspended && !entry_of(before)->suspended;
+        c->w.counts->failovers +=
+            entry->epoch > entry_of(before)->epoch && entry->epoch != c->w.handed_epoch;
+    }
+    trace(c, "n%d commits %s%s%s %s", node, record->name,
+          entry != NULL && entry->armed ? ", armed" : "",
+          entry != NULL && entry->fence != 0 ? ", fenced" : "",
+          draft.event_count > 0 ? record->history[0]->text : "");
+    return true;
+}
+
+void coordinator_turn(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+
+    for (int app = 0; app < APPS; app++) {
+        const int other = between(c, 0, HOSTS_MAX - 1);
+        if (connected(c, node, other) && chance(c, 300)) {
+            merge_record(c, node, app, c->peers[other].records[app]);
+        }
+        if (p->records[app] != NULL && coordinates(c, node) && chance(c, 300)) {
+            const struct app_view *view = gather(c, node, app);
+            if (app_plan(&draft, view, &p->m.timers[app])) {
+                (void)commit(c, node, app);
+            }
+        }
+    }
+}
+
+bool coordinator_change(struct cluster *c, int app, Fly__V1__ChangeAppRequest *request)
+{
+    static struct app_planned planned;
+    const struct app_caller caller = {
+        .subject = "ada", .token = "", .region = "", .name_taken = ""};
+    struct app_refusal refusal;
+
+    request->name = TEXT(app == SHOP ? "shop" : "worker");
+    request->id = random_id(&c->w);
+    request->any_revision = true;
+    for (int node = 0; node < HOSTS_MAX; node++) {
+        if (coordinates(c, node) && !c->peers[node].isolated) {
+            const struct app_view *view = gather(c, node, app);
+            if (app_change(&draft, view, request, &caller, &planned, &refusal)) {
+                return commit(c, node, app);
+            }
+            trace(c, "refused: %s", refusal.text);
+        }
+    }
+    return false;
+}

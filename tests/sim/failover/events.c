@@ -1,0 +1,285 @@
+/* events - the life of each node, and what admins and failures do to the hosts. */
+#include "node/apps/core/standby/groups.h"
+#include "node/apps/core/standby/standbys.h"
+#include "tests/sim/failover/cluster.h"
+
+enum {
+    DECISION_MS = 3000,
+    EVACUATE_MS = 90000,
+    NOTICED_MS = 20000, /* by then the cluster has adapted to the previous event */
+    RECOVERY_MS = 180000,
+};
+
+enum event { RESTART, UPGRADE, SHUT_DOWN, STORE_LOCAL, REMOVE, CRASH, CUT_POWER, ISOLATE, EVENTS };
+
+void start_node(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+
+    trace(c, "n%d starts", node);
+    p->m = (struct memory){.phase = STARTING, .began_ms = c->w.now_ms, .together = p->shares};
+    p->member = true;
+    p->left = p->halts = false;
+    p->start_ms = 0;
+    p->seated_ms = c->w.now_ms;
+    p->silence_ms = between(c, 2 * SECOND, 8 * SECOND);
+    c->w.hosts[node].powered = c->w.hosts[node].node_runs = true;
+}
+
+static void stop_node(struct cluster *c, int node, bool halts)
+{
+    struct peer *p = &c->peers[node];
+    struct host *h = &c->w.hosts[node];
+
+    trace(c, "n%d %s", node, halts ? "powers off" : "stops");
+    p->m = (struct memory){.phase = OFF};
+    p->start_ms = halts ? 0 : c->w.now_ms + between(c, 0, 2 * SECOND);
+    h->node_runs = false;
+    h->node = (struct node){.step = DUTY_WAIT};
+    if (halts) {
+        h->powered = false;
+        h->machine = (struct machine){.tracked = false};
+    }
+    c->election_ms = c->w.now_ms + (p->seat != 0 && chance(c, 330) ? between(c, 0, SECOND) : 0);
+}
+
+static void begin_leaving(struct cluster *c, int node)
+{
+    c->peers[node].m.phase = LEAVING;
+    c->peers[node].m.leaving_ms = c->w.now_ms;
+}
+
+/* As apps_evacuated. */
+static bool is_evacuated(const struct cluster *c, int node)
+{
+    const struct peer *p = &c->peers[node];
+    const int64_t waited_ms = c->w.now_ms - p->m.evacuating_ms;
+    const bool undecided = waited_ms < DECISION_MS || c->w.now_ms - p->m.records_ms < DECISION_MS;
+    const uint32_t slice = (uint32_t)node + 1;
+    const Fly__V1__App *worker = p->records[WORKER];
+
+    if (waited_ms >= EVACUATE_MS || p->leader != node) {
+        return true;
+    }
+    return (p->records[SHOP] == NULL ||
+            !groups_delay_shutdown(p->records[SHOP], slice, undecided)) &&
+           (worker == NULL ||
+            app_slots(worker, NULL, slice, undecided ? SLOTS_ALL : SLOTS_LOST) == 0);
+}
+
+static void peer_turn(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+
+    if (p->start_ms != 0 && c->w.now_ms >= p->start_ms) {
+        start_node(c, node);
+    }
+    if (p->m.phase == OFF) {
+        return;
+    }
+    gossip_turn(c, node);
+    seats_turn(c, node);
+    coordinator_turn(c, node);
+    if (p->m.phase != STARTING && entry_of(p->records[SHOP]) != NULL) {
+        node_turn(&c->w, &c->w.hosts[node]);
+    }
+    if (p->m.phase == STARTING && p->leader == node && c->w.now_ms >= p->m.began_ms + SECOND) {
+        p->m.phase = SERVING;
+    } else if (p->m.phase == SERVING && p->m.evacuating_ms != 0 && is_evacuated(c, node)) {
+        begin_leaving(c, node);
+    } else if (p->m.phase == LEAVING && !seats_leaving(c, node)) {
+        p->left = !p->isolated;
+        stop_node(c, node, p->halts);
+        c->event_ms = c->w.now_ms;
+    }
+}
+
+void tick(struct cluster *c)
+{
+    for (int i = 0; i < (int)c->w.count; i++) {
+        peer_turn(c, i);
+    }
+    check_leases(c);
+    for (int i = 0; i < (int)c->w.count; i++) {
+        slice_turn(c, i);
+        if (c->w.hosts[i].powered) {
+            machine_turn(&c->w, &c->w.hosts[i]);
+        }
+        replicas_run(c, i);
+    }
+    check_apps(c);
+    c->w.now_ms += TICK_MS;
+}
+
+static void wait_ms(struct cluster *c, int64_t ms)
+{
+    for (const int64_t until_ms = c->w.now_ms + ms; c->w.now_ms < until_ms;) {
+        tick(c);
+    }
+}
+
+/* --- events --- */
+
+static bool has_volume(const struct cluster *c, int node)
+{
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        const Fly__V1__AppStandby *e = entry_of(c->peers[i].records[SHOP]);
+        if (e != NULL && e->primary == (uint32_t)node + 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The admin shuts the host down, revokes it, and forgets its slice unless that is the root slice
+ * and another peer leads it. */
+static void remove_host(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+
+    while (p->m.phase != OFF) {
+        tick(c);
+    }
+    wait_ms(c, between(c, 0, 40 * SECOND));
+    for (size_t i = 0; i < c->w.count; i++) {
+        if (!c->peers[i].member) { /* there is only one spare host */
+            return;
+        }
+    }
+    if (!has_volume(c, node) && (p->shares ? c->member_count > 1 : node == 0 && p->seat == 0)) {
+        trace(c, "== n%d is revoked", node);
+        p->member = false;
+        p->forgotten = node != 0 || !p->shares;
+        c->tally->roots_lost += node == 0 && p->forgotten;
+        c->event_ms = c->w.now_ms;
+    }
+}
+
+static void happen(struct cluster *c, enum event event, int node)
+{
+    static const char *const names[] = {"restarts",           "is upgraded",      "shuts down",
+                                        "gets `store local`", "is to be removed", "crashes",
+                                        "loses power",        "is cut off"};
+    struct peer *p = &c->peers[node];
+
+    trace(c, "== n%d %s", node, names[event]);
+    c->event_ms = c->w.now_ms;
+    if (event == RESTART || event == UPGRADE) {
+        p->m.is_old = event == UPGRADE;
+        begin_leaving(c, node);
+    } else if (event == SHUT_DOWN || event == REMOVE) {
+        p->halts = true;
+        p->m.evacuating_ms = c->w.now_ms;
+    } else if (event == STORE_LOCAL) {
+        (void)seats_choose(c, node, true);
+    } else if (event == ISOLATE) {
+        p->isolated = true;
+        c->election_ms = c->w.now_ms + between(c, 0, SECOND);
+    } else {
+        stop_node(c, node, event == CUT_POWER);
+    }
+    if (event == REMOVE && c->w.count < HOSTS_MAX) {
+        remove_host(c, node);
+    }
+}
+
+static bool any_is_down(const struct cluster *c)
+{
+    for (int i = 0; i < (int)c->w.count; i++) {
+        const struct peer *p = &c->peers[i];
+        if (p->m.phase != SERVING || p->isolated || p->m.evacuating_ms != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- recovery --- */
+
+static void heal(struct cluster *c)
+{
+    int members = 0;
+
+    for (int i = 0; i < (int)c->w.count; i++) {
+        struct peer *p = &c->peers[i];
+        if (p->member && (p->isolated || (p->m.phase == OFF && p->start_ms == 0))) {
+            trace(c, "== n%d returns", i);
+            p->start_ms = p->m.phase == OFF ? c->w.now_ms + between(c, 0, 5 * SECOND) : 0;
+            p->mended_ms = p->isolated ? c->w.now_ms : p->mended_ms;
+            p->isolated = false;
+            c->event_ms = c->w.now_ms;
+        }
+        if (p->m.phase == SERVING && council_is_local(p->choice) && chance(c, 100) &&
+            seats_choose(c, i, false)) {
+            trace(c, "== n%d gets `store together`", i);
+            c->event_ms = c->w.now_ms;
+        }
+        members += p->member;
+    }
+    if (members < COUNCIL_LEAST) {
+        start_node(c, (int)c->w.count++);
+    }
+}
+
+void await_protection(struct cluster *c)
+{
+    const int64_t until_ms = c->w.now_ms + RECOVERY_MS;
+
+    for (int64_t since_ms = c->w.now_ms; c->w.now_ms < since_ms + NOTICED_MS; tick(c)) {
+        heal(c);
+        since_ms = is_protected(c) ? since_ms : c->w.now_ms;
+        check(&c->w, c->w.now_ms < until_ms, "protection does not come back");
+    }
+    c->excused = false;
+}
+
+/* No single event may cost a healthy host its lease. Neither may a planned one while other hosts
+ * are down, once the cluster has noticed that. Only a sudden second failure may. */
+void play_episode(struct cluster *c)
+{
+    const uint64_t failovers = c->w.counts->failovers;
+    const int count = between(c, 1, 3);
+    bool sudden = false;
+
+    c->tally->episodes++;
+    for (int i = 0; i < count; i++) {
+        const enum event event = (enum event)between(c, 0, EVENTS - 1);
+        const int node = between(c, 0, (int)c->w.count - 1);
+        const struct peer *p = &c->peers[node];
+        if (p->m.phase != SERVING || p->m.evacuating_ms != 0 || p->isolated) {
+            continue;
+        }
+        const bool recent = c->w.now_ms - c->event_ms < NOTICED_MS;
+        c->excused =
+            c->excused || recent || (any_is_down(c) && (event >= CRASH || event == UPGRADE));
+        sudden = sudden || event >= CRASH;
+        happen(c, event, node);
+        wait_ms(c, chance(c, 250) ? between(c, 0, 10 * SECOND) : between(c, 25, 130) * SECOND);
+    }
+    check(&c->w, count > 1 || sudden || c->w.counts->failovers == failovers,
+          "a planned event has lost writes in a failover");
+    await_protection(c);
+}
+
+void play_long_absence(struct cluster *c)
+{
+    const uint32_t lost = entry_of(c->stored[SHOP])->standby;
+
+    happen(c, chance(c, 500) ? CUT_POWER : SHUT_DOWN, (int)lost - 1);
+    wait_ms(c, STANDBYS_LOST_MS - SECOND);
+    check(&c->w, entry_of(c->stored[SHOP])->standby == lost, "the standby is replaced too early");
+    wait_ms(c, EVACUATE_MS);
+    check(&c->w, entry_of(c->stored[SHOP])->standby != lost && has_current_standby(c),
+          "the standby's host has been gone for ten minutes, and is not replaced");
+    c->tally->replacements++;
+    await_protection(c);
+}
+
+void play_lost_root(struct cluster *c)
+{
+    happen(c, STORE_LOCAL, between(c, 0, (int)c->w.count - 1));
+    wait_ms(c, NOTICED_MS);
+    happen(c, REMOVE, 0);
+    wait_ms(c, between(c, 0, 60 * SECOND));
+    await_protection(c);
+}

@@ -1,0 +1,190 @@
+/*
+ * sim_failover [--seed FIRST] [--seeds COUNT] [--verbose] - etcd's membership, leases and the app
+ * reconciler together, through restarts, upgrades, shutdowns, removals, crashes and partitions.
+ *
+ * Safety: a volume has one writer, a replica with a lease runs once, and a planned event loses no
+ * write. Availability: no healthy host loses its lease, an app with a quorum and a current copy
+ * serves again within 30 s, and protection comes back by itself.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/check.h"
+#include "tests/sim/failover/cluster.h"
+
+enum { EPISODES = 6, ARENA_BYTES = 64 << 20, COVERING_SEEDS = 40 };
+
+/* Returns the number of processes. The whole shop's main service depends on the cache. */
+static size_t describe(const struct cluster *c, int app, uint32_t slice,
+                       Fly__V1__AppProcess *out[static SERVICES])
+{
+    static char *names[SERVICES] = {TEXT("main"), TEXT("files"), TEXT("cache")};
+    static char *digests[SERVICES] = {TEXT("d1"), TEXT("d2"), TEXT("d3")};
+    static char *volumes[] = {[MAIN] = TEXT("data"), [FILES] = TEXT("uploads")};
+    static Fly__V1__AppProcess processes[SERVICES];
+    static Fly__V1__Service services[SERVICES];
+    static Fly__V1__ServiceDependency cache = FLY__V1__SERVICE_DEPENDENCY__INIT;
+    static Fly__V1__ServiceDependency *dependencies[] = {&cache};
+    const size_t count = app == SHOP && c->is_whole ? SERVICES : 1;
+
+    for (size_t i = 0; i < count; i++) {
+        Fly__V1__AppProcess *p = out[i] = &processes[i];
+        fly__v1__app_process__init(p);
+        p->name = names[i];
+        p->digest = digests[i];
+        p->release = p->count = p->cores = 1;
+        p->memory_bytes = VM_MEMORY;
+        fly__v1__service__init(&services[i]);
+        services[i].app = TEXT("shop");
+        services[i].process = names[i];
+        p->service = count == SERVICES ? &services[i] : NULL;
+        if (app == SHOP && i != CACHE) {
+            p->volumes = &volumes[i];
+            p->n_volumes = 1;
+            p->slice = slice;
+        }
+    }
+    if (count == SERVICES) {
+        cache.process = names[CACHE];
+        services[MAIN].depends_on = dependencies;
+        services[MAIN].n_depends_on = 1;
+    }
+    return count;
+}
+
+static void deploy(struct cluster *c, int app)
+{
+    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    Fly__V1__AppRollout rollout = FLY__V1__APP_ROLLOUT__INIT;
+    Fly__V1__AppRelease release = FLY__V1__APP_RELEASE__INIT;
+    Fly__V1__AppProcess *processes[SERVICES];
+    uint32_t slice = (uint32_t)between(c, 1, (int)c->w.count);
+
+    if (app == SHOP) {
+        c->w.hosts[slice - 1].disk.live = true;
+    } else {
+        release.failover = FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
+        release.failover_s = FAILOVER_S;
+    }
+    release.number = 1;
+    release.processes = processes;
+    release.n_processes = describe(c, app, slice, processes);
+    rollout.release = &release;
+    rollout.timeout_ms = rollout.command_timeout_ms = 60 * SECOND;
+    q.change = FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
+    q.rollout = &rollout;
+    q.staged = &slice;
+    q.n_staged = 1;
+    check(&c->w, coordinator_change(c, app, &q), "the deploy is refused");
+    c->has[app] = true;
+    await_protection(c);
+}
+
+/* `flyrpc protect`, or `flyrpc volume standby --failover`. */
+static void protect(struct cluster *c)
+{
+    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    Fly__V1__AppProtection protection = FLY__V1__APP_PROTECTION__INIT;
+    Fly__V1__StandbyChange change = FLY__V1__STANDBY_CHANGE__INIT;
+
+    if (c->is_whole) {
+        q.change = FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT;
+        q.protection = &protection;
+    } else {
+        q.change = FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY;
+        q.standby = &change;
+        change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON;
+        change.volume = TEXT("data");
+        change.failover_s = FAILOVER_S;
+    }
+    check(&c->w, coordinator_change(c, SHOP, &q), "the standby is refused");
+    await_protection(c);
+    check(&c->w, entry_of(c->stored[SHOP]) != NULL, "the shop has no standby");
+}
+
+static void run(struct cluster *c)
+{
+    fly_rng_seed(&c->w.rng, c->w.seed);
+    c->w.now_ms = 60 * SECOND;
+    c->w.count = c->w.seed % 4 == 0 ? 4 : 3;
+    c->is_whole = c->w.seed % 3 == 1;
+    c->rotation = (unsigned)between(c, 0, HOSTS_MAX - 1);
+    c->w.stored = record_of(c, NULL);
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        c->w.hosts[i].slice = (uint32_t)i + 1;
+        c->w.hosts[i].disk.record = c->w.stored;
+        c->peers[i].leader = NOBODY;
+    }
+    for (int i = 0; i < (int)c->w.count; i++) {
+        start_node(c, i);
+    }
+    await_protection(c);
+    if (c->w.seed % 5 != 0) {
+        deploy(c, SHOP);
+        protect(c);
+    }
+    if (c->w.seed % 5 <= 2) {
+        deploy(c, WORKER);
+    }
+    for (int i = 0; i < EPISODES; i++) {
+        if (c->has[SHOP] && chance(c, 40)) {
+            play_long_absence(c);
+        } else if (c->w.count < HOSTS_MAX && chance(c, 40)) {
+            play_lost_root(c);
+        } else {
+            play_episode(c);
+        }
+    }
+}
+
+static bool report(uint64_t seeds, const struct counts *n, const struct tally *t)
+{
+    (void)printf("%" PRIu64 " seeds: %" PRIu64 " episodes, %" PRIu64 " moves, %" PRIu64
+                 " failovers, %" PRIu64 " replicas given up, %" PRIu64 " members kept, %" PRIu64
+                 " stores shrunk, %" PRIu64 " inherited, %" PRIu64 " suspensions, %" PRIu64
+                 " moves home, %" PRIu64 " of them without the first node, %" PRIu64
+                 " root slices lost, %" PRIu64 " standbys replaced\n",
+                 seeds, t->episodes, n->moves, n->failovers, t->successions, t->kept, t->shrunk,
+                 t->inherited, t->suspensions, t->homes, t->stand_ins, t->roots_lost,
+                 t->replacements);
+    return n->moves > 0 && n->failovers > 0 && t->successions > 0 && t->kept > 0 && t->shrunk > 0 &&
+           t->inherited > 0 && t->suspensions > 0 && t->homes > 0 && t->stand_ins > 0 &&
+           t->replacements > 0 && t->roots_lost > 0;
+}
+
+int main(int argc, char **argv)
+{
+    static struct cluster cluster;
+    uint64_t first = 1;
+    uint64_t seeds = 1;
+    bool verbose = false;
+    struct counts counts = {0};
+    struct tally tally = {0};
+
+    for (int i = 1; i < argc; i++) {
+        const bool is_seed = strcmp(argv[i], "--seed") == 0;
+        if (strcmp(argv[i], "--verbose") == 0) {
+            verbose = true;
+        } else if (i + 1 < argc && (is_seed || strcmp(argv[i], "--seeds") == 0)) {
+            *(is_seed ? &first : &seeds) = strtoull(argv[++i], NULL, 10);
+        } else {
+            (void)fputs("usage: sim_failover [--seed FIRST] [--seeds COUNT] [--verbose]\n", stderr);
+            return 64;
+        }
+    }
+    void *memory = aligned_alloc(16, ARENA_BYTES);
+    FLY_CHECK(memory != NULL);
+    for (uint64_t i = 0; i < seeds; i++) {
+        memset(&cluster, 0, sizeof cluster);
+        cluster.w.seed = first + i;
+        cluster.w.counts = &counts;
+        cluster.verbose = verbose;
+        cluster.arena = fly_arena_over(memory, ARENA_BYTES);
+        cluster.tally = &tally;
+        run(&cluster);
+    }
+    free(memory);
+    return report(seeds, &counts, &tally) || seeds < COVERING_SEEDS ? 0 : 1;
+}

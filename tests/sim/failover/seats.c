@@ -1,0 +1,295 @@
+/* seats - drives node/cluster/managed_etcd as node/cluster/managed_etcd/seating.c and chair.c do,
+ * and moves the slices. */
+#include <string.h>
+
+#include "node/apps/core/leases.h"
+#include "tests/sim/failover/cluster.h"
+
+enum {
+    TELL_MS = 2000,
+    HAND_OVER_MS = 2000,
+    LEAVE_MS = 10000,
+    REFUSES_MS = 5000, /* etcd counts a member as healthy only after this time */
+};
+
+static enum council_leases leases_of(const struct cluster *c, int node)
+{
+    const struct peer *p = &c->peers[node];
+    const Fly__V1__App *worker = p->records[WORKER];
+
+    return p->m.is_old
+               ? COUNCIL_NO_LEASES
+               : council_leases(leases_on_volumes(p->records[SHOP]),
+                                worker != NULL && leases_on_replicas(worker), p->m.together);
+}
+
+/* The view lasts until the next call. */
+static struct council_view look(const struct cluster *c, int node)
+{
+    static struct council_node nodes[HOSTS_MAX];
+    const struct memory *m = &c->peers[node].m;
+    struct council_view v = {.nodes = nodes,
+                             .members = c->members,
+                             .member_count = c->member_count,
+                             .wanted = council_is_local(c->peers[node].choice) ? 0 : COUNCIL_LEAST,
+                             .now_ms = c->w.now_ms,
+                             .began_ms = m->began_ms,
+                             .strange_ms =
+                                 c->members_ms > m->began_ms ? c->members_ms : m->began_ms,
+                             .leases = leases_of(c, node)};
+
+    v.root_is_orphan =
+        c->peers[0].shares && !m->is_old && node != 0 &&
+        (!m->rumors[0].known || (!m->rumors[0].node.lives && !m->rumors[0].node.left));
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        if (m->rumors[i].known) {
+            nodes[v.node_count++] = m->rumors[i].node;
+        } else {
+            v.absent += c->peers[i].leader != NOBODY && connected(c, node, c->peers[i].leader);
+        }
+    }
+    return v;
+}
+
+/* --- etcd's members --- */
+
+static void sit(struct cluster *c, int node, uint32_t seat)
+{
+    c->peers[node].seat = seat;
+    c->peers[node].seated_ms = c->w.now_ms;
+}
+
+static void add_member(struct cluster *c, int node, bool learns)
+{
+    c->serial++;
+    c->members[c->member_count++] = (struct council_member){
+        .id = c->serial, .node = id_of(node), .seat = c->serial, .learns = learns};
+}
+
+/* etcd refuses to remove a running voter unless a majority of the others has been healthy. */
+static bool remove_member(struct cluster *c, const struct council_member *gone)
+{
+    const size_t at = (size_t)(gone - c->members);
+    size_t others = 0;
+    size_t healthy = 0;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        const struct council_member *m = &c->members[i];
+        const bool counts = i != at && !m->learns;
+        others += counts;
+        healthy += counts && member_runs(c, m) &&
+                   c->w.now_ms >= c->peers[m->node.bytes[0]].seated_ms + REFUSES_MS;
+    }
+    if (!gone->learns && member_runs(c, gone) && 2 * healthy <= others) {
+        return false;
+    }
+    c->member_count--;
+    memmove(&c->members[at], &c->members[at + 1], (c->member_count - at) * sizeof c->members[0]);
+    return true;
+}
+
+static void act(struct cluster *c, int node, struct council_step step)
+{
+    static const char *const names[] = {"",         "founds",  "adds",   "seats",
+                                        "promotes", "removes", "unseats"};
+    const int other = step.member != NULL ? step.member->node.bytes[0]
+                      : step.node != NULL ? step.node->id.bytes[0]
+                                          : node;
+
+    if (step.act == COUNCIL_SEATS || step.act == COUNCIL_UNSEATS) {
+        if (connected(c, node, other)) {
+            sit(c, other, step.act == COUNCIL_SEATS && step.member != NULL ? step.member->seat : 0);
+            trace(c, "n%d %s n%d", node, names[step.act], other);
+        }
+        return;
+    }
+    if (step.act == COUNCIL_FOUNDS) {
+        add_member(c, node, false);
+        sit(c, node, c->serial);
+    } else if (step.act == COUNCIL_ADDS && quorate(c, node)) {
+        add_member(c, other, true);
+    } else if (step.act == COUNCIL_PROMOTES && quorate(c, node) && member_runs(c, step.member)) {
+        c->members[step.member - c->members].learns = false;
+    } else if (step.act != COUNCIL_REMOVES || step.member == NULL || !quorate(c, node) ||
+               !remove_member(c, step.member)) {
+        return;
+    }
+    trace(c, "n%d %s the member of n%d", node, names[step.act], other);
+    c->members_ms = c->w.now_ms;
+}
+
+/* --- where logs belong --- */
+
+static void decide(struct cluster *c, int node)
+{
+    struct memory *m = &c->peers[node].m;
+    const struct council_view v = look(c, node);
+    const struct council_step next = council_next(&v);
+    const bool together = council_together(&v, m->together);
+
+    if (m->together && !together) {
+        trace(c, "n%d sends the logs home", node);
+        check(&c->w, !leases_on_volumes(c->peers[node].records[SHOP]),
+              "the cluster leaves etcd before failover is suspended");
+        c->tally->homes++;
+    }
+    m->together = together;
+    m->suspends = council_suspends(&v);
+    m->step_ms = c->w.now_ms + SECOND;
+    act(c, node, next);
+}
+
+static void share(struct cluster *c, int node, bool together)
+{
+    struct peer *p = &c->peers[node];
+
+    if (p->shares != together && p->leader == node && quorate(c, node) && chance(c, 300)) {
+        trace(c, "n%d moves its slice %s", node, together ? "to etcd" : "home");
+        check(&c->w,
+              together || p->m.is_old || p->m.suspends || !leases_on_volumes(p->records[SHOP]),
+              "n%d takes its slice out of etcd while a volume has failover", node);
+        p->shares = together;
+        c->tally->stand_ins += !together && node != 0 && c->peers[0].leader == node;
+    }
+}
+
+static void follow_choice(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+    const struct rumor *first = &p->m.rumors[0];
+    bool has_members = false;
+
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        const struct rumor *r = &p->m.rumors[i];
+        p->choice = council_later_choice(p->choice, r->known ? r->choice : 0);
+        has_members = has_members || (r->known && r->node.seat != 0);
+    }
+    p->m.stands_in = council_stands_in(p->choice,
+                                       node != 0 && !c->peers[0].forgotten &&
+                                           (!first->known || (!first->node.lives && first->shares)),
+                                       has_members);
+}
+
+bool seats_choose(struct cluster *c, int node, bool local)
+{
+    struct peer *p = &c->peers[node];
+    const struct council_request q = {.local = local,
+                                      .leases = leases_of(c, node),
+                                      .all_upgraded = true,
+                                      .root_is_led = gossip_root(c, node) != NULL};
+
+    if (council_judge(&q) != COUNCIL_ACCEPTS) {
+        return false;
+    }
+    p->choice = council_choose(p->choice, local);
+    return true;
+}
+
+void seats_turn(struct cluster *c, int node)
+{
+    struct memory *m = &c->peers[node].m;
+    const struct rumor *root = gossip_root(c, node);
+
+    follow_choice(c, node);
+    const bool acts = c->peers[0].forgotten && root == &m->rumors[node];
+    if ((node == 0 || acts) && !m->together && m->phase != LEAVING) {
+        const struct council_view v = look(c, node);
+        m->together = council_inherits(&v);
+        c->tally->inherited += m->together;
+    }
+    if (m->phase != SERVING) {
+        return;
+    }
+    if (c->peers[0].leader == node || acts) {
+        if (c->w.now_ms >= m->step_ms) {
+            decide(c, node);
+        }
+    } else if (root != NULL) {
+        m->suspends = root->suspends;
+        m->together =
+            council_follows(m->together, leases_of(c, node), root->node.together, root->suspends);
+    }
+    m->together_ms = !m->together ? 0 : m->together_ms == 0 ? c->w.now_ms : m->together_ms;
+    if (!m->together || c->w.now_ms >= m->together_ms + TELL_MS) {
+        share(c, node, m->together);
+    }
+}
+
+bool seats_leaving(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+    const struct council_view v = look(c, node);
+    const struct node_id id = id_of(node);
+    const int64_t waited_ms = c->w.now_ms - p->m.leaving_ms;
+
+    if ((p->seat == 0 && !p->shares) || waited_ms >= LEAVE_MS) {
+        return false;
+    }
+    p->m.hands_over = council_hands_over(&v, &id);
+    if (p->shares && !p->m.hands_over) {
+        share(c, node, false);
+        return true;
+    }
+    if (p->shares && waited_ms < HAND_OVER_MS && (p->leader == node || p->leader == NOBODY)) {
+        return true;
+    }
+    const struct council_step next = council_leave(&v, &id);
+    if (next.act == COUNCIL_REMOVES) {
+        act(c, node, next);
+        return true;
+    }
+    for (size_t i = 0; i < c->member_count; i++) {
+        if (council_is_node(&c->members[i].node, &id)) {
+            c->tally->kept += c->member_count > 1;
+            return false;
+        }
+    }
+    c->tally->shrunk += c->member_count == 1 && v.leases != COUNCIL_NO_LEASES;
+    sit(c, node, 0);
+    return false;
+}
+
+/* --- who leads a slice --- */
+
+static bool may_stand_in(const struct peer *p, int host)
+{
+    return p->shares || (host == 0 && p->m.stands_in);
+}
+
+static bool wants_lead(const struct cluster *c, int node, int host)
+{
+    const struct peer *p = &c->peers[node];
+    const struct rumor *r = &p->m.rumors[host];
+
+    if (node == host) {
+        return p->m.phase != OFF && (!p->shares || (!p->m.hands_over && quorate(c, node)));
+    }
+    return c->peers[host].shares && may_stand_in(p, host) && p->m.phase == SERVING &&
+           quorate(c, node) && (!r->known || !r->node.lives || r->node.stops);
+}
+
+/* A leader stays until another node takes the log. It acts only after it has read the records. */
+void slice_turn(struct cluster *c, int host)
+{
+    struct peer *p = &c->peers[host];
+    const int node = chance(c, 500) ? host : between(c, 0, HOSTS_MAX - 1);
+
+    if (p->leader != NOBODY && (p->forgotten || c->peers[p->leader].m.phase == OFF ||
+                                (p->leader != host && !may_stand_in(&c->peers[p->leader], host)) ||
+                                (p->shares && !quorate(c, p->leader)))) {
+        p->leader = NOBODY;
+    }
+    const bool vacant = p->leader == NOBODY || c->peers[p->leader].m.hands_over;
+    if (node == p->leader || p->forgotten || !(vacant || node == host) ||
+        !wants_lead(c, node, host)) {
+        return;
+    }
+    p->leader = node;
+    p->led_ms = c->w.now_ms;
+    for (int app = 0; app < APPS; app++) {
+        merge_record(c, node, app, p->shares ? c->stored[app] : NULL);
+        for (int i = 0; i < HOSTS_MAX; i++) {
+            merge_record(c, node, app, connected(c, node, i) ? c->peers[i].records[app] : NULL);
+        }
+    }
+}

@@ -1,0 +1,209 @@
+/* Which tool builds a project, what starts it, and whether its packages may be cached. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/scratch.h"
+#include "client/source/detect/app.h"
+#include "proto/base/check.h"
+
+enum { FILES_MAX = 4, TEXT_SIZE = 2 * APP_SCRIPT_SIZE };
+
+struct row {
+    const char *files[FILES_MAX][2];
+    const char *expected; /* a part of what `describe` writes */
+};
+
+#define SERVER "\"scripts\": {\"start\": \"node a.js\"}"
+#define DEPENDS(name) "{" SERVER ", \"dependencies\": {" name "}}"
+#define BUILDS(name) "{\"scripts\": {\"build\": \"b\"}, \"devDependencies\": {\"" name "\": \"1\"}}"
+
+static void describe(const struct row *row, char out[static TEXT_SIZE])
+{
+    static struct app app;
+    char folder[SCRATCH_PATH_SIZE];
+    char path[SCRATCH_PATH_SIZE + 64];
+    struct fly_error error = {0};
+
+    assert_true(scratch_folder(folder));
+    for (size_t i = 0; i < FILES_MAX && row->files[i][0] != NULL; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", folder, row->files[i][0]);
+        FILE *file = fopen(path, "we");
+        assert_non_null(file);
+        assert_true(fputs(row->files[i][1], file) >= 0);
+        assert_int_equal(fclose(file), 0);
+    }
+    app_init(&app);
+    if (app_find(&app, folder, &error) != FLY_OK) {
+        (void)snprintf(out, TEXT_SIZE, "refused: %s", error.text);
+    } else {
+        (void)snprintf(out, TEXT_SIZE, "%s [%s] %s %s %s %s %s",
+                       app.kind != APP_SITE ? "program"
+                       : app.single_page    ? "single page"
+                                            : "site",
+                       app.start, app.installs_own ? "uncached" : "reusable", app.exports, app.npm,
+                       app.pip, app.build_npm);
+    }
+    app_fini(&app);
+    scratch_remove(folder);
+}
+
+static void check(const struct row *rows, size_t count)
+{
+    static char text[TEXT_SIZE];
+
+    for (size_t i = 0; i < count; i++) {
+        describe(&rows[i], text);
+        if (strstr(text, rows[i].expected) == NULL) {
+            fail_msg("expected '%s' in: %s", rows[i].expected, text);
+        }
+    }
+}
+
+static void test_tools(void **state)
+{
+    static const struct row rows[] = {
+        {{{"package.json", DEPENDS("\"a\": \"1\"")}, {"package-lock.json", ""}},
+         "run npm ci --omit=dev"},
+        {{{"package.json", DEPENDS("\"a\": \"1\"")}, {"pnpm-lock.yaml", "lockfileVersion: '6.0'"}},
+         "pnpm@8 && hash -r && run pnpm install --frozen-lockfile"},
+        {{{"package.json", DEPENDS("\"a\": \"1\"")}, {"yarn.lock", "#\n__metadata:"}},
+         "run yarn install --immutable"},
+        {{{"package.json", "{\"workspaces\": [], \"packageManager\": \"pnpm@9.1.0+sha1.0\"}"},
+          {"server.js", ""}},
+         "pnpm@9.1.0 &&"},
+        {{{"package.json", "{\"workspaces\": [], \"packageManager\": \"pnpm@9; x\"}"}},
+         "refused: package.json: packageManager"},
+        {{{"package.json", "{" SERVER ", \"version\": \"1'\"}"}}, "npm_package_version='1'\\''';"},
+        {{{"pyproject.toml", "[project]"}, {"uv.lock", ""}, {"app.py", ""}},
+         "run uv sync --locked"},
+        {{{"pyproject.toml", "[tool.poetry]"}, {"poetry.lock", ""}, {"app.py", ""}},
+         "run poetry install --only main --no-root --no-interaction) && (cd"},
+        {{{"pyproject.toml", "[build-system]\n[tool.poetry.scripts]"},
+          {"poetry.lock", ""},
+          {"app.py", ""}},
+         "--no-deps . && (cd"},
+        {{{"pyproject.toml", "[project]\ndependencies = ['a']"}, {"pdm.lock", ""}, {"app.py", ""}},
+         "run pdm lock --check && run pdm sync"},
+        {{{"Pipfile", "gunicorn"}, {"Pipfile.lock", ""}, {"app.py", "a = Flask(b)"}},
+         "gunicorn -b 0.0.0.0:$PORT app:a] uncached"},
+        {{{"Pipfile", ""}, {"Pipfile.lock", ""}, {"app.py", ""}},
+         "run pipenv verify && run pipenv sync"},
+        {{{"Pipfile", ""}, {"Pipfile.lock", ""}, {"requirements.txt", "a"}, {"app.py", ""}},
+         "-r requirements.txt"},
+        {{{"go.mod", ""}, {"a.go", "package main\nfunc main() {}"}}, "run go build -o bin/app '.'"},
+        {{{"go.mod", ""}, {"Procfile", "web: shop"}}, "run go install ./..."},
+    };
+
+    (void)state;
+    check(rows, FLY_ARRAY_COUNT(rows));
+}
+
+static void test_only_manifests_are_cached(void **state)
+{
+    static const struct row rows[] = {
+        {{{"package.json", DEPENDS("\"a\": \"^1\"")}}, "reusable"},
+        {{{"package.json", DEPENDS("\"a\": \"./a\"")}}, "uncached"},
+        {{{"package.json", DEPENDS("\"a\": \"file:a\"")}}, "uncached"},
+        {{{"package.json", "{\"scripts\": {\"prepare\": \"x\"}}"}, {"server.js", ""}}, "uncached"},
+        {{{"requirements.txt", "a==1 \\\n  --hash=x\n# a/b\n"}, {"app.py", ""}}, "reusable"},
+        {{{"requirements.txt", "a\n."}, {"app.py", ""}}, "uncached"},
+        {{{"requirements.txt", "libs/a"}, {"app.py", ""}}, "uncached"},
+        {{{"requirements.txt", "-r base.txt"}, {"app.py", ""}}, "uncached"},
+    };
+
+    (void)state;
+    check(rows, FLY_ARRAY_COUNT(rows));
+}
+
+static void test_start(void **state)
+{
+    static const struct row rows[] = {
+        {{{"package.json", BUILDS("vite")}, {"main.js", ""}}, "single page []"},
+        {{{"package.json", "{\"scripts\": {\"start\": \"eleventy --serve\", \"build\": \"b\"},"
+                           "\"dependencies\": {\"@11ty/eleventy\": \"3\"}}"}},
+         "site []"},
+        {{{"package.json", DEPENDS("\"a\": \"workspace:*\"")}}, "deploy the workspace's root"},
+        {{{"package.json", BUILDS("@types/bun")}}, "Bun apps need a Dockerfile"},
+        {{{"package.json", BUILDS("astro")}}, "site []"},
+        {{{"package.json", BUILDS("next")}}, "program [next start]"},
+        {{{"package.json", BUILDS("next")}, {"next.config.js", "output: 'export'"}}, "site []"},
+        {{{"package.json", "{\"scripts\": {\"start\": \"react-scripts start\", \"build\": \"b\"},"
+                           "\"dependencies\": {\"react-scripts\": \"5\"}}"}},
+         "single page []"},
+        {{{"index.html", "<script src=\"app.js\">"}, {"app.js", ""}}, "site []"},
+        {{{"package.json", BUILDS("vite")}, {"manage.py", ""}}, "\" runserver 0.0.0.0"},
+        {{{"requirements.txt", "flask\ngunicorn"}, {"wsgi.py", "a = create_app()"}}, "wsgi:a]"},
+        {{{"requirements.txt", "flask"}, {"app.py", "def create_app():"}}, "app:'create_app()'"},
+        {{{"package.json", BUILDS("vite")}, {"composer.json", ""}}, "PHP apps need a Dockerfile"},
+        {{{"Procfile", "web: bundle exec puma"}, {"Gemfile", ""}}, "Ruby apps need a Dockerfile"},
+        {{{"Staticfile", ""}, {"config.PHP", ""}}, "refused: config.PHP is server code"},
+        {{{"requirements.txt", "Flask"}, {"shop.py", ""}, {"index.html", ""}}, "refused: cannot"},
+    };
+
+    (void)state;
+    check(rows, FLY_ARRAY_COUNT(rows));
+}
+
+#define STARTS(start, more) "{\"scripts\": {\"start\": \"" start "\"" more "}}"
+#define SCRIPT(name, text) ", \"" name "\": \"" text "\""
+#define FLASK(arguments) "a = Flask(__name__)\nif __name__ == '__main__':\n  a.run(" arguments ")\n"
+#define MANAGE "os.environ.setdefault('DJANGO_SETTINGS_MODULE', 'settings')"
+
+static void test_source_is_not_published(void **state)
+{
+    static const struct row rows[] = {
+        {{{"index.html", ""}, {"compose.yaml", ""}},
+         "refused: a static site would publish compose"},
+        {{{"index.html", ""}, {"docker-compose.prod.yml", ""}}, "would publish docker-compose"},
+        {{{"index.html", ""}, {"compose.yaml", ""}, {"Staticfile", ""}}, "site []"},
+        {{{"index.html", ""}, {"composer.yaml", ""}, {"_config.yml", ""}}, "site []"},
+        {{{"index.html", "---\nlayout: a\n---\n"}}, "source of a Jekyll site"},
+        {{{"Gemfile", ""}, {"_config.yml", ""}, {"index.md", ""}}, "source of a Jekyll site"},
+        {{{"index.html", ""}, {"hugo.toml", ""}}, "source of a Hugo site"},
+        {{{"index.html", ""}, {"vite.config.js", ""}}, "source of a Vite site"},
+        {{{"mkdocs.yml", ""}, {"app.py", ""}}, "program [python3 app.py]"},
+        {{{"package.json", STARTS("vite", "")}, {"index.html", ""}}, "a development server"},
+        {{{"package.json", STARTS("npm run a", SCRIPT("a", "yarn b") SCRIPT("b", "next dev"))}},
+         "a development server"},
+        {{{"package.json", STARTS("run-p w:*", SCRIPT("w:a", "eleventy --serve"))}},
+         "a development server"},
+        {{{"package.json", STARTS("npm run start", "")}}, "program [npm run start]"},
+        {{{"package.json", STARTS("vite build && vite preview", "")}}, "program [vite build"},
+        {{{"package.json", STARTS("npm run build && tsx a", SCRIPT("build", "vite build"))}},
+         "program [npm run build && tsx a]"},
+        {{{"package.json", STARTS("node --inspect=0.0.0.0:9229 a.js", "")}}, "[node  a.js]"},
+        {{{"app.py", FLASK("port=int(p),\n debug = True")}},
+         "run -h 0.0.0.0 -p $PORT --no-debugger"},
+        {{{"app.py", FLASK("debug=False")}}, "[FLASK_DEBUG=0 python3 app.py]"},
+        {{{"main.py", "bottle.run(debug=True)"}}, "refused: main.py starts its server in debug"},
+        {{{"main.py", "# run(debug=True)\nasyncio.run(a(), debug=True)"}}, "[python3 main.py]"},
+        {{{"manage.py", MANAGE}, {"settings.py", "A = 1\nDEBUG = True # !\n"}},
+         "sets DEBUG = True"},
+        {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True\nif a:\n  DEBUG = False"}},
+         "[python3 -c \"$manage_without_debug\" runserver"},
+        {{{"manage.py", MANAGE}, {"requirements.txt", "gunicorn"}}, "debug\" gunicorn"},
+        {{{"manage.py", MANAGE}, {"requirements.txt", "gunicorn\ndaphne"}}, "debug\" runserver"},
+        {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True"}, {"Procfile", "web: a"}}, "[a]"},
+    };
+
+    (void)state;
+    check(rows, FLY_ARRAY_COUNT(rows));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_tools),
+        cmocka_unit_test(test_only_manifests_are_cached),
+        cmocka_unit_test(test_start),
+        cmocka_unit_test(test_source_is_not_published),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

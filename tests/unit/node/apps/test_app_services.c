@@ -1,0 +1,212 @@
+/* Services: what is refused, and what sim_services does not reach. */
+#include "node/apps/core/decide/status.h"
+#include "tests/unit/node/apps/fixture.h"
+
+static Fly__V1__Service services[2];
+static Fly__V1__ServiceDependency dependencies[2];
+static Fly__V1__ServiceDependency *pointers[] = {&dependencies[0], &dependencies[1]};
+
+/* Prepares a deploy of two services, of which `web` needs `worker` to be healthy. */
+static void prepare_services(void)
+{
+    prepare(CHANGE(DEPLOY));
+    x.release.n_processes = 2;
+    for (int i = 0; i < 2; i++) {
+        fly__v1__service__init(x.processes[i]->service = &services[i]);
+        services[i].app = TEXT("shop");
+        services[i].process = x.processes[i]->name;
+        services[i].depends_on = &pointers[i];
+        fly__v1__service_dependency__init(&dependencies[i]);
+        dependencies[i].process = x.processes[1 - i]->name;
+        dependencies[i].condition = FLY__V1__SERVICE_CONDITION__SERVICE_CONDITION_HEALTHY;
+    }
+    services[0].n_depends_on = 1;
+}
+
+static void test_bad_projects(void **state)
+{
+    (void)state;
+    reset();
+    prepare_services();
+    services[1].n_depends_on = 1;
+    expect("a cycle", FLY_INVALID_ARGUMENT, "form a cycle");
+    prepare_services();
+    dependencies[0].process = TEXT("db");
+    expect("an absent dependency", FLY_INVALID_ARGUMENT, "web depends on db, which is not");
+    prepare_services();
+    x.worker.service = NULL;
+    expect("a mixed release", FLY_INVALID_ARGUMENT, "all processes of a release");
+    prepare_services();
+    services[1].app = TEXT("blog");
+    expect("another app's service", FLY_INVALID_ARGUMENT, "names another app");
+    prepare_services();
+    give_volume(&x.web);
+    give_volume(&x.worker);
+    x.web.slice = 1;
+    x.worker.slice = 2;
+    expect("volumes on two hosts", FLY_FAILED_PRECONDITION, "their volumes are on one and two");
+    prepare_services();
+    dependencies[0].process = TEXT("db");
+    dependencies[0].optional = true;
+    expect("an absent optional dependency", FLY_OK, NULL);
+    assert_int_equal(x.app->n_slots, 2);
+}
+
+static void test_status_names_the_dependency(void **state)
+{
+    static struct app_status status;
+
+    (void)state;
+    reset();
+    prepare_services();
+    assert_true(submit());
+    x.vms[0].state = FLY__V1__VM_STATE__VM_STATE_CREATING;
+    app_status_fill(&status, x.app, &x.view);
+    assert_string_equal(status.pb.cause, "release 1: web waits for worker to become healthy");
+    assert_string_equal(status.processes[0].state, "waiting");
+}
+
+static void test_host_access(void **state)
+{
+    static uint32_t refusing[] = {1, 2, 3};
+
+    (void)state;
+    reset();
+    prepare_services();
+    x.web.host_bound = x.worker.host_bound = true;
+    x.worker.refused_by = refusing;
+    x.worker.n_refused_by = 3;
+    expect("no host allows it", FLY_FAILED_PRECONDITION, "host access that worker needs");
+    assert_int_equal(x.refusal.reason, FLY__V1__REASON__REASON_HOST_ACCESS);
+    x.worker.n_refused_by = 2;
+    assert_true(submit() && plan());
+    assert_string_equal(spread(), "002");
+}
+
+static void test_group_goes_where_all_of_it_fits(void **state)
+{
+    (void)state;
+    reset();
+    prepare_services();
+    give_volume(&x.web);
+    give_volume(&x.worker);
+    services[0].n_depends_on = 0;
+    x.web.count = 2;
+    x.up[0].millicores_free = x.up[2].millicores_free = 2 * MILLICORES;
+    x.up[1].memory_free_bytes = 3 * GB;
+    assert_true(submit());
+    assert_string_equal(spread(), "030");
+}
+
+static void test_services_stay_together_but_leave_room(void **state)
+{
+    (void)state;
+    for (uint32_t cores = 1; cores <= 4; cores += 3) {
+        reset();
+        prepare_services();
+        give_volume(&x.web);
+        x.web.slice = 3;
+        x.web.cores = cores;
+        assert_true(submit() && plan());
+        assert_string_equal(spread(), cores == 1 ? "002" : "101");
+    }
+}
+
+static void test_deploy_of_one_service_leaves_a_stopped_one(void **state)
+{
+    static char *web[] = {TEXT("web")};
+    static char *worker[] = {TEXT("worker")};
+
+    (void)state;
+    reset();
+    prepare_services();
+    services[0].n_depends_on = 0;
+    deploy();
+    prepare(CHANGE(STOP));
+    x.request.services = worker;
+    x.request.n_services = 1;
+    assert_true(submit());
+    prepare_services();
+    x.request.services = web;
+    x.request.n_services = 1;
+    x.request.recreate = true;
+    deploy();
+    assert_int_equal(x.app->current->processes[0]->release, 2);
+    assert_int_equal(x.app->current->processes[1]->release, 1);
+    assert_true(x.app->current->processes[1]->stopped);
+    assert_ptr_equal(app_process_stored(x.app, 2, "bb"), x.app->current->processes[1]);
+}
+
+static void test_a_destroyed_replica_of_an_exited_web_service_is_replaced(void **state)
+{
+    (void)state;
+    for (int is_web = 0; is_web < 2; is_web++) {
+        reset();
+        prepare_services();
+        x.web.web = is_web;
+        services[0].n_depends_on = 0;
+        deploy();
+        x.vms[0].state = FLY__V1__VM_STATE__VM_STATE_STOPPED;
+        (void)plan();
+        assert_true(x.app->current->processes[0]->completed);
+        x.replicas[0].digest = TEXT("gone");
+        (void)plan();
+        assert_int_equal(x.app->current->processes[0]->completed, !is_web);
+    }
+}
+
+static void test_no_restart_during_a_shutdown(void **state)
+{
+    (void)state;
+    reset();
+    prepare_services();
+    give_volume(&x.web);
+    give_volume(&x.worker);
+    services[0].n_depends_on = 0;
+    deploy();
+    x.vms[0].state = FLY__V1__VM_STATE__VM_STATE_FAILED;
+    x.vms[0].reason = FLY__V1__VM_REASON__VM_REASON_LOST;
+    x.up[x.replicas[0].slice - 1].evacuating = true;
+    assert_false(plan());
+    x.up[x.replicas[0].slice - 1].evacuating = false;
+    assert_true(plan());
+    assert_int_equal(x.app->n_restarts, 1);
+}
+
+static void test_stop_order_needs_reachable_and_new_nodes(void **state)
+{
+    (void)state;
+    for (int old = 0; old < 2; old++) {
+        reset();
+        prepare_services();
+        assert_true(submit() && plan());
+        for (int i = 0; i < 3; i++, x.view.boot_ms += APP_OBSERVE_MS) {
+            (void)plan();
+        }
+        assert_null(x.app->rollout);
+        prepare(CHANGE(STOP));
+        x.view.has_old_nodes = old;
+        assert_true(submit());
+        assert_int_equal(x.app->stop_depth, !old);
+        lose_host(x.replicas[1].slice, 1); /* that of `web` */
+        (void)plan();
+        assert_int_equal(x.app->stop_depth, 0);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_bad_projects),
+        cmocka_unit_test(test_status_names_the_dependency),
+        cmocka_unit_test(test_host_access),
+        cmocka_unit_test(test_stop_order_needs_reachable_and_new_nodes),
+        cmocka_unit_test(test_a_destroyed_replica_of_an_exited_web_service_is_replaced),
+        cmocka_unit_test(test_no_restart_during_a_shutdown),
+        cmocka_unit_test(test_group_goes_where_all_of_it_fits),
+        cmocka_unit_test(test_services_stay_together_but_leave_room),
+        cmocka_unit_test(test_deploy_of_one_service_leaves_a_stopped_one),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, free_fixture);
+}

@@ -1,0 +1,489 @@
+/* council: names, each rule by a table, and clusters whose nodes come, go and die by chance. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "node/cluster/managed_etcd/council.h"
+#include "proto/base/rng.h"
+
+enum { NODES = 6, SECOND = 1000, RUNS = 1000, TROUBLE_S = 1500, CALM_S = 400 };
+
+static struct node_id id_of(unsigned number)
+{
+    struct node_id id;
+
+    memset(id.bytes, 0x10 + (int)number, sizeof id.bytes);
+    return id;
+}
+
+static void test_names(void **state)
+{
+    static const char *const wrong[] = {"",
+                                        "default",
+                                        "1010101010101010",
+                                        "1010101010101010-",
+                                        "1010101010101010-0",
+                                        "1010101010101010-7x",
+                                        "101010101010101g-7",
+                                        "1010101010101010-07"};
+    const struct node_id id = id_of(0);
+    struct node_id back;
+    uint32_t seat = 0;
+    char name[COUNCIL_NAME_SIZE];
+
+    (void)state;
+    council_name(&id, UINT32_MAX, name);
+    assert_string_equal(name, "1010101010101010-ffffffff");
+    assert_true(council_name_read(name, &back, &seat));
+    assert_true(council_is_node(&back, &id));
+    assert_int_equal(seat, UINT32_MAX);
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        if (council_name_read(wrong[i], &back, &seat)) {
+            fail_msg("\"%s\" was read", wrong[i]);
+        }
+    }
+}
+
+/* --- a cluster --- */
+
+static struct world {
+    struct fly_rng rng;
+    int64_t now_ms;
+    struct council_node nodes[NODES];
+    struct council_member members[COUNCIL_SEATS_MAX + 1];
+    size_t member_count;
+    int64_t strange_ms;
+    uint32_t seats; /* given */
+    bool together;
+    enum council_leases leases;
+    size_t most;
+} w;
+
+static struct council_view view(void)
+{
+    return (struct council_view){.nodes = w.nodes,
+                                 .node_count = NODES,
+                                 .members = w.members,
+                                 .member_count = w.member_count,
+                                 .wanted = 3,
+                                 .now_ms = w.now_ms,
+                                 .strange_ms = w.strange_ms,
+                                 .leases = w.leases};
+}
+
+static struct council_node *node_at(const struct council_member *m)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        if (council_is_node(&m->node, &w.nodes[i].id)) {
+            return &w.nodes[i];
+        }
+    }
+    fail_msg("a member of nobody");
+    return NULL;
+}
+
+static bool has_majority(void)
+{
+    unsigned running = 0;
+    unsigned all = 0;
+
+    for (size_t i = 0; i < w.member_count; i++) {
+        const struct council_node *n = node_at(&w.members[i]);
+        all += !w.members[i].learns;
+        running += !w.members[i].learns && n->lives && n->seat == w.members[i].seat && !n->fails;
+    }
+    return running > all / 2;
+}
+
+static void add(struct council_node *n, bool learns)
+{
+    assert_true(w.member_count <= COUNCIL_SEATS_MAX);
+    w.members[w.member_count++] =
+        (struct council_member){.id = ++w.seats, .node = n->id, .seat = w.seats, .learns = learns};
+}
+
+static void drop(const struct council_member *m)
+{
+    size_t at = (size_t)(m - w.members);
+
+    w.members[at] = w.members[--w.member_count];
+}
+
+/* As etcd and the nodes do it; without a majority nothing changes. */
+static void act(struct council_step step)
+{
+    struct council_node *n = step.node != NULL ? &w.nodes[step.node - w.nodes] : NULL;
+    const bool could = w.member_count == 0 || has_majority();
+
+    if (step.act == COUNCIL_WAITS || (step.act == COUNCIL_FOUNDS && !w.nodes[0].lives)) {
+        return;
+    }
+    if (step.act == COUNCIL_FOUNDS) {
+        add(&w.nodes[0], false);
+        w.nodes[0].seat = w.seats;
+    } else if (step.act == COUNCIL_SEATS) {
+        n->seat = step.member->seat;
+        n->fails = false;
+    } else if (step.act == COUNCIL_UNSEATS) {
+        n->seat = 0;
+        n->fails = false;
+    } else if (could && step.act == COUNCIL_ADDS) {
+        add(n, true);
+    } else if (could && step.act == COUNCIL_PROMOTES) {
+        w.members[step.member - w.members].learns = false;
+    } else if (could && step.act == COUNCIL_REMOVES) {
+        drop(step.member);
+    }
+    w.strange_ms = w.now_ms;
+    if (could && w.member_count > 0 && !has_majority()) {
+        fail_msg("at %lld s step %d cost the majority", (long long)(w.now_ms / SECOND), step.act);
+    }
+}
+
+static void change(struct council_node *n, bool lives, bool left)
+{
+    n->lives = lives;
+    n->left = left;
+    n->since_ms = w.now_ms;
+}
+
+static void switch_off(struct council_node *n)
+{
+    for (unsigned tries = 0; tries < 4; tries++) {
+        const struct council_view v = view();
+        act(council_leave(&v, &n->id));
+    }
+    change(n, false, true);
+    if (w.member_count > 1 && has_majority()) {
+        n->seat = 0; /* its member was removed */
+    }
+}
+
+/* One thing at a time goes wrong: as long as no majority dies at once, none may be lost. */
+static void trouble(void)
+{
+    struct council_node *n = &w.nodes[fly_rng_below(&w.rng, NODES)];
+    unsigned dead = 0;
+
+    for (unsigned i = 0; i < NODES; i++) {
+        dead += !w.nodes[i].lives && !w.nodes[i].left;
+    }
+    if (!n->lives) {
+        if (w.member_count >= 3 && has_majority() && fly_rng_chance(&w.rng, 200)) {
+            n->seat = 0; /* a new disk */
+        }
+        change(n, true, false);
+    } else if (fly_rng_chance(&w.rng, 500) && dead == 0) {
+        change(n, false, false);
+    } else if (fly_rng_chance(&w.rng, 500) && dead == 0) {
+        switch_off(n);
+    }
+}
+
+static void second(void)
+{
+    const struct council_view v = view();
+    const struct council_step next = council_next(&v);
+
+    act(next);
+    const struct council_view after = view();
+    w.together = council_together(&after, w.together);
+    w.most = w.member_count > w.most ? w.member_count : w.most;
+    w.now_ms += SECOND;
+}
+
+static void seconds(unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        second();
+    }
+}
+
+static void three_nodes(void)
+{
+    memset(&w, 0, sizeof w);
+    for (unsigned i = 0; i < NODES; i++) {
+        w.nodes[i] = (struct council_node){.id = id_of(i), .left = i >= 3};
+        w.nodes[i].lives = w.nodes[i].may_sit = i < 3;
+    }
+}
+
+static void run(uint64_t seed)
+{
+    memset(&w, 0, sizeof w);
+    fly_rng_seed(&w.rng, seed);
+    for (unsigned i = 0; i < NODES; i++) {
+        w.nodes[i] = (struct council_node){.id = id_of(i), .lives = true, .may_sit = i != 4};
+        w.nodes[i].sync_ms = fly_rng_chance(&w.rng, 300) ? 400 : 0;
+    }
+    for (unsigned i = 0; i < TROUBLE_S; i++) {
+        if (fly_rng_chance(&w.rng, 30)) {
+            trouble();
+        }
+        second();
+    }
+    for (unsigned i = 0; i < NODES; i++) {
+        if (!w.nodes[i].lives) {
+            change(&w.nodes[i], true, false);
+        }
+    }
+    seconds(CALM_S);
+    if (w.member_count != 3 || !has_majority() || !w.together || w.most > 4) {
+        fail_msg("seed %llu ends with %zu members, at most %zu, together %d",
+                 (unsigned long long)seed, w.member_count, w.most, w.together);
+    }
+    bool slow_sits = false;
+    bool quick_stands = false;
+    for (unsigned i = 0; i < NODES; i++) {
+        slow_sits |= w.nodes[i].seat != 0 && w.nodes[i].sync_ms != 0;
+        quick_stands |= w.nodes[i].may_sit && w.nodes[i].seat == 0 && w.nodes[i].sync_ms == 0;
+    }
+    if (slow_sits && quick_stands) {
+        fail_msg("seed %llu leaves a member on a slow disk", (unsigned long long)seed);
+    }
+}
+
+static void test_clusters(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= RUNS; seed++) {
+        run(seed);
+    }
+}
+
+/* Three nodes, one after the other switched off: the last one decides alone, and logs go home. */
+static void test_switched_off(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(59);
+    assert_int_equal(w.member_count, 0);
+    seconds(20);
+    assert_int_equal(w.member_count, 3);
+    assert_true(w.together);
+    switch_off(&w.nodes[1]);
+    second();
+    assert_int_equal(w.member_count, 2);
+    switch_off(&w.nodes[0]);
+    assert_int_equal(w.member_count, 1);
+    assert_true(has_majority());
+    assert_true(w.together);
+    seconds(31);
+    assert_false(w.together);
+    change(&w.nodes[0], true, false);
+    change(&w.nodes[1], true, false);
+    seconds(80);
+    assert_int_equal(w.member_count, 3);
+    assert_true(w.together);
+}
+
+/* With leases, a node that is off keeps its member and still counts, until an admin gives it up. */
+static void test_switched_off_with_leases(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.leases = COUNCIL_VOLUME_LEASES;
+    const struct council_view before = view();
+    assert_true(council_hands_over(&before, &w.nodes[1].id));
+    assert_int_equal(council_leave(&before, &w.nodes[1].id).act, COUNCIL_WAITS);
+    change(&w.nodes[1], false, true);
+    for (unsigned i = 3; i < NODES; i++) {
+        w.nodes[i].forgotten = true;
+    }
+    seconds(500);
+    assert_int_equal(w.member_count, 3);
+    const struct council_view off = view();
+    assert_false(council_suspends(&off));
+    assert_int_equal(council_leave(&off, &w.nodes[2].id).act, COUNCIL_REMOVES);
+    w.nodes[1].forgotten = true;
+    assert_true(council_suspends(&off));
+    seconds(60);
+    assert_true(w.together);
+    w.leases = COUNCIL_NO_LEASES;
+    second();
+    assert_false(w.together);
+}
+
+static void test_who_follows_home(void **state)
+{
+    static const struct {
+        const char *what;
+        enum council_leases leases;
+        bool suspends;
+        bool stays;
+    } rows[] = {
+        {"no leases", COUNCIL_NO_LEASES, false, false},
+        {"a first node that knows nothing of leases", COUNCIL_VOLUME_LEASES, false, true},
+        {"one that has suspended failover", COUNCIL_REPLICA_LEASES, true, false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (council_follows(true, rows[i].leases, false, rows[i].suspends) != rows[i].stays) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+/* One of three is dead: it is waited for, and the next one that stops takes it along. */
+static void test_dead_then_off(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    change(&w.nodes[2], false, false);
+    seconds(500);
+    assert_int_equal(w.member_count, 3);
+    assert_true(w.together);
+    switch_off(&w.nodes[1]);
+    assert_int_equal(w.member_count, 1);
+    assert_true(has_majority());
+}
+
+/* Of only three nodes one has lost its member's data, or all of its seat: it gets a new one. */
+static void test_alive_without_a_member(void **state)
+{
+    (void)state;
+    for (int fails = 0; fails < 2; fails++) {
+        three_nodes();
+        seconds(80);
+        const uint32_t seat = w.nodes[2].seat;
+        w.nodes[2].fails = fails != 0;
+        w.nodes[2].seat = fails != 0 ? seat : 0;
+        change(&w.nodes[2], true, false);
+        seconds(15);
+        assert_int_equal(w.member_count, 3);
+        assert_true(w.nodes[2].seat > seat && !w.nodes[2].fails);
+        assert_false(w.members[2].learns);
+    }
+}
+
+/* A node that cannot even give up its seat, on a full disk, keeps nobody else from having one. */
+static void test_full_disk(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.nodes[3].may_sit = true;
+    change(&w.nodes[3], true, false);
+    w.nodes[2].fails = true;
+    for (unsigned i = 0; i < 15; i++) {
+        const struct council_view v = view();
+        const struct council_step next = council_next(&v);
+        if (next.act != COUNCIL_UNSEATS) {
+            act(next);
+        }
+        w.now_ms += SECOND;
+    }
+    assert_int_not_equal(w.nodes[3].seat, 0);
+    assert_int_equal(w.member_count, 3);
+}
+
+/* All were off, and two are back: they know nothing of the third, but its slice needs them. */
+static void test_back_without_the_third(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    struct council_view v = view();
+    v.node_count = 2;
+    v.began_ms = v.now_ms;
+    assert_true(council_together(&v, true));
+    v.now_ms += COUNCIL_HOME_MS;
+    assert_false(council_together(&v, true));
+    v.absent = 1;
+    assert_true(council_together(&v, true));
+}
+
+static void test_what_an_entry_waits_for(void **state)
+{
+    struct council_node nodes[] = {{.lives = true, .seat = 1, .sync_ms = 400},
+                                   {.lives = true, .seat = 2},
+                                   {.lives = true, .seat = 3, .sync_ms = 200},
+                                   {.lives = true},
+                                   {.lives = true}};
+
+    (void)state;
+    assert_int_equal(council_sync_ms(nodes, 5), 200);
+    nodes[2].sync_ms = 0;
+    assert_int_equal(council_sync_ms(nodes, 5), 0);
+    nodes[1].lives = false;
+    assert_int_equal(council_sync_ms(nodes, 5), 400);
+    assert_int_equal(council_sync_ms(nodes + 3, 2), 0);
+}
+
+static void test_the_later_choice_wins(void **state)
+{
+    uint16_t choice = 0;
+
+    (void)state;
+    assert_false(council_is_local(choice));
+    for (unsigned i = 0; i < 3 * UINT16_MAX; i++) { /* the number wraps around */
+        const bool local = i % 5 < 2;
+        const uint16_t next = council_choose(choice, local);
+        assert_int_not_equal(next, 0);
+        assert_int_equal(council_is_local(next), local);
+        assert_int_equal(council_later_choice(choice, next), next);
+        assert_int_equal(council_later_choice(next, choice), next);
+        assert_int_equal(council_later_choice(0, next), next);
+        assert_int_equal(council_later_choice(next, 0), next);
+        choice = next;
+    }
+}
+
+static void test_who_takes_a_choice(void **state)
+{
+    static const struct {
+        const char *what;
+        struct council_request request;
+        enum council_verdict verdict;
+    } rows[] = {
+        {"any peer", {true, COUNCIL_VOLUME_LEASES, true, false, true}, COUNCIL_ACCEPTS},
+        {"no leader", {true, COUNCIL_NO_LEASES, true, false, false}, COUNCIL_NEEDS_LEADER},
+        {"a protected app and an older node",
+         {true, COUNCIL_VOLUME_LEASES, false, true, true},
+         COUNCIL_CANNOT_SUSPEND},
+        {"the same, and the first node may be the older one",
+         {true, COUNCIL_VOLUME_LEASES, false, false, true},
+         COUNCIL_CANNOT_SUSPEND},
+        {"`together` suspends nothing",
+         {false, COUNCIL_VOLUME_LEASES, false, true, true},
+         COUNCIL_ACCEPTS},
+        {"an older node, at the first node",
+         {true, COUNCIL_REPLICA_LEASES, false, true, true},
+         COUNCIL_ACCEPTS},
+        {"an older node, at another one",
+         {true, COUNCIL_NO_LEASES, false, false, true},
+         COUNCIL_NEEDS_FIRST},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (council_judge(&rows[i].request) != rows[i].verdict) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_names),
+                                       cmocka_unit_test(test_switched_off),
+                                       cmocka_unit_test(test_switched_off_with_leases),
+                                       cmocka_unit_test(test_who_follows_home),
+                                       cmocka_unit_test(test_the_later_choice_wins),
+                                       cmocka_unit_test(test_who_takes_a_choice),
+                                       cmocka_unit_test(test_dead_then_off),
+                                       cmocka_unit_test(test_clusters),
+                                       cmocka_unit_test(test_alive_without_a_member),
+                                       cmocka_unit_test(test_full_disk),
+                                       cmocka_unit_test(test_back_without_the_third),
+                                       cmocka_unit_test(test_what_an_entry_waits_for)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,158 @@
+/* replicas: what people are told that may die, from what nodes say of themselves. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/seating.h"
+
+enum { NODES = 5 };
+
+static struct gossip_member members[NODES];
+static const char *missing;
+static struct directory directory = {.members = members};
+
+static int three_copies(void **state)
+{
+    (void)state;
+    directory.member_count = 3;
+    missing = "";
+    for (uint32_t i = 0; i < NODES; i++) {
+        members[i] = (struct gossip_member){
+            .state = GOSSIP_ALIVE,
+            .credential = {.slice_tag = i + 1, .roles = NODE_ROLE_PEER},
+            .meta = {.roles = NODE_ROLE_PEER,
+                     .software = 9 << 8,
+                     .may_sit = true,
+                     .shares = true,
+                     .slice_count = 1,
+                     .seat = 1U << COUNCIL_ERA_SHIFT | (i + 1)},
+        };
+        (void)snprintf(members[i].credential.name, sizeof members[i].credential.name, "n%u", i + 1);
+    }
+    return 0;
+}
+
+static void expect_summary(const char *expected)
+{
+    char summary[SEATING_SUMMARY_SIZE];
+
+    seating_summary(&directory, missing, summary);
+    assert_string_equal(summary, expected);
+}
+
+static void three_votes_survive_a_death(void **state)
+{
+    (void)state;
+    expect_summary("Any one node may die.");
+}
+
+static void only_five_that_are_there_survive_two(void **state)
+{
+    (void)state;
+    directory.member_count = 4;
+    expect_summary("Any one node may die.");
+    directory.member_count = 5;
+    expect_summary("Any two nodes may die.");
+    members[4].state = GOSSIP_DEAD;
+    expect_summary("Any one node may die.");
+}
+
+static void a_learner_is_no_copy(void **state)
+{
+    (void)state;
+    members[1].meta.member_learns = true;
+    expect_summary("If a node dies now, slices may become unavailable: the etcd member on n2 is "
+                   "not ready yet.");
+}
+
+static void a_member_that_fails_is_no_copy(void **state)
+{
+    (void)state;
+    members[1].meta.member_fails = true;
+    expect_summary(
+        "If one more etcd member dies, slices are unavailable until one is back; unreachable: n2.");
+}
+
+static void a_log_at_home_has_no_copy(void **state)
+{
+    (void)state;
+    members[2].meta.log_at_home = true;
+    expect_summary(
+        "These nodes' slices are not replicated, and are unavailable if the node dies: n3.");
+}
+
+static void the_last_member_is_named(void **state)
+{
+    (void)state;
+    members[0].state = members[1].state = GOSSIP_LEFT;
+    members[2].meta.slice_count = 3;
+    expect_summary(
+        "If one more etcd member dies, slices are unavailable until one is back. Only n3 "
+        "stores the slices: if it stops, the other nodes wait for it.");
+}
+
+static void the_others_name_the_node_that_they_wait_for(void **state)
+{
+    static const char waits[] =
+        "Slices are unavailable: more etcd members must come back, because only 1 is up. Start n3: "
+        "the node that stopped last has the current slices.";
+
+    (void)state;
+    members[0].meta.slice_count = members[1].meta.slice_count = 0;
+    members[1].meta.seat = 0;
+    members[2].state = GOSSIP_LEFT;
+    expect_summary(waits);
+    directory.member_count = 2;
+    missing = "n3";
+    expect_summary(waits);
+}
+
+static void a_lost_first_node_leaves_its_slice_in_etcd(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++) {
+        members[i].meta.log_at_home = true;
+    }
+    members[1].meta.slice_count = 2;
+    expect_summary("Slices are not replicated: if a node dies, its VMs cannot be managed until it "
+                   "is back. The first node is gone, so its slice stays in etcd.");
+}
+
+static void what_a_node_lacks_for_a_copy_is_named(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++) {
+        members[i].meta.shares = false;
+        members[i].meta.seat = 0;
+    }
+    members[2].meta.may_sit = false;
+    expect_summary(
+        "Slices are not replicated: if a node dies, its VMs cannot be managed until it is back. "
+        "Replication needs three nodes with etcd: apt install etcd-server on n3.");
+    members[2].meta.software = 8 << 8;
+    expect_summary(
+        "Slices are not replicated: if a node dies, its VMs cannot be managed until it is back. "
+        "Replication needs three nodes with etcd: upgrade flynode on n3.");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(three_votes_survive_a_death, three_copies),
+        cmocka_unit_test_setup(only_five_that_are_there_survive_two, three_copies),
+        cmocka_unit_test_setup(a_learner_is_no_copy, three_copies),
+        cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
+        cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
+        cmocka_unit_test_setup(the_last_member_is_named, three_copies),
+        cmocka_unit_test_setup(the_others_name_the_node_that_they_wait_for, three_copies),
+        cmocka_unit_test_setup(a_lost_first_node_leaves_its_slice_in_etcd, three_copies),
+        cmocka_unit_test_setup(what_a_node_lacks_for_a_copy_is_named, three_copies),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

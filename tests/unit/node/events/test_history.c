@@ -1,0 +1,121 @@
+/* history: page after page, each event that is kept comes once, the newest first. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "node/events/core/history.h"
+#include "proto/base/rng.h"
+
+enum { SLICES = 5, RING = 100, BYTES = 1 << 16 };
+
+static void add(struct retain *r, uint32_t tag, int64_t time_ms)
+{
+    const struct event e = {.slice = tag,
+                            .incarnation = tag,
+                            .seq = r->last + 1,
+                            .type = EVENT_VM_STARTED,
+                            .time_ms = time_ms};
+
+    retain_add(r, &e);
+}
+
+/* A page of at most `limit`, from `place` on; its events are checked against what came before. */
+static uint32_t read_page(const struct retain *rings, struct cursors *place, bool first,
+                          uint32_t limit, uint64_t *told, int64_t *time_ms)
+{
+    static struct history h;
+    struct event e;
+    uint32_t count = 0;
+
+    history_begin(&h);
+    for (uint32_t i = 0; i < SLICES; i++) {
+        assert_true(history_add(&h, i + 1, i + 1, &rings[i],
+                                history_first(i + 1, i + 1, rings[i].last, first ? NULL : place),
+                                false));
+    }
+    for (; count < limit && history_next(&h, &e); count++) {
+        assert_int_equal(e.seq, told[e.slice - 1] - 1);
+        assert_true(e.time_ms <= *time_ms);
+        told[e.slice - 1] = e.seq;
+        *time_ms = e.time_ms;
+    }
+    history_place(&h, place);
+    return count;
+}
+
+static void test_pages(void **state)
+{
+    struct retain rings[SLICES];
+    struct fly_rng rng;
+
+    (void)state;
+    for (uint64_t seed = 1; seed < 200; seed++) {
+        uint64_t told[SLICES];
+        uint64_t firsts[SLICES];
+        uint32_t kept = 0;
+        fly_rng_seed(&rng, seed);
+        for (uint32_t i = 0; i < SLICES; i++) {
+            retain_init(&rings[i], calloc(1, retain_size(RING, BYTES)), RING, BYTES);
+        }
+        int64_t now_ms = 1000;
+        for (uint64_t left = fly_rng_below(&rng, 900); left > 0; left--) {
+            uint32_t i = (uint32_t)fly_rng_below(&rng, SLICES - (seed % 2));
+            now_ms += (int64_t)fly_rng_below(&rng, 3);
+            add(&rings[i], i + 1, now_ms);
+        }
+        for (uint32_t i = 0; i < SLICES; i++) {
+            told[i] = rings[i].last + 1;
+            firsts[i] = retain_first(&rings[i]);
+            kept += rings[i].count;
+        }
+        struct cursors place = {.count = 0};
+        uint32_t count = read_page(rings, &place, true, 7, told, &now_ms);
+        while (place.count > 0) {
+            uint32_t limit = 1 + (uint32_t)fly_rng_below(&rng, 50);
+            count += read_page(rings, &place, false, limit, told, &now_ms);
+        }
+        assert_int_equal(count, kept);
+        for (uint32_t i = 0; i < SLICES; i++) {
+            assert_int_equal(told[i], firsts[i]);
+            free(rings[i].entries);
+        }
+    }
+}
+
+/* What a ring has lost since the last page, and a log that began anew, end there. */
+static void test_gone(void **state)
+{
+    struct retain ring;
+    struct cursors place = {.count = 0};
+    struct event e;
+    static struct history h;
+
+    (void)state;
+    retain_init(&ring, calloc(1, retain_size(RING, BYTES)), RING, BYTES);
+    add(&ring, 1, 5);
+    (void)cursors_put(&place, (struct cursor){.slice = 1, .incarnation = 1, .seq = 1});
+    history_begin(&h);
+    assert_true(history_add(&h, 1, 2, &ring, history_first(1, 2, ring.last, &place), false));
+    assert_false(history_next(&h, &e));
+    for (int i = 0; i < RING; i++) {
+        add(&ring, 1, 6);
+    }
+    assert_true(history_add(&h, 1, 1, &ring, history_first(1, 1, ring.last, &place), false));
+    assert_false(history_next(&h, &e));
+    history_begin(&h);
+    for (uint32_t i = 0; i < CURSORS_MAX; i++) {
+        assert_true(history_add(&h, i + 1, 1, &ring, 1, false));
+    }
+    assert_false(history_add(&h, CURSORS_MAX + 1, 1, &ring, 1, false));
+    free(ring.entries);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_pages), cmocka_unit_test(test_gone)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
