@@ -107,7 +107,7 @@ int app_set_public(struct command *command, const char *name, Fly__V1__AppPublic
     struct app_view view = {0};
     int code = app_get(command, "", name, &view);
 
-    if (code == EXIT_DONE && !app_exists(view.app)) {
+    if (code == EXIT_DONE && !app_has_release(view.app)) {
         code = app_fail_without_record(command, name);
     } else if (code == EXIT_DONE && !view.app->public_ports) {
         code = app_audience_require(command, "--public");
@@ -118,7 +118,7 @@ int app_set_public(struct command *command, const char *name, Fly__V1__AppPublic
         request.change = FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC;
         request.any_revision = true;
         request.public_ports = wanted;
-        code = app_change(command, &request, &reply);
+        code = app_send_change(command, &request, &reply);
     }
     if (code == EXIT_DONE) {
         put_result(command, view.status, ((const Fly__V1__ChangeAppReply *)reply.message)->app);

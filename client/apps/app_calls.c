@@ -28,7 +28,7 @@ void app_view_fini(struct app_view *view)
     *view = (struct app_view){0};
 }
 
-bool app_exists(const Fly__V1__App *app)
+bool app_has_release(const Fly__V1__App *app)
 {
     return app->current != NULL || app->rollout != NULL;
 }
@@ -164,7 +164,8 @@ static int wait_for_rollout(struct command *command, const Fly__V1__ChangeAppReq
     return code;
 }
 
-int app_change(struct command *command, Fly__V1__ChangeAppRequest *request, struct rpc_reply *reply)
+int app_send_change(struct command *command, Fly__V1__ChangeAppRequest *request,
+                    struct rpc_reply *reply)
 {
     struct failure failure = {0};
     int code = EXIT_DONE;

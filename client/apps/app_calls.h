@@ -21,7 +21,7 @@ struct app_view {
 
 void app_view_fini(struct app_view *view);
 /* Whether the app has a live release or a rollout. */
-bool app_exists(const Fly__V1__App *app);
+bool app_has_release(const Fly__V1__App *app);
 
 /* An unknown name succeeds, with an app that does not exist. The caller finishes `failure`. */
 enum fly_status app_try_get(struct command *command, const char *owner, const char *name,
@@ -38,8 +38,8 @@ enum fly_status app_try_call(struct command *command, const struct rpc_method *m
 enum fly_status app_try_change(struct command *command, Fly__V1__ChangeAppRequest *request,
                                struct rpc_reply *reply, struct failure *failure);
 /* The same, but shows a failure. With `any_revision`, it waits for a rollout that is in the way. */
-int app_change(struct command *command, Fly__V1__ChangeAppRequest *request,
-               struct rpc_reply *reply);
+int app_send_change(struct command *command, Fly__V1__ChangeAppRequest *request,
+                    struct rpc_reply *reply);
 
 /* Whether a change met a rollout or another revision: read the app again and reapply the change. */
 bool app_is_busy(const struct failure *failure);

@@ -76,7 +76,7 @@ int app_events_read(struct command *command, struct app_events *events)
         command->word_count > 0 ? app_word(command, &events->view) : read_all(command, events);
     const Fly__V1__App *app = events->view.app;
 
-    if (app != NULL && (app_exists(app) || !is_name_of_vm(command, app->name))) {
+    if (app != NULL && (app_has_release(app) || !is_name_of_vm(command, app->name))) {
         events->name = app->name;
         add(events, app);
     }

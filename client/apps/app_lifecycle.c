@@ -67,7 +67,7 @@ static bool start_has_ended(void *user, const Fly__V1__AppStatus *whole)
     const Fly__V1__AppStatus *status = &own;
     const int64_t now_ms = fly_clock_boot_ms();
 
-    if (is_stopped(status->app, watch->service) || !app_exists(status->app)) {
+    if (is_stopped(status->app, watch->service) || !app_has_release(status->app)) {
         return true;
     }
     if (status->healthy < status->desired) {
@@ -102,7 +102,7 @@ static int judge_wait(const struct command *command, const Fly__V1__AppStatus *s
 {
     char health[RPC_TEXT_SIZE];
 
-    if (!app_exists(status->app) || is_stopped(status->app, service) == runs) {
+    if (!app_has_release(status->app) || is_stopped(status->app, service) == runs) {
         command_say(command, "another command changed the app meanwhile");
         return EXIT_ERROR;
     }
@@ -175,7 +175,7 @@ int app_set_running(struct command *command, const Fly__V1__App *app, const char
                      : runs   ? FLY__V1__APP_CHANGE__APP_CHANGE_START
                               : FLY__V1__APP_CHANGE__APP_CHANGE_STOP;
     request.any_revision = true;
-    int code = app_change(command, &request, &reply);
+    int code = app_send_change(command, &request, &reply);
     if (code == EXIT_DONE) {
         command_did(command, "the app %s was asked to %s", app->name,
                     restarts ? "restart"
@@ -245,7 +245,7 @@ void app_say_replaced(struct command *command, const Fly__V1__Vm *vm)
 
     if (app_groups_release(vm) != 0 &&
         app_try_get(command, vm->subject, vm->name, &view, &failure) == FLY_OK &&
-        app_exists(view.app) && !view.app->unmanaged && view.status->desired > 0) {
+        app_has_release(view.app) && !view.app->unmanaged && view.status->desired > 0) {
         command_say(command, "this VM was a replica of the app %s, so the cluster replaces it",
                     vm->name);
         command_say(command,

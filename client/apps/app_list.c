@@ -104,7 +104,7 @@ static enum fly_status group_vms(struct command *command, const char *name, stru
 /* The replicas of a destroyed app are listed as VMs until they have stopped. */
 static bool was_destroyed(const Fly__V1__App *app)
 {
-    return !app_exists(app) && app->revision > 0 && !app->unmanaged;
+    return !app_has_release(app) && app->revision > 0 && !app->unmanaged;
 }
 
 static void add_unlisted(struct command *command, struct app_list *list,
@@ -115,7 +115,7 @@ static void add_unlisted(struct command *command, struct app_list *list,
     const bool answered =
         app_try_get(command, group->app->owner, group->app->name, &view, &failure) == FLY_OK;
 
-    if (answered && app_exists(view.app)) {
+    if (answered && app_has_release(view.app)) {
         add_view(list, &view);
     } else if (!answered || !was_destroyed(view.app)) {
         add(list, group);
@@ -163,7 +163,7 @@ enum fly_status app_list_named(struct command *command, const char *name, struct
     struct app_view view = {0};
     enum fly_status status = app_try_get(command, "", name, &view, failure);
 
-    if (status == FLY_OK && app_exists(view.app)) {
+    if (status == FLY_OK && app_has_release(view.app)) {
         add_view(list, &view);
     } else if (status == FLY_OK ? !was_destroyed(view.app) : app_needs_upgrade(command, failure)) {
         failure_fini(failure);

@@ -18,7 +18,7 @@ int app_word(struct command *command, struct app_view *view)
         return EXIT_DONE;
     }
     const enum fly_status status = app_try_get(command, "", name, view, &failure);
-    if (status == FLY_OK && !app_exists(view->app) && view->app->revision == 0) {
+    if (status == FLY_OK && !app_has_release(view->app) && view->app->revision == 0) {
         app_view_fini(view);
     } else if (status != FLY_OK && status != FLY_PERMISSION_DENIED &&
                status != FLY_INVALID_ARGUMENT && !app_needs_upgrade(command, &failure)) {

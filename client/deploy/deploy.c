@@ -294,7 +294,7 @@ static void identify(struct deploy *d)
         const struct program *program = t->processes[i].program;
         open.workload = program->workload;
         image_volumes_drop(&open.workload, volumes); /* they depend on the count */
-        open.variables = variables_open(&program->variables);
+        open.variables = variables_without_secrets(&program->variables);
         const struct fly_bytes bytes = program_bytes(&open);
         deploy_release_mix(&t->of, bytes.data, bytes.size);
         mix_text(&t->of, t->processes[i].name);

@@ -265,7 +265,7 @@ int deploy_packages(struct deploy_plan *plan, struct command *command, bool *ins
      */
     p = (struct packages){.plan = plan,
                           .command = command,
-                          .variables = variables_open(&plan->input.program.variables)};
+                          .variables = variables_without_secrets(&plan->input.program.variables)};
     if (!plan->isolated) {
         registry_add(&p.variables, &plan->app);
     }

@@ -155,7 +155,7 @@ static bool may_leave_region(const struct deploy_target *t)
 
     for (size_t i = 0; i < t->process_count; i++) {
         const struct variables *v = &t->processes[i].program->variables;
-        has_secrets = has_secrets || variables_open(v).count < v->count;
+        has_secrets = has_secrets || variables_without_secrets(v).count < v->count;
     }
     return t->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE && has_secrets;
 }

@@ -172,7 +172,7 @@ int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
     }
     const struct token_claims claims = deploy_claims(t->command);
     (void)fly_copy_string(t->owner, sizeof t->owner, app != NULL ? app->owner : claims.subject);
-    const bool permitted = app == NULL || t->view.got->may_change || !app_exists(app);
+    const bool permitted = app == NULL || t->view.got->may_change || !app_has_release(app);
     t->live = permitted && app != NULL && app->current != NULL && app->current->n_processes > 0
                   ? app->current
                   : NULL;
@@ -181,7 +181,7 @@ int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
         code = deploy_releases_find(&t->releases, t->command, t->owner, t->name, app);
     }
     t->namesake[0] = '\0';
-    if (code == EXIT_DONE && app != NULL && !app_exists(app)) {
+    if (code == EXIT_DONE && app != NULL && !app_has_release(app)) {
         code = find_namesake(t);
     }
     t->ignored = persistent_hold(shape_summary_empty());
@@ -206,7 +206,7 @@ int deploy_target_read_previous(struct deploy_target *t)
 bool deploy_target_name_taken(const struct deploy_target *t, char why[static RPC_TEXT_SIZE])
 {
     why[0] = '\0';
-    if (t->view.app != NULL && app_exists(t->view.app) && !t->view.got->may_change) {
+    if (t->view.app != NULL && app_has_release(t->view.app) && !t->view.got->may_change) {
         (void)snprintf(why, RPC_TEXT_SIZE, "the name %s belongs to an app of the user %s", t->name,
                        t->owner);
     } else if (t->view.app != NULL && t->view.got->name_taken[0] != '\0') {

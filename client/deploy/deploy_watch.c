@@ -391,7 +391,7 @@ static int finish(struct watch *w, uint64_t id, bool interrupted)
     if (event == NULL && !was_superseded(w->view.app, id) && goes_on(w, w->view.app)) {
         return deploy_report_extended(w->t, w->view.app->rollout);
     }
-    if (event == NULL && !app_exists(w->view.app)) {
+    if (event == NULL && !app_has_release(w->view.app)) {
         return command_fail_text(t->command, "the app was destroyed during the rollout");
     }
     if (event == NULL) {

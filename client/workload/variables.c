@@ -252,7 +252,7 @@ void variables_copy(struct variables *to, const struct variables *from)
     }
 }
 
-struct variables variables_open(const struct variables *v)
+struct variables variables_without_secrets(const struct variables *v)
 {
     struct variables out = *v;
 

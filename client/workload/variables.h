@@ -38,7 +38,7 @@ void variables_take_over(struct variables *v, const Fly__V1__Variable *one);
 /* False: there was none of the name. */
 bool variables_drop(struct variables *v, const char *name);
 /* Those that are no secrets, borrowed. */
-struct variables variables_open(const struct variables *v);
+struct variables variables_without_secrets(const struct variables *v);
 /* Sets a copy of `one` in place of any variable of its name. Borrows its texts. */
 void variables_replace(struct variables *v, const Fly__V1__Variable *one);
 /* Whether the command line gave it, with --env, --env-file or --secret. */

@@ -235,13 +235,13 @@ static int await_app(struct group_view *view)
     struct app_view app = {0};
     int code = app_get(view->command, g->owner, g->app, &app);
 
-    if (code == EXIT_DONE && app_exists(app.app) && !app.app->stopped) {
+    if (code == EXIT_DONE && app_has_release(app.app) && !app.app->stopped) {
         const struct app_wait wait = {
             .done = serves, .user = view, .timeout_ms = app_start_limit_ms(app.app)};
         code = app_wait(view->command, g->owner, g->app, &wait, &app);
     }
-    if (code == EXIT_DONE && app_exists(app.app) && app.status->healthy < app.status->desired &&
-        has_stranded_process(app.status)) {
+    if (code == EXIT_DONE && app_has_release(app.app) &&
+        app.status->healthy < app.status->desired && has_stranded_process(app.status)) {
         command_say(view->command,
                     "%.63s does not run completely yet: %.240s; `flyrpc doctor` names "
                     "the next step",

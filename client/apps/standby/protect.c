@@ -49,7 +49,7 @@ static int change(struct command *command, const Fly__V1__App *app,
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT;
     request.any_revision = true;
     request.protection = (Fly__V1__AppProtection *)(uintptr_t)protection;
-    const int code = app_change(command, &request, &reply);
+    const int code = app_send_change(command, &request, &reply);
     rpc_reply_fini(&reply);
     return code;
 }
@@ -267,7 +267,7 @@ COMMAND_MAIN(command_protect)
         command_usage("--off contradicts the other options");
     }
     int code = app_get(&command, "", name, &view);
-    if (code == EXIT_DONE && !app_exists(view.app)) {
+    if (code == EXIT_DONE && !app_has_release(view.app)) {
         code = app_fail_without_record(&command, name);
     } else if (code == EXIT_DONE && cluster_version_below(&command, SOFTWARE_PROTECTION)) {
         code =
@@ -288,8 +288,8 @@ int protect_after_deploy(struct command *command, const char *owner, const char 
 
     command->json = false; /* the deploy has printed its result */
     int code = app_get(command, owner, name, &view);
-    const bool begins =
-        code == EXIT_DONE && app_exists(view.app) && wanted != NULL && view.app->protection == NULL;
+    const bool begins = code == EXIT_DONE && app_has_release(view.app) && wanted != NULL &&
+                        view.app->protection == NULL;
     if (begins && cluster_version_below(command, SOFTWARE_PROTECTION)) {
         code = fail_for_now(command,
                             "the app is deployed, but protection requires 0.14.0 on every node",

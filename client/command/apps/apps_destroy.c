@@ -16,7 +16,7 @@ enum { KEY_PURGE = 0x200, KEY_YES };
 
 static bool replicas_are_gone(void *user, const Fly__V1__AppStatus *status)
 {
-    if (app_exists(status->app) || status->settled) {
+    if (app_has_release(status->app) || status->settled) {
         return true; /* an app that exists was deployed again meanwhile */
     }
     app_say_stopping(user, status);
@@ -64,7 +64,7 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
     request.any_revision = true;
     request.purge = deletion->purge;
-    int code = app_change(command, &request, &reply);
+    int code = app_send_change(command, &request, &reply);
     if (code == EXIT_DONE) {
         const Fly__V1__App *destroyed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
         command_did(command, "the app %s is destroyed", status->app->name);
@@ -145,7 +145,7 @@ int apps_destroy_main(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     const char *name = command_plain(command.words[0]);
     int code = app_get(&command, "", name, &view);
-    if (code == EXIT_DONE && app_exists(view.app)) {
+    if (code == EXIT_DONE && app_has_release(view.app)) {
         code = destroy_record(&command, view.status, &deletion, &summary);
     } else if (code == EXIT_DONE) {
         code = view.app->revision == 0 ? destroy_releases(&command, name, &deletion)

@@ -53,7 +53,7 @@ static int change(struct command *command, const Fly__V1__App *app, char **users
     request.add = request.remove = users;
     request.n_add = adds ? count : 0;
     request.n_remove = adds ? 0 : count;
-    const int code = app_change(command, &request, &reply);
+    const int code = app_send_change(command, &request, &reply);
     if (code == EXIT_DONE) {
         command_did(command, "the collaborators of %s were changed", app->name);
         const Fly__V1__App *changed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
@@ -87,7 +87,7 @@ static int run(const struct command_spec *spec, int argc, char **argv, bool adds
         users[count++] = (char *)(uintptr_t)user;
     }
     int code = app_get(&command, "", name, &view);
-    if (code == EXIT_DONE && !app_exists(view.app)) {
+    if (code == EXIT_DONE && !app_has_release(view.app)) {
         code = app_fail_without_record(&command, name);
     } else if (code == EXIT_DONE && count > 0) {
         code = change(&command, view.app, users, count, adds);

@@ -33,7 +33,8 @@ static int get_app(const char *name)
 {
     const int code = app_get(&command, "", name, &view);
 
-    return code == EXIT_DONE && !app_exists(view.app) ? app_fail_missing(&command, name) : code;
+    return code == EXIT_DONE && !app_has_release(view.app) ? app_fail_missing(&command, name)
+                                                           : code;
 }
 
 /* NULL stops following. */
@@ -47,7 +48,7 @@ static int set_follow(Fly__V1__AppFollow *follow)
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW;
     request.any_revision = true;
     request.follow = follow;
-    const int code = app_change(&command, &request, &reply);
+    const int code = app_send_change(&command, &request, &reply);
     rpc_reply_fini(&reply);
     return code;
 }

@@ -216,7 +216,7 @@ static int abandon(void)
         request.change = FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE;
         request.revision = view.app->revision;
         request.restore_stops = true;
-        code = app_change(&command, &request, &reply);
+        code = app_send_change(&command, &request, &reply);
         result = code == EXIT_DONE ? shape_backup_abandoned(view.app) : NULL;
     }
     rpc_reply_fini(&reply);

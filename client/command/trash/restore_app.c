@@ -187,7 +187,7 @@ static int deploy_once(struct revival *r)
     if (deploy_target_name_taken(t, why)) {
         return deploy_refuse(t->command, FLY_FAILED_PRECONDITION, NO_REASON, "%s", why);
     }
-    if (app_exists(t->view.app)) {
+    if (app_has_release(t->view.app)) {
         return deploy_refuse(
             t->command, FLY_FAILED_PRECONDITION, NO_REASON,
             "an app %s exists again: destroy it first, which puts it into the trash", t->name);
@@ -207,7 +207,7 @@ static int change_record(const struct revival *r, Fly__V1__ChangeAppRequest requ
     request.name = r->entry->name;
     request.owner = r->entry->subject;
     request.any_revision = true;
-    const int code = app_change(r->target.command, &request, &reply);
+    const int code = app_send_change(r->target.command, &request, &reply);
     rpc_reply_fini(&reply);
     return code;
 }

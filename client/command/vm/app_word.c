@@ -46,7 +46,7 @@ bool app_word_read(struct command *command, struct app_view *view)
     failure_fini(&failure);
     const bool found =
         status == FLY_OK &&
-        (app_exists(view->app) || (view->app->revision != 0 && !vm_has_name(command, name)));
+        (app_has_release(view->app) || (view->app->revision != 0 && !vm_has_name(command, name)));
     if (found) {
         session_limit(&command->session, 0, 0); /* these commands may run for a long time */
     } else {

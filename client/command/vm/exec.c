@@ -336,7 +336,7 @@ static int choose_replica(struct talk *t, const struct app_view *view)
 {
     const char *name = view->app->name;
 
-    if (!app_exists(view->app)) {
+    if (!app_has_release(view->app)) {
         return app_fail_missing(&t->command, name);
     }
     if (!view->got->may_change) {

@@ -65,7 +65,7 @@ static void offer_retained(struct search *search, const Fly__V1__RetainedLogsRep
     for (size_t i = 0; i < list->n_logs; i++) {
         const Fly__V1__RetainedLog *log = list->logs[i];
         /* an earlier app of this name had the same release numbers */
-        const bool earlier_app = app_exists(app) && log->release_ms <= app->destroyed_ms;
+        const bool earlier_app = app_has_release(app) && log->release_ms <= app->destroyed_ms;
         fly_time_format(log->ended_ms, ended);
         const bool recent =
             log->ended_ms == 0 || strncmp(ended, search->since, strlen(search->since)) >= 0;
@@ -185,8 +185,8 @@ static bool may_get_replicas(const Fly__V1__App *app, uint32_t release)
 {
     const Fly__V1__AppRelease *next = app->rollout != NULL ? app->rollout->release : NULL;
 
-    return app_exists(app) && (release == 0 || (next != NULL && next->number == release) ||
-                               (app->current != NULL && app->current->number == release));
+    return app_has_release(app) && (release == 0 || (next != NULL && next->number == release) ||
+                                    (app->current != NULL && app->current->number == release));
 }
 
 /* False: no answer. Only a refusal ends the command, because the edge may be restarting. */
@@ -268,7 +268,7 @@ static int fail_empty(struct command *command, const Fly__V1__App *app, uint32_t
                               .reason = FLY__V1__REASON__REASON_NOT_FOUND,
                               .hint = "hosts keep the log of a destroyed replica for up to 24 h"};
 
-    if (!app_exists(app)) {
+    if (!app_has_release(app)) {
         return app_fail_missing(command, app->name);
     }
     if (release == 0) {

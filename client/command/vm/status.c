@@ -126,11 +126,11 @@ static bool change_app(struct command *command, Fly__V1__VmWant want, bool waits
     const char *service = app_service_take(command, NULL);
 
     *code = app_word(command, &view);
-    if (*code == EXIT_DONE && service != NULL && (view.app == NULL || !app_exists(view.app))) {
+    if (*code == EXIT_DONE && service != NULL && (view.app == NULL || !app_has_release(view.app))) {
         *code = app_fail_missing(command, command->words[0]);
     }
     bool done = *code != EXIT_DONE;
-    if (!done && view.app != NULL && app_exists(view.app)) {
+    if (!done && view.app != NULL && app_has_release(view.app)) {
         const bool restarts = want == FLY__V1__VM_WANT__VM_WANT_RESTART && !view.app->stopped &&
                               service == NULL && !app_service_is_project(view.app->current);
         *code = restarts ? app_choose_restarts(command, &view)

@@ -90,7 +90,7 @@ void app_set_place(const struct app_file *file, const json_t *table, const char 
     }
 }
 
-enum fly_status app_refuse(const struct app_file *file, unsigned line, const char *format, ...)
+enum fly_status app_file_refuse(const struct app_file *file, unsigned line, const char *format, ...)
 {
     char text[FLY_ERROR_TEXT_SIZE];
     va_list arguments;
@@ -123,11 +123,12 @@ enum fly_status app_set_release(const struct app_file *file, unsigned line, cons
         return FLY_OK;
     }
     if (strlen(command) >= sizeof app->release) {
-        return app_refuse(file, line, "the release command exceeds %zu bytes: put it into a script",
-                          sizeof app->release - 1);
+        return app_file_refuse(file, line,
+                               "the release command exceeds %zu bytes: put it into a script",
+                               sizeof app->release - 1);
     }
     if (app->release[0] != '\0' && strcmp(app->release, command) != 0) {
-        return app_refuse(
+        return app_file_refuse(
             file, line,
             "the app already has the release command '%.60s': remove one, or join them with &&",
             app->release);

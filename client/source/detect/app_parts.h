@@ -19,7 +19,7 @@ __attribute__((format(printf, 3, 4))) void app_note(const struct app_file *file,
                                                     const char *format, ...);
 /* INVALID_ARGUMENT with the same. */
 __attribute__((format(printf, 3, 4))) enum fly_status
-app_refuse(const struct app_file *file, unsigned line, const char *format, ...);
+app_file_refuse(const struct app_file *file, unsigned line, const char *format, ...);
 
 /* Records where the key is written (app->places), if the file has it. */
 void app_set_place(const struct app_file *file, const json_t *table, const char *key,

@@ -20,7 +20,7 @@ static enum fly_status read_toml(struct app_file *file, const char *folder, cons
     if (status == FLY_OK && toml_read(&file->toml, text, &why) != FLY_OK) {
         status = fly_error_set(file->error, FLY_INVALID_ARGUMENT, "%s:%s", name, why.text);
     } else if (status == FLY_OK && file->toml.nul_line != 0) {
-        status = app_refuse(file, file->toml.nul_line, "a setting cannot contain \\u0000");
+        status = app_file_refuse(file, file->toml.nul_line, "a setting cannot contain \\u0000");
         toml_fini(&file->toml);
     }
     free(text);

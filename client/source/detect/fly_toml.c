@@ -105,14 +105,15 @@ static enum fly_status take_entry(const struct app_file *file, unsigned line, co
     const int size = snprintf(times, sizeof times, "%.*s", (int)(command - text), text);
     command += strspn(command, " \t\n");
     if (!app_cron_name_ok(name)) {
-        return app_refuse(file, line, "an entry name must be at most 32 letters, digits and _");
+        return app_file_refuse(file, line,
+                               "an entry name must be at most 32 letters, digits and _");
     }
     if (size >= APP_QUEUE_SIZE || !cron_parse(cron_expand(times), &cron) || *command == '\0' ||
         strlen(command) >= APP_TEXT_SIZE) {
-        return app_refuse(file, line,
-                          "%s must be a schedule and a command, such as \"0 3 * * * node "
-                          "clean.js\" or \"@daily node clean.js\"",
-                          name);
+        return app_file_refuse(file, line,
+                               "%s must be a schedule and a command, such as \"0 3 * * * node "
+                               "clean.js\" or \"@daily node clean.js\"",
+                               name);
     }
     FLY_CHECK(json_object_set_new(file->app->cron, name,
                                   json_sprintf("%s\n%s", cron_expand(times), command)) == 0);
@@ -147,7 +148,7 @@ static enum fly_status take_stop(const struct app_file *file, const char *key, c
     app_set_place(file, file->toml.root, key, option);
     return line == 0 || (app_take_text(file->toml.root, key, out, max) && out[0] != '\0')
                ? FLY_OK
-               : app_refuse(
+               : app_file_refuse(
                      file, line,
                      "%s is invalid: write kill_timeout = \"30s\" or kill_signal = \"SIGINT\"",
                      key);
@@ -162,7 +163,7 @@ static enum fly_status take_protect(const struct app_file *file)
     file->app->protects = json_is_true(value);
     file->app->declines_protection = json_is_false(value);
     json_decref(value);
-    return is_valid ? FLY_OK : app_refuse(file, line, "protect must be true or false");
+    return is_valid ? FLY_OK : app_file_refuse(file, line, "protect must be true or false");
 }
 
 enum fly_status fly_toml_read(struct app_file *file)

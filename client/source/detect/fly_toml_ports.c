@@ -18,7 +18,7 @@ static enum fly_status add(const struct app_file *file, unsigned line, const cha
 
     return published_add(&file->app->published, text, &error) == FLY_OK
                ? FLY_OK
-               : app_refuse(file, line, "%s", error.text);
+               : app_file_refuse(file, line, "%s", error.text);
 }
 
 static enum fly_status take_switch(const struct app_file *file, json_t *table, const char *key,
@@ -30,7 +30,7 @@ static enum fly_status take_switch(const struct app_file *file, json_t *table, c
 
     *out = *out || json_is_true(value);
     json_decref(value);
-    return valid ? FLY_OK : app_refuse(file, line, "%s must be true or false", key);
+    return valid ? FLY_OK : app_file_refuse(file, line, "%s must be true or false", key);
 }
 
 static enum fly_status take_http_options(const struct app_file *file, json_t *table)
@@ -166,7 +166,7 @@ static enum fly_status take_public(const struct app_file *file, json_t *root)
             wanted ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON : FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
     }
     return status == FLY_OK && wanted && file->app->unpublished
-               ? app_refuse(file, line, "a private app cannot be public")
+               ? app_file_refuse(file, line, "a private app cannot be public")
                : status;
 }
 
@@ -178,13 +178,13 @@ enum fly_status fly_toml_take_publishing(const struct app_file *file)
     static const char usage[] = "publish must be a list such as [\"1883:1883\", \"53:53/udp\"]";
     enum fly_status status = list == NULL || json_is_array(list)
                                  ? take_switch(file, root, "private", &file->app->unpublished)
-                                 : app_refuse(file, line, usage);
+                                 : app_file_refuse(file, line, usage);
     char number[32];
 
     status = status == FLY_OK ? take_switch(file, root, "http2", &file->app->http2) : status;
     status = status == FLY_OK ? take_public(file, root) : status;
     if (status == FLY_OK && file->app->unpublished && json_array_size(list) > 0) {
-        status = app_refuse(file, line, "a private app cannot publish ports");
+        status = app_file_refuse(file, line, "a private app cannot publish ports");
     }
     for (size_t i = 0; status == FLY_OK && file->app->wanted == NULL && i < json_array_size(list);
          i++) {
@@ -192,7 +192,7 @@ enum fly_status fly_toml_take_publishing(const struct app_file *file)
         (void)snprintf(number, sizeof number, "%lld", (long long)json_integer_value(entry));
         status = json_is_string(entry)    ? add(file, line, json_string_value(entry))
                  : json_is_integer(entry) ? add(file, line, number)
-                                          : app_refuse(file, line, usage);
+                                          : app_file_refuse(file, line, usage);
     }
     json_decref(list);
     return status;

@@ -13,9 +13,9 @@ static enum fly_status take(const struct app_file *file, json_t *table, bool all
     const unsigned line = toml_line(&file->toml, table, key);
     json_t *value = app_take(table, key);
     const enum fly_status status =
-        !allowed ? app_refuse(file, line, "%s belongs in the table [deploy]", key)
+        !allowed ? app_file_refuse(file, line, "%s belongs in the table [deploy]", key)
         : !json_is_string(value)
-            ? app_refuse(file, line, "%s must be a string, such as \"./migrate up\"", key)
+            ? app_file_refuse(file, line, "%s must be a string, such as \"./migrate up\"", key)
             : app_set_release(file, line, json_string_value(value));
     json_decref(value);
     return status;

@@ -21,8 +21,8 @@ static enum fly_status take_auto_stop(const struct app_file *file, json_t *servi
 
     json_decref(value);
     if (!valid) {
-        return app_refuse(file, line,
-                          "auto_stop_machines must be \"stop\", \"suspend\" or \"off\"");
+        return app_file_refuse(file, line,
+                               "auto_stop_machines must be \"stop\", \"suspend\" or \"off\"");
     }
     if (!stops) {
         return FLY_OK;
@@ -67,10 +67,10 @@ enum fly_status fly_toml_take_sleep(const struct app_file *file)
     }
     if (!app_take_text(table, "sleep", text, sizeof text) ||
         !sleep_time_parse(text, &file->app->sleep_ms)) {
-        return app_refuse(file, line, "sleep must be a time in quotes: " SLEEP_TIME_RULE);
+        return app_file_refuse(file, line, "sleep must be a time in quotes: " SLEEP_TIME_RULE);
     }
     if (file->app->sleep_ms != 0 && file->app->worker) {
-        return app_refuse(file, line, "sleep needs a service: nothing would wake a worker");
+        return app_file_refuse(file, line, "sleep needs a service: nothing would wake a worker");
     }
     return FLY_OK;
 }

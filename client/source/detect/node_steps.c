@@ -225,9 +225,9 @@ enum fly_status node_find_steps(struct app *app, const char *folder, const json_
         return FLY_OK;
     }
     if (!workspaces && detect_contains(folder, "package.json", "\"workspace:")) {
-        return app_refuse(&file, 0,
-                          "the app depends on other packages of its workspace: deploy the "
-                          "workspace's root directory, with a Procfile that starts the app");
+        return app_file_refuse(&file, 0,
+                               "the app depends on other packages of its workspace: deploy the "
+                               "workspace's root directory, with a Procfile that starts the app");
     }
     if (find_manager(&m, &file, folder, package) != FLY_OK) {
         return FLY_INVALID_ARGUMENT;

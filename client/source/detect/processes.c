@@ -32,17 +32,18 @@ enum fly_status app_add_process(const struct app_file *file, unsigned line, cons
     char setting[APP_WORD_SIZE];
 
     if (!app_process_name(declared, name)) {
-        return app_refuse(file, line,
-                          "invalid process name '%.64s': use up to 32 letters, digits, - and _, "
-                          "other than " APP_RELEASE_PROCESS,
-                          declared);
+        return app_file_refuse(
+            file, line,
+            "invalid process name '%.64s': use up to 32 letters, digits, - and _, "
+            "other than " APP_RELEASE_PROCESS,
+            declared);
     }
     *process = json_object_get(processes, name);
     if (*process != NULL) {
         return FLY_OK;
     }
     if (json_object_size(processes) == APP_PROCESSES_MAX - 1) {
-        return app_refuse(file, line, "an app is limited to %d processes", APP_PROCESSES_MAX);
+        return app_file_refuse(file, line, "an app is limited to %d processes", APP_PROCESSES_MAX);
     }
     *process = json_object();
     (void)snprintf(setting, sizeof setting, "process %s", name);
@@ -116,7 +117,8 @@ static enum fly_status take_text(const struct app_file *file, json_t *table, con
     }
     json_decref(value);
     return valid ? FLY_OK
-                 : app_refuse(file, line, "%s must be a string of at most %zu bytes", key, max - 1);
+                 : app_file_refuse(file, line, "%s must be a string of at most %zu bytes", key,
+                                   max - 1);
 }
 
 static enum fly_status take_size(const struct app_file *file, json_t *table, json_t *process,
@@ -135,13 +137,14 @@ static enum fly_status take_size(const struct app_file *file, json_t *table, jso
         (void)json_object_del(table, "count");
     }
     if (count_line != 0 && count == 0 && !zero) {
-        return app_refuse(file, count_line, "count must be %d to %d", is_main, COUNT_MAX);
+        return app_file_refuse(file, count_line, "count must be %d to %d", is_main, COUNT_MAX);
     }
     if (cpus_line != 0 && millicores == 0) {
-        return app_refuse(file, cpus_line, "cpus must be 0.01 to %d", CORES_MAX);
+        return app_file_refuse(file, cpus_line, "cpus must be 0.01 to %d", CORES_MAX);
     }
     if (memory_line != 0 && memory == 0) {
-        return app_refuse(file, memory_line, "memory must be a size such as \"512mb\" or \"2gb\"");
+        return app_file_refuse(file, memory_line,
+                               "memory must be a size such as \"512mb\" or \"2gb\"");
     }
     json_t *size = json_pack(
         "{s:o*,s:i,s:o*,s:I}", "count", count_line != 0 ? json_integer(count) : NULL, "cores",
@@ -161,8 +164,9 @@ static enum fly_status read_entry(const struct app_file *file, unsigned line, js
         return FLY_OK;
     }
     if (!json_is_object(entry)) {
-        return app_refuse(file, line, "a process must be a command of at most %d bytes, or a table",
-                          APP_TEXT_SIZE - 1);
+        return app_file_refuse(file, line,
+                               "a process must be a command of at most %d bytes, or a table",
+                               APP_TEXT_SIZE - 1);
     }
     enum fly_status status = take_text(file, entry, "command", APP_TEXT_SIZE, process);
     status = status == FLY_OK ? take_text(file, entry, "image", APP_WORD_SIZE, process) : status;
@@ -210,7 +214,7 @@ static enum fly_status take_other(const struct app_file *file, unsigned line, co
         return status;
     }
     return json_object_size(file->app->processes) == count
-               ? app_refuse(file, line, "the process %s is declared twice", name)
+               ? app_file_refuse(file, line, "the process %s is declared twice", name)
                : read_entry(file, line, entry, process, false);
 }
 

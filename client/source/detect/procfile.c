@@ -35,7 +35,7 @@ static enum fly_status add_process(const struct app_file *file, unsigned number,
         app_note(file, number, "%s is ignored: the process already has the command '%.60s'", name,
                  earlier);
     } else if (json_object_set_new(process, "command", json_string(command)) != 0) {
-        return app_refuse(file, number, "the command of %s is not UTF-8 text", name);
+        return app_file_refuse(file, number, "the command of %s is not UTF-8 text", name);
     }
     return FLY_OK;
 }
@@ -48,8 +48,9 @@ static enum fly_status take_process(struct procfile *p, unsigned number, const c
     enum fly_status status = FLY_OK;
 
     if (command[strspn(command, " \t")] == '\0' || strlen(command) >= sizeof app->start) {
-        return app_refuse(p->file, number, "%s has no command, or the command exceeds %zu bytes",
-                          name, sizeof app->start - 1);
+        return app_file_refuse(p->file, number,
+                               "%s has no command, or the command exceeds %zu bytes", name,
+                               sizeof app->start - 1);
     }
     if (p->chosen[0] != '\0' && !web) {
         return add_process(p->file, number, name, command);
@@ -79,7 +80,8 @@ static enum fly_status read_line(struct procfile *p, char *line, unsigned number
     }
     if (size == 0 || size >= 64 || *command != ':') {
         if (p->starts || strncasecmp(line, "release", 7) == 0) {
-            return app_refuse(file, number, "expected NAME: COMMAND, such as web: node server.js");
+            return app_file_refuse(file, number,
+                                   "expected NAME: COMMAND, such as web: node server.js");
         }
         app_note(file, number, "this line is ignored: expected NAME: COMMAND");
         return FLY_OK;

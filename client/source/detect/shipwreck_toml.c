@@ -16,9 +16,9 @@ static enum fly_status check_tables(const struct app_file *file)
     {
         if (strcmp(name, "app") != 0 && strcmp(name, "config") != 0 &&
             strcmp(name, "env-vars") != 0) {
-            return app_refuse(file, toml_line(&file->toml, file->toml.root, name),
-                              "unknown table [%.64s]: expected [app], [config] or [env-vars]",
-                              name);
+            return app_file_refuse(file, toml_line(&file->toml, file->toml.root, name),
+                                   "unknown table [%.64s]: expected [app], [config] or [env-vars]",
+                                   name);
         }
     }
     return FLY_OK;

@@ -110,7 +110,7 @@ enum fly_status image_read(struct image *image, const char *from, const char *ar
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "is not a registry image");
     }
     image->name = slash != NULL && slash[1] != '\0' ? slash + 1 : from;
-    return layout_read(image, path, &wish, error);
+    return image_layout_read(image, path, &wish, error);
 }
 
 void image_fini(struct image *image)

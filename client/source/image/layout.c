@@ -197,8 +197,8 @@ static bool has(const struct files *files, const char *name)
     return there;
 }
 
-enum fly_status layout_read(struct image *image, const char *path, const struct manifest_wish *wish,
-                            struct fly_error *error)
+enum fly_status image_layout_read(struct image *image, const char *path,
+                                  const struct manifest_wish *wish, struct fly_error *error)
 {
     struct files files;
     enum fly_status status = files_open(&files, path, error);

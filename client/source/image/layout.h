@@ -8,7 +8,7 @@
 #include "client/source/image/manifest.h"
 
 /* As image_read. */
-enum fly_status layout_read(struct image *image, const char *path, const struct manifest_wish *wish,
-                            struct fly_error *error);
+enum fly_status image_layout_read(struct image *image, const char *path,
+                                  const struct manifest_wish *wish, struct fly_error *error);
 
 #endif

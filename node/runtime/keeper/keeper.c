@@ -229,7 +229,7 @@ static void on_running(struct run *run)
     disk_watch(&k->disk);
     memory_watch_begin(&k->memory);
     if (!k->vm.container.host_network) {
-        links_open(&k->links);
+        private_links_open(&k->links);
     }
     k->stats.started_ms = fly_clock_wall_ms();
     k->life.asked = health_is_enabled(&k->health) || (wakes && k->vm.port != 0);

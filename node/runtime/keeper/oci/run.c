@@ -241,7 +241,7 @@ static void on_first_ended(struct child *child, int status)
     struct run *run = FLY_CONTAINER(child, struct run, first);
 
     if (!run->is_refused) {
-        verdict_judge(run, status);
+        keeper_verdict_judge(run, status);
     }
     if (guard_stop(&run->guard)) { /* it kept `told` open */
         loop_close(run->loop, &run->told);

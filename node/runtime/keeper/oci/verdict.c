@@ -45,7 +45,7 @@ static bool explain_refusal(struct run *run, struct told told)
 }
 
 /* What flyinit told is exact; without it, the runtime's process says as much as it can. */
-void verdict_judge(struct run *run, int status)
+void keeper_verdict_judge(struct run *run, int status)
 {
     struct told told = {.kind = TOLD_CODE};
     char size[FLY_TIME_TEXT_SIZE];

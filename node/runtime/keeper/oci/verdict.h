@@ -5,6 +5,6 @@
 #include "node/runtime/keeper/oci/run.h"
 
 /* Sets `end`, `is_refused` and `words`. `status`: of process 1, as waitpid(2) reports it. */
-void verdict_judge(struct run *run, int status);
+void keeper_verdict_judge(struct run *run, int status);
 
 #endif

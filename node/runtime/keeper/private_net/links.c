@@ -156,7 +156,7 @@ static void log_failure(const struct links *links, const char *what)
     output_say(links->output, text);
 }
 
-void links_open(struct links *links)
+void private_links_open(struct links *links)
 {
     links->inbound.started_ms = fly_clock_boot_ms();
     links->raw = inside_socket(links->inside, AF_INET, SOCK_RAW, IPPROTO_RAW);

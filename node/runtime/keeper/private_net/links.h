@@ -41,7 +41,7 @@ struct links {
  * relay may have. */
 void links_init(struct links *links, struct loop *loop, uint32_t files);
 /* The VM has a network, and its program has not begun. */
-void links_open(struct links *links);
+void private_links_open(struct links *links);
 /* The VM has ended. What it had written to its connections still arrives. */
 void links_shut(struct links *links);
 

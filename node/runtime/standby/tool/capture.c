@@ -32,7 +32,7 @@ static size_t open_group(struct group *g)
                 realpath("../../..", state_dir) != NULL && realpath(".", directory) != NULL,
             "find the volume's group");
     (void)close(marker);
-    group_open(g, state_dir, name, false);
+    tool_group_open(g, state_dir, name, false);
     for (size_t i = 0; g->copy->role == ROLE_PRIMARY && i < g->copy->n_volumes; i++) {
         if (strcmp(group_path(g, i, PLACE_LIVE, "", path), directory) == 0) {
             return i;

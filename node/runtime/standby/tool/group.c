@@ -120,7 +120,7 @@ static void sync_directory(const char *path)
 
 /* --- the directory --- */
 
-void group_open(struct group *g, const char *state_dir, const char *name, bool create)
+void tool_group_open(struct group *g, const char *state_dir, const char *name, bool create)
 {
     struct stat here;
     struct stat named;

@@ -33,7 +33,7 @@ void require_space(uint64_t bytes);
 void require_minimal_space(void);
 
 /* Enters and locks the directory `name`. */
-void group_open(struct group *g, const char *state_dir, const char *name, bool create);
+void tool_group_open(struct group *g, const char *state_dir, const char *name, bool create);
 void group_store(const struct group *g);
 /* Renames the directory. */
 void group_rename(struct group *g, const char *name);

@@ -368,9 +368,9 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     }
     const Fly__V1__StandbyOrder *order = parse(argv[2]);
-    group_open(&group, argv[1],
-               order->name[0] != '\0' ? order->name : layout_name("", order->copy->id, name),
-               verbs[order->verb].creates);
+    tool_group_open(&group, argv[1],
+                    order->name[0] != '\0' ? order->name : layout_name("", order->copy->id, name),
+                    verbs[order->verb].creates);
     verbs[order->verb].perform(&group, order);
     finish(&answer);
 }
