@@ -11,6 +11,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/admin/admin.h"
+#include "node/admin/feature_state.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/statedir/late_file.h"
@@ -64,7 +65,7 @@ static struct name *find(const struct front_cordons *c, const char *machine)
 
 bool front_cordoned(const struct front *f, const char *machine)
 {
-    return find(f->cordons, machine) != NULL;
+    return find(admin_state(f)->cordons, machine) != NULL;
 }
 
 static void add(struct front_cordons *c, const char *machine)
@@ -121,24 +122,24 @@ void front_cordons_create(struct front *f)
 {
     const struct identity *identity = f->config.identity;
 
-    f->cordons = calloc(1, sizeof *f->cordons);
-    FLY_CHECK(f->cordons != NULL);
+    admin_state(f)->cordons = calloc(1, sizeof *admin_state(f)->cordons);
+    FLY_CHECK(admin_state(f)->cordons != NULL);
     if (identity != NULL && identity->folder.fd > 0) {
-        load(f->cordons, &identity->folder);
-        f->cordons->file = late_file_create(&identity->folder, CORDONS_FILE);
+        load(admin_state(f)->cordons, &identity->folder);
+        admin_state(f)->cordons->file = late_file_create(&identity->folder, CORDONS_FILE);
     }
 }
 
 void front_cordons_destroy(struct front *f)
 {
-    late_file_destroy(f->cordons->file);
-    free(f->cordons->names);
-    free(f->cordons);
+    late_file_destroy(admin_state(f)->cordons->file);
+    free(admin_state(f)->cordons->names);
+    free(admin_state(f)->cordons);
 }
 
 bool front_cordons_idle(const struct front *f)
 {
-    return f->cordons->call == NULL;
+    return admin_state(f)->cordons->call == NULL;
 }
 
 /* --- one change --- */
@@ -203,7 +204,7 @@ static void choose(struct front_cordons *c, const struct slice_state *s, const c
 static void begin(struct front *f, struct rpc_call *call, const char *machine, bool cordon,
                   struct owner_now now)
 {
-    struct front_cordons *c = f->cordons;
+    struct front_cordons *c = admin_state(f)->cordons;
     struct owner *owner = router_owner(f->config.router, f->config.tag);
 
     if (owner == NULL || owner_quarantined(owner) != NULL || c->call != NULL) {
@@ -223,7 +224,7 @@ static void begin(struct front *f, struct rpc_call *call, const char *machine, b
 /* All go into the log together; the last one's answer is that of all. */
 static void propose(struct front *f, struct owner_now now)
 {
-    struct front_cordons *c = f->cordons;
+    struct front_cordons *c = admin_state(f)->cordons;
     const uint64_t quiet = ticket_encode((struct ticket){.kind = TICKET_QUIET});
     const uint64_t last = front_slot_take(&f->directs, c->call);
 
@@ -244,7 +245,7 @@ static void propose(struct front *f, struct owner_now now)
 
 void front_cordons_turn(struct front *f, struct owner_now now)
 {
-    struct front_cordons *c = f->cordons;
+    struct front_cordons *c = admin_state(f)->cordons;
 
     if (c->call == NULL || c->proposed) {
         return;
@@ -262,21 +263,22 @@ void front_cordons_turn(struct front *f, struct owner_now now)
 
 int64_t front_cordons_deadline(const struct front *f)
 {
-    return f->cordons->call != NULL && !f->cordons->proposed ? host_now().boot_ms + SAVE_LOOK_MS
-                                                             : INT64_MAX;
+    return admin_state(f)->cordons->call != NULL && !admin_state(f)->cordons->proposed
+               ? host_now().boot_ms + SAVE_LOOK_MS
+               : INT64_MAX;
 }
 
 void front_cordons_abandon(struct front *f)
 {
-    if (f->cordons->call != NULL && !f->cordons->proposed) {
-        fail(f->cordons, "the node is stopping");
+    if (admin_state(f)->cordons->call != NULL && !admin_state(f)->cordons->proposed) {
+        fail(admin_state(f)->cordons, "the node is stopping");
     }
 }
 
 static void front_cordon_answer(struct front *f, struct rpc_call *call,
                                 const struct owner_answer *answer, struct owner_now now)
 {
-    struct front_cordons *c = f->cordons;
+    struct front_cordons *c = admin_state(f)->cordons;
 
     (void)now;
     FLY_CHECK(call == c->call);

@@ -15,6 +15,7 @@
 #include <strings.h>
 
 #include "fly/v1/edge.rpc.h"
+#include "node/admin/feature_state.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -95,7 +96,7 @@ static uint64_t go_on(const struct front *f, const struct catalog *c, const stru
     struct catalog_machine m;
     uint64_t at = 0;
 
-    if (p->edge != f->machines_nonce) {
+    if (p->edge != admin_state(f)->machines_nonce) {
         return 0; /* another edge's order is another */
     }
     if (p->version == catalog_version(c)) {
@@ -147,7 +148,7 @@ static bool read_page(struct front *f, struct page *page, struct place *from)
             from->slice = tags[i];
             from->after = at;
             from->version = catalog_version(page->catalog);
-            from->edge = f->machines_nonce;
+            from->edge = admin_state(f)->machines_nonce;
             memcpy(from->name, page->machines[page->count - 1].name, sizeof from->name);
             return true;
         }

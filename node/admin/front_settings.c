@@ -5,6 +5,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/admin.h"
+#include "node/admin/feature_state.h"
 #include "node/auth/auth.h"
 #include "node/config/config.h"
 #include "proto/base/check.h"
@@ -82,7 +83,7 @@ bool front_lan_only(const struct front *f)
     const char *open = audience_name(AUDIENCE_EVERYONE);
 
     if (note == NULL) {
-        return f->remembers_lan_only;
+        return admin_state(f)->remembers_lan_only;
     }
     return note->setting_size != strlen(open) ||
            memcmp(note->setting, open, note->setting_size) != 0;
@@ -119,7 +120,7 @@ static const struct folder *state_directory(const struct front *f)
 
 void front_settings_load(struct front *f)
 {
-    f->remembers_lan_only =
+    admin_state(f)->remembers_lan_only =
         state_directory(f) != NULL && folder_has(state_directory(f), LAN_ONLY_FILE);
 }
 
@@ -130,12 +131,12 @@ static void remember_lan_only(struct front *f)
     const bool lan_only = front_lan_only(f);
     struct fly_error error;
 
-    if (directory == NULL || lan_only == f->remembers_lan_only) {
+    if (directory == NULL || lan_only == admin_state(f)->remembers_lan_only) {
         return;
     }
     if ((lan_only ? folder_write(directory, LAN_ONLY_FILE, "", 0, &error)
                   : folder_remove(directory, LAN_ONLY_FILE, &error)) == FLY_OK) {
-        f->remembers_lan_only = lan_only;
+        admin_state(f)->remembers_lan_only = lan_only;
     } else {
         fly_log_warn("audience.not_stored", F_STR("error", error.text));
     }
@@ -186,10 +187,10 @@ void front_settings_turn(struct front *f)
     const struct token_book *book = f->config.gate.book;
     struct catalog_region region;
 
-    if (f->settings_taken == token_book_settings_version(book)) {
+    if (admin_state(f)->settings_taken == token_book_settings_version(book)) {
         return;
     }
-    f->settings_taken = token_book_settings_version(book);
+    admin_state(f)->settings_taken = token_book_settings_version(book);
     remember_lan_only(f);
     for (size_t i = 0; i < token_book_count(book); i++) {
         const struct token_note *note = token_book_at(book, i);
@@ -204,7 +205,7 @@ void front_settings_turn(struct front *f)
 
 uint64_t front_regions_version(const struct front *f)
 {
-    return f->settings_taken;
+    return admin_state(f)->settings_taken;
 }
 
 /* --- Set --- */

@@ -8,6 +8,7 @@
 #include "fly/v1/slice.pb-c.h"
 #include "fly/v1/trash.pb-c.h"
 #include "node/apps/destroyed.h"
+#include "node/apps/parts.h"
 #include "node/apps/progress.h"
 #include "node/apps/release_fetch.h"
 #include "node/runtime/agent/usage.h"
@@ -99,7 +100,7 @@ static void refuse(const struct flight *flight, struct stock *stock, bool transi
 
 static void on_fetched(struct front *f, uint64_t id, const struct fly_error *error)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     struct flight *flight = r != NULL ? find(r, id) : NULL;
 
     if (flight == NULL) {
@@ -261,7 +262,7 @@ void actions_answer(struct reconciler *r, uint64_t ticket, const struct owner_an
 static void on_starts(void *user, uint64_t id, const struct agent_told *told)
 {
     const struct front *f = user;
-    struct flight *flight = f->reconciler != NULL ? find(f->reconciler, id) : NULL;
+    struct flight *flight = reconciler_of(f) != NULL ? find(reconciler_of(f), id) : NULL;
     struct fly_reader in = fly_reader_over(told->bytes.data, told->bytes.size);
 
     if (flight == NULL) {
@@ -282,7 +283,7 @@ static void on_starts(void *user, uint64_t id, const struct agent_told *told)
         }
     }
     progress->asks_starts = false;
-    end(f->reconciler, flight);
+    end(reconciler_of(f), flight);
 }
 
 int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
@@ -326,7 +327,7 @@ int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
 static void on_ordered(void *user, uint64_t id, const struct agent_told *told)
 {
     const struct front *f = user;
-    struct flight *flight = f->reconciler != NULL ? find(f->reconciler, id) : NULL;
+    struct flight *flight = reconciler_of(f) != NULL ? find(reconciler_of(f), id) : NULL;
 
     if (flight == NULL) {
         return;
@@ -339,7 +340,7 @@ static void on_ordered(void *user, uint64_t id, const struct agent_told *told)
         progress_put_snapshot(flight->entry, report);
     }
     progress_of(flight->entry)->snapshot_calls--;
-    end(f->reconciler, flight);
+    end(reconciler_of(f), flight);
 }
 
 int64_t actions_order(struct reconciler *r, struct app_entry *entry,
@@ -417,7 +418,7 @@ static void finish_sweep(struct reconciler *r, struct flight *flight)
 static void on_dropped(void *user, uint64_t id, const struct agent_told *told)
 {
     struct front *f = user;
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     struct flight *flight = r != NULL ? find(r, id) : NULL;
     Fly__V1__SliceReleasesRequest q = FLY__V1__SLICE_RELEASES_REQUEST__INIT;
     Fly__V1__DropReleasesRequest drop = FLY__V1__DROP_RELEASES_REQUEST__INIT;

@@ -11,6 +11,7 @@
 #include "node/apps/core/volume_guard.h"
 #include "node/apps/members.h"
 #include "node/apps/operation.h"
+#include "node/apps/parts.h"
 #include "node/server/forward.h"
 #include "node/storage/storage.h"
 #include "proto/base/check.h"
@@ -115,7 +116,7 @@ static void answer(struct front *f, struct rpc_call *call, const Fly__V1__Change
     } else if (is_change(call)) {
         rpc_call_reply(call, &reply->base);
     } else {
-        f->reconciler->dispatch(f, call, host_now());
+        f->config.dispatch(f, call, host_now());
     }
 }
 
@@ -130,7 +131,7 @@ static void on_committed(struct front *f, struct rpc_call *call, const struct rp
     if (told->app != NULL) { /* the push may have left this node out */
         uint8_t *packed = malloc(fly__v1__app__get_packed_size(told->app) + 1);
         FLY_CHECK(packed != NULL);
-        (void)table_merge(&f->reconciler->table,
+        (void)table_merge(&reconciler_of(f)->table,
                           (struct fly_bytes){packed, fly__v1__app__pack(told->app, packed)});
         free(packed);
     }
@@ -149,7 +150,7 @@ struct submission {
 static void try_submit(struct front *f, struct front_timer *timer)
 {
     struct submission *s = FLY_CONTAINER(timer, struct submission, timer);
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     struct rpc_call *call = front_slot_give(&f->served, s->ticket);
     const struct remote_call remote = {.to = members_coordinator(r),
                                        .method = &rpc_app_nodes_commit,
@@ -311,8 +312,8 @@ static void commit(struct front *f, const struct front_request *given)
     if (in.user == NULL || !is_allowed(f, &in, q->request)) {
         return;
     }
-    if (members_coordinates(f->reconciler)) {
-        operation_change(f->reconciler, in.call, q->request, in.user, answer);
+    if (members_coordinates(reconciler_of(f))) {
+        operation_change(reconciler_of(f), in.call, q->request, in.user, answer);
     } else {
         front_turn_away(in.call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NOT_LEADER, true,
                         "try again", "node %s does not coordinate apps: nothing was changed",

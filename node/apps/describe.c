@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/apps/parts.h"
 #include "node/apps/release_fetch.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
@@ -37,7 +38,7 @@ static void drop(struct description *one)
 static void on_read(void *user, uint64_t vm, const struct agent_told *told)
 {
     const struct front *f = user;
-    struct description *one = f->reconciler != NULL ? find(f->reconciler, vm) : NULL;
+    struct description *one = reconciler_of(f) != NULL ? find(reconciler_of(f), vm) : NULL;
 
     if (one == NULL || one->answered) {
         return;

@@ -85,7 +85,7 @@ bool direct_intercepts(struct front *f, const struct front_request *in)
     const struct rpc_method *method = rpc_call_method(in->call);
     const struct peer *peer = rpc_call_peer(in->call);
 
-    if (f->reconciler->table.count == 0 || peer == NULL) {
+    if (reconciler_of(f)->table.count == 0 || peer == NULL) {
         return false;
     }
     if (method == &rpc_edge_destroy && peer->predates_apps) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/apps/apps.h"
+#include "node/apps/feature_state.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -43,7 +44,7 @@ static bool runs(const struct succession *s)
 static void drop(struct front *f, struct succession *s)
 {
     fly_list_drop(&s->link);
-    f->succession_count--;
+    apps_state(f)->succession_count--;
     free(s);
 }
 
@@ -120,7 +121,7 @@ static void choose_hosts(struct front *f, struct launch_region *out)
 static void launch(struct front *f, struct succession *s, struct launch_spec spec,
                    struct owner_now now)
 {
-    s->generation = ++f->succession_generation;
+    s->generation = ++apps_state(f)->succession_generation;
     s->again_ms = INT64_MAX;
     spec.deadline_ms = now.boot_ms + LAUNCH_MS;
     choose_hosts(f, &spec.regions[0]);
@@ -174,8 +175,8 @@ static void begin(struct front *f, const struct slice_state *state, const struct
     s->vm = r->vm;
     s->term = slice_totals(state)->term;
     s->led_ms = now.boot_ms;
-    fly_list_append(&f->successions, &s->link);
-    f->succession_count++;
+    fly_list_append(&apps_state(f)->successions, &s->link);
+    apps_state(f)->succession_count++;
     memcpy(spec.subject, r->subject, sizeof spec.subject);
     memcpy(spec.name, r->name, sizeof spec.name);
     memcpy(spec.labels, r->labels, sizeof spec.labels);
@@ -189,7 +190,8 @@ static void begin(struct front *f, const struct slice_state *state, const struct
 
 static bool is_begun(const struct front *f, uint64_t vm)
 {
-    for (struct fly_list *at = f->successions.next; at != &f->successions; at = at->next) {
+    for (struct fly_list *at = apps_state(f)->successions.next; at != &apps_state(f)->successions;
+         at = at->next) {
         if (FLY_CONTAINER(at, struct succession, link)->vm == vm) {
             return true;
         }
@@ -210,7 +212,7 @@ void front_failover_look(struct front *f, struct owner *owner, uint32_t slot, in
         /* the coordinator gives the replica of an app with a record its successor */
         const Fly__V1__App *app = apps_find(f, r->subject, r->name);
         if ((app == NULL || app->unmanaged) && apps_synced(f) &&
-            f->succession_count < SUCCESSIONS_MAX && !is_begun(f, r->vm)) {
+            apps_state(f)->succession_count < SUCCESSIONS_MAX && !is_begun(f, r->vm)) {
             begin(f, owner_state(owner), r, now);
         }
     } else if ((r->state == VM_CREATING || r->state == VM_STARTED) &&
@@ -255,7 +257,8 @@ static int64_t due_ms(const struct succession *s)
 
 void front_failover_turn(struct front *f, struct owner_now now)
 {
-    for (struct fly_list *at = f->successions.next, *next; at != &f->successions; at = next) {
+    for (struct fly_list *at = apps_state(f)->successions.next, *next;
+         at != &apps_state(f)->successions; at = next) {
         struct succession *s = FLY_CONTAINER(at, struct succession, link);
         next = at->next;
         if (due_ms(s) <= now.boot_ms) {
@@ -268,7 +271,8 @@ int64_t front_failover_deadline(const struct front *f)
 {
     int64_t first_ms = INT64_MAX;
 
-    for (struct fly_list *at = f->successions.next; at != &f->successions; at = at->next) {
+    for (struct fly_list *at = apps_state(f)->successions.next; at != &apps_state(f)->successions;
+         at = at->next) {
         const int64_t ms = due_ms(FLY_CONTAINER(at, struct succession, link));
         first_ms = ms < first_ms ? ms : first_ms;
     }
@@ -279,7 +283,8 @@ int64_t front_failover_deadline(const struct front *f)
 
 static struct succession *asker(const struct front *f, uint64_t ticket)
 {
-    for (struct fly_list *at = f->successions.next; at != &f->successions; at = at->next) {
+    for (struct fly_list *at = apps_state(f)->successions.next; at != &apps_state(f)->successions;
+         at = at->next) {
         struct succession *s = FLY_CONTAINER(at, struct succession, link);
         if (s->generation == ticket_decode(ticket).generation) {
             return s;
@@ -310,7 +315,8 @@ void front_failover_unanswered(struct front *f, uint64_t ticket, bool sent, stru
 
 void front_failover_destroy(struct front *f)
 {
-    for (struct fly_list *at = f->successions.next, *next; at != &f->successions; at = next) {
+    for (struct fly_list *at = apps_state(f)->successions.next, *next;
+         at != &apps_state(f)->successions; at = next) {
         next = at->next;
         drop(f, FLY_CONTAINER(at, struct succession, link));
     }

@@ -5,6 +5,7 @@
 #include "fly/v1/app_nodes.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/apps/members.h"
+#include "node/apps/parts.h"
 #include "node/apps/report.h"
 #include "node/apps/store.h"
 #include "node/server/forward.h"
@@ -75,7 +76,7 @@ static bool all_ended(const struct gather *g)
 static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
 {
     struct front *f = user;
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     struct gather *g = NULL;
 
     for (struct fly_list *at = r->gathers.next; at != &r->gathers; at = at->next) {
@@ -146,7 +147,7 @@ static bool ask_self(struct reconciler *r, struct gather *g, int64_t waited_ms)
 
 static void step(struct front *f, struct front_timer *timer)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     struct gather *g = FLY_CONTAINER(timer, struct gather, timer);
     const int64_t waited_ms = fly_clock_boot_ms() - g->began_ms;
 

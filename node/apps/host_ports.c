@@ -6,6 +6,7 @@
 
 #include "node/admin/front_settings.h"
 #include "node/apps/apps.h"
+#include "node/apps/feature_state.h"
 #include "node/config/config.h"
 #include "node/images/fetch.h"
 #include "proto/base/check.h"
@@ -33,8 +34,8 @@ struct host_ports {
 
 void host_ports_create(struct front *f)
 {
-    f->host_ports = calloc(1, sizeof *f->host_ports);
-    FLY_CHECK(f->host_ports != NULL);
+    apps_state(f)->host_ports = calloc(1, sizeof *apps_state(f)->host_ports);
+    FLY_CHECK(apps_state(f)->host_ports != NULL);
 }
 
 static void release(struct host_ports *h)
@@ -48,9 +49,9 @@ static void release(struct host_ports *h)
 
 void host_ports_destroy(struct front *f)
 {
-    f->host_ports->destroyed = true;
-    release(f->host_ports);
-    f->host_ports = NULL;
+    apps_state(f)->host_ports->destroyed = true;
+    release(apps_state(f)->host_ports);
+    apps_state(f)->host_ports = NULL;
 }
 
 /* The proxies of other edges may connect to host ports, so members count as part of the LAN. */
@@ -120,7 +121,7 @@ static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
 
 void host_ports_turn(struct front *f, int64_t now_ms)
 {
-    struct host_ports *h = f->host_ports;
+    struct host_ports *h = apps_state(f)->host_ports;
     const uint64_t version = apps_version(f) + token_book_settings_version(f->config.gate.book) +
                              ((uint64_t)f->config.directory->member_count << 48);
     Fly__V1__AudienceSetting setting;
@@ -157,7 +158,7 @@ static bool has_old_keeper(const struct host_ports *h, uint64_t vm)
 
 void host_ports_report(const struct front *f, Fly__V1__AppReport *report)
 {
-    const struct host_ports *h = f->host_ports;
+    const struct host_ports *h = apps_state(f)->host_ports;
     char line[LINE_SIZE + 1];
     uint64_t vm = 0;
 

@@ -7,6 +7,7 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/local.h"
 #include "node/apps/members.h"
+#include "node/apps/parts.h"
 #include "node/apps/progress.h"
 #include "proto/base/clock.h"
 
@@ -14,7 +15,7 @@ enum { DECISION_MS = 3000 }; /* for the coordinator to find other hosts */
 
 const Fly__V1__App *apps_find(const struct front *f, const char *owner, const char *name)
 {
-    const struct app_entry *entry = table_find(&f->reconciler->table, name, owner);
+    const struct app_entry *entry = table_find(&reconciler_of(f)->table, name, owner);
 
     return entry != NULL ? entry->app : NULL;
 }
@@ -28,7 +29,7 @@ bool apps_may_change(const Fly__V1__App *app, const struct gate_peer *user)
 const Fly__V1__App *apps_resolve(const struct front *f, const struct gate_peer *user,
                                  const char *owner, const char *name)
 {
-    const struct app_table *t = &f->reconciler->table;
+    const struct app_table *t = &reconciler_of(f)->table;
     const Fly__V1__App *own = apps_find(f, owner[0] != '\0' ? owner : user->subject, name);
     const Fly__V1__App *other = NULL;
 
@@ -45,33 +46,33 @@ const Fly__V1__App *apps_resolve(const struct front *f, const struct gate_peer *
 
 size_t apps_count(const struct front *f)
 {
-    return f->reconciler->table.count;
+    return reconciler_of(f)->table.count;
 }
 
 const Fly__V1__App *apps_at(const struct front *f, size_t index)
 {
-    return f->reconciler->table.entries[index]->app;
+    return reconciler_of(f)->table.entries[index]->app;
 }
 
 uint64_t apps_version(const struct front *f)
 {
-    return f->reconciler->table.changes;
+    return reconciler_of(f)->table.changes;
 }
 
 bool apps_synced(const struct front *f)
 {
-    return f->reconciler->synced;
+    return reconciler_of(f)->synced;
 }
 
 bool apps_coordinates(const struct front *f)
 {
-    return f->reconciler->coordinates;
+    return reconciler_of(f)->coordinates;
 }
 
 void apps_status_each(const struct front *f,
                       void (*each)(void *user, const Fly__V1__AppStatus *status), void *user)
 {
-    const struct reconciler *r = f->reconciler;
+    const struct reconciler *r = reconciler_of(f);
 
     for (size_t i = 0; i < r->table.count && r->coordinates; i++) {
         const struct app_entry *entry = r->table.entries[i];
@@ -83,7 +84,7 @@ void apps_status_each(const struct front *f,
 
 void apps_evacuate(struct front *f)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
 
     r->evacuating_ms = r->evacuating ? r->evacuating_ms : fly_clock_boot_ms();
     r->evacuating = true;
@@ -92,8 +93,8 @@ void apps_evacuate(struct front *f)
 
 void apps_evacuate_end(struct front *f)
 {
-    f->reconciler->evacuating = false;
-    f->reconciler->shares_version++;
+    reconciler_of(f)->evacuating = false;
+    reconciler_of(f)->shares_version++;
 }
 
 static bool has_movable_slot(const Fly__V1__App *app, uint32_t slice)
@@ -119,7 +120,7 @@ static bool awaits_proof(const Fly__V1__App *app, uint32_t slice)
 
 bool apps_evacuated(const struct front *f)
 {
-    const struct reconciler *r = f->reconciler;
+    const struct reconciler *r = reconciler_of(f);
     const uint32_t slice = f->config.tag;
     const int64_t quiet_since_ms =
         r->records_ms > r->evacuating_ms ? r->records_ms : r->evacuating_ms;

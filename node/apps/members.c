@@ -6,6 +6,7 @@
 
 #include "node/apps/core/decide/host.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/parts.h"
 #include "node/apps/store.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"

@@ -4,7 +4,8 @@
 #ifndef FLY_NODE_APPS_MEMBERS_H
 #define FLY_NODE_APPS_MEMBERS_H
 
-#include "node/apps/parts.h"
+#include "node/apps/extensions.h"
+#include "node/cluster/peers/directory.h"
 
 /* Reads the directory; members_turn does so only if it has not lately. */
 void members_look(struct reconciler *r, int64_t now_ms);

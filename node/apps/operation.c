@@ -13,6 +13,7 @@
 #include "node/apps/destroyed.h"
 #include "node/apps/gather.h"
 #include "node/apps/members.h"
+#include "node/apps/parts.h"
 #include "node/apps/store.h"
 #include "node/apps/summaries.h"
 #include "proto/base/check.h"

@@ -8,6 +8,8 @@
 #include "node/apps/app_table.h"
 #include "node/apps/core/place.h"
 #include "node/apps/core/view.h"
+#include "node/apps/extensions.h"
+#include "node/apps/feature_state.h"
 #include "node/apps/reconcile.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
@@ -68,20 +70,12 @@ struct etcd_poll {
     size_t after_size;
 };
 
-/* This host's copies of volumes (node/standby). */
-struct standby_hooks {
-    bool (*needs_attention)(struct front *f, const Fly__V1__App *app);
-    void (*report)(struct front *f, const Fly__V1__App *app, struct pool *pool,
-                   Fly__V1__AppReport *out);
-    bool (*may_change)(struct front *f, const Fly__V1__App *app, const Fly__V1__ChangeAppRequest *q,
-                       struct app_refusal *why);
-};
-
 struct reconciler {
     const struct standby_hooks *standby;
     const struct domain_set *domains; /* node/domains sets it */
+    apps_request_log *request_log;    /* node/monitoring sets it */
+    apps_run_age *run_age;            /* node/jobs sets it */
     struct front *f;
-    reconcile_dispatch *dispatch;
     struct app_table table;
     struct stored_times *times;
     struct app_draft *draft; /* scratch */
@@ -138,9 +132,9 @@ struct reconciler {
     struct summary *summary;
 };
 
-static inline int64_t earlier_ms(int64_t a, int64_t b)
+static inline struct reconciler *reconciler_of(const struct front *f)
 {
-    return a < b ? a : b;
+    return apps_state(f)->reconciler;
 }
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "node/apps/local.h"
 #include "node/apps/members.h"
+#include "node/apps/parts.h"
 #include "proto/base/check.h"
 
 enum { PAUSE_MS = 500, PAUSE_MAX_MS = 30000, REPORT_MS = 10000 };

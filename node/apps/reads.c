@@ -12,6 +12,7 @@
 #include "node/apps/listing.h"
 #include "node/apps/members.h"
 #include "node/apps/operation.h"
+#include "node/apps/parts.h"
 #include "node/apps/report.h"
 #include "node/apps/summaries.h"
 #include "node/apps/sync.h"
@@ -40,7 +41,7 @@ struct read {
 static struct read *hold(struct front *f, struct rpc_call *call)
 {
     const uint64_t ticket =
-        f->reconciler->read_count < READS_MAX ? front_slot_take(&f->served, call) : 0;
+        reconciler_of(f)->read_count < READS_MAX ? front_slot_take(&f->served, call) : 0;
 
     if (ticket == 0) {
         front_refuse_overloaded(call, "reads of apps");
@@ -50,7 +51,7 @@ static struct read *hold(struct front *f, struct rpc_call *call)
     FLY_CHECK(read != NULL);
     read->ticket = ticket;
     read->began_ms = fly_clock_boot_ms();
-    f->reconciler->read_count++;
+    reconciler_of(f)->read_count++;
     return read;
 }
 
@@ -66,7 +67,7 @@ static void release(struct front *f, struct read *read, const ProtobufCMessage *
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL,
                      "%s", refusal);
     }
-    f->reconciler->read_count--;
+    reconciler_of(f)->read_count--;
     gather_free(&read->gather);
     free(read);
 }
@@ -76,7 +77,7 @@ static struct rpc_call *call_of(struct front *f, struct read *read)
 {
     struct rpc_call *call = front_slot_peek(&f->served, read->ticket);
 
-    if (call == NULL || f->reconciler->closed) {
+    if (call == NULL || reconciler_of(f)->closed) {
         release(f, read, NULL, "the node is stopping");
         return NULL;
     }
@@ -87,7 +88,7 @@ static struct rpc_call *call_of(struct front *f, struct read *read)
 
 static void answer_exchange(struct front *f, struct front_timer *timer)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     struct read *read = FLY_CONTAINER(timer, struct read, timer);
     const int64_t waited_ms = fly_clock_boot_ms() - read->began_ms;
     const struct rpc_call *call = call_of(f, read);
@@ -129,7 +130,7 @@ static void exchange(struct front *f, const struct front_request *in)
     }
     front_audience_learn(f, q->n_records > 0 ? q->audience : NULL);
     for (size_t i = 0; i < q->n_records; i++) {
-        (void)table_merge(&f->reconciler->table,
+        (void)table_merge(&reconciler_of(f)->table,
                           (struct fly_bytes){q->records[i].data, q->records[i].len});
     }
     struct read *read = hold(f, in->call);
@@ -198,7 +199,7 @@ static void get(struct front *f, const struct front_request *in)
     if (read != NULL) {
         gather_add(&read->gather, q->name, q->owner);
         read->gather.with_records = read->gather.with_edges = true;
-        gather_begin(f->reconciler, &read->gather, on_got);
+        gather_begin(reconciler_of(f), &read->gather, on_got);
     }
 }
 
@@ -236,11 +237,11 @@ static void begin_list(struct front *f, struct front_timer *timer)
     }
     if (apps_synced(f)) {
         const Fly__V1__ListAppsRequest *q = (const void *)rpc_call_request(call);
-        read->next = listing_page(f->reconciler, &read->gather, q->after);
+        read->next = listing_page(reconciler_of(f), &read->gather, q->after);
         if (read->gather.key_count == 0) {
-            on_listed(f->reconciler, &read->gather);
+            on_listed(reconciler_of(f), &read->gather);
         } else {
-            gather_begin(f->reconciler, &read->gather, on_listed);
+            gather_begin(reconciler_of(f), &read->gather, on_listed);
         }
     } else if (fly_clock_boot_ms() - read->began_ms < SYNC_MS) {
         front_timer_set(f, timer, (int64_t)10 * POLL_MS, begin_list);

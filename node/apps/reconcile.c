@@ -4,9 +4,11 @@
 
 #include "node/apps/actions.h"
 #include "node/apps/describe.h"
+#include "node/apps/feature_state.h"
 #include "node/apps/local.h"
 #include "node/apps/members.h"
 #include "node/apps/operation.h"
+#include "node/apps/parts.h"
 #include "node/apps/progress.h"
 #include "node/apps/shares.h"
 #include "node/apps/store.h"
@@ -18,7 +20,7 @@
 
 enum { CHECK_MS = 3000, CHECK_POLL_MS = 20, ABSENCE_POLL_MS = 250 };
 
-void reconciler_create(struct front *f, reconcile_dispatch *dispatch)
+void reconciler_create(struct front *f)
 {
     const struct identity *identity = f->config.identity;
     const struct folder *folder =
@@ -27,7 +29,6 @@ void reconciler_create(struct front *f, reconcile_dispatch *dispatch)
 
     FLY_CHECK(r != NULL);
     r->f = f;
-    r->dispatch = dispatch;
     r->draft = malloc(sizeof *r->draft);
     FLY_CHECK(r->draft != NULL);
     r->round = 1;
@@ -45,22 +46,22 @@ void reconciler_create(struct front *f, reconcile_dispatch *dispatch)
             observations_decode(&progress_of(r->table.entries[i])->observations, stored);
         }
     }
-    f->reconciler = r;
+    apps_state(f)->reconciler = r;
 }
 
 void reconciler_close(struct front *f)
 {
-    f->reconciler->closed = true;
-    operation_close(f->reconciler);
-    store_close(f->reconciler);
+    reconciler_of(f)->closed = true;
+    operation_close(reconciler_of(f));
+    store_close(reconciler_of(f));
 }
 
 void reconciler_destroy(struct front *f)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
 
     FLY_CHECK(r->operation_count == 0);
-    f->reconciler = NULL;
+    apps_state(f)->reconciler = NULL;
     watch_close(r);
     summary_close(r);
     actions_close(r);
@@ -78,7 +79,7 @@ void reconciler_destroy(struct front *f)
 
 void reconciler_turn(struct front *f, struct owner_now now)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
 
     table_save(&r->table);
     if (r->closed) {
@@ -97,7 +98,7 @@ void reconciler_turn(struct front *f, struct owner_now now)
 
 int64_t reconciler_deadline(const struct front *f)
 {
-    const struct reconciler *r = f->reconciler;
+    const struct reconciler *r = reconciler_of(f);
 
     if (r->table.handed != r->table.version && r->table.file != NULL) {
         return 0;
@@ -123,17 +124,17 @@ int64_t reconciler_deadline(const struct front *f)
 
 void reconciler_wake(struct front *f)
 {
-    f->reconciler->shares_version++;
+    reconciler_of(f)->shares_version++;
 }
 
 void reconciler_answer(struct front *f, uint64_t ticket, const struct owner_answer *answer)
 {
-    actions_answer(f->reconciler, ticket, answer);
+    actions_answer(reconciler_of(f), ticket, answer);
 }
 
 bool reconciler_has_checked(struct front *f, int64_t now_ms)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     bool checked = r->table.count == 0;
 
     for (size_t i = 0; i < r->led_count && !checked; i++) {

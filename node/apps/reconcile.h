@@ -9,10 +9,7 @@
 
 #include "node/server/method.h"
 
-/* Handles a call again from its start. */
-typedef void reconcile_dispatch(struct front *f, struct rpc_call *call, struct owner_now now);
-
-void reconciler_create(struct front *f, reconcile_dispatch *dispatch);
+void reconciler_create(struct front *f);
 /* The node is closing: ends everything that waits. */
 void reconciler_close(struct front *f);
 /* The front's timers must have been flushed. */

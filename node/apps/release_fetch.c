@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/apps/feature_state.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
 #include "node/storage/host_search.h"
@@ -166,7 +167,8 @@ static void start(struct front *f, struct front_timer *timer)
 
 static struct copy *find(const struct front *f, const struct release_key *key)
 {
-    for (struct fly_list *at = f->release_fetches.next; at != &f->release_fetches; at = at->next) {
+    for (struct fly_list *at = apps_state(f)->release_fetches.next;
+         at != &apps_state(f)->release_fetches; at = at->next) {
         struct copy *c = FLY_CONTAINER(at, struct copy, link);
         if (c->number == key->number && strcmp(c->digest, key->digest) == 0 &&
             strcmp(c->app, key->app) == 0 && strcmp(c->owner, key->owner) == 0) {
@@ -189,7 +191,7 @@ void release_fetch(struct front *f, const struct release_key *key, release_fetch
         (void)fly_copy_string(c->owner, sizeof c->owner, key->owner);
         (void)fly_copy_string(c->app, sizeof c->app, key->app);
         (void)fly_copy_string(c->digest, sizeof c->digest, key->digest);
-        fly_list_append(&f->release_fetches, &c->link);
+        fly_list_append(&apps_state(f)->release_fetches, &c->link);
         front_timer_set(f, &c->timer, 0, start);
     }
     c->waiters = reallocarray(c->waiters, c->waiter_count + 1, sizeof c->waiters[0]);
@@ -203,10 +205,11 @@ void release_fetch_abandon(struct front *f)
     size_t count = 0; /* a callback may begin another fetch */
 
     (void)fly_error_set(&error, FLY_UNAVAILABLE, "the node is stopping");
-    for (struct fly_list *at = f->release_fetches.next; at != &f->release_fetches; at = at->next) {
+    for (struct fly_list *at = apps_state(f)->release_fetches.next;
+         at != &apps_state(f)->release_fetches; at = at->next) {
         count++;
     }
     for (; count > 0; count--) {
-        tell_waiters(FLY_CONTAINER(f->release_fetches.next, struct copy, link), &error);
+        tell_waiters(FLY_CONTAINER(apps_state(f)->release_fetches.next, struct copy, link), &error);
     }
 }

@@ -13,8 +13,6 @@
 #include "node/apps/progress.h"
 #include "node/apps/schedule_runs.h"
 #include "node/apps/schedules.h"
-#include "node/jobs/front_work.h"
-#include "node/monitoring/usage/usage.h"
 #include "proto/base/clock.h"
 
 enum { OWNERS_MAX = 16 /* of one name */, ATTENTION_MAX = 256, STARTING_MS = 5000 };
@@ -172,7 +170,7 @@ static void add_blocked(const struct builder *b, Fly__V1__AppReport *report)
 static void add_failing_requests(const struct builder *b, const Fly__V1__AppRelease *release,
                                  Fly__V1__AppReport *report)
 {
-    const struct request_log *log = usage_requests(b->r->f, report->name, report->owner);
+    const struct request_log *log = b->r->request_log(b->r->f, report->name, report->owner);
 
     if (log != NULL && release != NULL && request_log_is_failing(log, release->number, b->now_ms)) {
         report->failing = pool_message(b->pool, &fly__v1__app_failing_requests__descriptor);
@@ -191,8 +189,7 @@ static void add_run_ages(const struct builder *b, Fly__V1__AppReport *report)
     }
     for (size_t i = 0; i < report->n_schedules; i++) {
         Fly__V1__AppScheduleReport *one = report->schedules[i];
-        one->running_s =
-            (uint32_t)(front_work_run_age_ms(b->r->f->work, queue, one->name, b->now_ms) / 1000);
+        one->running_s = (uint32_t)(b->r->run_age(b->r->f, queue, one->name, b->now_ms) / 1000);
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/apps/app_access.h"
+#include "node/apps/feature_state.h"
 #include "node/placement/launch.h"
 #include "node/server/front_timers.h"
 #include "node/storage/release_store.h"
@@ -165,7 +166,8 @@ static struct staging *find_or_start(struct front *f, const struct fly_workload 
 {
     size_t count = 0;
 
-    for (struct fly_list *at = f->stagings.next; at != &f->stagings; at = at->next, count++) {
+    for (struct fly_list *at = apps_state(f)->stagings.next; at != &apps_state(f)->stagings;
+         at = at->next, count++) {
         struct staging *s = FLY_CONTAINER(at, struct staging, link);
         if (memcmp(&s->workload, workload, sizeof *workload) == 0 &&
             s->runs == (staged->runs != 0) && strcmp(s->uploader, staged->uploader) == 0) {
@@ -181,7 +183,7 @@ static struct staging *find_or_start(struct front *f, const struct fly_workload 
     s->workload = *workload;
     s->runs = staged->runs;
     (void)fly_copy_string(s->uploader, sizeof s->uploader, staged->uploader);
-    fly_list_append(&f->stagings, &s->link);
+    fly_list_append(&apps_state(f)->stagings, &s->link);
     release_store(f, staged, on_stored, s);
     return s;
 }

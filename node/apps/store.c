@@ -6,6 +6,7 @@
 
 #include "kv.pb-c.h"
 #include "node/apps/core/leases.h"
+#include "node/apps/parts.h"
 #include "node/etcd/etcd.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -4,7 +4,7 @@
 #ifndef FLY_NODE_APPS_STORE_H
 #define FLY_NODE_APPS_STORE_H
 
-#include "node/apps/parts.h"
+#include "node/apps/extensions.h"
 
 /* Whether changes must go through etcd. */
 bool store_is_used(const struct reconciler *r);

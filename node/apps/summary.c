@@ -42,7 +42,7 @@ static void forget(struct reconciler *r)
 
 void summary_turn(struct reconciler *r, int64_t now_ms)
 {
-    const bool wanted = r->coordinates && r->f->page != NULL && r->table.count > 0;
+    const bool wanted = r->coordinates && r->f->exports_metrics && r->table.count > 0;
 
     if (r->summary == NULL && wanted) {
         r->summary = calloc(1, sizeof *r->summary);

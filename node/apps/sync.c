@@ -7,6 +7,7 @@
 #include "node/apps/describe.h"
 #include "node/apps/local.h"
 #include "node/apps/members.h"
+#include "node/apps/parts.h"
 #include "node/apps/report.h"
 #include "node/apps/store.h"
 #include "node/apps/watch.h"
@@ -24,7 +25,7 @@ enum {
 
 void sync_serve(struct front *f, const struct front_request *in)
 {
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     const struct app_table *t = &r->table;
     const Fly__V1__AppSyncRequest *q = in->message;
     const struct peer *caller = rpc_call_peer(in->call);
@@ -80,7 +81,7 @@ static void take_page(struct reconciler *r, struct sync_peer *peer,
 static void on_reply(void *user, uint64_t index, struct rpc_reply *reply)
 {
     const struct front *f = user;
-    struct reconciler *r = f->reconciler;
+    struct reconciler *r = reconciler_of(f);
     struct sync_peer *peer = &r->peers[index];
 
     peer->calling = false;

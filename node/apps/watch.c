@@ -8,6 +8,7 @@
 #include "node/apps/core/services/services.h"
 #include "node/apps/members.h"
 #include "node/apps/operation.h"
+#include "node/apps/parts.h"
 #include "node/apps/store.h"
 #include "node/apps/stored_times.h"
 #include "proto/base/check.h"

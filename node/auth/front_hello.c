@@ -10,6 +10,7 @@
 
 #include "fly/v1/edge.pb-c.h"
 #include "node/auth/auth.h"
+#include "node/auth/feature_state.h"
 #include "node/server/handler.h"
 #include "node/statedir/renewal.h"
 #include "proto/auth/hello.h"
@@ -121,14 +122,14 @@ static struct hello_handshake handshake_of(struct front *f, struct rpc_hello *he
 static void log_refused(struct front *f, struct rpc_hello *hello, const struct fly_error *error,
                         struct owner_now now)
 {
-    if (now.boot_ms < f->refusal_log_ms) {
-        f->refusals_unlogged++;
+    if (now.boot_ms < auth_state(f)->refusal_log_ms) {
+        auth_state(f)->refusals_unlogged++;
         return;
     }
-    f->refusal_log_ms = now.boot_ms + FRONT_REFUSAL_LOG_MS;
+    auth_state(f)->refusal_log_ms = now.boot_ms + FRONT_REFUSAL_LOG_MS;
     fly_log_warn("node.hello_refused", F_STR("remote", rpc_hello_remote(hello)),
-                 F_STR("error", error->text), F_U64("unlogged", f->refusals_unlogged));
-    f->refusals_unlogged = 0;
+                 F_STR("error", error->text), F_U64("unlogged", auth_state(f)->refusals_unlogged));
+    auth_state(f)->refusals_unlogged = 0;
 }
 
 /* The node that a credential and a proof speak for; NULL: refused here. */

@@ -10,6 +10,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/auth/auth.h"
+#include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -39,18 +40,18 @@ const struct token_book *front_tokens_create(struct front *f)
         t->file = late_file_create(&identity->folder, BOOK_FILE);
     }
     t->handed = token_book_version(t->book);
-    f->tokens = t;
+    auth_state(f)->tokens = t;
     return t->book;
 }
 
 const struct token_book *front_tokens_book(const struct front *f)
 {
-    return f->tokens->book;
+    return auth_state(f)->tokens->book;
 }
 
 void front_tokens_destroy(struct front *f)
 {
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
 
     token_notes_save(t);
     late_file_destroy(t->file);
@@ -61,7 +62,7 @@ void front_tokens_destroy(struct front *f)
 
 bool front_tokens_idle(const struct front *f)
 {
-    return f->tokens->waiting_count == 0;
+    return auth_state(f)->tokens->waiting_count == 0;
 }
 
 bool front_token_made(struct front *f, const struct token_claims *claims)
@@ -71,13 +72,13 @@ bool front_token_made(struct front *f, const struct token_claims *claims)
 
     (void)fly_copy_string(note.value, sizeof note.value, claims->id);
     (void)fly_copy_string(note.subject, sizeof note.subject, claims->subject);
-    return token_note_down(f->tokens, &note);
+    return token_note_down(auth_state(f)->tokens, &note);
 }
 
 void front_tokens_learn(struct front *f, const struct token_note *note)
 {
-    if (token_book_merge(f->tokens->book, note, NULL)) {
-        f->tokens->due_ms = 0;
+    if (token_book_merge(auth_state(f)->tokens->book, note, NULL)) {
+        auth_state(f)->tokens->due_ms = 0;
     }
 }
 
@@ -94,7 +95,7 @@ bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t
         return false;
     }
     const int64_t ms = token_unheard_ms(f, now_ms);
-    const bool returning = !f->tokens->compared && peers_count(f->config.peers) > 0 &&
+    const bool returning = !auth_state(f)->tokens->compared && peers_count(f->config.peers) > 0 &&
                            (token_notes_others(f) || f->config.directory->member_count <= 1);
     char since[32] = "since it started";
 
@@ -115,7 +116,7 @@ bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t
 
 static void answer_waiting(struct front *f, int64_t now_ms, bool ends)
 {
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
     const Fly__V1__RevokeTokenReply revoked = FLY__V1__REVOKE_TOKEN_REPLY__INIT;
     const Fly__V1__SetReply set = FLY__V1__SET_REPLY__INIT;
     uint64_t durable = t->file != NULL ? late_file_durable(t->file) : UINT64_MAX;
@@ -141,7 +142,7 @@ static void answer_waiting(struct front *f, int64_t now_ms, bool ends)
 
 void front_tokens_turn(struct front *f, struct owner_now now)
 {
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
 
     if (now.boot_ms < t->due_ms && !token_notes_company(f)) {
         return;
@@ -164,7 +165,7 @@ void front_tokens_turn(struct front *f, struct owner_now now)
 
 int64_t front_tokens_deadline(const struct front *f)
 {
-    return f->tokens->due_ms;
+    return auth_state(f)->tokens->due_ms;
 }
 
 void front_tokens_abandon(struct front *f, struct owner_now now)
@@ -175,7 +176,7 @@ void front_tokens_abandon(struct front *f, struct owner_now now)
 bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
                        struct owner_now now)
 {
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
     const bool sets = note->set_ms != 0;
     uint32_t i = 0;
 
@@ -209,8 +210,8 @@ static void list(struct front *f, const struct front_request *in)
     struct note_message *messages = NULL;
     int64_t ms = token_unheard_ms(f, in->now.boot_ms);
 
-    reply.tokens = token_notes_all(f->tokens->book, &messages);
-    for (size_t i = 0; i < token_book_count(f->tokens->book); i++) {
+    reply.tokens = token_notes_all(auth_state(f)->tokens->book, &messages);
+    for (size_t i = 0; i < token_book_count(auth_state(f)->tokens->book); i++) {
         reply.tokens[reply.n_tokens] = reply.tokens[i];
         reply.n_tokens += reply.tokens[i]->set_at_ms == 0;
     }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
@@ -76,12 +77,12 @@ static void learn(struct front *f, Fly__V1__TokenNote *const *notes, size_t coun
             continue;
         }
         if (tell) {
-            (void)token_note_down(f->tokens, &note);
+            (void)token_note_down(auth_state(f)->tokens, &note);
         } else {
-            (void)token_book_merge(f->tokens->book, &note, NULL);
+            (void)token_book_merge(auth_state(f)->tokens->book, &note, NULL);
         }
     }
-    f->tokens->due_ms = 0;
+    auth_state(f)->tokens->due_ms = 0;
 }
 
 static void due_at(struct front_tokens *t, int64_t ms)
@@ -92,7 +93,7 @@ static void due_at(struct front_tokens *t, int64_t ms)
 static void on_pushed(void *user, uint64_t context, struct rpc_reply *reply)
 {
     struct front *f = user;
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
     struct token_member *m = &t->members[context >> 48];
 
     m->asking = false;
@@ -111,7 +112,7 @@ static void on_pushed(void *user, uint64_t context, struct rpc_reply *reply)
 /* The pushes that a member lacks, in their order. */
 static void push_to(struct front *f, const struct gossip_member *to, int64_t now_ms)
 {
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
     struct token_member *m = member_of(t, &to->credential.id);
     struct note_message messages[TOKEN_PUSH_NOTES_MAX];
     Fly__V1__TokenNote *pointers[TOKEN_PUSH_NOTES_MAX];
@@ -152,17 +153,19 @@ static void on_asked(void *user, uint64_t context, struct rpc_reply *reply)
     (void)context;
     if (reply->status == FLY_OK) {
         const Fly__V1__TokenNotesReply *m = (const Fly__V1__TokenNotesReply *)reply->message;
-        f->tokens->heard_ms = host_now().boot_ms;
-        f->tokens->compared = true;
+        auth_state(f)->tokens->heard_ms = host_now().boot_ms;
+        auth_state(f)->tokens->compared = true;
         learn(f, m->notes, m->n_notes, true);
-        if (token_book_digest(f->tokens->book) != m->digest) { /* it lacks some of ours */
-            for (size_t i = 0; i < token_book_count(f->tokens->book) && i < TOKEN_PUSHES_MAX; i++) {
-                push(f->tokens, token_book_at(f->tokens->book, i));
+        if (token_book_digest(auth_state(f)->tokens->book) !=
+            m->digest) { /* it lacks some of ours */
+            for (size_t i = 0;
+                 i < token_book_count(auth_state(f)->tokens->book) && i < TOKEN_PUSHES_MAX; i++) {
+                push(auth_state(f)->tokens, token_book_at(auth_state(f)->tokens->book, i));
             }
         }
-    } else if (!f->tokens->compared) {
-        f->tokens->ask_ms = host_now().boot_ms + PUSH_AGAIN_MS;
-        due_at(f->tokens, f->tokens->ask_ms);
+    } else if (!auth_state(f)->tokens->compared) {
+        auth_state(f)->tokens->ask_ms = host_now().boot_ms + PUSH_AGAIN_MS;
+        due_at(auth_state(f)->tokens, auth_state(f)->tokens->ask_ms);
     }
     rpc_reply_fini(reply);
 }
@@ -197,19 +200,19 @@ static void ask_next(struct front *f, int64_t now_ms)
     const struct gossip_member *next = next_member(f);
     Fly__V1__TokenNotesRequest request = FLY__V1__TOKEN_NOTES_REQUEST__INIT;
 
-    request.digest = token_book_digest(f->tokens->book);
+    request.digest = token_book_digest(auth_state(f)->tokens->book);
     const struct remote_call remote = {.to = next,
                                        .method = &rpc_slice_token_notes,
                                        .request = &request.base,
                                        .timeout_ms = CALL_MS};
     bool left = front_send(f, &remote, on_asked, f, 0);
-    f->tokens->ask_ms = now_ms + (left || next == NULL ? TOKEN_ASK_MS : PUSH_AGAIN_MS);
-    f->tokens->alone = next == NULL;
+    auth_state(f)->tokens->ask_ms = now_ms + (left || next == NULL ? TOKEN_ASK_MS : PUSH_AGAIN_MS);
+    auth_state(f)->tokens->alone = next == NULL;
 }
 
 bool token_notes_company(const struct front *f)
 {
-    return f->tokens->alone && next_member(f) != NULL;
+    return auth_state(f)->tokens->alone && next_member(f) != NULL;
 }
 
 void token_notes_take(struct front *f, const struct front_request *in)
@@ -217,9 +220,9 @@ void token_notes_take(struct front *f, const struct front_request *in)
     const Fly__V1__TokenNotesRequest *q = in->message;
     Fly__V1__TokenNotesReply reply = FLY__V1__TOKEN_NOTES_REPLY__INIT;
     struct note_message *messages = NULL;
-    const struct token_book *book = f->tokens->book;
+    const struct token_book *book = auth_state(f)->tokens->book;
 
-    f->tokens->heard_ms = host_now().boot_ms;
+    auth_state(f)->tokens->heard_ms = host_now().boot_ms;
     learn(f, q->notes, q->n_notes, false);
     reply.digest = token_book_digest(book);
     if (q->n_notes == 0 && q->digest != reply.digest) {
@@ -248,13 +251,13 @@ bool token_notes_others(const struct front *f)
 
 int64_t token_unheard_ms(const struct front *f, int64_t now_ms)
 {
-    return token_notes_others(f) ? now_ms - f->tokens->heard_ms : 0;
+    return token_notes_others(f) ? now_ms - auth_state(f)->tokens->heard_ms : 0;
 }
 
 static void look_unheard(struct front *f, int64_t now_ms)
 {
     const int64_t ms = token_unheard_ms(f, now_ms);
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
 
     if (t->unheard != (ms >= TOKEN_UNHEARD_MS)) {
         t->unheard = !t->unheard;
@@ -272,7 +275,7 @@ static void look_unheard(struct front *f, int64_t now_ms)
 
 void token_notes_turn(struct front *f, int64_t now_ms)
 {
-    struct front_tokens *t = f->tokens;
+    struct front_tokens *t = auth_state(f)->tokens;
     const struct directory *d = f->config.directory;
 
     for (uint32_t i = 0; t->push_count > 0 && i < d->member_count; i++) {

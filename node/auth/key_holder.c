@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/auth/feature_state.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
@@ -169,7 +170,7 @@ static void advance(struct key_search *s)
     }
     if (s->count > 0 && now_ms < s->connect_until_ms) {
         s->retry_ms = now_ms + LINK_PAUSE_MS;
-        fly_list_append(&s->front->key_searches, &s->link);
+        fly_list_append(&auth_state(s->front)->key_searches, &s->link);
     } else {
         refuse(s);
         free(s);
@@ -236,12 +237,12 @@ void key_holder_forward(struct front *f, struct rpc_call *call)
 
 static struct key_search *first_waiting(const struct front *f)
 {
-    return FLY_CONTAINER(f->key_searches.next, struct key_search, link);
+    return FLY_CONTAINER(auth_state(f)->key_searches.next, struct key_search, link);
 }
 
 int64_t key_holder_deadline(const struct front *f)
 {
-    return fly_list_empty(&f->key_searches) ? INT64_MAX : first_waiting(f)->retry_ms;
+    return fly_list_empty(&auth_state(f)->key_searches) ? INT64_MAX : first_waiting(f)->retry_ms;
 }
 
 void key_holder_turn(struct front *f, int64_t now_ms)
@@ -255,7 +256,8 @@ void key_holder_turn(struct front *f, int64_t now_ms)
 
 void key_holder_destroy(struct front *f)
 {
-    for (struct fly_list *at = f->key_searches.next; at != &f->key_searches;) {
+    for (struct fly_list *at = auth_state(f)->key_searches.next;
+         at != &auth_state(f)->key_searches;) {
         struct key_search *s = FLY_CONTAINER(at, struct key_search, link);
         at = at->next;
         free(s);

@@ -14,30 +14,26 @@ enum {
 
 static bool knows_backups(const struct front *f, bool *on)
 {
-    const struct backups *b = f->backups;
+    const struct backups *b = backups_of(f);
 
-    *on = b != NULL && b->settings != NULL && b->settings->repository != NULL;
-    return b != NULL && b->awake_ms != 0 && backup_holders_view(b, host_now().boot_ms).informed;
+    *on = b->settings != NULL && b->settings->repository != NULL;
+    return b->awake_ms != 0 && backup_holders_view(b, host_now().boot_ms).informed;
 }
 
-void backups_create(struct front *f)
+static void backups_create(struct front *f)
 {
-    struct backups *b = calloc(1, sizeof *b);
+    struct backups *b = backups_of(f);
 
-    FLY_CHECK(b != NULL);
-    f->backups = b;
     f->knows_backups = knows_backups;
     b->f = f;
     fly_list_init(&b->jobs);
     backup_record_open(b);
 }
 
-void backups_destroy(struct front *f)
+static void backups_destroy(struct front *f)
 {
-    backup_jobs_destroy(f->backups);
-    backup_record_close(f->backups);
-    free(f->backups);
-    f->backups = NULL;
+    backup_jobs_destroy(backups_of(f));
+    backup_record_close(backups_of(f));
 }
 
 static bool takes_part(const struct front *f)
@@ -57,9 +53,9 @@ static void keep_schedule(struct backups *b, struct owner_now now)
     }
 }
 
-void backups_turn(struct front *f, struct owner_now now)
+static void backups_turn(struct front *f, struct owner_now now)
 {
-    struct backups *b = f->backups;
+    struct backups *b = backups_of(f);
 
     if (!takes_part(f) || (now.boot_ms < b->due_ms && now.boot_ms < b->look_ms)) {
         return;
@@ -74,7 +70,28 @@ void backups_turn(struct front *f, struct owner_now now)
     }
 }
 
-int64_t backups_deadline(const struct front *f)
+static int64_t backups_deadline(const struct front *f)
 {
-    return takes_part(f) ? f->backups->due_ms : INT64_MAX;
+    return takes_part(f) ? backups_of(f)->due_ms : INT64_MAX;
 }
+
+struct backup_view backups_holders(const struct front *f, int64_t now_ms)
+{
+    return backup_holders_view(backups_of(f), now_ms);
+}
+
+const struct gossip_member *backups_holder(const struct front *f, const char *name)
+{
+    return backup_holder_named(backups_of(f), name);
+}
+
+extern const struct front_method backup_methods[], backup_worker_methods[];
+
+const struct feature backup_feature = {
+    .methods = FEATURE_METHODS(backup_methods, backup_worker_methods),
+    .state_size = sizeof(struct backups),
+    .create = backups_create,
+    .turn = backups_turn,
+    .deadline = backups_deadline,
+    .destroy = backups_destroy,
+};

@@ -7,12 +7,13 @@
 
 #include <stdio.h>
 
-#include "node/server/method.h"
+#include "node/backup/core/schedule.h"
+#include "node/server/front.h"
 
-void backups_create(struct front *f);
-void backups_destroy(struct front *f);
-void backups_turn(struct front *f, struct owner_now now);
-int64_t backups_deadline(const struct front *f);
+/* The live nodes that hold the keys, as this node knows them. */
+struct backup_view backups_holders(const struct front *f, int64_t now_ms);
+/* NULL: no other live node of this name has proved that it holds the keys. */
+const struct gossip_member *backups_holder(const struct front *f, const char *name);
 void backups_write_metrics(const struct front *f, FILE *out, struct owner_now now);
 
 #endif

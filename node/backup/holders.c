@@ -73,7 +73,7 @@ static void note(struct backup_holder *h, const Fly__V1__BackupExchange *x)
 
 void backup_serve_exchange(struct front *f, const struct front_request *in)
 {
-    struct backups *b = f->backups;
+    struct backups *b = backups_of(f);
     const Fly__V1__BackupExchange *q = in->message;
     const struct peer *peer = rpc_call_peer(in->call);
     const struct node_id *caller = &peer->node.id;

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "node/backup/parts.h"
-#include "node/domains/view.h"
+#include "node/domains/domains.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -174,7 +174,7 @@ static enum fly_status sign_token(const struct front *f, int64_t wall_ms,
 
 static void add_domains(struct front *f, Fly__V1__BackupOrder *order, struct pool *pool)
 {
-    const struct domain_set *set = domains_view(f->domains);
+    const struct domain_set *set = domains_known(f);
 
     order->domains = pool_take(pool, set->count + 1, sizeof(void *));
     for (size_t i = 0; i < set->count; i++) {

@@ -41,7 +41,7 @@ static bool runs_here(struct front *f, const struct front_request *in, const cha
     }
     const bool has_token =
         in->token != NULL && metadata_put_text(&w, KEY_HOLDER_TOKEN, in->token, &error) == FLY_OK;
-    const struct remote_call remote = {.to = backup_holder_named(f->backups, node),
+    const struct remote_call remote = {.to = backup_holder_named(backups_of(f), node),
                                        .method = rpc_call_method(in->call),
                                        .request = in->message,
                                        .parent = in->call,
@@ -65,9 +65,9 @@ static bool runs_here(struct front *f, const struct front_request *in, const cha
 static bool is_informed(struct front *f, const struct front_request *in)
 {
     if (f->open) {
-        backup_holders_turn(f->backups, in->now.boot_ms);
+        backup_holders_turn(backups_of(f), in->now.boot_ms);
     }
-    if (f->open && backup_holders_view(f->backups, in->now.boot_ms).informed) {
+    if (f->open && backup_holders_view(backups_of(f), in->now.boot_ms).informed) {
         return true;
     }
     front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
@@ -81,8 +81,8 @@ static void status(struct front *f, const struct front_request *in)
     struct pool pool = {0};
 
     if (is_informed(f, in)) {
-        const Fly__V1__BackupStatus *s = backup_status(f->backups, admin ? NULL : in->user->subject,
-                                                       front_wall_ms(f, in->now), &pool);
+        const Fly__V1__BackupStatus *s = backup_status(
+            backups_of(f), admin ? NULL : in->user->subject, front_wall_ms(f, in->now), &pool);
         rpc_call_reply(in->call, &s->base);
     }
     pool_free(&pool);
@@ -206,7 +206,7 @@ static enum fly_status complete(const struct backups *b, const Fly__V1__StartBac
 
 static void start(struct front *f, const struct front_request *in)
 {
-    struct backups *b = f->backups;
+    struct backups *b = backups_of(f);
     struct completed c = {.repository = FLY__V1__BACKUP_REPOSITORY__INIT};
     struct fly_error error;
 
@@ -242,7 +242,7 @@ static void get_job(struct front *f, const struct front_request *in)
     if (!front_may_be_in(in->call, in->user, "") || !runs_here(f, in, q->node)) {
         return;
     }
-    struct backup_job *job = backup_job_find(f->backups, q->id);
+    struct backup_job *job = backup_job_find(backups_of(f), q->id);
     if (job == NULL) {
         front_refuse(in->call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                      "a job ends when its node restarts: run the command again",

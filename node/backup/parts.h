@@ -6,6 +6,7 @@
 
 #include "fly/v1/backup_nodes.pb-c.h"
 #include "node/backup/core/schedule.h"
+#include "node/server/feature.h"
 #include "node/server/handler.h"
 #include "node/server/pool.h"
 #include "node/server/worker.h"
@@ -87,5 +88,12 @@ void backup_jobs_destroy(struct backups *b);
 /* status.c. `subject` NULL: for an admin. The message borrows from `b` and the app records. */
 Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subject, int64_t wall_ms,
                                      struct pool *pool);
+
+extern const struct feature backup_feature;
+
+static inline struct backups *backups_of(const struct front *f)
+{
+    return feature_state(f, &backup_feature);
+}
 
 #endif

@@ -161,7 +161,8 @@ void backups_write_metrics(const struct front *f, FILE *out, struct owner_now no
     if (!f->issues || !f->open) {
         return;
     }
-    const Fly__V1__BackupStatus *s = backup_status(f->backups, NULL, front_wall_ms(f, now), &pool);
+    const Fly__V1__BackupStatus *s =
+        backup_status(backups_of(f), NULL, front_wall_ms(f, now), &pool);
     put_header(out, "flynode_backup_failures", "Consecutive backups that failed or were partial.");
     (void)fprintf(out, "flynode_backup_failures %u\n",
                   s->enabled && s->last != NULL ? s->last->failures : 0);

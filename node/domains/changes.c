@@ -6,15 +6,18 @@
 #include "fly/v1/domain_nodes.rpc.h"
 #include "node/apps/apps.h"
 #include "node/apps/core/record.h"
+#include "node/apps/extensions.h"
 #include "node/apps/members.h"
 #include "node/domains/core/change.h"
 #include "node/domains/describe.h"
 #include "node/domains/orders.h"
+#include "node/domains/parts.h"
 #include "node/domains/push.h"
 #include "node/domains/sync.h"
 #include "node/domains/view.h"
 #include "node/net/proxy/certificate.h"
 #include "node/server/forward.h"
+#include "node/server/front_timers.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -59,7 +62,7 @@ const Fly__V1__App *domains_find_app(struct front *f, struct rpc_call *call,
 static bool is_free_of_cluster(struct front *f, struct rpc_call *call, const char *name,
                                const char *app)
 {
-    const char *zone = domains_reserved_zone(f->domains, name, app);
+    const char *zone = domains_reserved_zone(domains_of(f), name, app);
 
     if (zone != NULL) {
         front_turn_away(call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
@@ -68,7 +71,7 @@ static bool is_free_of_cluster(struct front *f, struct rpc_call *call, const cha
                         zone, app, zone);
         return false;
     }
-    if (domains_names_a_node(f->domains, name)) {
+    if (domains_names_a_node(domains_of(f), name)) {
         front_turn_away(call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
                         "an admin can add it for you", "%s begins with the name of a node", name);
         return false;
@@ -90,7 +93,7 @@ static bool is_allowed(struct front *f, struct rpc_call *call, const struct gate
     }
     const Fly__V1__App *app = apps_resolve(f, user, q->owner, q->app);
     const struct domain_entry *present =
-        app != NULL ? domain_find(domains_view(f->domains), name, app->owner, app->name) : NULL;
+        app != NULL ? domain_find(domains_view(domains_of(f)), name, app->owner, app->name) : NULL;
     return (is_admin(user) || (present != NULL && domain_in_effect(present)) ||
             is_free_of_cluster(f, call, name, q->app)) &&
            front_hosts_agree(f, call, SOFTWARE_DOMAINS);
@@ -212,7 +215,7 @@ static const Fly__V1__App *app_of_domain(struct front *f, struct rpc_call *call,
                                          const struct gate_peer *user, const char *name,
                                          uint64_t id)
 {
-    const struct domain_set *set = domains_view(f->domains);
+    const struct domain_set *set = domains_view(domains_of(f));
     const Fly__V1__App *found = NULL;
 
     for (size_t i = domain_seek(set, name, "", "");
@@ -238,7 +241,7 @@ static const Fly__V1__App *app_of_domain(struct front *f, struct rpc_call *call,
 static void decide(struct front *f, struct rpc_call *call, const struct gate_peer *user,
                    const Fly__V1__ChangeDomainRequest *q)
 {
-    struct domains *d = f->domains;
+    struct domains *d = domains_of(f);
     const struct order_view v = domains_order_view(d, host_now());
     char name[DOMAIN_NAME_SIZE];
     struct domain_request request = {
@@ -286,12 +289,12 @@ static void try_submit(struct front *f, struct front_timer *timer)
 {
     struct submission *s = FLY_CONTAINER(timer, struct submission, timer);
     struct rpc_call *call = front_slot_give(&f->served, s->ticket);
-    const struct remote_call remote = {.to = members_coordinator(f->reconciler),
+    const struct remote_call remote = {.to = members_coordinator(apps_reconciler(f)),
                                        .method = &rpc_domain_nodes_commit,
                                        .request = &s->request->base,
                                        .timeout_ms = COMMIT_MS};
 
-    if (call != NULL && domains_coordinates(f->domains)) {
+    if (call != NULL && domains_coordinates(domains_of(f))) {
         decide(f, call, &s->user, s->request);
     } else if (call != NULL &&
                (f->stopping || !s->forwards || !front_forward(f, call, remote, front_relay))) {

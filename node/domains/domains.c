@@ -4,11 +4,12 @@
 
 #include "fly/v1/domain_nodes.rpc.h"
 #include "fly/v1/domains.rpc.h"
-#include "node/apps/parts.h"
+#include "node/apps/extensions.h"
 #include "node/domains/changes.h"
 #include "node/domains/lego.h"
 #include "node/domains/listing.h"
 #include "node/domains/orders.h"
+#include "node/domains/parts.h"
 #include "node/domains/push.h"
 #include "node/domains/sync.h"
 #include "node/domains/view.h"
@@ -20,17 +21,15 @@ enum { SAVE_POLL_MS = 20 };
 static bool takes_part(const struct front *f)
 {
     return (f->config.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0 && f->open && !f->stopping &&
-           !f->domains->closed;
+           !domains_of(f)->closed;
 }
 
-void domains_create(struct front *f)
+static void domains_create(struct front *f)
 {
     const struct node_config *settings = f->config.settings;
-    struct domains *d = calloc(1, sizeof *d);
+    struct domains *d = domains_of(f);
 
-    FLY_CHECK(d != NULL);
-    f->domains = d;
-    f->reconciler->domains = &d->table.set;
+    apps_use_domains(f, &d->table.set);
     d->f = f;
     d->proxy = ingress_domains(f->config.ingress);
     d->closed = settings == NULL;
@@ -43,24 +42,22 @@ void domains_create(struct front *f)
     (void)domains_view(d); /* HAProxy starts with the stored domains */
 }
 
-void domains_close(struct front *f)
+static void domains_close(struct front *f)
 {
-    f->domains->closed = true;
-    f->domains->proxy = NULL;
-    domains_orders_close(f->domains);
+    domains_of(f)->closed = true;
+    domains_of(f)->proxy = NULL;
+    domains_orders_close(domains_of(f));
 }
 
-void domains_destroy(struct front *f)
+static void domains_destroy(struct front *f)
 {
-    FLY_CHECK(fly_list_empty(&f->domains->jobs));
-    domain_table_close(&f->domains->table);
-    free(f->domains);
-    f->domains = NULL;
+    FLY_CHECK(fly_list_empty(&domains_of(f)->jobs));
+    domain_table_close(&domains_of(f)->table);
 }
 
-void domains_turn(struct front *f, struct owner_now now)
+static void domains_turn(struct front *f, struct owner_now now)
 {
-    struct domains *d = f->domains;
+    struct domains *d = domains_of(f);
 
     if (takes_part(f)) {
         domains_sync_turn(d, now.boot_ms);
@@ -70,9 +67,9 @@ void domains_turn(struct front *f, struct owner_now now)
     domain_table_save(&d->table);
 }
 
-int64_t domains_deadline(const struct front *f)
+static int64_t domains_deadline(const struct front *f)
 {
-    const struct domains *d = f->domains;
+    const struct domains *d = domains_of(f);
 
     if (!takes_part(f)) {
         return INT64_MAX;
@@ -86,7 +83,7 @@ int64_t domains_deadline(const struct front *f)
     return due_ms;
 }
 
-const struct front_method domain_methods[] = {
+static const struct front_method domain_methods[] = {
     {&rpc_domains_list, .scope = TOKEN_SCOPE_READ | TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
      .handle = domains_serve_list},
     {&rpc_domains_change, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
@@ -97,4 +94,21 @@ const struct front_method domain_methods[] = {
     {&rpc_domain_nodes_report, .roles = NODE_ROLE_EDGE, .handle = domains_serve_report},
     {&rpc_domain_nodes_commit, .roles = NODE_ROLE_EDGE, .handle = domains_serve_commit},
     {.method = NULL},
+};
+
+static void domains_abandon(struct front *f, struct owner_now now)
+{
+    (void)now;
+    domains_close(f);
+}
+
+const struct feature domains_feature = {
+    .methods = FEATURE_METHODS(domain_methods),
+    .state_size = sizeof(struct domains),
+    .create = domains_create,
+    .turn = domains_turn,
+    .deadline = domains_deadline,
+    .abandon = domains_abandon,
+    .close = domains_close,
+    .destroy = domains_destroy,
 };

@@ -8,16 +8,12 @@
 #ifndef FLY_NODE_DOMAINS_DOMAINS_H
 #define FLY_NODE_DOMAINS_DOMAINS_H
 
+#include "node/domains/core/record.h"
 #include "node/server/method.h"
 
-/* After reconciler_create. */
-void domains_create(struct front *f);
-/* The node is closing: ends the orders, and lets go of the proxy. */
-void domains_close(struct front *f);
-/* The front's timers must have been flushed. */
-void domains_destroy(struct front *f);
-
-void domains_turn(struct front *f, struct owner_now now);
-int64_t domains_deadline(const struct front *f);
+/* This node's records, valid until the next merge. */
+const struct domain_set *domains_known(struct front *f);
+/* Serves a backup worker's request to restore one domain. */
+front_handler domains_serve_restore;
 
 #endif

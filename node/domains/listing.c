@@ -9,6 +9,7 @@
 #include "node/domains/changes.h"
 #include "node/domains/describe.h"
 #include "node/domains/orders.h"
+#include "node/domains/parts.h"
 #include "node/domains/view.h"
 #include "proto/base/check.h"
 
@@ -49,7 +50,7 @@ void domains_serve_report(struct front *f, const struct front_request *in)
 {
     struct pool pool = {0};
 
-    rpc_call_reply(in->call, &report(f->domains, in->message, &pool)->base);
+    rpc_call_reply(in->call, &report(domains_of(f), in->message, &pool)->base);
     pool_free(&pool);
 }
 
@@ -154,7 +155,7 @@ static struct listing *collect(struct front *f, const struct front_request *in,
                                const struct filter *filter, const struct order_view *v)
 {
     const Fly__V1__ListDomainsRequest *q = in->message;
-    const struct domain_set *set = domains_view(f->domains);
+    const struct domain_set *set = domains_view(domains_of(f));
     struct listing *l = malloc(sizeof *l);
 
     FLY_CHECK(l != NULL);
@@ -182,7 +183,7 @@ static struct listing *collect(struct front *f, const struct front_request *in,
             l->reply.next = l->question.names[count - 1];
             break;
         }
-        add_domain(f->domains, l, entry, v);
+        add_domain(domains_of(f), l, entry, v);
     }
     return l;
 }
@@ -207,7 +208,7 @@ static bool take_filter(struct front *f, const struct front_request *in, struct 
 
 void domains_serve_list(struct front *f, const struct front_request *in)
 {
-    const struct order_view v = domains_order_view(f->domains, in->now);
+    const struct order_view v = domains_order_view(domains_of(f), in->now);
     struct filter filter = {.user = in->user};
 
     if (!take_filter(f, in, &filter)) {
@@ -216,7 +217,8 @@ void domains_serve_list(struct front *f, const struct front_request *in)
     struct listing *l = collect(f, in, &filter, &v);
     l->ticket = l->reply.n_domains > 0 ? front_slot_take(&f->served, in->call) : 0;
     if (l->ticket != 0) {
-        take_report(&l->broadcast, v.node, true, &report(f->domains, &l->question, &l->pool)->base);
+        take_report(&l->broadcast, v.node, true,
+                    &report(domains_of(f), &l->question, &l->pool)->base);
         broadcast_start(f, &l->broadcast);
         return;
     }

@@ -7,6 +7,7 @@
 #include "node/domains/core/allowance.h"
 #include "node/domains/table.h"
 #include "node/net/proxy/domain_proxy.h"
+#include "node/server/feature.h"
 #include "node/server/handler.h"
 
 enum { DOMAIN_SOURCES_MAX = 8 }; /* a node reads the peers that have the lowest ids */
@@ -48,5 +49,12 @@ struct domains {
     int64_t orders_ms;
     uint64_t orders_table; /* the table's version at the last look */
 };
+
+extern const struct feature domains_feature;
+
+static inline struct domains *domains_of(const struct front *f)
+{
+    return feature_state(f, &domains_feature);
+}
 
 #endif

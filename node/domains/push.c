@@ -4,6 +4,7 @@
 
 #include "fly/v1/domain_nodes.rpc.h"
 #include "node/domains/broadcast.h"
+#include "node/domains/parts.h"
 #include "node/domains/view.h"
 #include "node/server/pool.h"
 #include "proto/base/check.h"
@@ -23,7 +24,7 @@ struct settling {
 static void poll_settling(struct front *f, struct front_timer *timer)
 {
     struct settling *s = FLY_CONTAINER(timer, struct settling, timer);
-    struct domains *d = f->domains;
+    struct domains *d = domains_of(f);
     const int64_t waited_ms = fly_clock_boot_ms() - s->since_ms;
     const bool durable = domain_table_is_durable(&d->table, s->table_version);
     const bool served = d->proxy == NULL || waited_ms >= PROXY_MS ||
@@ -76,7 +77,7 @@ static void release(struct domains *d, struct push *p)
 
 static void on_broadcast(struct broadcast *b)
 {
-    release(b->f->domains, FLY_CONTAINER(b, struct push, broadcast));
+    release(domains_of(b->f), FLY_CONTAINER(b, struct push, broadcast));
 }
 
 static void on_own_disk(struct domains *d, struct settling *s, bool durable)
@@ -149,7 +150,7 @@ void domains_serve_store(struct front *f, const struct front_request *in)
     const Fly__V1__StoreDomainsRequest *q = in->message;
 
     for (size_t i = 0; i < q->n_records; i++) {
-        (void)domain_table_merge(&f->domains->table, q->records[i]);
+        (void)domain_table_merge(&domains_of(f)->table, q->records[i]);
     }
     const uint64_t ticket = front_slot_take(&f->served, in->call);
     if (ticket == 0) {
@@ -159,5 +160,5 @@ void domains_serve_store(struct front *f, const struct front_request *in)
     struct reception *r = malloc(sizeof *r);
     FLY_CHECK(r != NULL);
     *r = (struct reception){.settling = {.done = on_stored}, .ticket = ticket};
-    settle(f->domains, &r->settling);
+    settle(domains_of(f), &r->settling);
 }

@@ -5,8 +5,10 @@
 
 #include "fly/v1/domain_nodes.rpc.h"
 #include "node/apps/apps.h"
+#include "node/apps/extensions.h"
 #include "node/apps/members.h"
 #include "node/domains/broadcast.h"
+#include "node/domains/parts.h"
 #include "node/domains/push.h"
 #include "node/server/forward.h"
 #include "node/server/pool.h"
@@ -58,7 +60,7 @@ static struct domain_entry *find_missing(const struct domain_set *set,
 
 void domains_serve_sync(struct front *f, const struct front_request *in)
 {
-    const struct domain_table *t = &f->domains->table;
+    const struct domain_table *t = &domains_of(f)->table;
     const struct peer *caller = rpc_call_peer(in->call);
     const bool to_peer = (caller->node.roles & NODE_ROLE_PEER) != 0;
     Fly__V1__SyncDomainsReply reply = FLY__V1__SYNC_DOMAINS_REPLY__INIT;
@@ -203,7 +205,7 @@ bool domains_coordinates(struct domains *d)
 {
     const int64_t now_ms = fly_clock_boot_ms();
 
-    if (d->closed || !members_coordinates(d->f->reconciler) || !apps_synced(d->f)) {
+    if (d->closed || !members_coordinates(apps_reconciler(d->f)) || !apps_synced(d->f)) {
         return false;
     }
     choose_sources(d, now_ms);

@@ -11,6 +11,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/events/core/history.h"
+#include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/server/forward.h"
 #include "node/slice/history/history_files.h"
@@ -186,9 +187,9 @@ static bool ask(struct page *p, uint32_t at)
     const struct gossip_member *node = directory_host(f->config.directory, part->tag);
     Fly__V1__PastRequest q = FLY__V1__PAST_REQUEST__INIT;
 
-    if (part->tag == f->config.tag && f->history != NULL) {
-        const bool reading =
-            history_store_read(f->history, part->incarnation, part->first, on_blocks, p, at);
+    if (part->tag == f->config.tag && events_state(f)->history != NULL) {
+        const bool reading = history_store_read(events_state(f)->history, part->incarnation,
+                                                part->first, on_blocks, p, at);
         if (reading) {
             fanout_hold(&p->fan);
         }
@@ -256,9 +257,10 @@ static void front_slice_past(struct front *f, const struct front_request *in)
 
     if (ticket == 0) {
         front_refuse_overloaded(in->call, "calls");
-    } else if (f->history == NULL) {
+    } else if (events_state(f)->history == NULL) {
         on_read(f, ticket, (struct fly_bytes){.size = 0});
-    } else if (!history_store_read(f->history, q->incarnation, q->upto, on_read, f, ticket)) {
+    } else if (!history_store_read(events_state(f)->history, q->incarnation, q->upto, on_read, f,
+                                   ticket)) {
         front_refuse_overloaded(front_slot_give(&f->served, ticket), "history readers");
     }
 }

@@ -18,6 +18,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/cluster/peers/slice_wire.h"
+#include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/watch.h"
 #include "node/events/watch_poll.h"
@@ -32,7 +33,7 @@ enum {
 static void watcher_free(struct front *f, struct watcher *w)
 {
     fly_list_drop(&w->link);
-    f->watcher_count--;
+    events_state(f)->watcher_count--;
     watch_poll_destroy(w->poll);
     free(w->slices);
     free(w);
@@ -49,8 +50,9 @@ static void watch_end(struct front *f, struct watcher *w, enum fly_status status
 
 void front_watch_stop(struct front *f, enum fly_status status, const char *text)
 {
-    while (!fly_list_empty(&f->watchers)) {
-        watch_end(f, FLY_CONTAINER(f->watchers.next, struct watcher, link), status, text);
+    while (!fly_list_empty(&events_state(f)->watchers)) {
+        watch_end(f, FLY_CONTAINER(events_state(f)->watchers.next, struct watcher, link), status,
+                  text);
     }
 }
 
@@ -141,7 +143,7 @@ static struct watcher *watcher_create(struct front *f, const struct front_reques
 
     FLY_CHECK(w != NULL);
     w->call = in->call;
-    w->id = ++f->watcher_next_id;
+    w->id = ++events_state(f)->watcher_next_id;
     w->filter = *filter;
     w->pace_ms = WATCH_PACE_MS;
     w->began_ms = in->now.wall_ms;
@@ -154,8 +156,8 @@ static struct watcher *watcher_create(struct front *f, const struct front_reques
         ws->next = since->at[i].seq + 1;
     }
     w->from_now = since->count == 0;
-    fly_list_append(&f->watchers, &w->link);
-    f->watcher_count++;
+    fly_list_append(&events_state(f)->watchers, &w->link);
+    events_state(f)->watcher_count++;
     rpc_call_set_user(in->call, w);
     return w;
 }
@@ -176,7 +178,7 @@ static bool watcher_admit(struct front *f, struct rpc_call *call, const Fly__V1_
     }
     (void)fly_copy_string(filter->region, sizeof filter->region,
                           region != NULL ? region->code : q->region);
-    if (f->watcher_count == FRONT_WATCHERS_MAX) {
+    if (events_state(f)->watcher_count == FRONT_WATCHERS_MAX) {
         front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
                      "the limit of %d watchers is reached", FRONT_WATCHERS_MAX);
         return false;
@@ -466,7 +468,8 @@ static int64_t period_end(const struct watcher *w)
 
 static void due_at(struct front *f, int64_t ms)
 {
-    f->watch_due_ms = ms < f->watch_due_ms ? ms : f->watch_due_ms;
+    events_state(f)->watch_due_ms =
+        ms < events_state(f)->watch_due_ms ? ms : events_state(f)->watch_due_ms;
 }
 
 /* How far the range goes that is told now. Of LATEST it is told whole before the next begins, so
@@ -501,7 +504,8 @@ static void send_live(struct front *f, struct watcher *w, struct watch_slice *ws
     }
     uint64_t to = range_end(w, ws, last, now_ms);
     while (!w->blocked && ws->next <= to) {
-        (void)watch_send_batch(w, ws, watch_batch_of(f->batches, st, &w->filter, ws->next, to));
+        (void)watch_send_batch(
+            w, ws, watch_batch_of(events_state(f)->batches, st, &w->filter, ws->next, to));
     }
     w->told_period = period_of(w, now_ms);
     w->behind = w->behind || ws->next <= last;
@@ -643,10 +647,10 @@ static uint64_t streams_heard(const struct front *f)
 
 void front_watch_turn(struct front *f, struct owner_now now)
 {
-    uint64_t heard = f->watcher_count > 0 ? streams_heard(f) : 0;
+    uint64_t heard = events_state(f)->watcher_count > 0 ? streams_heard(f) : 0;
 
-    f->watch_due_ms = INT64_MAX;
-    for (struct fly_list *at = f->watchers.next; at != &f->watchers;) {
+    events_state(f)->watch_due_ms = INT64_MAX;
+    for (struct fly_list *at = events_state(f)->watchers.next; at != &events_state(f)->watchers;) {
         struct watcher *w = FLY_CONTAINER(at, struct watcher, link);
         at = at->next;
         feed_watcher(f, w, heard, now.boot_ms);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
@@ -25,7 +26,8 @@ static struct watch_slice *question_of(struct front *f, uint64_t context, struct
     uint64_t id = context >> QUESTION_BITS;
     uint32_t place = (uint32_t)(context & ((1u << QUESTION_BITS) - 1));
 
-    for (struct fly_list *at = f->watchers.next; at != &f->watchers; at = at->next) {
+    for (struct fly_list *at = events_state(f)->watchers.next; at != &events_state(f)->watchers;
+         at = at->next) {
         struct watcher *w = FLY_CONTAINER(at, struct watcher, link);
         if (w->id == id) {
             *out = w;
@@ -89,7 +91,8 @@ static void replayed(void *user, uint64_t context, struct rpc_reply *reply)
                message.slice == ws->tag && message.incarnation == ws->incarnation &&
                message.from == ws->next && message.to - message.from < WATCH_BATCH_MAX) {
         if (!w->blocked) {
-            (void)watch_send_batch(w, ws, watch_batch_of_page(f->batches, &message, &w->filter));
+            (void)watch_send_batch(
+                w, ws, watch_batch_of_page(events_state(f)->batches, &message, &w->filter));
         }
         ws->mode = WATCH_WAIT;
     } else {

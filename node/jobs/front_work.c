@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "fly/v1/work.rpc.h"
+#include "node/jobs/feature_state.h"
 #include "node/jobs/front_work_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
@@ -415,43 +416,44 @@ static void serve_node(struct front *f, const struct front_request *in)
     }
     const struct gate_peer *user = front_presented(
         f, call, reads ? TOKEN_SCOPE_READ : TOKEN_SCOPE_RUN, at->token_hash, in->now);
-    if (user == NULL || work_schedules_delay(f->work->schedules, call, q, in->now.boot_ms)) {
+    if (user == NULL ||
+        work_schedules_delay(jobs_state(f)->work->schedules, call, q, in->now.boot_ms)) {
         return;
     }
     if (at->probe != NULL) {
-        work_probe_serve(f->work, call, owner, user->subject, at->probe);
-    } else if (at->only_if_held && !work_holds(f->work, owner, q, in->now)) {
+        work_probe_serve(jobs_state(f)->work, call, owner, user->subject, at->probe);
+    } else if (at->only_if_held && !work_holds(jobs_state(f)->work, owner, q, in->now)) {
         Fly__V1__WorkReply reply = FLY__V1__WORK_REPLY__INIT;
         reply.not_held = true;
         rpc_call_reply(call, &reply.base);
     } else {
-        work_serve(f->work, call, at->slice, user, q, NULL, in->now);
+        work_serve(jobs_state(f)->work, call, at->slice, user, q, NULL, in->now);
     }
 }
 
 static void serve_change(struct front *f, const struct front_request *in)
 {
-    take(f->work, in, true);
+    take(jobs_state(f)->work, in, true);
 }
 
 static void serve_read(struct front *f, const struct front_request *in)
 {
-    take(f->work, in, false);
+    take(jobs_state(f)->work, in, false);
 }
 
 static void serve_cron(struct front *f, const struct front_request *in)
 {
-    work_cron_serve(f->work, in->call);
+    work_cron_serve(jobs_state(f)->work, in->call);
 }
 
 static void serve_plans(struct front *f, const struct front_request *in)
 {
-    work_plans_serve(f->work, in->call);
+    work_plans_serve(jobs_state(f)->work, in->call);
 }
 
 static void serve_keep(struct front *f, const struct front_request *in)
 {
-    work_keep(f->work, in->call, in->now);
+    work_keep(jobs_state(f)->work, in->call, in->now);
 }
 
 const struct front_method queue_methods[] = {

@@ -12,7 +12,7 @@
 #include "dash/dash.h"
 #include "node/auth/shared_gate.h"
 #include "node/inventory/bring.h"
-#include "node/loop/methods.h"
+#include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/bytes.h"
@@ -306,6 +306,7 @@ void node_make_front(struct node *n, front_lead *lead)
     gate_config(n, &config.gate);
     n->router = config.router;
     config.find_method = node_find_method;
+    config.dispatch = front_call;
     config.keys = &n->keys.view;
     config.key_store = n->keys.store;
     config.hosts = n->hosts;

@@ -10,7 +10,7 @@
 #include "node/auth/shared_gate.h"
 #include "node/cluster/peers/answer.h"
 #include "node/cluster/peers/peer.h"
-#include "node/loop/methods.h"
+#include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "node/monitoring/monitor.h"

@@ -10,10 +10,13 @@
 #include "node/auth/auth.h"
 #include "node/auth/core/token_book.h"
 #include "node/backup/backups.h"
+#include "node/events/watch.h"
 #include "node/monitoring/app_metrics.h"
+#include "node/monitoring/feature_state.h"
 #include "node/monitoring/monitor.h"
 #include "node/monitoring/status_page.h"
 #include "node/monitoring/usage/usage.h"
+#include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "node/statedir/renewal.h"
 #include "proto/base/check.h"
@@ -123,8 +126,8 @@ static void put_self(FILE *t, const struct front *f, bool ready, struct owner_no
         "Seconds since token revocations were synced; 0 without other nodes.",
         (double)front_tokens_unheard_ms(f, now.boot_ms) / 1000);
     one(t, "flynode_launches_active", "gauge", "Launches in progress on this edge.",
-        f->running_count);
-    one(t, "flynode_watchers", "gauge", "Open event streams to clients.", f->watcher_count);
+        front_launch_count(f));
+    one(t, "flynode_watchers", "gauge", "Open event streams to clients.", front_watch_count(f));
     name(t, "flynode_placement_calls_total", "counter",
          "Calls sent to the owners of other nodes' slices, by transport.");
     (void)fprintf(t,
@@ -137,25 +140,31 @@ static void put_self(FILE *t, const struct front *f, bool ready, struct owner_no
 enum fly_status front_watch_node(struct front *f, const char *address, struct rpc_server *server,
                                  struct fly_error *error)
 {
-    return strcmp(address, "off") != 0 ? status_page_create(&f->page, address, server, error)
-                                       : FLY_OK;
+    const enum fly_status status =
+        strcmp(address, "off") != 0
+            ? status_page_create(&monitoring_state(f)->page, address, server, error)
+            : FLY_OK;
+
+    f->exports_metrics = monitoring_state(f)->page != NULL;
+    return status;
 }
 
 void front_unwatch_node(struct front *f)
 {
-    status_page_destroy(f->page);
-    f->page = NULL;
+    status_page_destroy(monitoring_state(f)->page);
+    monitoring_state(f)->page = NULL;
+    f->exports_metrics = false;
 }
 
-void front_figures_turn(struct front *f, struct owner_now now)
+static void front_figures_turn(struct front *f, struct owner_now now)
 {
     struct owner *owner = f->host != NULL ? host_owner(f->host) : NULL;
     const bool leads = owner != NULL && owner_quarantined(owner) == NULL;
 
-    if (f->page == NULL || now.boot_ms < f->figures_ms) {
+    if (monitoring_state(f)->page == NULL || now.boot_ms < monitoring_state(f)->figures_ms) {
         return;
     }
-    f->figures_ms = now.boot_ms + EVERY_MS;
+    monitoring_state(f)->figures_ms = now.boot_ms + EVERY_MS;
     bool ready = f->open && !f->stopping &&
                  (f->config.tag == 0 || leads ||
                   directory_led_by_another(f->config.directory, f->config.tag));
@@ -173,10 +182,19 @@ void front_figures_turn(struct front *f, struct owner_now now)
     backups_write_metrics(f, out, now);
     usage_export(f, out);
     FLY_CHECK(fclose(out) == 0);
-    status_page_tell(f->page, ready, text, size);
+    status_page_tell(monitoring_state(f)->page, ready, text, size);
 }
 
-int64_t front_figures_deadline(const struct front *f)
+static int64_t front_figures_deadline(const struct front *f)
 {
-    return f->page != NULL ? f->figures_ms : INT64_MAX;
+    return monitoring_state(f)->page != NULL ? monitoring_state(f)->figures_ms : INT64_MAX;
 }
+
+extern const struct front_method trace_methods[];
+
+const struct feature monitoring_feature = {
+    .methods = FEATURE_METHODS(trace_methods),
+    .state_size = sizeof(struct monitoring_state),
+    .turn = front_figures_turn,
+    .deadline = front_figures_deadline,
+};

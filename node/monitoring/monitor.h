@@ -16,7 +16,4 @@ void front_unwatch_node(struct front *f);
 void front_ended(struct front *f, const struct rpc_call *call, enum fly_status status,
                  int64_t taken_us);
 
-void front_figures_turn(struct front *f, struct owner_now now);
-int64_t front_figures_deadline(const struct front *f);
-
 #endif

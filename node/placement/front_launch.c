@@ -1,12 +1,13 @@
 /*
  * front_launch - Launch and Cancel at the edge: a call becomes a launch machine, the machine's
- * calls go to owners, its end becomes the answer in a person's words.
+ * calls go to owners, its end becomes the answer.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
 #include "node/placement/core/together.h"
+#include "node/placement/feature_state.h"
 #include "node/placement/front_named.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/front_size.h"
@@ -36,70 +37,6 @@ static uint32_t count_of(const struct rpc_call *call)
     return rpc_call_method(call) == &rpc_edge_launch_many
                ? ((const Fly__V1__RunRequest *)rpc_call_request(call))->count
                : 0;
-}
-
-void front_launch_say(struct front *f, const struct launch *l, struct refusal *r)
-{
-    const struct launch_result *result = &l->result;
-
-    switch (result->code) {
-    case OWNER_ELSEWHERE:
-        if (l->spec.name_of[0] != '\0') {
-            refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
-                        "launch the VM with another --name", "the name %s belongs to %s",
-                        l->spec.name, l->spec.name_of);
-        } else if (l->spec.bounded && l->spec.allowed == 0) {
-            front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, r);
-        } else {
-            front_no_room_say(f, l, r);
-        }
-        return;
-    case OWNER_KEY_REUSED:
-        refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,
-                    "use another key, or repeat the original launch unchanged",
-                    "this key belongs to a launch with another region, size, name or program");
-        return;
-    case OWNER_KEY_EXPIRED:
-        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_EXPIRED, true,
-                    "launch again with a fresh key",
-                    "this key has expired: the record of its launch is no longer kept");
-        return;
-    case OWNER_KEY_INVALID:
-        refusal_set(r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, true,
-                    "check this machine's clock",
-                    "this key has a future timestamp or belongs to an unknown slice");
-        return;
-    case OWNER_CANCELLED:
-        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_CANCELLED, false,
-                    "launch again with a fresh key",
-                    "this key was cancelled and can no longer launch a VM");
-        return;
-    case OWNER_VM:
-    case OWNER_HELD:
-    case OWNER_BOUND:
-    case OWNER_VM_ELSEWHERE:
-    case OWNER_DEAD:
-    case OWNER_DONE_OK:
-    case OWNER_BUSY:
-    case OWNER_NOT_FOUND:
-    case OWNER_REFUSED:
-    case OWNER_UNKNOWN:
-    default:
-        break;
-    }
-    enum fly_status status = result->status != FLY_OK ? result->status : FLY_UNAVAILABLE;
-    Fly__V1__Reason reason = status == FLY_RESOURCE_EXHAUSTED
-                                 ? FLY__V1__REASON__REASON_TABLE_FULL
-                                 : FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
-    refusal_set(r, status, reason, true, "nothing was launched; try again", "%s",
-                result->text != NULL ? result->text : "the slice's owner did not decide in time");
-}
-
-void front_launch_say_unknown(const char *why, struct refusal *r)
-{
-    refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
-                "try again with the same key", "the outcome is not known: %s",
-                why != NULL ? why : "a slice owner did not respond");
 }
 
 static void reply_vm(const struct front *f, struct launch_slot *slot)
@@ -136,7 +73,7 @@ static void launch_finish(struct front *f, struct launch_slot *slot)
     struct refusal r;
 
     if (slot->together != NULL) {
-        f->parts->ended(f, slot);
+        placement_state(f)->parts->ended(f, slot);
         return;
     }
     if (result->end == LAUNCH_OK) {
@@ -158,8 +95,9 @@ void front_launch_over(struct front *f, struct launch_slot *slot)
 {
     slot->call = NULL;
     fly_list_drop(&slot->link);
-    fly_list_append(&f->free_launches, &slot->link); /* neighbours in time stay so in memory */
-    f->running_count--;
+    fly_list_append(&placement_state(f)->free_launches,
+                    &slot->link); /* neighbours in time stay so in memory */
+    placement_state(f)->running_count--;
     front_quota_over(slot->quota);
 }
 
@@ -184,8 +122,8 @@ static void launch_run(struct front *f, struct launch_slot *slot, struct owner_n
     }
     if (launch_result(&slot->launch)->end != LAUNCH_RUNNING) {
         launch_finish(f, slot);
-    } else if (launch_deadline(&slot->launch) < f->next_due_ms) {
-        f->next_due_ms = launch_deadline(&slot->launch);
+    } else if (launch_deadline(&slot->launch) < placement_state(f)->next_due_ms) {
+        placement_state(f)->next_due_ms = launch_deadline(&slot->launch);
     }
 }
 
@@ -205,12 +143,14 @@ static int64_t launch_deadline_of(const struct rpc_call *call, struct owner_now 
 /* In no list; NULL: all are taken. */
 static struct launch_slot *launch_slot_take(struct front *f)
 {
-    if (!fly_list_empty(&f->free_launches)) {
-        struct launch_slot *slot = FLY_CONTAINER(f->free_launches.next, struct launch_slot, link);
+    struct placement_state *s = placement_state(f);
+
+    if (!fly_list_empty(&s->free_launches)) {
+        struct launch_slot *slot = FLY_CONTAINER(s->free_launches.next, struct launch_slot, link);
         fly_list_drop(&slot->link);
         return slot;
     }
-    return f->fresh_launch < FRONT_LAUNCHES_MAX ? &f->launches[f->fresh_launch++] : NULL;
+    return s->fresh_launch < FRONT_LAUNCHES_MAX ? &s->launches[s->fresh_launch++] : NULL;
 }
 
 static void begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
@@ -223,8 +163,8 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
         front_quota_over(quota);
         return;
     }
-    fly_list_append(&f->running, &slot->link);
-    f->running_count++;
+    fly_list_append(&placement_state(f)->running, &slot->link);
+    placement_state(f)->running_count++;
     slot->call = call;
     slot->quota = quota;
     (void)fly_copy_string(spec->subject, sizeof spec->subject, front_user(call)->subject);
@@ -232,7 +172,7 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
     spec->deadline_ms = launch_deadline_of(call, now);
     slot->together = NULL;
     if (spec->together != 0) {
-        f->parts->begin(f, slot, spec);
+        placement_state(f)->parts->begin(f, slot, spec);
     }
     front_launch_again(f, slot, spec, now);
 }
@@ -259,7 +199,7 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
     slot->generation++;
     const struct ticket first = {.kind = TICKET_LAUNCH,
                                  .generation = slot->generation,
-                                 .place = (uint32_t)(slot - f->launches)};
+                                 .place = (uint32_t)(slot - placement_state(f)->launches)};
     launch_init(&slot->launch, spec, ticket_encode(first), fly_rng_next(&f->rng), now.boot_ms);
     launch_run(f, slot, now);
 }
@@ -404,8 +344,8 @@ struct launch_slot *front_launch_of(struct front *f, uint64_t ticket)
 {
     const struct ticket of = ticket_decode(ticket);
 
-    FLY_CHECK(of.place < f->fresh_launch);
-    struct launch_slot *slot = &f->launches[of.place];
+    FLY_CHECK(of.place < placement_state(f)->fresh_launch);
+    struct launch_slot *slot = &placement_state(f)->launches[of.place];
     return slot->call != NULL && slot->generation == of.generation ? slot : NULL;
 }
 
@@ -456,15 +396,17 @@ void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now)
 
 void front_launch_turn(struct front *f, struct owner_now now)
 {
-    if (now.boot_ms < f->next_due_ms) {
+    struct placement_state *s = placement_state(f);
+
+    if (now.boot_ms < s->next_due_ms) {
         return;
     }
-    f->next_due_ms = INT64_MAX;
-    for (struct fly_list *at = f->running.next; at != &f->running;) {
+    s->next_due_ms = INT64_MAX;
+    for (struct fly_list *at = s->running.next; at != &s->running;) {
         struct launch_slot *slot = FLY_CONTAINER(at, struct launch_slot, link);
         at = at->next;
         if (slot->launch.result.end != LAUNCH_RUNNING) {
-            f->parts->turn(f, slot, now);
+            s->parts->turn(f, slot, now);
             continue;
         }
         launch_tick(&slot->launch, now.boot_ms);
@@ -480,11 +422,13 @@ void front_launch_turn(struct front *f, struct owner_now now)
 
 void front_launch_abandon(struct front *f, struct owner_now now)
 {
+    struct placement_state *s = placement_state(f);
+
     front_quota_abandon(f);
-    while (!fly_list_empty(&f->running)) {
-        struct launch_slot *slot = FLY_CONTAINER(f->running.next, struct launch_slot, link);
+    while (!fly_list_empty(&s->running)) {
+        struct launch_slot *slot = FLY_CONTAINER(s->running.next, struct launch_slot, link);
         if (slot->together != NULL) {
-            f->parts->abandon(f, slot);
+            s->parts->abandon(f, slot);
             continue;
         }
         slot->launch.spec.deadline_ms = now.boot_ms;

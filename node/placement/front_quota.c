@@ -6,6 +6,7 @@
 
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
+#include "node/placement/feature_state.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -39,12 +40,13 @@ static void on_counted(struct uses *u)
     if (!front_quota_of(u->front, q->subject, &q->max)) {
         q->max = (struct slice_use){.vms = 0};
     }
-    u->front->next_due_ms = 0;
+    placement_state(u->front)->next_due_ms = 0;
 }
 
 static struct front_quota *quota_of(struct front *f, const char *subject)
 {
-    for (struct fly_list *at = f->quotas.next; at != &f->quotas; at = at->next) {
+    for (struct fly_list *at = placement_state(f)->quotas.next; at != &placement_state(f)->quotas;
+         at = at->next) {
         struct front_quota *q = FLY_CONTAINER(at, struct front_quota, link);
         if (strcmp(q->subject, subject) == 0) {
             return q;
@@ -56,7 +58,7 @@ static struct front_quota *quota_of(struct front *f, const char *subject)
     q->uses = (struct uses){
         .front = f, .done = on_counted, .subjects = &q->name, .used = &q->used, .count = 1};
     fly_list_init(&q->waiting);
-    fly_list_append(&f->quotas, &q->link);
+    fly_list_append(&placement_state(f)->quotas, &q->link);
     return q;
 }
 
@@ -68,7 +70,7 @@ bool front_quota_holds(struct front *f, struct rpc_call *call, const struct laun
     if (spec->cancel || spec->cores == PLACEMENT_NO_VM || !front_quota_of(f, subject, &max)) {
         return false;
     }
-    if (f->quota_waiting == FRONT_LAUNCHES_MAX) {
+    if (placement_state(f)->quota_waiting == FRONT_LAUNCHES_MAX) {
         front_refuse_overloaded(call, "launches");
         return true;
     }
@@ -76,8 +78,8 @@ bool front_quota_holds(struct front *f, struct rpc_call *call, const struct laun
     FLY_CHECK(w != NULL);
     *w = (struct waiting){.call = call, .spec = *spec};
     fly_list_append(&quota_of(f, subject)->waiting, &w->link);
-    f->quota_waiting++;
-    f->next_due_ms = 0;
+    placement_state(f)->quota_waiting++;
+    placement_state(f)->next_due_ms = 0;
     return true;
 }
 
@@ -99,7 +101,7 @@ static struct waiting *first_of(const struct front_quota *q)
 static void drop(struct front *f, struct waiting *w)
 {
     fly_list_drop(&w->link);
-    f->quota_waiting--;
+    placement_state(f)->quota_waiting--;
     free(w);
 }
 
@@ -130,7 +132,8 @@ static bool allow(struct front_quota *q, struct waiting *w)
 struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
                                      struct launch_spec *spec)
 {
-    for (struct fly_list *at = f->quotas.next, *next = NULL; at != &f->quotas; at = next) {
+    for (struct fly_list *at = placement_state(f)->quotas.next, *next = NULL;
+         at != &placement_state(f)->quotas; at = next) {
         struct front_quota *q = FLY_CONTAINER(at, struct front_quota, link);
         const bool waits = !fly_list_empty(&q->waiting);
         next = at->next;
@@ -156,7 +159,7 @@ struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
 void front_quota_over(struct front_quota *q)
 {
     if (q != NULL && --q->running == 0) {
-        q->uses.front->next_due_ms = 0;
+        placement_state(q->uses.front)->next_due_ms = 0;
     }
 }
 
@@ -206,7 +209,8 @@ void front_quota_abandon(struct front *f)
 
     refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
                 "the node is stopping");
-    for (struct fly_list *at = f->quotas.next; at != &f->quotas; at = at->next) {
+    for (struct fly_list *at = placement_state(f)->quotas.next; at != &placement_state(f)->quotas;
+         at = at->next) {
         struct front_quota *q = FLY_CONTAINER(at, struct front_quota, link);
         while (!fly_list_empty(&q->waiting)) {
             refusal_turn_away(first_of(q)->call, &r);
@@ -217,7 +221,8 @@ void front_quota_abandon(struct front *f)
 
 void front_quota_destroy(struct front *f)
 {
-    for (struct fly_list *at = f->quotas.next, *next = NULL; at != &f->quotas; at = next) {
+    for (struct fly_list *at = placement_state(f)->quotas.next, *next = NULL;
+         at != &placement_state(f)->quotas; at = next) {
         next = at->next;
         free(FLY_CONTAINER(at, struct front_quota, link));
     }

@@ -8,6 +8,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/placement/core/together.h"
+#include "node/placement/feature_state.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
@@ -99,7 +100,7 @@ static void undo(struct front *f, struct launch_slot *slot, struct owner_now now
     struct together_run *run = slot->together;
     const struct ticket ticket = {.kind = TICKET_UNDO,
                                   .generation = slot->generation,
-                                  .place = (uint32_t)(slot - f->launches)};
+                                  .place = (uint32_t)(slot - placement_state(f)->launches)};
     struct owner_call destroy = {.kind = OWNER_DESTROY, .ticket = ticket_encode(ticket)};
 
     run->undo_left = run->t.made + 1; /* and the end of this function */
@@ -212,7 +213,7 @@ static void ended(struct front *f, struct launch_slot *slot)
     if (launching && result->end == LAUNCH_NOT_DONE && result->code == OWNER_ELSEWHERE && !runs &&
         run->chosen_at != run->t.made) { /* the VMs before may have filled these slices */
         run->choose = true;
-        f->next_due_ms = 0;
+        placement_state(f)->next_due_ms = 0;
         return;
     }
     if (result->end == LAUNCH_OK &&
@@ -231,7 +232,8 @@ static void ended(struct front *f, struct launch_slot *slot)
     if (run->t.step == TOGETHER_END) {
         answer(f, slot);
     } else {
-        f->next_due_ms = 0; /* not from within: owners may answer at once, a thousand times */
+        placement_state(f)->next_due_ms =
+            0; /* not from within: owners may answer at once, a thousand times */
     }
 }
 

@@ -12,7 +12,7 @@ struct launch_slot {
     struct together_run *together; /* NULL: it is the launch of one VM */
     struct front_quota *quota;     /* that let it through; NULL: its user has none */
     uint32_t generation;
-    struct fly_list link; /* in front.running or front.free_launches; never used: in none */
+    struct fly_list link; /* in `running` or `free_launches`; never used: in none */
     struct launch launch;
 };
 
@@ -62,6 +62,7 @@ front_handler front_cancel_key;
 void front_launch_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
 /* Launches whose time has come. */
 void front_launch_turn(struct front *f, struct owner_now now);
+uint32_t front_launch_count(const struct front *f);
 /* Ends every launch as it stands. */
 void front_launch_abandon(struct front *f, struct owner_now now);
 

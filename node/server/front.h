@@ -77,6 +77,8 @@ struct front_config {
     struct etcd *const *etcd; /* the node's, which it opens later; may point to NULL */
     front_lead *lead;
     const struct front_method *(*find_method)(const struct rpc_method *method);
+    /* Handles a call again from its start. */
+    void (*dispatch)(struct front *f, struct rpc_call *call, struct owner_now now);
     void *agent_user;                /* the node: for the hooks, and for handlers in node/loop */
     const char *region;              /* of the machine that it runs on; NULL: none */
     struct gate_config gate;         /* copied; its book is the front's own */

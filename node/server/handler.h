@@ -13,6 +13,7 @@
 #include "node/images/fetch.h"
 #include "node/placement/core/launch.h"
 #include "node/placement/core/sweep.h"
+#include "node/server/feature.h"
 #include "node/server/front.h"
 #include "node/server/method.h"
 #include "node/slice/ticket.h"
@@ -52,7 +53,6 @@ struct direct_table {
     uint32_t count;     /* in use */
 };
 
-struct watch_batches;
 struct app_records;
 struct pool;
 
@@ -68,75 +68,38 @@ struct front_sharing {
     void (*records)(const struct front *f, struct pool *pool, struct app_records *out);
 };
 
+/* What all features share. A feature's own state is in its directory (feature.h). */
 struct front {
     struct front_config config;
-    const struct launch_parts *parts;
+    const struct feature *const *features; /* ends with NULL */
+    void **states;                         /* one for each feature */
+
+    struct host *host;   /* NULL: this node owns no slice */
+    const char *own_url; /* of this node's RPC server; NULL: it does not listen yet */
+    bool open;           /* the cluster is known here: users are served */
+    bool stopping;
+    bool exports_metrics;
+    struct fly_rng rng;
+    struct fly_list timers; /* front_timers.c */
+    struct steps *steps;
+
+    /* Calls in progress. */
+    struct direct_table directs;
+    struct direct_table served;
+    struct open_calls *open_calls;
+
+    /* Who may call. */
+    struct gate gate;
+    struct rates reads; /* of people, by peer_tenant */
+    struct rates changes;
+    bool issues;
+    struct token_secret_key issuer;            /* of user tokens, if `issues` */
+    uint8_t issuer_proof[NODE_SIGNATURE_SIZE]; /* if `issues` */
+
+    /* Questions to features of a higher layer, which set these hooks. */
     const struct front_sharing *sharing;
     /* False: this node does not know whether backups are on. */
     bool (*knows_backups)(const struct front *f, bool *on);
-    struct host *host; /* NULL: this node owns no slice */
-    struct gate gate;
-    struct fly_rng rng;
-    struct launch_slot *launches;
-    struct fly_list running;
-    struct fly_list free_launches;
-    uint32_t fresh_launch; /* slots from here on were never used: their pages are not there */
-    uint32_t running_count;
-    int64_t next_due_ms; /* of the launches */
-    struct direct_table directs;
-    struct direct_table served;
-    struct fly_list watchers;
-    uint32_t watcher_count;
-    uint64_t watcher_next_id;
-    struct watch_batches *batches;
-    int64_t watch_due_ms; /* an owner is asked again */
-    struct open_calls *open_calls;
-    struct fly_list queries;
-    uint32_t query_count;
-    uint64_t query_next_id;
-    struct fly_list readers; /* of logs */
-    uint32_t reader_count;
-    uint64_t reader_next_id;
-    struct front_work *work; /* queues */
-    struct deploy_jobs *deploys;
-    struct reconciler *reconciler; /* of apps */
-    struct domains *domains;       /* of apps */
-    struct notify *notify;
-    struct backups *backups;         /* of the whole cluster */
-    struct standby *standby;         /* of volumes */
-    struct follower *follower;       /* of git branches */
-    const char *own_url;             /* of this node's RPC server; NULL: it does not listen yet */
-    struct fly_list timers;          /* front_timers.c */
-    struct fly_list file_fetches;    /* file_fetch.c */
-    struct fly_list release_fetches; /* release_fetch.c */
-    struct fly_list stagings;        /* stage_host.c */
-    struct sweep sweep;
-    struct fly_list successions; /* front_failover.c */
-    uint32_t succession_count;
-    uint32_t succession_generation;
-    uint64_t machines_nonce; /* of this run: places in its pages of machines are its own */
-    int64_t refusal_log_ms;  /* no line about a refused node before */
-    uint64_t refusals_unlogged;
-    struct front_tokens *tokens;
-    struct front_cordons *cordons;
-    struct fly_list quotas; /* of those who launch now */
-    uint32_t quota_waiting;
-    uint64_t settings_taken; /* version of the book's settings that the catalog has */
-    bool remembers_lan_only; /* the state directory says so, in case the book is lost */
-    struct host_ports *host_ports;
-    struct steps *steps;
-    struct usage *usage;           /* NULL: no metrics are stored */
-    struct history_store *history; /* of the slice here; NULL: there is none */
-    struct rates reads;            /* of people, by peer_tenant */
-    struct rates changes;
-    struct status_page *page; /* NULL: nobody watches this node */
-    int64_t figures_ms;
-    struct token_secret_key issuer;            /* of user tokens, if `issues` */
-    uint8_t issuer_proof[NODE_SIGNATURE_SIZE]; /* if `issues` */
-    struct fly_list key_searches;              /* those that wait for a connection */
-    bool issues;
-    bool open; /* the cluster is known here: users are served */
-    bool stopping;
 };
 
 struct vm_query {

@@ -6,6 +6,7 @@
 #include <linux/landlock.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,31 @@ enum { CHILD_FDS = EDGE_WORKER_ARCHIVE_FD + 1, READS_MAX = 16, EXIT_KILLED = 75 
 static const char *const inherited[] = {
     "PATH",     "TMPDIR",       "https_proxy",   "HTTPS_PROXY",  "no_proxy",
     "NO_PROXY", "ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", EDGE_WORKER_TRUST_VARIABLES};
+
+void deploy_arguments_add(struct deploy_arguments *a, const char *format, ...)
+{
+    va_list values;
+
+    if (a->text == NULL) { /* realloc would leave copies of secrets behind */
+        a->text = malloc(EDGE_WORKER_ARGUMENT_BYTES_MAX);
+        FLY_CHECK(a->text != NULL);
+    }
+    const size_t room = EDGE_WORKER_ARGUMENT_BYTES_MAX - a->size;
+    va_start(values, format);
+    const int size = vsnprintf(a->text + a->size, room, format, values);
+    va_end(values);
+    FLY_CHECK(size >= 0 && (size_t)size < room);
+    a->size += (size_t)size + 1;
+}
+
+void deploy_arguments_fini(struct deploy_arguments *a)
+{
+    if (a->text != NULL) {
+        explicit_bzero(a->text, a->size);
+    }
+    free(a->text);
+    *a = (struct deploy_arguments){0};
+}
 
 int deploy_archive_file(void)
 {

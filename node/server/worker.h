@@ -10,12 +10,23 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "node/apps/deploys/request.h"
 #include "node/server/output.h"
+#include "proto/base/status.h"
 
 enum { DEPLOY_WORKER_POLL_MS = 50, DEPLOY_WORKER_LIFE_MS = 3600000 };
 
 struct front;
+
+/* A command line without the program's name. All zero: empty. */
+struct deploy_arguments {
+    char *text; /* each argument ends with a NUL */
+    size_t size;
+};
+
+__attribute__((format(printf, 2, 3))) void deploy_arguments_add(struct deploy_arguments *a,
+                                                                const char *format, ...);
+/* Wipes the arguments, which may contain secrets. */
+void deploy_arguments_fini(struct deploy_arguments *a);
 
 struct deploy_worker {
     const char *option; /* flyrpc's only argument; NULL: EDGE_WORKER_OPTION */

@@ -9,6 +9,7 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/standby/calls.h"
 #include "node/standby/expiry.h"
+#include "node/standby/parts.h"
 #include "node/standby/table.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -161,7 +162,7 @@ void copies_answer(struct front *f, const Fly__V1__StandbyCopiesRequest *q, copi
                    void *user, uint64_t context)
 {
     Fly__V1__StandbyCopiesReply reply = FLY__V1__STANDBY_COPIES_REPLY__INIT;
-    struct standby *s = f->standby;
+    struct standby *s = standby_of(f);
     struct pool pool = {0};
 
     if (s->list == NULL) {

@@ -4,6 +4,8 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/extensions.h"
+#include "node/standby/parts.h"
 #include "node/standby/table.h"
 
 bool hooks_need_decision(struct group *g)
@@ -18,7 +20,7 @@ bool hooks_need_decision(struct group *g)
 static bool needs_attention(struct front *f, const Fly__V1__App *app)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
-        const struct group *g = group_find(f->standby, app->standbys[i]->id);
+        const struct group *g = group_find(standby_of(f), app->standbys[i]->id);
         if (g != NULL && g->attention) {
             return true;
         }
@@ -49,7 +51,7 @@ static void add_reports(struct front *f, const Fly__V1__App *app, struct pool *p
 {
     out->standbys = (Fly__V1__StandbyReport **)pool_take(pool, app->n_standbys, sizeof(void *));
     for (size_t i = 0; i < app->n_standbys; i++) {
-        struct group *g = group_find(f->standby, app->standbys[i]->id);
+        struct group *g = group_find(standby_of(f), app->standbys[i]->id);
         if (g != NULL) {
             const struct duty_facts facts = group_facts(g);
             Fly__V1__StandbyReport *report =
@@ -123,7 +125,7 @@ static bool may_change(struct front *f, const Fly__V1__App *app, const Fly__V1__
          change->action != FLY__V1__STANDBY_ACTION__STANDBY_ACTION_MOVE)) {
         return true;
     }
-    if (change->failover_s != 0 && !store_is_used(f->reconciler)) {
+    if (change->failover_s != 0 && !store_is_used(apps_reconciler(f))) {
         return app_refuse(
             why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
             "see `flyrpc store`; without a quorum, use `flyrpc volume promote`",

@@ -9,6 +9,7 @@
 #include "node/standby/calls.h"
 #include "node/standby/copies.h"
 #include "node/standby/overview.h"
+#include "node/standby/parts.h"
 #include "proto/base/check.h"
 #include "proto/model/mounts.h"
 
@@ -152,7 +153,7 @@ static void inquire(struct front *f, struct rpc_call *call, const Fly__V1__Stand
     inquiry->fan = fanout_begin(f, on_reply, on_all);
     inquiry->ticket = ticket;
     inquiry->request = message_copy(&q->base);
-    if (f->standby->list != NULL &&
+    if (standby_of(f)->list != NULL &&
         (machine[0] == '\0' || strcmp(machine, f->config.node_name) == 0)) {
         ask_host(inquiry, call, NULL, f->config.tag);
     }

@@ -5,6 +5,9 @@
 #define FLY_NODE_STANDBY_PARTS_H
 
 #include "node/apps/store.h"
+#include "node/server/feature.h"
+#include "node/server/front_timers.h"
+#include "node/server/handler.h"
 #include "node/standby/core/duty.h"
 
 #define STANDBY_TOPIC(name) FLY__V1__STANDBY_TOPIC__STANDBY_TOPIC_##name
@@ -86,5 +89,12 @@ struct standby {
     int64_t expiry_ms; /* of the next look at the old copies */
     uint32_t pieces;   /* in flight, of all rounds */
 };
+
+extern const struct feature standby_feature;
+
+static inline struct standby *standby_of(const struct front *f)
+{
+    return feature_state(f, &standby_feature);
+}
 
 #endif

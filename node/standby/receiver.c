@@ -4,8 +4,8 @@
 #include "fly/v1/standby_nodes.rpc.h"
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
-#include "node/apps/progress.h"
 #include "node/standby/calls.h"
+#include "node/standby/parts.h"
 #include "node/standby/table.h"
 
 static uint32_t caller_of(const struct rpc_call *call)
@@ -18,14 +18,12 @@ static uint32_t caller_of(const struct rpc_call *call)
 /* Whether the app could start here without a download. */
 static bool is_stocked(const struct group *g, const Fly__V1__AppStandby *entry)
 {
-    const struct app_entry *app =
-        table_find(&g->standby->front->reconciler->table, g->app, g->owner);
-    const Fly__V1__AppRelease *release = app != NULL ? app_target(app->app) : NULL;
+    const Fly__V1__App *app = apps_find(g->standby->front, g->owner, g->app);
+    const Fly__V1__AppRelease *release = app != NULL ? app_target(app) : NULL;
 
     for (size_t i = 0; entry != NULL && release != NULL && i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
-        const struct stock *stock = progress_find(app, p->release, p->digest);
-        if (groups_include(entry, p) && (stock == NULL || stock->state != APP_STOCK_STORED)) {
+        if (groups_include(entry, p) && !apps_host_stores(g->standby->front, app, p)) {
             return false;
         }
     }
@@ -157,7 +155,7 @@ static void exchange(struct front *f, const struct front_request *in)
 {
     const Fly__V1__StandbyExchangeRequest *q = in->message;
 
-    if (f->standby->list == NULL || f->standby->closed) {
+    if (standby_of(f)->list == NULL || standby_of(f)->closed) {
         front_refuse(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE, true, NULL,
                      "its agent is not ready");
         return;
@@ -170,12 +168,12 @@ static void exchange(struct front *f, const struct front_request *in)
         return;
     }
     if (groups_entry(apps_find(f, q->owner, q->app), q->id) == NULL &&
-        group_find(f->standby, q->id) == NULL) {
+        group_find(standby_of(f), q->id) == NULL) {
         const Fly__V1__StandbyExchangeReply nothing = FLY__V1__STANDBY_EXCHANGE_REPLY__INIT;
         rpc_call_reply(in->call, &nothing.base);
         return;
     }
-    struct group *g = group_open(f->standby, q->id, q->owner, q->app);
+    struct group *g = group_open(standby_of(f), q->id, q->owner, q->app);
     const struct duty_facts facts = group_facts(g);
     if (facts.entry == NULL || (q->topic != STANDBY_TOPIC(STATUS) && !admits(&facts, q->round))) {
         reply(g, in->call, NULL, false);

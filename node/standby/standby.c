@@ -1,12 +1,18 @@
-#include "node/standby/standby.h"
-
+/*
+ * standby - this host's duties for the groups of volumes that have a standby: rounds, leases, moves
+ * and promotions. node/standby/core/duty.h decides, and the agent does the work. The loop's thread
+ * only.
+ */
 #include <stdlib.h>
 
 #include "node/apps/apps.h"
+#include "node/apps/extensions.h"
+#include "node/apps/reconcile.h"
 #include "node/standby/calls.h"
 #include "node/standby/expiry.h"
 #include "node/standby/handoff.h"
 #include "node/standby/hooks.h"
+#include "node/standby/parts.h"
 #include "node/standby/sender.h"
 #include "node/standby/table.h"
 #include "proto/base/check.h"
@@ -181,7 +187,7 @@ static void group_turn(struct group *g)
     }
     if (g->proof_ms == 0 && duty_needs_proof(&g->duty, &facts)) {
         g->proof_ms = facts.now_ms;
-        g->proof = (struct store_read){.r = s->front->reconciler, .done = on_proved};
+        g->proof = (struct store_read){.r = apps_reconciler(s->front), .done = on_proved};
         store_read_app(&g->proof, g->app, g->owner);
     } else if (g->proof_ms != 0) {
         store_press_read(&g->proof, facts.now_ms);
@@ -194,26 +200,25 @@ static void group_turn(struct group *g)
 
 /* --- its life --- */
 
-void standby_create(struct front *f)
+static void standby_create(struct front *f)
 {
-    struct standby *s = calloc(1, sizeof *s);
+    struct standby *s = standby_of(f);
 
-    FLY_CHECK(s != NULL);
     s->front = f;
     s->seen_records = UINT64_MAX;
     fly_list_init(&s->groups);
-    f->standby = s;
-    f->reconciler->standby = &standby_hooks;
+    apps_use_standbys(f, &standby_hooks);
 }
 
 static bool is_idle(const struct front *f)
 {
-    return f->standby->closed || f->config.fetch == NULL || f->config.tag == 0;
+    return standby_of(f)->closed || f->config.fetch == NULL || f->config.tag == 0;
 }
 
-void standby_turn(struct front *f, int64_t now_ms)
+static void standby_turn(struct front *f, struct owner_now now)
 {
-    struct standby *s = f->standby;
+    struct standby *s = standby_of(f);
+    const int64_t now_ms = now.boot_ms;
 
     if (is_idle(f) || (now_ms < s->due_ms && s->seen_records == apps_version(f))) {
         return;
@@ -232,16 +237,16 @@ void standby_turn(struct front *f, int64_t now_ms)
     }
 }
 
-int64_t standby_deadline(const struct front *f)
+static int64_t standby_deadline(const struct front *f)
 {
-    return is_idle(f)                                    ? INT64_MAX
-           : f->standby->seen_records != apps_version(f) ? 0
-                                                         : f->standby->due_ms;
+    return is_idle(f)                                       ? INT64_MAX
+           : standby_of(f)->seen_records != apps_version(f) ? 0
+                                                            : standby_of(f)->due_ms;
 }
 
-void standby_close(struct front *f)
+static void standby_close(struct front *f)
 {
-    struct standby *s = f->standby;
+    struct standby *s = standby_of(f);
 
     s->closed = true;
     for (struct fly_list *at = s->groups.next; at != &s->groups; at = at->next) {
@@ -253,9 +258,9 @@ void standby_close(struct front *f)
     }
 }
 
-void standby_destroy(struct front *f)
+static void standby_destroy(struct front *f)
 {
-    struct standby *s = f->standby;
+    struct standby *s = standby_of(f);
 
     for (struct fly_list *at = s->groups.next, *next = NULL; at != &s->groups; at = next) {
         next = at->next;
@@ -263,6 +268,24 @@ void standby_destroy(struct front *f)
     }
     message_free(s->list);
     message_free(s->partial);
-    free(s);
-    f->standby = NULL;
 }
+
+static void standby_abandon(struct front *f, struct owner_now now)
+{
+    (void)now;
+    standby_close(f);
+}
+
+extern const struct front_method standby_methods[], standby_copies_methods[],
+    standby_receiver_methods[];
+
+const struct feature standby_feature = {
+    .methods = FEATURE_METHODS(standby_methods, standby_copies_methods, standby_receiver_methods),
+    .state_size = sizeof(struct standby),
+    .create = standby_create,
+    .turn = standby_turn,
+    .deadline = standby_deadline,
+    .abandon = standby_abandon,
+    .close = standby_close,
+    .destroy = standby_destroy,
+};

@@ -5,6 +5,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/extensions.h"
 #include "node/runtime/standby/layout.h"
 #include "node/standby/calls.h"
 #include "proto/base/check.h"
@@ -61,7 +62,7 @@ struct duty_facts group_facts(struct group *g)
                                      .entry = entry,
                                      .regroups = regroups,
                                      .copy = g->copy,
-                                     .quorum = store_guards(f->reconciler, app),
+                                     .quorum = store_guards(apps_reconciler(f), app),
                                      .synced = apps_synced(f),
                                      .now_ms = fly_clock_boot_ms(),
                                      .wall_ms = fly_clock_wall_ms()};

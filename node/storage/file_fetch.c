@@ -7,6 +7,7 @@
 #include "node/server/forward.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
+#include "node/storage/feature_state.h"
 #include "node/storage/host_search.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -272,7 +273,8 @@ static uint32_t active_directories(const struct front *f)
 {
     uint32_t count = 0;
 
-    for (struct fly_list *at = f->file_fetches.next; at != &f->file_fetches; at = at->next) {
+    for (struct fly_list *at = storage_state(f)->file_fetches.next;
+         at != &storage_state(f)->file_fetches; at = at->next) {
         count += FLY_CONTAINER(at, struct transfer, link)->active;
     }
     return count;
@@ -304,7 +306,8 @@ static void search_directory(struct front *f, struct front_timer *timer)
 
 static struct transfer *find(const struct front *f, const struct file_key *key)
 {
-    for (struct fly_list *at = f->file_fetches.next; at != &f->file_fetches; at = at->next) {
+    for (struct fly_list *at = storage_state(f)->file_fetches.next;
+         at != &storage_state(f)->file_fetches; at = at->next) {
         struct transfer *t = FLY_CONTAINER(at, struct transfer, link);
         if (memcmp(&t->key.digest, &key->digest, sizeof key->digest) == 0 &&
             t->key.layer_size == key->layer_size && strcmp(t->key.owner, key->owner) == 0 &&
@@ -324,7 +327,7 @@ void file_fetch(struct front *f, const struct file_key *key, file_fetched *done,
         FLY_CHECK(t != NULL);
         t->front = f;
         t->key = *key;
-        fly_list_append(&f->file_fetches, &t->link);
+        fly_list_append(&storage_state(f)->file_fetches, &t->link);
         front_timer_set(f, &t->timer, 0, key->layer_size != 0 ? poll_layer : search_directory);
     }
     t->waiters = reallocarray(t->waiters, t->waiter_count + 1, sizeof t->waiters[0]);

@@ -10,6 +10,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
+#include "node/vms/feature_state.h"
 #include "node/vms/vm.h"
 #include "proto/base/check.h"
 
@@ -26,7 +27,8 @@ struct log_reader {
 
 static struct log_reader *find(struct front *f, uint64_t id)
 {
-    for (struct fly_list *at = f->readers.next; at != &f->readers; at = at->next) {
+    for (struct fly_list *at = vms_state(f)->readers.next; at != &vms_state(f)->readers;
+         at = at->next) {
         struct log_reader *r = FLY_CONTAINER(at, struct log_reader, link);
         if (r->id == id) {
             return r;
@@ -45,7 +47,7 @@ static void finish(struct front *f, struct log_reader *r, const struct fly_error
                      error->status == FLY_UNAVAILABLE, NULL, "%s", error->text);
     }
     fly_list_drop(&r->link);
-    f->reader_count--;
+    vms_state(f)->reader_count--;
     free(r);
 }
 
@@ -175,25 +177,26 @@ static void front_logs_begin(struct front *f, const struct front_request *in)
 {
     const Fly__V1__LogsRequest *q = in->message;
 
-    if (f->reader_count == FRONT_READERS_MAX) {
+    if (vms_state(f)->reader_count == FRONT_READERS_MAX) {
         front_refuse_overloaded(in->call, "log readers");
         return;
     }
     struct log_reader *r = calloc(1, sizeof *r);
     FLY_CHECK(r != NULL);
-    r->id = ++f->reader_next_id;
+    r->id = ++vms_state(f)->reader_next_id;
     r->call = in->call;
     r->follow = q->follow;
     r->next = (struct log_question){
         .vm = in->vm, .since = q->since, .last_lines = q->since == 0 ? q->last_lines : 0};
-    fly_list_append(&f->readers, &r->link);
-    f->reader_count++;
+    fly_list_append(&vms_state(f)->readers, &r->link);
+    vms_state(f)->reader_count++;
     ask(f, r);
 }
 
 static struct log_reader *reader_of(struct front *f, const struct rpc_call *call)
 {
-    for (struct fly_list *at = f->readers.next; at != &f->readers; at = at->next) {
+    for (struct fly_list *at = vms_state(f)->readers.next; at != &vms_state(f)->readers;
+         at = at->next) {
         struct log_reader *r = FLY_CONTAINER(at, struct log_reader, link);
         if (r->call == call) {
             return r;
@@ -231,7 +234,7 @@ static void front_logs_cancel(struct front *f, const struct front_request *in)
 
 void front_logs_stop(struct front *f)
 {
-    for (struct fly_list *at = f->readers.next; at != &f->readers;) {
+    for (struct fly_list *at = vms_state(f)->readers.next; at != &vms_state(f)->readers;) {
         struct log_reader *r = FLY_CONTAINER(at, struct log_reader, link);
         at = at->next;
         end(f, r, FLY_UNAVAILABLE, "the node is stopping");

@@ -14,6 +14,7 @@
 #include "node/cluster/peers/slice_wire.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
+#include "node/vms/feature_state.h"
 #include "node/vms/vm.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -53,7 +54,7 @@ struct query {
 static void query_free(struct front *f, struct query *q)
 {
     fly_list_drop(&q->link);
-    f->query_count--;
+    vms_state(f)->query_count--;
     rpc_reply_fini(&q->first);
     free(q->vms);
     free(q);
@@ -182,7 +183,8 @@ static void query_run(struct front *f, struct query *q, struct owner_now now);
 
 static struct query *query_find(struct front *f, uint64_t id)
 {
-    for (struct fly_list *at = f->queries.next; at != &f->queries; at = at->next) {
+    for (struct fly_list *at = vms_state(f)->queries.next; at != &vms_state(f)->queries;
+         at = at->next) {
         struct query *q = FLY_CONTAINER(at, struct query, link);
         if (q->id == id) {
             return q;
@@ -287,13 +289,13 @@ static void query_run(struct front *f, struct query *q, struct owner_now now)
 static struct query *query_make(struct front *f, struct rpc_call *call, front_vm_found *found,
                                 uint32_t limit)
 {
-    if (f->query_count == FRONT_QUERIES_MAX) {
+    if (vms_state(f)->query_count == FRONT_QUERIES_MAX) {
         front_refuse_overloaded(call, "lists");
         return NULL;
     }
     struct query *q = calloc(1, sizeof *q);
     FLY_CHECK(q != NULL);
-    q->id = ++f->query_next_id;
+    q->id = ++vms_state(f)->query_next_id;
     q->call = call;
     q->found = found;
     q->limit = limit;
@@ -304,8 +306,8 @@ static struct query *query_make(struct front *f, struct rpc_call *call, front_vm
     q->what.label = q->label;
     q->vms = calloc(limit, sizeof *q->vms);
     FLY_CHECK(q->vms != NULL);
-    fly_list_append(&f->queries, &q->link);
-    f->query_count++;
+    fly_list_append(&vms_state(f)->queries, &q->link);
+    vms_state(f)->query_count++;
     return q;
 }
 
@@ -413,8 +415,8 @@ void front_query_abandon(struct front *f)
 
     refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
                 "the node is stopping");
-    while (!fly_list_empty(&f->queries)) {
-        struct query *q = FLY_CONTAINER(f->queries.next, struct query, link);
+    while (!fly_list_empty(&vms_state(f)->queries)) {
+        struct query *q = FLY_CONTAINER(vms_state(f)->queries.next, struct query, link);
         refusal_turn_away(q->call, &r);
         query_free(f, q);
     }

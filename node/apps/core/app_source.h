@@ -6,6 +6,8 @@
 #ifndef FLY_NODE_APPS_CORE_APP_SOURCE_H
 #define FLY_NODE_APPS_CORE_APP_SOURCE_H
 
+#include <stdbool.h>
+
 #include "fly/v1/apps.pb-c.h"
 
 struct front;

@@ -7,6 +7,7 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/apps/apps.h"
+#include "node/apps/deploys/feature_state.h"
 #include "node/auth/key_holder.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
@@ -140,7 +141,8 @@ static void on_probed(void *front, uint64_t context, struct rpc_reply *reply)
         const struct node_id *id = &d->members[i].credential.id;
         if (memcmp(id->bytes, &context, sizeof context) == 0 &&
             key_holder_proof_valid(f, id, host->issuer_proof)) {
-            f->follower->yield_ms = host_now().boot_ms + POLL_MS + (int64_t)2 * PROBE_MS;
+            deploys_state(f)->follower->yield_ms =
+                host_now().boot_ms + POLL_MS + (int64_t)2 * PROBE_MS;
         }
     }
     rpc_reply_fini(reply);
@@ -152,7 +154,7 @@ static void probe(struct front *f, int64_t now_ms)
     const struct directory *d = f->config.directory;
     const struct node_id *own = &f->config.identity->credential.id;
     const Fly__V1__HostRequest request = FLY__V1__HOST_REQUEST__INIT;
-    struct follower *follower = f->follower;
+    struct follower *follower = deploys_state(f)->follower;
     const bool first = now_ms > follower->probe_ms + POLL_MS;
 
     follower->probe_ms = now_ms + POLL_MS;
@@ -196,13 +198,13 @@ static void begin(struct front *f, struct branch *b, const Fly__V1__AppFollow *f
 
     b->revoked = is_revoked(f, follow);
     b->due_ms = now.boot_ms + DEPLOY_WORKER_LIFE_MS;
-    f->follower->running++;
+    deploys_state(f)->follower->running++;
     deploy_arguments_add(&arguments, "follow");
     deploy_arguments_add(&arguments, b->revoked ? "revoked" : "sync");
     deploy_arguments_add(&arguments, "--app=%s", b->app);
     if (sign_token(f, follow, b->revoked, front_wall_ms(f, now), token, &error) != FLY_OK ||
         deploy_worker_start(&b->worker, f, &arguments, token, -1, &error) != FLY_OK) {
-        finish(f->follower, b, error.text, now.boot_ms);
+        finish(deploys_state(f)->follower, b, error.text, now.boot_ms);
     }
     sodium_memzero(token, sizeof token);
     deploy_arguments_fini(&arguments);
@@ -214,7 +216,7 @@ static void watch(struct front *f, struct branch *b, bool wanted, int64_t now_ms
 
     if (deploy_worker_poll(&b->worker, &b->output)) {
         deploy_output_finish(&b->output, failure);
-        finish(f->follower, b, b->worker.exit_code != 0 ? failure : NULL, now_ms);
+        finish(deploys_state(f)->follower, b, b->worker.exit_code != 0 ? failure : NULL, now_ms);
     } else if (!wanted) {
         deploy_worker_interrupt(&b->worker);
     } else if (now_ms >= b->due_ms) { /* a rollout has its own limits, and may need longer */
@@ -224,7 +226,7 @@ static void watch(struct front *f, struct branch *b, bool wanted, int64_t now_ms
 
 static void advance(struct front *f, struct branch *b, struct owner_now now)
 {
-    struct follower *follower = f->follower;
+    struct follower *follower = deploys_state(f)->follower;
     const Fly__V1__App *app = apps_find(f, b->owner, b->app);
     const bool current = is_followed(f, app) && app->follow->since_ms == b->since_ms;
 
@@ -262,7 +264,7 @@ static void add_branch(struct follower *follower, const Fly__V1__App *app, int64
 
 static void look(struct front *f, struct owner_now now)
 {
-    struct follower *follower = f->follower;
+    struct follower *follower = deploys_state(f)->follower;
 
     follower->look_ms = now.boot_ms + LOOK_MS;
     if (follower->version != apps_version(f) + 1) {
@@ -280,7 +282,7 @@ static void look(struct front *f, struct owner_now now)
 
 void follower_turn(struct front *f, struct owner_now now)
 {
-    struct follower *follower = f->follower;
+    struct follower *follower = deploys_state(f)->follower;
 
     if (!f->issues || !f->open) {
         return;
@@ -312,7 +314,7 @@ void follower_turn(struct front *f, struct owner_now now)
 
 int64_t follower_deadline(const struct front *f)
 {
-    return f->issues && f->open ? f->follower->due_ms : INT64_MAX;
+    return f->issues && f->open ? deploys_state(f)->follower->due_ms : INT64_MAX;
 }
 
 struct follower *follower_create(void)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "node/apps/app_access.h"
+#include "node/apps/deploys/feature_state.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -294,14 +295,14 @@ static struct deploy_job *job_create(struct front *f, const struct front_request
         deploy_arguments_add(&job->follow, "%s", q->git_url);
         deploy_arguments_add(&job->follow, "--branch=%s", q->branch);
     }
-    fly_list_append(&f->deploys->list, &job->link);
+    fly_list_append(&deploys_state(f)->deploys->list, &job->link);
     return job;
 }
 
 struct deploy_job *deploy_job_start(struct front *f, const struct front_request *in,
                                     struct fly_error *error)
 {
-    enum fly_status status = make_room(f->deploys, in->user->subject, error);
+    enum fly_status status = make_room(deploys_state(f)->deploys, in->user->subject, error);
 
     if (status != FLY_OK) {
         return NULL;
@@ -320,13 +321,13 @@ struct deploy_job *deploy_job_start(struct front *f, const struct front_request 
         job_free(job);
         return NULL;
     }
-    f->deploys->due_ms = in->now.boot_ms;
+    deploys_state(f)->deploys->due_ms = in->now.boot_ms;
     return job;
 }
 
 struct deploy_job *deploy_job_find(const struct front *f, const char *id, const char *subject)
 {
-    const struct fly_list *list = &f->deploys->list;
+    const struct fly_list *list = &deploys_state(f)->deploys->list;
 
     for (const struct fly_list *at = list->next; at != list; at = at->next) {
         if (strcmp(job_at(at)->id, id) == 0 && strcmp(job_at(at)->user.subject, subject) == 0) {
@@ -338,7 +339,7 @@ struct deploy_job *deploy_job_find(const struct front *f, const char *id, const 
 
 void deploy_jobs_turn(struct front *f, int64_t now_ms)
 {
-    struct deploy_jobs *jobs = f->deploys;
+    struct deploy_jobs *jobs = deploys_state(f)->deploys;
 
     if (now_ms < jobs->due_ms) {
         return;

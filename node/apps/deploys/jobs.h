@@ -5,6 +5,7 @@
 #ifndef FLY_NODE_APPS_DEPLOYS_JOBS_H
 #define FLY_NODE_APPS_DEPLOYS_JOBS_H
 
+#include "node/apps/deploys/request.h"
 #include "node/server/method.h"
 #include "node/server/worker.h"
 #include "proto/base/list.h"

@@ -1,7 +1,6 @@
 #include "node/apps/deploys/request.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -263,31 +262,6 @@ uint32_t deploy_request_scopes(const Fly__V1__StartDeployRequest *q)
 }
 
 /* --- arguments --- */
-
-void deploy_arguments_add(struct deploy_arguments *a, const char *format, ...)
-{
-    va_list values;
-
-    if (a->text == NULL) { /* realloc would leave copies of secrets behind */
-        a->text = malloc(EDGE_WORKER_ARGUMENT_BYTES_MAX);
-        FLY_CHECK(a->text != NULL);
-    }
-    const size_t room = EDGE_WORKER_ARGUMENT_BYTES_MAX - a->size;
-    va_start(values, format);
-    const int size = vsnprintf(a->text + a->size, room, format, values);
-    va_end(values);
-    FLY_CHECK(size >= 0 && (size_t)size < room);
-    a->size += (size_t)size + 1;
-}
-
-void deploy_arguments_fini(struct deploy_arguments *a)
-{
-    if (a->text != NULL) {
-        explicit_bzero(a->text, a->size);
-    }
-    free(a->text);
-    *a = (struct deploy_arguments){0};
-}
 
 /* With --OPTION=VALUE, no value can become an option. */
 static void add_text(struct deploy_arguments *a, const char *option, const char *value)

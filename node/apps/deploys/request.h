@@ -5,20 +5,10 @@
 #define FLY_NODE_APPS_DEPLOYS_REQUEST_H
 
 #include "fly/v1/deploys.pb-c.h"
+#include "node/server/worker.h"
 #include "proto/base/status.h"
 
 enum { DEPLOY_ARCHIVE_MAX = 256 << 20 };
-
-/* A command line without the program's name. All zero: empty. */
-struct deploy_arguments {
-    char *text; /* each argument ends with a NUL */
-    size_t size;
-};
-
-__attribute__((format(printf, 2, 3))) void deploy_arguments_add(struct deploy_arguments *a,
-                                                                const char *format, ...);
-/* Wipes the arguments, which may contain secrets. */
-void deploy_arguments_fini(struct deploy_arguments *a);
 
 /* INVALID_ARGUMENT names the field, and never quotes the value of a variable. */
 enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error);

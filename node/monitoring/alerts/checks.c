@@ -124,7 +124,7 @@ static struct check_result *result_for(struct notify *n, const char *token, size
 
 void checks_serve(struct front *f, const struct front_request *in)
 {
-    struct notify *n = f->notify;
+    struct notify *n = notify_of(f);
     Fly__V1__ChecksReply reply = FLY__V1__CHECKS_REPLY__INIT;
     const char *token = in->token != NULL ? in->token : "";
     const int64_t now_ms = in->now.boot_ms;

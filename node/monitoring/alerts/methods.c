@@ -8,7 +8,7 @@
 
 static void reply_status(struct front *f, const struct front_request *in)
 {
-    struct notify *n = f->notify;
+    struct notify *n = notify_of(f);
     Fly__V1__WebhookStatus status = FLY__V1__WEBHOOK_STATUS__INIT;
     char origin[WEBHOOK_URL_SIZE];
     char heartbeat_origin[WEBHOOK_URL_SIZE];
@@ -62,7 +62,7 @@ static void set(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SetWebhookRequest *request = in->message;
     Fly__V1__WebhookRecord record = FLY__V1__WEBHOOK_RECORD__INIT;
-    struct notify *n = f->notify;
+    struct notify *n = notify_of(f);
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
     if (!may_set(f, in, "webhook", request->url, SOFTWARE_APPS)) {
@@ -82,7 +82,7 @@ static void set_heartbeat(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SetHeartbeatRequest *request = in->message;
     Fly__V1__WebhookRecord record = FLY__V1__WEBHOOK_RECORD__INIT;
-    struct notify *n = f->notify;
+    struct notify *n = notify_of(f);
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
     if (may_set(f, in, "heartbeat", request->url, SOFTWARE_APP_HEALTH)) {
@@ -100,13 +100,13 @@ static void test(struct front *f, const struct front_request *in)
     if (!front_may_be_in(in->call, in->user, "")) {
         return;
     }
-    if (f->notify->url[0] == '\0') {
+    if (notify_of(f)->url[0] == '\0') {
         front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                         "set one with `flyrpc notify set URL`", "the cluster has no webhook");
         return;
     }
-    f->notify->test_wanted = true;
-    f->notify->due_ms = 0;
+    notify_of(f)->test_wanted = true;
+    notify_of(f)->due_ms = 0;
     reply_status(f, in);
 }
 

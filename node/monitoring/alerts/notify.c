@@ -1,11 +1,13 @@
-#include "node/monitoring/alerts/notify.h"
-
+/*
+ * notify - runs the checks of `flyrpc doctor` for users, and calls the cluster's webhook when one
+ * of their alerts begins or ends (decision 0058). The loop's thread only.
+ */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/backup/parts.h"
+#include "node/backup/backups.h"
 #include "node/monitoring/alerts/parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -21,26 +23,21 @@ enum {
     RETRY_DOUBLINGS = 6,
 };
 
-void notify_create(struct front *f)
+static void notify_create(struct front *f)
 {
-    f->notify = calloc(1, sizeof *f->notify);
-    FLY_CHECK(f->notify != NULL);
-    f->notify->f = f;
-    notify_record_open(f->notify);
+    notify_of(f)->f = f;
+    notify_record_open(notify_of(f));
 }
 
-void notify_destroy(struct front *f)
+static void notify_destroy(struct front *f)
 {
-    struct notify *n = f->notify;
+    struct notify *n = notify_of(f);
 
     checks_destroy(n);
     notify_run_abandon(&n->observation);
     notify_run_abandon(&n->delivery);
     heartbeat_reset(n);
     notify_record_close(n);
-    sodium_memzero(n, sizeof *n);
-    free(n);
-    f->notify = NULL;
 }
 
 static void note(struct notify *n, Fly__V1__Delivery **place, const char *summary,
@@ -227,7 +224,7 @@ static bool may_deliver(struct notify *n, size_t rank, bool is_due, int64_t now_
 /* Of the live nodes that hold the keys, the one with the lowest id runs the checks. */
 static void act(struct notify *n, struct owner_now now)
 {
-    const struct backup_view view = backup_holders_view(n->f->backups, now.boot_ms);
+    const struct backup_view view = backups_holders(n->f, now.boot_ms);
     const bool informed = now.boot_ms >= n->awake_ms + SETTLE_MS && view.informed;
 
     if (!informed || view.rank != 0) {
@@ -245,9 +242,9 @@ static void act(struct notify *n, struct owner_now now)
     }
 }
 
-void notify_turn(struct front *f, struct owner_now now)
+static void notify_turn(struct front *f, struct owner_now now)
 {
-    struct notify *n = f->notify;
+    struct notify *n = notify_of(f);
     json_t *printed = NULL;
 
     if (f->open && n->awake_ms == 0) {
@@ -279,7 +276,18 @@ void notify_turn(struct front *f, struct owner_now now)
                                          : INT64_MAX;
 }
 
-int64_t notify_deadline(const struct front *f)
+static int64_t notify_deadline(const struct front *f)
 {
-    return f->notify->due_ms;
+    return notify_of(f)->due_ms;
 }
+
+extern const struct front_method notify_methods[];
+
+const struct feature alerts_feature = {
+    .methods = FEATURE_METHODS(notify_methods),
+    .state_size = sizeof(struct notify),
+    .create = notify_create,
+    .turn = notify_turn,
+    .deadline = notify_deadline,
+    .destroy = notify_destroy,
+};

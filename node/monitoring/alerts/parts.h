@@ -6,6 +6,7 @@
 
 #include "fly/v1/notifications.pb-c.h"
 #include "node/monitoring/core/webhook.h"
+#include "node/server/feature.h"
 #include "node/server/handler.h"
 #include "node/server/pool.h"
 #include "node/server/worker.h"
@@ -109,5 +110,12 @@ Fly__V1__WebhookRecord notify_record(struct notify *n, bool all, struct pool *po
 bool notify_setting_is_stored(const struct notify *n);
 void notify_exchange_turn(struct notify *n, int64_t now_ms);
 front_handler notify_serve_exchange;
+
+extern const struct feature alerts_feature;
+
+static inline struct notify *notify_of(const struct front *f)
+{
+    return feature_state(f, &alerts_feature);
+}
 
 #endif

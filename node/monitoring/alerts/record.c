@@ -11,7 +11,7 @@
 
 #include "fly/v1/notifications.rpc.h"
 #include "node/auth/key_holder.h"
-#include "node/backup/parts.h"
+#include "node/backup/backups.h"
 #include "node/monitoring/alerts/parts.h"
 #include "node/server/forward.h"
 #include "node/statedir/late_file.h"
@@ -226,8 +226,8 @@ void notify_serve_exchange(struct front *f, const struct front_request *in)
                         "only nodes that hold the cluster's keys exchange the webhook");
         return;
     }
-    notify_record_merge(f->notify, request->record);
-    Fly__V1__WebhookRecord record = notify_record(f->notify, true, &pool);
+    notify_record_merge(notify_of(f), request->record);
+    Fly__V1__WebhookRecord record = notify_record(notify_of(f), true, &pool);
     reply.record = &record;
     rpc_call_reply(in->call, &reply.base);
     pool_free(&pool);
@@ -273,11 +273,11 @@ void notify_exchange_turn(struct notify *n, int64_t now_ms)
     n->exchange_ms = now_ms + EXCHANGE_MS;
     n->exchanges = 1;
     for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct remote_call remote = {
-            .to = backup_holder_named(n->f->backups, d->members[i].credential.name),
-            .method = &rpc_notifications_exchange,
-            .request = &request.base,
-            .timeout_ms = CALL_MS};
+        const struct remote_call remote = {.to =
+                                               backups_holder(n->f, d->members[i].credential.name),
+                                           .method = &rpc_notifications_exchange,
+                                           .request = &request.base,
+                                           .timeout_ms = CALL_MS};
         if (remote.to == &d->members[i]) {
             const bool sent = front_send(n->f, &remote, on_reply, n, 0);
             n->exchanges += sent;

@@ -26,7 +26,7 @@ static int compare_key(const struct usage_key *key, const char *name, const char
 /* The app's entry, which is created if needed. NULL: no app has this name. */
 static struct usage_app *app_of(const struct front *f, const char *name, const char *owner)
 {
-    struct usage *u = f->usage;
+    struct usage *u = usage_of(f);
     size_t low = 0;
 
     for (size_t high = u->app_count; low < high;) {
@@ -97,7 +97,7 @@ static int compare_vms(const void *a, const void *b)
 /* Fills in the replica from its previous entry, and counts its restarts. */
 static void follow(const struct front *f, const struct vm *vm, struct usage_vm *out)
 {
-    const struct usage *u = f->usage;
+    const struct usage *u = usage_of(f);
     const bool is_new = vm->created_ms >= u->sampled_ms - STEP_MS;
 
     *out = (struct usage_vm){
@@ -117,7 +117,7 @@ static void follow(const struct front *f, const struct vm *vm, struct usage_vm *
 
 static void list_replicas(const struct front *f, struct owner *owner)
 {
-    struct usage *u = f->usage;
+    struct usage *u = usage_of(f);
     const struct slice_state *state = owner_state(owner);
     struct usage_vm *vms = NULL;
     size_t count = 0;
@@ -146,7 +146,7 @@ static void list_replicas(const struct front *f, struct owner *owner)
 /* Stores the samples, and forgets the apps that were destroyed. */
 static void finish(const struct front *f)
 {
-    struct usage *u = f->usage;
+    struct usage *u = usage_of(f);
     struct usage_job *job = usage_job_create(u->app_count + 1, 0);
     size_t kept = 0;
 
@@ -178,7 +178,7 @@ static void finish(const struct front *f)
 static void on_usage(void *user, uint64_t ticket, const struct agent_told *told)
 {
     const struct front *f = user;
-    struct usage *u = f->usage;
+    struct usage *u = usage_of(f);
     struct fly_reader r = fly_reader_over(told->bytes.data, told->bytes.size);
 
     (void)ticket;
@@ -229,8 +229,8 @@ static void on_volumes(void *user, uint64_t ticket, const struct agent_told *tol
             : NULL;
 
     (void)ticket;
-    for (size_t i = 0; all != NULL && i < f->usage->app_count; i++) {
-        f->usage->apps[i].volume_bytes = 0;
+    for (size_t i = 0; all != NULL && i < usage_of(f)->app_count; i++) {
+        usage_of(f)->apps[i].volume_bytes = 0;
     }
     for (size_t i = 0; all != NULL && i < all->n_volumes; i++) {
         all->volumes[i]->slice = f->config.tag;
@@ -246,7 +246,7 @@ static void on_volumes(void *user, uint64_t ticket, const struct agent_told *tol
 
 static bool ask_agent(struct front *f)
 {
-    struct usage *u = f->usage;
+    struct usage *u = usage_of(f);
     struct fly_writer ids = fly_writer_over(malloc(8 * u->vm_count + 1), 8 * u->vm_count);
 
     FLY_CHECK(ids.data != NULL);
@@ -266,7 +266,7 @@ static bool ask_agent(struct front *f)
 
 static void sample(struct front *f, int64_t wall_ms)
 {
-    struct usage *u = f->usage;
+    struct usage *u = usage_of(f);
     struct owner *owner = f->host != NULL ? host_owner(f->host) : NULL;
 
     u->step_s = (wall_ms / STEP_MS - 1) * SERIES_FINE_S;
@@ -290,40 +290,50 @@ static void on_tick(struct front *f, struct front_timer *timer)
     if (f->stopping) {
         return;
     }
-    if (f->usage->asking) { /* an agent that hangs must not hide failing requests */
+    if (usage_of(f)->asking) { /* an agent that hangs must not hide failing requests */
         ingress_take_traffic(f->config.ingress, add_requests, f);
-    } else if (apps_count(f) > 0 && wall_ms / STEP_MS != f->usage->sampled_ms / STEP_MS) {
+    } else if (apps_count(f) > 0 && wall_ms / STEP_MS != usage_of(f)->sampled_ms / STEP_MS) {
         sample(f, wall_ms);
     }
     front_timer_set(f, timer, STEP_MS - wall_ms % STEP_MS + PROXY_LEAD_MS, on_tick);
 }
 
-void usage_create(struct front *f)
+static void usage_create(struct front *f)
 {
-    if (f->config.state == NULL) {
-        return;
-    }
-    f->usage = calloc(1, sizeof *f->usage);
-    FLY_CHECK(f->usage != NULL);
-    f->usage->store = usage_store_create(f->config.state);
-    f->usage->sampled_ms = fly_clock_wall_ms();
-    front_timer_set(f, &f->usage->tick, STEP_MS - fly_clock_wall_ms() % STEP_MS + PROXY_LEAD_MS,
-                    on_tick);
-}
+    struct usage *u = feature_state(f, &usage_feature);
 
-void usage_close(struct front *f)
-{
-    if (f->usage != NULL) {
-        front_timer_unset(&f->usage->tick);
+    apps_use_request_logs(f, usage_requests);
+    if (f->config.state != NULL) {
+        u->store = usage_store_create(f->config.state);
+        u->sampled_ms = fly_clock_wall_ms();
+        front_timer_set(f, &u->tick, STEP_MS - u->sampled_ms % STEP_MS + PROXY_LEAD_MS, on_tick);
     }
 }
 
-void usage_destroy(struct front *f)
+static void usage_close(struct front *f)
 {
-    if (f->usage != NULL) {
-        usage_store_destroy(f->usage->store);
-        free(f->usage->apps);
-        free(f->usage->vms);
-        free(f->usage);
+    if (usage_of(f) != NULL) {
+        front_timer_unset(&usage_of(f)->tick);
     }
 }
+
+static void usage_destroy(struct front *f)
+{
+    struct usage *u = usage_of(f);
+
+    if (u != NULL) {
+        usage_store_destroy(u->store);
+        free(u->apps);
+        free(u->vms);
+    }
+}
+
+extern const struct front_method usage_methods[];
+
+const struct feature usage_feature = {
+    .methods = FEATURE_METHODS(usage_methods),
+    .state_size = sizeof(struct usage),
+    .create = usage_create,
+    .close = usage_close,
+    .destroy = usage_destroy,
+};

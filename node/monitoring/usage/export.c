@@ -44,7 +44,7 @@ static int compare_app(const void *wanted, const void *item)
 
 const struct request_log *usage_requests(const struct front *f, const char *name, const char *owner)
 {
-    const struct usage *u = f->usage;
+    const struct usage *u = usage_of(f);
     const char *const key[] = {name, owner};
     const struct usage_app *app =
         u != NULL && u->app_count > 0
@@ -56,7 +56,7 @@ const struct request_log *usage_requests(const struct front *f, const char *name
 
 void usage_export(const struct front *f, FILE *out)
 {
-    const struct usage *u = f->usage;
+    const struct usage *u = usage_of(f);
 
     for (size_t i = 0; u != NULL && u->app_count > 0 && i < FLY_ARRAY_COUNT(metrics); i++) {
         (void)fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metrics[i].name, metrics[i].help,

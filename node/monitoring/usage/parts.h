@@ -3,7 +3,9 @@
 #define FLY_NODE_MONITORING_USAGE_PARTS_H
 
 #include "node/apps/core/health/requests.h"
+#include "node/apps/extensions.h"
 #include "node/monitoring/usage/store.h"
+#include "node/server/feature.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
 
@@ -36,5 +38,18 @@ struct usage {
     uint32_t samples;
     bool asking; /* the agent has yet to answer */
 };
+
+extern const struct feature usage_feature;
+
+/* NULL: this node stores no metrics. */
+static inline struct usage *usage_of(const struct front *f)
+{
+    struct usage *u = feature_state(f, &usage_feature);
+
+    return u->store != NULL ? u : NULL;
+}
+
+/* export.c */
+apps_request_log usage_requests;
 
 #endif

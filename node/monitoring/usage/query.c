@@ -220,10 +220,10 @@ static struct query *begin(struct front *f, struct rpc_call *call,
         fly__v1__metrics_point__init(&q->points[i]);
         q->points[i].index = (uint32_t)(i % wanted->points);
     }
-    if (f->usage != NULL && usage_store_submit(f->usage->store, q->job)) {
+    if (usage_of(f) != NULL && usage_store_submit(usage_of(f)->store, q->job)) {
         fanout_hold(&q->fan);
         front_timer_set(f, &q->poll, POLL_MS, on_poll);
-    } else if (f->usage != NULL) {
+    } else if (usage_of(f) != NULL) {
         note_unreachable(q, f->config.node_name);
     }
     return q;

@@ -8,16 +8,7 @@
 #include <stdio.h>
 
 struct front;
-struct request_log;
 
-void usage_create(struct front *f);
-/* Ends the sampling. */
-void usage_close(struct front *f);
-/* The front's timers must have been flushed. */
-void usage_destroy(struct front *f);
-/* What this node's proxy has seen of the app's requests. NULL: nothing. */
-const struct request_log *usage_requests(const struct front *f, const char *name,
-                                         const char *owner);
 /* This node's part of each series, in the Prometheus text format. */
 void usage_export(const struct front *f, FILE *out);
 

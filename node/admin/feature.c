@@ -1,0 +1,40 @@
+/* feature - machines, cordons and cluster settings. */
+#include "node/admin/admin.h"
+#include "node/admin/feature_state.h"
+#include "node/admin/front_settings.h"
+#include "node/server/handler.h"
+
+extern const struct front_method cordon_methods[], machine_methods[], move_methods[],
+    quota_methods[], setting_methods[];
+
+static void create(struct front *f)
+{
+    admin_state(f)->machines_nonce = fly_rng_next(&f->rng);
+    front_settings_load(f);
+    front_cordons_create(f);
+    front_settings_turn(f);
+}
+
+static void turn(struct front *f, struct owner_now now)
+{
+    front_settings_turn(f);
+    front_cordons_turn(f, now);
+}
+
+static void abandon(struct front *f, struct owner_now now)
+{
+    (void)now;
+    front_cordons_abandon(f);
+}
+
+const struct feature admin_feature = {
+    .methods = FEATURE_METHODS(cordon_methods, machine_methods, move_methods, quota_methods,
+                               setting_methods),
+    .state_size = sizeof(struct admin_state),
+    .create = create,
+    .turn = turn,
+    .deadline = front_cordons_deadline,
+    .idle = front_cordons_idle,
+    .abandon = abandon,
+    .destroy = front_cordons_destroy,
+};

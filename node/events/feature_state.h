@@ -1,0 +1,24 @@
+/* feature_state - what the feature "events" keeps in memory. Private to this directory. */
+#ifndef FLY_NODE_EVENTS_FEATURE_STATE_H
+#define FLY_NODE_EVENTS_FEATURE_STATE_H
+
+#include "node/server/feature.h"
+#include "proto/base/list.h"
+
+struct events_state {
+    struct fly_list watchers;
+    uint32_t watcher_count;
+    uint64_t watcher_next_id;
+    struct watch_batches *batches;
+    int64_t watch_due_ms;          /* an owner is asked again */
+    struct history_store *history; /* of the slice here; NULL: there is none */
+};
+
+extern const struct feature events_feature;
+
+static inline struct events_state *events_state(const struct front *f)
+{
+    return feature_state(f, &events_feature);
+}
+
+#endif

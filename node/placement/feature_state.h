@@ -1,0 +1,29 @@
+/* feature_state - what the feature "placement" keeps in memory. Private to this directory. */
+#ifndef FLY_NODE_PLACEMENT_FEATURE_STATE_H
+#define FLY_NODE_PLACEMENT_FEATURE_STATE_H
+
+#include "node/placement/core/sweep.h"
+#include "node/server/feature.h"
+#include "proto/base/list.h"
+
+struct placement_state {
+    const struct launch_parts *parts;
+    struct launch_slot *launches;
+    struct fly_list running;
+    struct fly_list free_launches;
+    uint32_t fresh_launch; /* slots from here on were never used: their pages are not there */
+    uint32_t running_count;
+    int64_t next_due_ms; /* of the launches */
+    struct sweep sweep;
+    struct fly_list quotas; /* of those who launch now */
+    uint32_t quota_waiting;
+};
+
+extern const struct feature placement_feature;
+
+static inline struct placement_state *placement_state(const struct front *f)
+{
+    return feature_state(f, &placement_feature);
+}
+
+#endif

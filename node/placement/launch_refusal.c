@@ -1,0 +1,68 @@
+/* launch_refusal - explains why a launch got no VM. */
+#include "node/placement/front_quota.h"
+#include "node/placement/launch.h"
+#include "proto/base/check.h"
+
+void front_launch_say(struct front *f, const struct launch *l, struct refusal *r)
+{
+    const struct launch_result *result = &l->result;
+
+    switch (result->code) {
+    case OWNER_ELSEWHERE:
+        if (l->spec.name_of[0] != '\0') {
+            refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
+                        "launch the VM with another --name", "the name %s belongs to %s",
+                        l->spec.name, l->spec.name_of);
+        } else if (l->spec.bounded && l->spec.allowed == 0) {
+            front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, r);
+        } else {
+            front_no_room_say(f, l, r);
+        }
+        return;
+    case OWNER_KEY_REUSED:
+        refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,
+                    "use another key, or repeat the original launch unchanged",
+                    "this key belongs to a launch with another region, size, name or program");
+        return;
+    case OWNER_KEY_EXPIRED:
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_EXPIRED, true,
+                    "launch again with a fresh key",
+                    "this key has expired: the record of its launch is no longer kept");
+        return;
+    case OWNER_KEY_INVALID:
+        refusal_set(r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, true,
+                    "check this machine's clock",
+                    "this key has a future timestamp or belongs to an unknown slice");
+        return;
+    case OWNER_CANCELLED:
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_CANCELLED, false,
+                    "launch again with a fresh key",
+                    "this key was cancelled and can no longer launch a VM");
+        return;
+    case OWNER_VM:
+    case OWNER_HELD:
+    case OWNER_BOUND:
+    case OWNER_VM_ELSEWHERE:
+    case OWNER_DEAD:
+    case OWNER_DONE_OK:
+    case OWNER_BUSY:
+    case OWNER_NOT_FOUND:
+    case OWNER_REFUSED:
+    case OWNER_UNKNOWN:
+    default:
+        break;
+    }
+    enum fly_status status = result->status != FLY_OK ? result->status : FLY_UNAVAILABLE;
+    Fly__V1__Reason reason = status == FLY_RESOURCE_EXHAUSTED
+                                 ? FLY__V1__REASON__REASON_TABLE_FULL
+                                 : FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+    refusal_set(r, status, reason, true, "nothing was launched; try again", "%s",
+                result->text != NULL ? result->text : "the slice's owner did not decide in time");
+}
+
+void front_launch_say_unknown(const char *why, struct refusal *r)
+{
+    refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
+                "try again with the same key", "the outcome is not known: %s",
+                why != NULL ? why : "a slice owner did not respond");
+}

@@ -1,0 +1,30 @@
+/* feature - uploads, image layers and volumes. */
+#include "node/server/handler.h"
+#include "node/storage/feature_state.h"
+
+extern const struct front_method image_methods[], upload_methods[], volume_methods[];
+
+static void create(struct front *f)
+{
+    fly_list_init(&storage_state(f)->file_fetches);
+}
+
+static void turn(struct front *f, struct owner_now now)
+{
+    if (f->config.fetch != NULL) {
+        fetch_tick(f->config.fetch, now.boot_ms);
+    }
+}
+
+static int64_t deadline(const struct front *f)
+{
+    return f->config.fetch != NULL ? fetch_deadline(f->config.fetch) : INT64_MAX;
+}
+
+const struct feature storage_feature = {
+    .methods = FEATURE_METHODS(image_methods, upload_methods, volume_methods),
+    .state_size = sizeof(struct storage_state),
+    .create = create,
+    .turn = turn,
+    .deadline = deadline,
+};

@@ -1,0 +1,64 @@
+/* feature - lists, logs, commands and the lifecycle of existing VMs. */
+#include "node/server/handler.h"
+#include "node/vms/exec/exec.h"
+#include "node/vms/feature_state.h"
+#include "node/vms/vm.h"
+
+extern const struct front_method exec_methods[], keeper_methods[], lifecycle_methods[],
+    log_methods[], query_methods[], retained_log_methods[];
+
+static void create(struct front *f)
+{
+    fly_list_init(&vms_state(f)->queries);
+    fly_list_init(&vms_state(f)->readers);
+}
+
+static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
+                      struct owner_now now)
+{
+    if (kind == TICKET_DESTROY) {
+        front_destroy_answer(f, answer, now);
+    } else if (kind == TICKET_UNDO || kind == TICKET_AGENT || kind == TICKET_APPS) {
+        front_destroy_release(f, answer, now);
+    }
+}
+
+static void on_unanswered(struct front *f, enum ticket_kind kind, uint64_t ticket, bool sent,
+                          struct owner_now now)
+{
+    if (kind == TICKET_DESTROY && sent) {
+        front_destroy_lost(f, ticket, now);
+    } else if (kind == TICKET_DESTROY) {
+        front_destroy_not_sent(f, ticket);
+    }
+}
+
+static void stop(struct front *f)
+{
+    front_logs_stop(f);
+    execs_stop(f->config.execs);
+}
+
+static bool idle(const struct front *f)
+{
+    return f->directs.count == 0 && vms_state(f)->query_count == 0 &&
+           vms_state(f)->reader_count == 0;
+}
+
+static void abandon(struct front *f, struct owner_now now)
+{
+    front_query_abandon(f);
+    front_destroy_abandon(f, now);
+}
+
+const struct feature vms_feature = {
+    .methods = FEATURE_METHODS(exec_methods, keeper_methods, lifecycle_methods, log_methods,
+                               query_methods, retained_log_methods),
+    .state_size = sizeof(struct vms_state),
+    .create = create,
+    .answer = on_answer,
+    .unanswered = on_unanswered,
+    .stop = stop,
+    .idle = idle,
+    .abandon = abandon,
+};
