@@ -42,6 +42,8 @@ void command_put_volumes(struct command *command, const Fly__V1__Vm *vm);
 const char *command_place(const struct command *command, const Fly__V1__Vm *vm);
 /* Prints the VM of a reply in the form that was asked for; a reply without one is an error. */
 int command_show_vm(const struct command *command, const Fly__V1__Vm *vm);
+/* The line made safe for a terminal and for JSON; valid until the next call. */
+const char *command_show_log_line(const char *line, size_t *size);
 /* Prints a line of a VM's log: on a terminal nothing in it is obeyed. */
 void command_put_log_line(FILE *out, const char *line, size_t size);
 

@@ -12,7 +12,6 @@
 #include "client/deploy/build/registry.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
-#include "client/source/detect/detect.h"
 #include "client/workload/site_secrets.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"

@@ -14,7 +14,7 @@
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
 #include "client/lib/scratch.h"
-#include "client/source/detect/app_parts.h"
+#include "client/source/detect/app.h"
 #include "client/source/dockerfile/build.h"
 #include "client/source/files/tool.h"
 #include "client/source/image/image.h"

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
-#include "client/source/detect/app_parts.h"
+#include "client/source/detect/app.h"
 #include "client/source/image/image.h"
 
 void foreign_source_check_isolated(const struct app *app)

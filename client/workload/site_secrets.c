@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "client/lib/output/text.h"
-#include "client/source/detect/app_parts.h"
+#include "client/source/detect/app.h"
 #include "proto/base/check.h"
 
 enum { HEAD_SIZE = 32 << 10, NOTES_MAX = 8, SHOWN_SIZE = 200 };

@@ -133,28 +133,10 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-/* Safe for a terminal, and valid for JSON. */
-static const char *shown(const char *line, size_t *size)
-{
-    static char text[4 * LOGS_LINE_MAX + 1];
-
-    *size = text_show(line, *size, text);
-    return text;
-}
-
-void command_put_log_line(FILE *out, const char *line, size_t size)
-{
-    if (isatty(fileno(out)) == 1) {
-        line = shown(line, &size);
-    }
-    (void)fwrite(line, 1, size, out);
-    (void)fputc('\n', out);
-}
-
 /* Of "2026-11-21T09:30:00.123Z out hello". */
 static json_t *line_json(const char *line, size_t size, uint64_t next)
 {
-    line = shown(line, &size);
+    line = command_show_log_line(line, &size);
     size_t time = strcspn(line, " ");
     size_t from = time < size ? strcspn(line + time + 1, " ") : 0;
     size_t text = time + from + 2;
@@ -206,7 +188,7 @@ static void put_merged(void *user, const struct log_origin *origin, const char *
         size_t length =
             (size_t)snprintf(prefix, sizeof prefix, "%s%s%s", origin->vm, origin->main ? "" : "/",
                              origin->main ? "" : origin->process);
-        (void)printf("%s ", shown(prefix, &length));
+        (void)printf("%s ", command_show_log_line(prefix, &length));
     }
     command_put_log_line(stdout, line, size);
 }

@@ -11,7 +11,7 @@
 
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/values.h"
-#include "client/source/detect/app_parts.h"
+#include "client/source/detect/app.h"
 #include "proto/base/check.h"
 
 static const char *real_directory(const char *path)

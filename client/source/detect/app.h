@@ -127,4 +127,14 @@ void app_script_beside(char out[static APP_SCRIPT_SIZE]);
 /* The middle of it: " && npm ci …". */
 void app_script_install(const struct app *app, char out[static APP_SCRIPT_SIZE]);
 
+/* Whether FOLDER/NAME is a file, or a folder. */
+bool app_has(const char *folder, const char *name);
+/* Whether there is something of this name, but outside of the folder. */
+bool app_leaves(const char *folder, const char *name);
+/* Its text into out[APP_FILE_MAX]; NOT_FOUND, and no error, if it is not there. */
+enum fly_status app_read(const char *folder, const char *name, char *out, struct fly_error *error);
+/* NOT_FOUND: the directory of a static site contains a page that a server must execute. */
+enum fly_status languages_check_site(struct app *app, const char *directory,
+                                     struct fly_error *error);
+
 #endif

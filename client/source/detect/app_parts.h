@@ -133,11 +133,4 @@ __attribute__((format(printf, 3, 4))) void app_start(struct app *app, const char
 /* What the files of a language say: fills `start` if they do, and `packages`. */
 enum fly_status python_find(struct app *app, const char *folder, struct fly_error *error);
 
-/* Whether FOLDER/NAME is a file, or a folder. */
-bool app_has(const char *folder, const char *name);
-/* Whether there is something of this name, but outside of the folder. */
-bool app_leaves(const char *folder, const char *name);
-/* Its text into out[APP_FILE_MAX]; NOT_FOUND, and no error, if it is not there. */
-enum fly_status app_read(const char *folder, const char *name, char *out, struct fly_error *error);
-
 #endif

@@ -80,8 +80,5 @@ enum fly_status site_source_refuse_compose(const char *folder, struct fly_error 
 
 /* NOT_FOUND, with app->dockerfile set: the app needs a language that Flylight does not build. */
 enum fly_status languages_refuse(struct app *app, const char *folder, struct fly_error *error);
-/* NOT_FOUND: the directory of a static site contains a page that a server must execute. */
-enum fly_status languages_check_site(struct app *app, const char *directory,
-                                     struct fly_error *error);
 
 #endif
