@@ -48,8 +48,12 @@ if(PROJECT_IS_TOP_LEVEL)
     set(archives fly_rpc fly_wire fly_proto fly_log fly_base) # in the order of linking
     install(TARGETS ${archives} ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/flylight COMPONENT dev)
     install(TARGETS protoc-gen-flyrpc RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT dev)
-    install(DIRECTORY auth base events model wire rpc DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight/proto
-        COMPONENT dev FILES_MATCHING PATTERN "*.h" PATTERN "*_internal.h" EXCLUDE)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS package/headers.txt)
+    file(STRINGS package/headers.txt headers REGEX "^[^#]")
+    foreach(header ${headers})
+        get_filename_component(directory ${header} DIRECTORY)
+        install(FILES ${header} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight/proto/${directory} COMPONENT dev)
+    endforeach()
     install(DIRECTORY ${generated}/fly ${generated}/proto DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight
         COMPONENT dev FILES_MATCHING PATTERN "*.h")
     install(DIRECTORY ${generated}/google DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight
