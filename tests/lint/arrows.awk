@@ -73,7 +73,7 @@ function visit(to, from, trail,    i, n, next_ones)
     colour[to] = 2
 }
 
-BEGIN { parted = "^(node|client|dash)/" }
+BEGIN { parted = "^(node|client|dash|proto)/" }
 
 FILENAME == table {
     sub(/^#.*/, "")

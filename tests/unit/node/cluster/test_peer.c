@@ -14,7 +14,7 @@
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "node/cluster/peers/peer.h"
-#include "node/loop/methods.h"
+#include "node/loop/features.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/rpc/methods.h"
