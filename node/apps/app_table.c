@@ -4,27 +4,22 @@
  */
 #include "node/apps/app_table.h"
 
-#include <fcntl.h>
 #include <sodium.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "node/apps/core/decide/host.h"
 #include "node/apps/core/merge.h"
 #include "node/server/pool.h"
-#include "node/statedir/late_file.h"
+#include "node/statedir/record_file.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/wire/validate.h"
 
-#define FILE_NAME "apps"
-#define MAGIC "flyapps1"
+static const struct record_format format = {
+    .name = "apps", .magic = "flyapps1", .event = "apps.not_read"};
 
 enum {
-    MAGIC_SIZE = sizeof MAGIC - 1,
-    SUM_SIZE = crypto_generichash_BYTES,
     ENTRY_HEADER_SIZE = 5,
     UNPACKED_MAX = 4 << 20,
     FLAG_REVIVES = 1,
@@ -165,21 +160,18 @@ struct app_entry *table_merge(struct app_table *t, struct fly_bytes packed)
 
 /* --- the file --- */
 
-static bool take_file(struct app_table *t, const uint8_t *bytes, size_t size)
+static bool take_file(void *table, struct fly_bytes payload)
 {
-    uint8_t sum[SUM_SIZE];
+    struct app_table *t = table;
+    const uint8_t *bytes = payload.data;
+    const size_t size = payload.size;
 
-    if (size < MAGIC_SIZE + SUM_SIZE || memcmp(bytes, MAGIC, MAGIC_SIZE) != 0) {
-        return false;
-    }
-    size -= SUM_SIZE;
-    (void)crypto_generichash(sum, sizeof sum, bytes, size, NULL, 0);
-    if (memcmp(sum, bytes + size, sizeof sum) != 0) {
-        return false;
-    }
-    for (size_t at = MAGIC_SIZE; at < size;) {
+    for (size_t at = 0; at < size;) {
+        if (size - at < ENTRY_HEADER_SIZE) {
+            return false;
+        }
         const uint8_t flags = bytes[at];
-        const size_t record_size = fly_load_u32(bytes + at + 1); /* at worst within the sum */
+        const size_t record_size = fly_load_u32(bytes + at + 1);
         at += ENTRY_HEADER_SIZE;
         struct app_entry *entry = at + record_size <= size
                                       ? table_merge(t, (struct fly_bytes){bytes + at, record_size})
@@ -195,27 +187,16 @@ static bool take_file(struct app_table *t, const uint8_t *bytes, size_t size)
     return true;
 }
 
-/* Other nodes have the records too, so a damaged file does not stop this one. */
-static void load(struct app_table *t, const struct folder *folder)
+static void fill_file(const void *table, uint8_t *at)
 {
-    struct fly_error error = {.text = "the file is damaged"};
-    struct stat facts;
-    ssize_t size = -1;
+    const struct app_table *t = table;
 
-    if (fstatat(folder->fd, FILE_NAME, &facts, 0) != 0) {
-        return;
+    for (size_t i = 0; i < t->count; i++) {
+        const struct app_entry *entry = t->entries[i];
+        at[0] = (entry->revives ? FLAG_REVIVES : 0) | (entry->sweeps ? FLAG_SWEEPS : 0);
+        fly_store_u32(at + 1, (uint32_t)entry->size);
+        at = mempcpy(at + ENTRY_HEADER_SIZE, entry->packed, entry->size);
     }
-    char *bytes = malloc((size_t)facts.st_size + 2);
-    FLY_CHECK(bytes != NULL);
-    if (folder_read(folder, FILE_NAME, bytes, (size_t)facts.st_size + 2, &size, &error) != FLY_OK ||
-        size < 0 || !take_file(t, (const uint8_t *)bytes, (size_t)size)) {
-        (void)renameat(folder->fd, FILE_NAME, folder->fd, FILE_NAME ".damaged");
-        fly_log_error("apps.not_read", F_STR("file", FILE_NAME ".damaged"),
-                      F_STR("error", error.text));
-    } else {
-        t->handed = t->version;
-    }
-    free(bytes);
 }
 
 void table_open(struct app_table *t, const struct folder *folder, uint32_t slice)
@@ -223,8 +204,10 @@ void table_open(struct app_table *t, const struct folder *folder, uint32_t slice
     *t = (struct app_table){.slice = slice, .scratch = malloc(sizeof *t->scratch)};
     FLY_CHECK(t->scratch != NULL);
     if (folder != NULL) {
-        load(t, folder);
-        t->file = late_file_create(folder, FILE_NAME);
+        if (record_file_read(folder, &format, take_file, t)) {
+            t->handed = t->version;
+        }
+        t->file = late_file_create(folder, format.name);
     }
 }
 
@@ -235,7 +218,7 @@ void table_touch(struct app_table *t)
 
 void table_save(struct app_table *t)
 {
-    size_t size = MAGIC_SIZE + SUM_SIZE;
+    size_t size = 0;
 
     if (t->file == NULL || t->handed == t->version) {
         return;
@@ -243,17 +226,7 @@ void table_save(struct app_table *t)
     for (size_t i = 0; i < t->count; i++) {
         size += ENTRY_HEADER_SIZE + t->entries[i]->size;
     }
-    uint8_t *bytes = malloc(size);
-    FLY_CHECK(bytes != NULL);
-    uint8_t *at = mempcpy(bytes, MAGIC, MAGIC_SIZE);
-    for (size_t i = 0; i < t->count; i++) {
-        const struct app_entry *entry = t->entries[i];
-        at[0] = (entry->revives ? FLAG_REVIVES : 0) | (entry->sweeps ? FLAG_SWEEPS : 0);
-        fly_store_u32(at + 1, (uint32_t)entry->size);
-        at = mempcpy(at + ENTRY_HEADER_SIZE, entry->packed, entry->size);
-    }
-    (void)crypto_generichash(at, SUM_SIZE, bytes, size - SUM_SIZE, NULL, 0);
-    late_file_put(t->file, bytes, size, t->version);
+    record_file_put(t->file, &format, size, fill_file, t, t->version);
     t->handed = t->version;
 }
 

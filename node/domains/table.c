@@ -3,23 +3,18 @@
  */
 #include "node/domains/table.h"
 
-#include <fcntl.h>
 #include <sodium.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "node/server/pool.h"
-#include "node/statedir/late_file.h"
+#include "node/statedir/record_file.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
-#define FILE_NAME "domains"
-#define MAGIC "flydoms1"
-
-enum { MAGIC_SIZE = sizeof MAGIC - 1, SUM_SIZE = crypto_generichash_BYTES };
+static const struct record_format format = {
+    .name = "domains", .magic = "flydoms1", .event = "domains.not_read"};
 
 uint64_t domain_hash(const char *const *texts, size_t text_count, const uint64_t *numbers,
                      size_t number_count)
@@ -104,20 +99,13 @@ void domain_table_drop_tombstones(struct domain_table *t, int64_t wall_ms)
     t->set.count = kept;
 }
 
-static bool take_file(struct domain_table *t, const uint8_t *bytes, size_t size)
+static bool take_file(void *table, struct fly_bytes payload)
 {
-    uint8_t sum[SUM_SIZE];
-
-    if (size < MAGIC_SIZE + SUM_SIZE || memcmp(bytes, MAGIC, MAGIC_SIZE) != 0) {
-        return false;
-    }
-    size -= SUM_SIZE;
-    (void)crypto_generichash(sum, sizeof sum, bytes, size, NULL, 0);
+    struct domain_table *t = table;
     Fly__V1__StoreDomainsRequest *all =
-        memcmp(sum, bytes + size, sizeof sum) == 0
-            ? fly__v1__store_domains_request__unpack(NULL, size - MAGIC_SIZE, bytes + MAGIC_SIZE)
-            : NULL;
+        fly__v1__store_domains_request__unpack(NULL, payload.size, payload.data);
     bool valid = all != NULL;
+
     for (size_t i = 0; all != NULL && i < all->n_records; i++) {
         valid = domain_table_merge(t, all->records[i]) && valid;
     }
@@ -125,36 +113,14 @@ static bool take_file(struct domain_table *t, const uint8_t *bytes, size_t size)
     return valid;
 }
 
-/* Other nodes have the records too, so a damaged file does not stop this one. */
-static void load(struct domain_table *t, const struct folder *folder)
-{
-    struct fly_error error = {.text = "the file is damaged"};
-    struct stat facts;
-    ssize_t size = -1;
-
-    if (fstatat(folder->fd, FILE_NAME, &facts, 0) != 0) {
-        return;
-    }
-    const size_t max = (size_t)facts.st_size + 2;
-    char *bytes = malloc(max);
-    FLY_CHECK(bytes != NULL);
-    if (folder_read(folder, FILE_NAME, bytes, max, &size, &error) == FLY_OK && size >= 0 &&
-        take_file(t, (const uint8_t *)bytes, (size_t)size)) {
-        t->version = 0;
-    } else {
-        (void)renameat(folder->fd, FILE_NAME, folder->fd, FILE_NAME ".damaged");
-        fly_log_error("domains.not_read", F_STR("file", FILE_NAME ".damaged"),
-                      F_STR("error", error.text));
-    }
-    free(bytes);
-}
-
 void domain_table_open(struct domain_table *t, const struct folder *folder)
 {
     *t = (struct domain_table){.file = NULL};
     if (folder != NULL) {
-        load(t, folder);
-        t->file = late_file_create(folder, FILE_NAME);
+        if (record_file_read(folder, &format, take_file, t)) {
+            t->version = 0;
+        }
+        t->file = late_file_create(folder, format.name);
     }
 }
 
@@ -170,12 +136,7 @@ static void hand_over(struct domain_table *t)
     for (; all.n_records < t->set.count; all.n_records++) {
         all.records[all.n_records] = t->set.entries[all.n_records].record;
     }
-    const size_t size = MAGIC_SIZE + fly__v1__store_domains_request__get_packed_size(&all);
-    uint8_t *bytes = malloc(size + SUM_SIZE);
-    FLY_CHECK(bytes != NULL);
-    (void)fly__v1__store_domains_request__pack(&all, mempcpy(bytes, MAGIC, MAGIC_SIZE));
-    (void)crypto_generichash(bytes + size, SUM_SIZE, bytes, size, NULL, 0);
-    late_file_put(t->file, bytes, size + SUM_SIZE, t->version);
+    record_file_put_message(t->file, &format, &all.base, t->version);
     t->handed = t->version;
     free(all.records);
 }

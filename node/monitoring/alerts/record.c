@@ -3,24 +3,23 @@
  * the other holders of the keys. The URL is a secret, so only a node that has proved that it holds
  * the keys receives the record.
  */
-#include <fcntl.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "fly/v1/notifications.rpc.h"
 #include "node/auth/key_holder.h"
 #include "node/backup/backups.h"
 #include "node/monitoring/alerts/parts.h"
 #include "node/server/forward.h"
-#include "node/statedir/late_file.h"
+#include "node/statedir/record_file.h"
 #include "proto/base/check.h"
-#include "proto/base/log.h"
 
-#define FILE_NAME "webhook" /* a packed WebhookRecord, and its BLAKE2b-256 */
+enum { EXCHANGE_MS = 5000, CALL_MS = 3000 };
 
-enum { SUM_SIZE = crypto_generichash_BYTES, EXCHANGE_MS = 5000, CALL_MS = 3000 };
+/* The payload is a packed WebhookRecord. */
+static const struct record_format format = {
+    .name = "webhook", .magic = "", .event = "webhook.not_read"};
 
 Fly__V1__WebhookRecord notify_record(struct notify *n, bool all, struct pool *pool)
 {
@@ -145,17 +144,12 @@ void notify_record_changed(struct notify *n)
 {
     struct pool pool = {0};
     const Fly__V1__WebhookRecord record = notify_record(n, true, &pool);
-    const size_t size = fly__v1__webhook_record__get_packed_size(&record);
-    uint8_t *bytes = malloc(size + SUM_SIZE);
 
-    FLY_CHECK(bytes != NULL);
-    (void)fly__v1__webhook_record__pack(&record, bytes);
-    (void)crypto_generichash(bytes + size, SUM_SIZE, bytes, size, NULL, 0);
-    pool_free(&pool);
     if (n->file == NULL) {
-        n->file = late_file_create(&n->f->config.identity->folder, FILE_NAME);
+        n->file = late_file_create(&n->f->config.identity->folder, format.name);
     }
-    late_file_put(n->file, bytes, size + SUM_SIZE, ++n->version);
+    record_file_put_message(n->file, &format, &record.base, ++n->version);
+    pool_free(&pool);
     n->due_ms = 0;
 }
 
@@ -166,38 +160,16 @@ void notify_record_merge(struct notify *n, const Fly__V1__WebhookRecord *other)
     }
 }
 
-/* The other holders have the record too, so a damaged file does not stop this node. */
 void notify_record_open(struct notify *n)
 {
-    const struct folder *folder = &n->f->config.identity->folder;
-    struct fly_error error = {.text = "the file is damaged"};
-    Fly__V1__WebhookRecord *record = NULL;
-    uint8_t sum[SUM_SIZE];
-    struct stat facts;
-    ssize_t read = -1;
+    Fly__V1__WebhookRecord *record = record_file_read_message(
+        &n->f->config.identity->folder, &format, &fly__v1__webhook_record__descriptor);
 
-    if (fstatat(folder->fd, FILE_NAME, &facts, 0) != 0) {
-        return;
-    }
-    const size_t max = (size_t)facts.st_size + 2;
-    uint8_t *bytes = malloc(max);
-    FLY_CHECK(bytes != NULL);
-    if (folder_read(folder, FILE_NAME, (char *)bytes, max, &read, &error) == FLY_OK &&
-        read >= SUM_SIZE) {
-        const size_t size = (size_t)read - SUM_SIZE;
-        (void)crypto_generichash(sum, sizeof sum, bytes, size, NULL, 0);
-        record = memcmp(sum, bytes + size, sizeof sum) == 0
-                     ? fly__v1__webhook_record__unpack(NULL, size, bytes)
-                     : NULL;
-    }
     if (record != NULL) {
         (void)take(n, record);
         n->setting_version = 0;
-    } else {
-        fly_log_error("webhook.not_read", F_STR("file", FILE_NAME), F_STR("error", error.text));
     }
     message_free(record);
-    free(bytes);
 }
 
 void notify_record_close(struct notify *n)
