@@ -22,20 +22,15 @@ bool members_stores(const struct gossip_member *m, uint32_t roles)
            (m->credential.roles & m->meta.roles & roles) != 0;
 }
 
+static bool may_coordinate(const struct gossip_member *m, const void *unused)
+{
+    (void)unused;
+    return members_stores(m, NODE_ROLE_PEER) && directory_serves(m) && !m->meta.hands_over;
+}
+
 const struct gossip_member *members_coordinator(const struct reconciler *r)
 {
-    const struct directory *d = r->f->config.directory;
-    const struct gossip_member *first = NULL;
-
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (members_stores(m, NODE_ROLE_PEER) && directory_serves(m) && !m->meta.hands_over &&
-            (first == NULL ||
-             memcmp(&m->credential.id, &first->credential.id, sizeof m->credential.id) < 0)) {
-            first = m;
-        }
-    }
-    return first;
+    return directory_acting(r->f->config.directory, may_coordinate, NULL);
 }
 
 bool members_coordinates(const struct reconciler *r)

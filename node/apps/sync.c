@@ -121,24 +121,19 @@ static void pull(struct reconciler *r, size_t index, int64_t now_ms)
     pool_free(&pool);
 }
 
-static size_t lower_peers(const struct directory *d, const struct gossip_member *m)
+static bool is_other_peer(const struct gossip_member *m, const void *unused)
 {
-    size_t count = 0;
-
-    for (uint32_t i = 0; i < d->member_count && count < SYNC_PEERS_MAX; i++) {
-        const struct gossip_member *other = &d->members[i];
-        count += !other->self && members_stores(other, NODE_ROLE_PEER) &&
-                 memcmp(&other->credential.id, &m->credential.id, sizeof m->credential.id) < 0;
-    }
-    return count;
+    (void)unused;
+    return !m->self && members_stores(m, NODE_ROLE_PEER);
 }
 
 static bool is_chosen(const struct reconciler *r, const struct gossip_member *m)
 {
-    return (r->f->config.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0 && m != NULL && !m->self &&
-           members_stores(m, NODE_ROLE_PEER) &&
+    return (r->f->config.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0 && m != NULL &&
+           is_other_peer(m, NULL) &&
            (m == members_coordinator(r) ||
-            lower_peers(r->f->config.directory, m) < SYNC_PEERS_MAX - 1);
+            directory_rank(r->f->config.directory, &m->credential.id, SYNC_PEERS_MAX, is_other_peer,
+                           NULL) < SYNC_PEERS_MAX - 1);
 }
 
 /* A peer that appears, or returns, is read at once. */

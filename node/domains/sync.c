@@ -139,19 +139,17 @@ static void pull(struct domains *d, size_t index, int64_t now_ms)
     pool_free(&pool);
 }
 
+static bool is_other_peer(const struct gossip_member *m, const void *unused)
+{
+    (void)unused;
+    return !m->self && broadcast_reaches(m, NODE_ROLE_PEER);
+}
+
 static bool is_source(const struct directory *directory, const struct gossip_member *m)
 {
-    size_t lower = 0;
-
-    if (m == NULL || m->self || !broadcast_reaches(m, NODE_ROLE_PEER)) {
-        return false;
-    }
-    for (uint32_t i = 0; i < directory->member_count && lower < DOMAIN_SOURCES_MAX; i++) {
-        const struct gossip_member *other = &directory->members[i];
-        lower += !other->self && broadcast_reaches(other, NODE_ROLE_PEER) &&
-                 memcmp(&other->credential.id, &m->credential.id, sizeof m->credential.id) < 0;
-    }
-    return lower < DOMAIN_SOURCES_MAX;
+    return m != NULL && is_other_peer(m, NULL) &&
+           directory_rank(directory, &m->credential.id, DOMAIN_SOURCES_MAX, is_other_peer, NULL) <
+               DOMAIN_SOURCES_MAX;
 }
 
 /* A peer that appears, or returns, is read at once. */

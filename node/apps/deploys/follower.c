@@ -166,8 +166,7 @@ static void probe(struct front *f, int64_t now_ms)
         memcpy(&context, m->credential.id.bytes, sizeof context);
         if (directory_serves(m) && m->meta.software >= SOFTWARE_APPS &&
             (m->credential.roles & m->meta.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0 &&
-            memcmp(m->credential.id.bytes, own->bytes, sizeof own->bytes) < 0 &&
-            front_send(f, &remote, on_probed, f, context) && first) {
+            directory_precedes(m, own) && front_send(f, &remote, on_probed, f, context) && first) {
             follower->yield_ms = now_ms + PROBE_MS;
         }
     }

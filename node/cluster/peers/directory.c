@@ -258,6 +258,36 @@ const struct gossip_member *directory_acting_chair(const struct directory *d)
     return chair;
 }
 
+bool directory_precedes(const struct gossip_member *m, const struct node_id *id)
+{
+    return memcmp(m->credential.id.bytes, id->bytes, sizeof id->bytes) < 0;
+}
+
+const struct gossip_member *directory_acting(const struct directory *d,
+                                             directory_eligible *eligible, const void *user)
+{
+    const struct gossip_member *first = NULL;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (eligible(m, user) && (first == NULL || directory_precedes(m, &first->credential.id))) {
+            first = m;
+        }
+    }
+    return first;
+}
+
+size_t directory_rank(const struct directory *d, const struct node_id *id, size_t max,
+                      directory_eligible *eligible, const void *user)
+{
+    size_t rank = 0;
+
+    for (uint32_t i = 0; i < d->member_count && rank < max; i++) {
+        rank += eligible(&d->members[i], user) && directory_precedes(&d->members[i], id);
+    }
+    return rank;
+}
+
 void directory_host_text(const struct gossip_member *m, char *out, size_t max)
 {
     static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};

@@ -75,6 +75,17 @@ bool directory_shares_slice(const struct gossip_member *m);
 /* Alive and its loop runs: new work may go there. */
 bool directory_serves(const struct gossip_member *m);
 
+/* Nodes share a duty without an election: of the eligible members, the one with the lowest id acts.
+ * Two nodes with different pictures may therefore both act for a while. */
+typedef bool directory_eligible(const struct gossip_member *m, const void *user);
+bool directory_precedes(const struct gossip_member *m, const struct node_id *id);
+/* NULL: no member is eligible. */
+const struct gossip_member *directory_acting(const struct directory *d,
+                                             directory_eligible *eligible, const void *user);
+/* How many eligible members precede `id`. The count stops at `max`. */
+size_t directory_rank(const struct directory *d, const struct node_id *id, size_t max,
+                      directory_eligible *eligible, const void *user);
+
 /* "10.0.0.1", "[fd00::1]": as it stands in a URL. */
 void directory_host_text(const struct gossip_member *m, char *out, size_t max);
 /* Where VMs' ports are on a node with this address (numeric). Cookies know no

@@ -245,6 +245,37 @@ static void test_vms_do_not_share_the_host_of_a_dashboard(void **state)
     assert_string_equal(directory_vm_host("[fd00::1]"), "[fd00::1]");
 }
 
+static bool has_role(const struct gossip_member *m, const void *role)
+{
+    return directory_serves(m) && (m->credential.roles & *(const uint32_t *)role) != 0;
+}
+
+static void test_the_lowest_eligible_id_acts(void **state)
+{
+    const uint32_t peer = NODE_ROLE_PEER;
+    const uint32_t admit = NODE_ROLE_ADMIT;
+    struct directory d;
+
+    (void)state;
+    directory_init(&d);
+    d.members[0] = member(200, NODE_ROLE_PEER, 0, 0);
+    d.members[1] = member(1, NODE_ROLE_EDGE, 0, 0);
+    d.members[2] = member(5, NODE_ROLE_PEER, 0, 0);
+    d.members[3] = member(5, NODE_ROLE_PEER, 0, 0);
+    d.members[2].credential.id.bytes[NODE_ID_SIZE - 1] = 1;
+    directory_update(&d, 4);
+    const struct node_id *last = &d.members[0].credential.id;
+    assert_null(directory_acting(&d, has_role, &admit));
+    assert_ptr_equal(directory_acting(&d, has_role, &peer), &d.members[3]);
+    assert_int_equal(directory_rank(&d, &d.members[3].credential.id, SIZE_MAX, has_role, &peer), 0);
+    assert_int_equal(directory_rank(&d, last, SIZE_MAX, has_role, &peer), 2);
+    assert_int_equal(directory_rank(&d, last, 1, has_role, &peer), 1);
+    d.members[3].state = GOSSIP_DEAD;
+    assert_ptr_equal(directory_acting(&d, has_role, &peer), &d.members[2]);
+    assert_int_equal(directory_rank(&d, last, SIZE_MAX, has_role, &peer), 1);
+    directory_fini(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +285,7 @@ int main(void)
         cmocka_unit_test(test_clocks),
         cmocka_unit_test(test_slices_have_a_maximum),
         cmocka_unit_test(test_serves),
+        cmocka_unit_test(test_the_lowest_eligible_id_acts),
         cmocka_unit_test(test_texts),
     };
 
