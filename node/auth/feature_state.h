@@ -2,10 +2,12 @@
 #ifndef FLY_NODE_AUTH_FEATURE_STATE_H
 #define FLY_NODE_AUTH_FEATURE_STATE_H
 
+#include "node/auth/holder_exchange.h"
 #include "node/server/feature.h"
 #include "proto/base/list.h"
 
 struct auth_state {
+    struct holder_table holders;
     struct front_tokens *tokens;
     struct fly_list key_searches; /* those that wait for a connection */
     int64_t refusal_log_ms;       /* no line about a refused node before */

@@ -27,6 +27,7 @@ static void backups_create(struct front *f)
     f->knows_backups = knows_backups;
     b->f = f;
     fly_list_init(&b->jobs);
+    backup_holders_init(b);
     backup_record_open(b);
 }
 
@@ -73,16 +74,6 @@ static void backups_turn(struct front *f, struct owner_now now)
 static int64_t backups_deadline(const struct front *f)
 {
     return takes_part(f) ? backups_of(f)->due_ms : INT64_MAX;
-}
-
-struct backup_view backups_holders(const struct front *f, int64_t now_ms)
-{
-    return backup_holders_view(backups_of(f), now_ms);
-}
-
-const struct gossip_member *backups_holder(const struct front *f, const char *name)
-{
-    return backup_holder_named(backups_of(f), name);
 }
 
 extern const struct front_method backup_methods[], backup_worker_methods[];

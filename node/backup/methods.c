@@ -41,7 +41,7 @@ static bool runs_here(struct front *f, const struct front_request *in, const cha
     }
     const bool has_token =
         in->token != NULL && metadata_put_text(&w, KEY_HOLDER_TOKEN, in->token, &error) == FLY_OK;
-    const struct remote_call remote = {.to = backup_holder_named(backups_of(f), node),
+    const struct remote_call remote = {.to = holder_named(f, node),
                                        .method = rpc_call_method(in->call),
                                        .request = in->message,
                                        .parent = in->call,

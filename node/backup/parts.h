@@ -5,26 +5,20 @@
 #define FLY_NODE_BACKUP_PARTS_H
 
 #include "fly/v1/backup_nodes.pb-c.h"
+#include "node/auth/holder_exchange.h"
 #include "node/backup/core/schedule.h"
 #include "node/server/feature.h"
 #include "node/server/handler.h"
 #include "node/server/pool.h"
 #include "node/server/worker.h"
 
-enum { BACKUP_HOLDERS_MAX = 64, BACKUP_JOB_ID_SIZE = 17 };
+enum { BACKUP_JOB_ID_SIZE = 17 };
 
-/* Another node that may hold the keys. */
+/* What another key holder said in its latest message. */
 struct backup_holder {
-    struct node_id id;
-    uint32_t generation;
-    bool listed;
-    bool calling;
-    bool proved; /* the rest is from its latest message */
     bool busy;
     int64_t settings_ms;
     int64_t report_ms;
-    int64_t due_ms;
-    int64_t awaited_until_ms; /* 0: it has answered since it appeared */
 };
 
 struct backup_job {
@@ -47,7 +41,8 @@ struct backups {
     Fly__V1__BackupReport *report;     /* may be NULL, or void */
     struct late_file *file;
     uint64_t version; /* of the file */
-    struct backup_holder holders[BACKUP_HOLDERS_MAX];
+    struct holder_exchange exchange;
+    struct backup_holder holders[HOLDERS_MAX];
     struct fly_list jobs; /* oldest first */
     bool busy;            /* a job here needs the repository for itself */
     int64_t awake_ms;     /* since when this node serves; 0: not yet */
@@ -65,12 +60,11 @@ void backup_record_merge(struct backups *b, const Fly__V1__BackupSettings *setti
 bool backup_record_is_spread(const struct backups *b);
 
 /* holders.c */
+void backup_holders_init(struct backups *b);
 void backup_holders_turn(struct backups *b, int64_t now_ms);
 /* Exchanges versions with all holders at the next turn. */
 void backup_holders_notify(struct backups *b);
 struct backup_view backup_holders_view(const struct backups *b, int64_t now_ms);
-/* NULL: no other live node of this name has proved that it holds the keys. */
-const struct gossip_member *backup_holder_named(const struct backups *b, const char *name);
 /* The name of a node, possibly this one, whose job needs the repository; NULL: there is none. */
 const char *backup_busy_node(const struct backups *b);
 front_handler backup_serve_exchange;

@@ -50,19 +50,18 @@ void backup_record_merge(struct backups *b, const Fly__V1__BackupSettings *setti
         return;
     }
     save(b);
-    for (size_t i = 0; i < BACKUP_HOLDERS_MAX; i++) {
-        b->holders[i].due_ms = 0;
-    }
+    holder_exchange_hurry(&b->exchange);
     b->look_ms = b->due_ms = 0;
 }
 
 bool backup_record_is_spread(const struct backups *b)
 {
-    for (size_t i = 0; i < BACKUP_HOLDERS_MAX; i++) {
-        const struct backup_holder *h = &b->holders[i];
+    for (size_t i = 0; i < HOLDERS_MAX; i++) {
+        const struct holder *h = holder_at(b->f, i);
         if (h->listed && (h->proved || h->awaited_until_ms != 0) &&
-            (h->settings_ms < backup_settings_version(b->settings) ||
-             h->report_ms < backup_report_version(b->report) || h->calling)) {
+            (b->holders[i].settings_ms < backup_settings_version(b->settings) ||
+             b->holders[i].report_ms < backup_report_version(b->report) ||
+             b->exchange.calls[i].calling)) {
             return false;
         }
     }

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/backup/backups.h"
 #include "node/monitoring/alerts/parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -26,6 +25,7 @@ enum {
 static void notify_create(struct front *f)
 {
     notify_of(f)->f = f;
+    notify_exchange_init(notify_of(f));
     notify_record_open(notify_of(f));
 }
 
@@ -224,7 +224,7 @@ static bool may_deliver(struct notify *n, size_t rank, bool is_due, int64_t now_
 /* Of the live nodes that hold the keys, the one with the lowest id runs the checks. */
 static void act(struct notify *n, struct owner_now now)
 {
-    const struct backup_view view = backups_holders(n->f, now.boot_ms);
+    const struct holders_view view = holders_view(n->f, now.boot_ms);
     const bool informed = now.boot_ms >= n->awake_ms + SETTLE_MS && view.informed;
 
     if (!informed || view.rank != 0) {

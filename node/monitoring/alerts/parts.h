@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "fly/v1/notifications.pb-c.h"
+#include "node/auth/holder_exchange.h"
 #include "node/monitoring/core/webhook.h"
 #include "node/server/feature.h"
 #include "node/server/handler.h"
@@ -31,6 +32,12 @@ struct check_result {
     char *error;
 };
 
+/* Versions of this node's record, for one other key holder. */
+struct notify_holder {
+    uint64_t sent_version; /* in the latest request */
+    uint64_t taken_version;
+};
+
 struct notify {
     struct front *f;
     int64_t due_ms;
@@ -49,11 +56,9 @@ struct notify {
     struct late_file *file;
     uint64_t version;         /* counts this node's changes of the record */
     uint64_t setting_version; /* at the last change of the URL */
-    uint64_t round_version;   /* that the exchanges in progress carry */
     uint64_t spread_version;  /* that all live holders have */
-    unsigned exchanges;       /* in progress */
-    bool round_failed;
-    int64_t exchange_ms;
+    struct holder_exchange exchange;
+    struct notify_holder holders[HOLDERS_MAX];
 
     /* the notifier */
     int64_t awake_ms;
@@ -108,6 +113,7 @@ void notify_record_merge(struct notify *n, const Fly__V1__WebhookRecord *other);
 /* The message borrows from `n`. `all` includes the alerts that are settled. */
 Fly__V1__WebhookRecord notify_record(struct notify *n, bool all, struct pool *pool);
 bool notify_setting_is_stored(const struct notify *n);
+void notify_exchange_init(struct notify *n);
 void notify_exchange_turn(struct notify *n, int64_t now_ms);
 front_handler notify_serve_exchange;
 

@@ -8,10 +8,7 @@
 #include <string.h>
 
 #include "fly/v1/notifications.rpc.h"
-#include "node/auth/key_holder.h"
-#include "node/backup/backups.h"
 #include "node/monitoring/alerts/parts.h"
-#include "node/server/forward.h"
 #include "node/statedir/record_file.h"
 #include "proto/base/check.h"
 
@@ -150,6 +147,7 @@ void notify_record_changed(struct notify *n)
     }
     record_file_put_message(n->file, &format, &record.base, ++n->version);
     pool_free(&pool);
+    holder_exchange_hurry(&n->exchange);
     n->due_ms = 0;
 }
 
@@ -189,11 +187,10 @@ bool notify_setting_is_stored(const struct notify *n)
 void notify_serve_exchange(struct front *f, const struct front_request *in)
 {
     const Fly__V1__WebhookExchange *request = in->message;
-    const struct peer *peer = rpc_call_peer(in->call);
     Fly__V1__WebhookExchange reply = FLY__V1__WEBHOOK_EXCHANGE__INIT;
     struct pool pool = {0};
 
-    if (!f->issues || !key_holder_proof_valid(f, &peer->node.id, request->issuer_proof)) {
+    if (!holder_is_caller(f, in->call, request->issuer_proof)) {
         front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_NONE, false, NULL,
                         "only nodes that hold the cluster's keys exchange the webhook");
         return;
@@ -205,57 +202,59 @@ void notify_serve_exchange(struct front *f, const struct front_request *in)
     pool_free(&pool);
 }
 
-static void end_exchange(struct notify *n)
+static int64_t interval_ms(const struct front *f, bool proved)
 {
-    if (--n->exchanges == 0 && !n->round_failed) {
-        n->spread_version = n->round_version;
-    }
+    (void)f;
+    (void)proved;
+    return EXCHANGE_MS;
 }
 
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+static const ProtobufCMessage *make_request(struct front *f, size_t index, struct pool *pool)
 {
-    struct notify *n = user;
+    struct notify *n = notify_of(f);
+    Fly__V1__WebhookExchange *request = pool_message(pool, &fly__v1__webhook_exchange__descriptor);
 
-    (void)context;
-    if (reply->status == FLY_OK) {
-        notify_record_merge(n, ((const Fly__V1__WebhookExchange *)reply->message)->record);
-    } else {
-        n->round_failed = true;
+    request->issuer_proof = holder_own_proof(f);
+    request->record = pool_take(pool, 1, sizeof *request->record);
+    *request->record = notify_record(n, true, pool);
+    n->holders[index].sent_version = n->version;
+    return &request->base;
+}
+
+static void take_reply(struct front *f, size_t index, const ProtobufCMessage *reply)
+{
+    struct notify *n = notify_of(f);
+
+    if (reply != NULL) {
+        n->holders[index].taken_version = n->holders[index].sent_version;
+        notify_record_merge(n, ((const Fly__V1__WebhookExchange *)reply)->record);
     }
-    end_exchange(n);
     n->due_ms = 0;
-    rpc_reply_fini(reply);
+}
+
+void notify_exchange_init(struct notify *n)
+{
+    static const struct exchange_kind kind = {.method = &rpc_notifications_exchange,
+                                              .timeout_ms = CALL_MS,
+                                              .interval_ms = interval_ms,
+                                              .request = make_request,
+                                              .reply = take_reply};
+
+    holder_exchange_init(&n->exchange, n->f, &kind, n->holders, sizeof n->holders[0]);
 }
 
 void notify_exchange_turn(struct notify *n, int64_t now_ms)
 {
-    const struct directory *d = n->f->config.directory;
-    Fly__V1__WebhookExchange request = FLY__V1__WEBHOOK_EXCHANGE__INIT;
-    struct pool pool = {0};
+    uint64_t spread = n->version;
 
-    if (!notify_has_settings(n) || n->exchanges > 0 ||
-        (n->round_version == n->version && now_ms < n->exchange_ms)) {
+    if (!notify_has_settings(n)) {
         return;
     }
-    Fly__V1__WebhookRecord record = notify_record(n, true, &pool);
-    request.issuer_proof = (ProtobufCBinaryData){sizeof n->f->issuer_proof, n->f->issuer_proof};
-    request.record = &record;
-    n->round_version = n->version;
-    n->round_failed = false;
-    n->exchange_ms = now_ms + EXCHANGE_MS;
-    n->exchanges = 1;
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct remote_call remote = {.to =
-                                               backups_holder(n->f, d->members[i].credential.name),
-                                           .method = &rpc_notifications_exchange,
-                                           .request = &request.base,
-                                           .timeout_ms = CALL_MS};
-        if (remote.to == &d->members[i]) {
-            const bool sent = front_send(n->f, &remote, on_reply, n, 0);
-            n->exchanges += sent;
-            n->round_failed = n->round_failed || !sent;
+    (void)holder_exchange_turn(&n->exchange, now_ms);
+    for (size_t i = 0; i < HOLDERS_MAX; i++) {
+        if (holder_member(n->f, i) != NULL && n->holders[i].taken_version < spread) {
+            spread = n->holders[i].taken_version;
         }
     }
-    end_exchange(n);
-    pool_free(&pool);
+    n->spread_version = spread > n->spread_version ? spread : n->spread_version;
 }
