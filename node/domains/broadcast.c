@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
@@ -13,7 +12,7 @@ struct broadcast_target {
     struct node_id id;
     char name[FLY_NAME_SIZE];
     bool is_edge;
-    enum { TARGET_WAITS, TARGET_CALLED, TARGET_DONE } stage;
+    bool is_due; /* needs a call */
 };
 
 bool broadcast_reaches(const struct gossip_member *m, uint32_t roles)
@@ -25,7 +24,7 @@ bool broadcast_reaches(const struct gossip_member *m, uint32_t roles)
 static void settle(struct broadcast *b, struct broadcast_target *target,
                    const ProtobufCMessage *reply)
 {
-    target->stage = TARGET_DONE;
+    target->is_due = false;
     if (b->answer != NULL) {
         b->answer(b, target->name, target->is_edge, reply);
     }
@@ -33,17 +32,33 @@ static void settle(struct broadcast *b, struct broadcast_target *target,
 
 static front_timer_fn proceed;
 
-static void on_reply(void *user, uint64_t index, struct rpc_reply *reply)
+static void proceed_in(struct broadcast *b, int64_t delay_ms)
 {
-    struct broadcast *b = user;
+    if (!b->timer_is_set) {
+        b->timer_is_set = true;
+        fanout_hold(&b->fan);
+        front_timer_set(b->f, &b->timer, delay_ms, proceed);
+    }
+}
+
+static void on_reply(struct fanout *fan, uint64_t index, const struct rpc_reply *reply)
+{
+    struct broadcast *b = FLY_CONTAINER(fan, struct broadcast, fan);
 
     if (reply->status == FLY_UNAVAILABLE) {
-        b->targets[index].stage = TARGET_WAITS;
+        b->targets[index].is_due = true;
+        proceed_in(b, RETRY_MS);
     } else {
         settle(b, &b->targets[index], reply->status == FLY_OK ? reply->message : NULL);
     }
-    front_timer_set(b->f, &b->timer, reply->status == FLY_UNAVAILABLE ? RETRY_MS : 0, proceed);
-    rpc_reply_fini(reply);
+}
+
+static void on_all_settled(struct fanout *fan)
+{
+    struct broadcast *b = FLY_CONTAINER(fan, struct broadcast, fan);
+
+    free(b->targets);
+    b->done(b);
 }
 
 static void call(struct broadcast *b, size_t index, int64_t left_ms)
@@ -60,8 +75,9 @@ static void call(struct broadcast *b, size_t index, int64_t left_ms)
         .method = b->method,
         .request = (m->credential.roles & NODE_ROLE_PEER) != 0 ? b->request : b->edge_request,
         .timeout_ms = left_ms};
-    if (front_send(b->f, &remote, on_reply, b, index)) {
-        target->stage = TARGET_CALLED;
+    target->is_due = !fanout_send(&b->fan, &remote, index);
+    if (target->is_due) {
+        proceed_in(b, RETRY_MS);
     }
 }
 
@@ -69,22 +85,15 @@ static void proceed(struct front *f, struct front_timer *timer)
 {
     struct broadcast *b = FLY_CONTAINER(timer, struct broadcast, timer);
     const int64_t left_ms = b->until_ms - fly_clock_boot_ms();
-    bool waits = false;
-    bool called = false;
 
+    (void)f;
+    b->timer_is_set = false;
     for (size_t i = 0; i < b->count; i++) {
-        if (b->targets[i].stage == TARGET_WAITS) {
+        if (b->targets[i].is_due) {
             call(b, i, left_ms);
         }
-        waits = waits || b->targets[i].stage == TARGET_WAITS;
-        called = called || b->targets[i].stage == TARGET_CALLED;
     }
-    if (waits) {
-        front_timer_set(f, timer, RETRY_MS, proceed);
-    } else if (!called) {
-        free(b->targets);
-        b->done(b);
-    }
+    fanout_release(&b->fan);
 }
 
 void broadcast_start(struct front *f, struct broadcast *b)
@@ -92,6 +101,7 @@ void broadcast_start(struct front *f, struct broadcast *b)
     const struct directory *d = f->config.directory;
 
     b->f = f;
+    b->fan = fanout_begin(f, on_reply, on_all_settled);
     b->until_ms = fly_clock_boot_ms() + PATIENCE_MS;
     b->targets = calloc((size_t)d->member_count + 1, sizeof b->targets[0]);
     FLY_CHECK(b->targets != NULL);
@@ -100,9 +110,11 @@ void broadcast_start(struct front *f, struct broadcast *b)
         if (!m->self && broadcast_reaches(m, NODE_ROLE_PEER | NODE_ROLE_EDGE)) {
             struct broadcast_target *target = &b->targets[b->count++];
             target->id = m->credential.id;
+            target->is_due = true;
             target->is_edge = broadcast_reaches(m, NODE_ROLE_EDGE);
             (void)fly_copy_string(target->name, sizeof target->name, m->credential.name);
         }
     }
-    front_timer_set(f, &b->timer, 0, proceed);
+    proceed_in(b, 0);
+    fanout_release(&b->fan);
 }

@@ -5,6 +5,7 @@
 #ifndef FLY_NODE_DOMAINS_BROADCAST_H
 #define FLY_NODE_DOMAINS_BROADCAST_H
 
+#include "node/server/forward.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
 
@@ -20,7 +21,9 @@ struct broadcast {
     void (*done)(struct broadcast *b);
 
     struct front *f;
+    struct fanout fan;
     struct front_timer timer;
+    bool timer_is_set; /* the timer holds `fan` */
     int64_t until_ms;
     struct broadcast_target *targets;
     size_t count;
