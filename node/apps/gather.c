@@ -1,5 +1,6 @@
 #include "node/apps/gather.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "fly/v1/app_nodes.rpc.h"
@@ -18,8 +19,27 @@ enum {
     DISK_MS = 8000,
     RETRY_MS = 20,
     DISK_POLL_MS = 2,
-    TARGET_BITS = 16,
 };
+
+/* A gather does not wait for a node that has died, so its calls may outlive it. */
+struct gather_calls {
+    struct fanout fan;
+    struct gather *gather; /* NULL: it has ended */
+};
+
+static void free_calls(struct fanout *fan)
+{
+    free(FLY_CONTAINER(fan, struct gather_calls, fan));
+}
+
+static void leave_calls(struct gather *g)
+{
+    if (g->calls != NULL) {
+        g->calls->gather = NULL;
+        fanout_release(&g->calls->fan);
+        g->calls = NULL;
+    }
+}
 
 void gather_add(struct gather *g, const char *name, const char *owner)
 {
@@ -33,15 +53,13 @@ void gather_add(struct gather *g, const char *name, const char *owner)
 
 void gather_free(struct gather *g)
 {
-    if (g->link.next != NULL) {
-        fly_list_drop(&g->link);
-    }
+    leave_calls(g);
     front_timer_unset(&g->timer);
     for (size_t i = 0; i < g->target_count; i++) {
         message_free(g->targets[i].reply);
     }
     pool_free(&g->pool);
-    *g = (struct gather){.id = 0};
+    *g = (struct gather){.calls = NULL};
 }
 
 static Fly__V1__AppExchangeRequest request_of(struct gather *g, ProtobufCBinaryData *record)
@@ -73,17 +91,13 @@ static bool all_ended(const struct gather *g)
     return true;
 }
 
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+static void on_reply(struct fanout *fan, uint64_t index, const struct rpc_reply *reply)
 {
-    struct front *f = user;
+    struct front *f = fan->front;
     struct reconciler *r = reconciler_of(f);
-    struct gather *g = NULL;
+    struct gather *g = FLY_CONTAINER(fan, struct gather_calls, fan)->gather;
+    struct gather_target *target = g != NULL ? &g->targets[index] : NULL;
 
-    for (struct fly_list *at = r->gathers.next; at != &r->gathers; at = at->next) {
-        struct gather *one = FLY_CONTAINER(at, struct gather, link);
-        g = one->id == context >> TARGET_BITS ? one : g;
-    }
-    struct gather_target *target = g != NULL ? &g->targets[context % (1U << TARGET_BITS)] : NULL;
     if (target != NULL && !target->ended) {
         target->calling = false;
         target->ended = reply->status != FLY_UNAVAILABLE;
@@ -99,7 +113,6 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
             front_timer_set(f, &g->timer, 0, g->timer.fire);
         }
     }
-    rpc_reply_fini(reply);
 }
 
 static void call_others(struct reconciler *r, struct gather *g, int64_t waited_ms)
@@ -122,7 +135,7 @@ static void call_others(struct reconciler *r, struct gather *g, int64_t waited_m
         const bool early =
             !target->peer && g->pushed != NULL && !table_is_durable(&r->table, g->pushed);
         if (!target->ended && !target->calling && !early) {
-            target->calling = front_send(r->f, &remote, on_reply, r->f, g->id << TARGET_BITS | i);
+            target->calling = fanout_send(&g->calls->fan, &remote, i);
         }
     }
 }
@@ -157,7 +170,7 @@ static void step(struct front *f, struct front_timer *timer)
     } else if (!ask_self(r, g, waited_ms)) {
         front_timer_set(f, timer, DISK_POLL_MS + waited_ms / 16, step);
     } else {
-        fly_list_drop(&g->link);
+        leave_calls(g);
         g->done(r, g);
     }
 }
@@ -166,7 +179,9 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
 {
     const struct directory *d = r->f->config.directory;
 
-    g->id = ++r->gather_id;
+    g->calls = malloc(sizeof *g->calls);
+    FLY_CHECK(g->calls != NULL);
+    *g->calls = (struct gather_calls){.fan = fanout_begin(r->f, on_reply, free_calls), .gather = g};
     g->done = done;
     g->began_ms = fly_clock_boot_ms();
     g->targets = pool_take(&g->pool, (size_t)d->member_count + 1, sizeof g->targets[0]);
@@ -182,7 +197,6 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
                                        .peer = members_stores(m, NODE_ROLE_PEER)};
         }
     }
-    fly_list_append(&r->gathers, &g->link);
     front_timer_set(r->f, &g->timer, 0, step);
 }
 

@@ -24,9 +24,8 @@ struct gather_target {
 
 /* Embed it, all zero, in the operation. */
 struct gather {
-    struct fly_list link;
+    struct gather_calls *calls; /* NULL: the gather is not running */
     struct front_timer timer;
-    uint64_t id;
     gather_done *done;
     struct pool pool; /* freed with the gather; views are in it too */
     Fly__V1__AppKey *keys[GATHER_KEYS_MAX];

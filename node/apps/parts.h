@@ -118,8 +118,6 @@ struct reconciler {
     bool synced;              /* with the peers, at least once */
     struct etcd_poll poll;
 
-    struct fly_list gathers;
-    uint64_t gather_id;
     uint32_t read_count;
     struct fly_list operations;
     uint32_t operation_count;

@@ -35,7 +35,6 @@ void reconciler_create(struct front *f)
     r->shares_ms = r->watches_ms = INT64_MAX;
     fly_list_init(&r->flights);
     fly_list_init(&r->descriptions);
-    fly_list_init(&r->gathers);
     fly_list_init(&r->operations);
     fly_list_init(&r->watches);
     table_open(&r->table, folder, f->config.tag);
