@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -14,6 +13,7 @@
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/process.h"
 #include "proto/base/start_script.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/run_label.h"
@@ -159,22 +159,14 @@ static pid_t unpack(const char *to, int from)
                                        "-",
                                        NULL};
     const bool root = geteuid() == 0;
-    const char *const *program = root ? argv : argv + 5;
-    posix_spawn_file_actions_t files;
+    const struct fly_process tar = {
+        .argv = root ? argv : argv + 5, .directory = to, .files = {FLY_FILE_COPY(from)}};
     pid_t child = -1;
 
     if (root && chown(to, 65534, 65534) != 0) {
         return -1;
     }
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, from, STDIN_FILENO) == 0 &&
-              posix_spawn_file_actions_addchdir_np(&files, to) == 0);
-    if (posix_spawnp(&child, program[0], &files, NULL, (char *const *)(uintptr_t)program,
-                     environ) != 0) {
-        child = -1;
-    }
-    (void)posix_spawn_file_actions_destroy(&files);
-    return child;
+    return fly_process_start(&tar, &child) == 0 ? child : -1;
 }
 
 int deploy_side_unpack(struct command *command, const struct launch_input *like, char *const *words,

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +17,7 @@
 #include "node/server/pool.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/process.h"
 #include "proto/base/small_file.h"
 
 enum { WORDS_MAX = 96, RESOLVERS_MAX = 16, OPEN_DIRECTORIES = 8, DNS_PORT = 53 };
@@ -200,29 +200,17 @@ static void add_variables(struct words *w, const char *ca, const Fly__V1__Domain
 /* Returns an errno. */
 static int spawn(struct lego *l, char *const *arguments, char *const *variables)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t all;
-    sigset_t none;
+    const struct fly_process lego = {.argv = (const char *const *)arguments,
+                                     .environment = variables,
+                                     .directory = l->directory,
+                                     .files = {FLY_FILE_NULL(O_RDONLY),
+                                               FLY_FILE_OPEN("log", O_WRONLY | O_CREAT | O_APPEND),
+                                               FLY_FILE_COPY(STDOUT_FILENO)},
+                                     .closes_others = true,
+                                     .group = FLY_GROUP_OWN_SESSION,
+                                     .signals = FLY_SIGNALS_RESET};
 
-    (void)sigfillset(&all);
-    (void)sigemptyset(&none);
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attributes) == 0);
-    FLY_CHECK(posix_spawn_file_actions_addchdir_np(&files, l->directory) == 0 &&
-              posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0) ==
-                  0 &&
-              posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "log",
-                                               O_WRONLY | O_CREAT | O_APPEND, 0600) == 0 &&
-              posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO) == 0 &&
-              posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1) == 0);
-    FLY_CHECK(posix_spawnattr_setsigmask(&attributes, &none) == 0 &&
-              posix_spawnattr_setsigdefault(&attributes, &all) == 0 &&
-              posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
-                                                        POSIX_SPAWN_SETSID) == 0);
-    const int failed =
-        posix_spawnp(&l->pid, arguments[0], &files, &attributes, arguments, variables);
-    (void)posix_spawnattr_destroy(&attributes);
-    (void)posix_spawn_file_actions_destroy(&files);
+    const int failed = fly_process_start(&lego, &l->pid);
     l->pid = failed == 0 ? l->pid : 0;
     return failed;
 }

@@ -4,8 +4,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/landlock.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,9 +16,12 @@
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/base/process.h"
 #include "proto/model/edge_worker.h"
 
 enum { CHILD_FDS = EDGE_WORKER_ARCHIVE_FD + 1, READS_MAX = 16, EXIT_KILLED = 75 };
+
+_Static_assert((int)CHILD_FDS <= (int)FLY_PROCESS_FILES_MAX, "the worker gets every descriptor");
 
 static const char *const inherited[] = {
     "PATH",     "TMPDIR",       "https_proxy",   "HTTPS_PROXY",  "no_proxy",
@@ -152,9 +153,12 @@ static int spawn(struct deploy_worker *w, const int fds[static CHILD_FDS], const
     char secret[TOKEN_TEXT_MAX + 16];
     char ca[32];
     char path[PATH_MAX];
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t signals;
+    struct fly_process flyrpc = {.argv = argv,
+                                 .program = find_program(path),
+                                 .environment = environment,
+                                 .closes_others = true,
+                                 .group = FLY_GROUP_OWN_SESSION,
+                                 .signals = FLY_SIGNALS_RESET};
 
     (void)snprintf(address, sizeof address, "FLYRPC_ADDR=%s", url);
     (void)snprintf(secret, sizeof secret, "FLYRPC_TOKEN=%s", token);
@@ -162,21 +166,10 @@ static int spawn(struct deploy_worker *w, const int fds[static CHILD_FDS], const
     environment[count++] = address;
     environment[count++] = secret;
     environment[count] = strncmp(url, "tls", 3) == 0 ? ca : NULL;
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attributes) == 0);
     for (int i = 0; i < CHILD_FDS; i++) {
-        FLY_CHECK(posix_spawn_file_actions_adddup2(&files, fds[i], i) == 0);
+        flyrpc.files[i] = FLY_FILE_COPY(fds[i]);
     }
-    FLY_CHECK(posix_spawn_file_actions_addclosefrom_np(&files, CHILD_FDS) == 0);
-    (void)sigemptyset(&signals);
-    FLY_CHECK(posix_spawnattr_setsigmask(&attributes, &signals) == 0);
-    (void)sigfillset(&signals);
-    FLY_CHECK(posix_spawnattr_setsigdefault(&attributes, &signals) == 0 &&
-              posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
-                                                        POSIX_SPAWN_SETSID) == 0);
-    const int failed = posix_spawnp(&w->pid, find_program(path), &files, &attributes,
-                                    (char *const *)(uintptr_t)argv, environment);
-    (void)posix_spawnattr_destroy(&attributes);
-    (void)posix_spawn_file_actions_destroy(&files);
+    const int failed = fly_process_start(&flyrpc, &w->pid);
     explicit_bzero(secret, sizeof secret);
     return failed;
 }

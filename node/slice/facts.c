@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include "node/inventory/bring.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/process.h"
 
 /* With the PATH of programs in VMs, which see nothing of the host's but /usr. Java wants more
  * memory for its answer than a service may have, and has written it down. */
@@ -68,27 +68,18 @@ static void read_processor(struct host_facts *out)
 static void begin_versions(struct facts *f)
 {
     const char *const argv[] = {"nice", "sh", "-c", ask_versions, NULL};
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t all;
-    sigset_t none;
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return;
     }
-    (void)sigfillset(&all);
-    (void)sigemptyset(&none);
-    FLY_CHECK(posix_spawnattr_init(&attributes) == 0 && posix_spawn_file_actions_init(&files) == 0);
-    (void)posix_spawnattr_setsigdefault(&attributes, &all);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK |
-                                                    POSIX_SPAWN_SETPGROUP);
-    if (posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDWR, 0) == 0 &&
-        posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO) == 0 &&
-        posix_spawn_file_actions_adddup2(&files, STDIN_FILENO, STDERR_FILENO) == 0 &&
-        posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1) == 0 &&
-        posix_spawnp(&f->child, argv[0], &files, &attributes, (char *const *)argv, environ) == 0) {
+    const struct fly_process shell = {
+        .argv = argv,
+        .files = {FLY_FILE_NULL(O_RDWR), FLY_FILE_COPY(ends[1]), FLY_FILE_COPY(STDIN_FILENO)},
+        .closes_others = true,
+        .group = FLY_GROUP_OWN,
+        .signals = FLY_SIGNALS_RESET};
+    if (fly_process_start(&shell, &f->child) == 0) {
         f->output = ends[0];
         (void)fcntl(f->output, F_SETFL, O_NONBLOCK);
     } else {
@@ -96,8 +87,6 @@ static void begin_versions(struct facts *f)
         (void)close(ends[0]);
     }
     (void)close(ends[1]);
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
 }
 
 static void end_versions(struct facts *f)

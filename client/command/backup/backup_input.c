@@ -2,14 +2,13 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/backup/restic.h"
 #include "proto/base/check.h"
+#include "proto/base/process.h"
 #include "proto/base/small_file.h"
 #include "proto/base/time.h"
 
@@ -178,17 +177,12 @@ static void run_password_command(struct backup_input *in, const char *line)
 {
     const char *const argv[] = {"sh", "-c", line, NULL};
     const int output = restic_memory_file("", 0);
-    posix_spawn_file_actions_t files;
-    int status = -1;
+    const struct fly_process shell = {.argv = argv, .files[STDOUT_FILENO] = FLY_FILE_COPY(output)};
     pid_t pid = 0;
 
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0 &&
-              posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO) == 0);
-    if (posix_spawnp(&pid, "sh", &files, NULL, (char *const *)(uintptr_t)argv, environ) != 0 ||
-        waitpid(pid, &status, 0) != pid || status != 0) {
+    if (fly_process_start(&shell, &pid) != 0 || fly_process_wait(pid) != 0) {
         command_usage("RESTIC_PASSWORD_COMMAND failed");
     }
-    (void)posix_spawn_file_actions_destroy(&files);
     char *text = restic_read_file(output, NULL);
     trim(text);
     take_password(in, text);

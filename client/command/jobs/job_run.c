@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "client/command/jobs/work.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/process.h"
 
 enum { ERROR_MAX = 1024, LOOK_MS = 200, KILL_MS = 5000 };
 
@@ -54,27 +54,20 @@ static void tell(const Fly__V1__WorkJob *job)
 /* 0, or why it cannot be started. It is the first of a group of its own, so that all of it ends. */
 static int start(struct running *r, const Fly__V1__WorkJob *job, char *const *program)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t none;
     int trouble[2];
     const int input = file_of("job", job->data.data, job->data.len);
 
     *r = (struct running){.output = file_of("result", NULL, 0)};
-    FLY_CHECK(pipe2(trouble, O_CLOEXEC) == 0 && sigemptyset(&none) == 0);
+    FLY_CHECK(pipe2(trouble, O_CLOEXEC) == 0);
     r->trouble = trouble[0];
     FLY_CHECK(fcntl(r->trouble, F_SETFL, O_NONBLOCK) == 0);
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attributes) == 0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO) == 0 &&
-              posix_spawn_file_actions_adddup2(&files, r->output, STDOUT_FILENO) == 0 &&
-              posix_spawn_file_actions_adddup2(&files, trouble[1], STDERR_FILENO) == 0);
-    FLY_CHECK(posix_spawnattr_setflags(&attributes,
-                                       POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK) == 0 &&
-              posix_spawnattr_setsigmask(&attributes, &none) == 0);
+    const struct fly_process process = {
+        .argv = (const char *const *)program,
+        .files = {FLY_FILE_COPY(input), FLY_FILE_COPY(r->output), FLY_FILE_COPY(trouble[1])},
+        .group = FLY_GROUP_OWN,
+        .signals = FLY_SIGNALS_UNBLOCKED};
     tell(job);
-    const int error = posix_spawnp(&r->pid, program[0], &files, &attributes, program, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
+    const int error = fly_process_start(&process, &r->pid);
     (void)close(input);
     (void)close(trouble[1]);
     r->pid_fd = error == 0 ? (int)syscall(SYS_pidfd_open, r->pid, 0) : -1;

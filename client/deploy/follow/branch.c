@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -14,6 +13,7 @@
 #include "client/cli/again.h"
 #include "client/cli/print.h"
 #include "proto/base/check.h"
+#include "proto/base/process.h"
 
 enum { UNTRUSTED_MS = 20000, COMMIT_MIN = 40 };
 
@@ -28,7 +28,6 @@ static int wait_for(pid_t child)
 
 static pid_t spawn_ls_remote(const struct branch *branch, int output)
 {
-    posix_spawn_file_actions_t files;
     char *ref = NULL;
     pid_t child = -1;
 
@@ -37,14 +36,13 @@ static pid_t spawn_ls_remote(const struct branch *branch, int output)
               setenv("GIT_ALLOW_PROTOCOL", branch->untrusted ? "https" : "file:git:http:https:ssh",
                      1) == 0);
     const char *const argv[] = {"git", "ls-remote", "--", branch->url, ref, NULL};
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0 &&
-              posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO) == 0 &&
-              posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) ==
-                  0);
-    if (posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ) != 0) {
+    const struct fly_process git = {
+        .argv = argv,
+        .files = {
+            [STDOUT_FILENO] = FLY_FILE_COPY(output), [STDERR_FILENO] = FLY_FILE_NULL(O_WRONLY)}};
+    if (fly_process_start(&git, &child) != 0) {
         child = -1;
     }
-    (void)posix_spawn_file_actions_destroy(&files);
     free(ref);
     return child;
 }

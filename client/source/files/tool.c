@@ -2,32 +2,25 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proto/base/check.h"
+#include "proto/base/process.h"
 
 /* Unless `out` is stderr, the program's own stderr is discarded. */
 static int run(const char *const *argv, int out)
 {
-    posix_spawn_file_actions_t files;
+    struct fly_process tool = {.argv = argv, .files[STDOUT_FILENO] = FLY_FILE_COPY(out)};
     int status = 0;
     pid_t child = 0;
 
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO) == 0);
     if (out != STDERR_FILENO) {
-        FLY_CHECK(
-            posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0);
+        tool.files[STDERR_FILENO] = FLY_FILE_NULL(O_WRONLY);
     }
-    const int failed =
-        posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    if (failed != 0) {
+    if (fly_process_start(&tool, &child) != 0) {
         return TOOL_MISSING;
     }
     while (waitpid(child, &status, 0) < 0 && errno == EINTR) {

@@ -6,7 +6,6 @@
 #include <openssl/evp.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -18,6 +17,7 @@
 #include "client/lib/session/session.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/process.h"
 
 enum { TEXT_MAX = 8 << 20, WORDS_SIZE = 4096, PATH_SIZE = SCRATCH_PATH_SIZE + 80 };
 enum { PROGRESS_MS = 50 };
@@ -103,7 +103,6 @@ static int wait_for_skopeo(pid_t child, const struct pull *pull)
 static enum fly_status run_skopeo(const char *const *argv, int out, const struct pull *pull,
                                   struct fly_error *error)
 {
-    posix_spawn_file_actions_t files;
     char words[WORDS_SIZE];
     int errors = scratch_file();
     int status = 0;
@@ -112,14 +111,10 @@ static enum fly_status run_skopeo(const char *const *argv, int out, const struct
     if (errors < 0) {
         return no_room(error);
     }
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0);
-    FLY_CHECK(posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0) ==
-              0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO) == 0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO) == 0);
-    int wrong =
-        posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
+    const struct fly_process skopeo = {
+        .argv = argv,
+        .files = {FLY_FILE_NULL(O_RDONLY), FLY_FILE_COPY(out), FLY_FILE_COPY(errors)}};
+    const int wrong = fly_process_start(&skopeo, &child);
     status = wrong == 0 ? wait_for_skopeo(child, pull) : 0;
     put_words(errors, words);
     (void)close(errors);

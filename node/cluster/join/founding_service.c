@@ -2,15 +2,14 @@
  * founding_service - makes a node where the Debian package's service runs it (deploy/debian).
  */
 #include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/cluster/join/founding_parts.h"
 #include "node/config/config.h"
+#include "proto/base/process.h"
 
 #define SERVICE_STATE "/var/lib/flylight"
 
@@ -79,9 +78,9 @@ void founding_next(const struct founding_service *service, const char *dir, bool
 
 int founding_end(const struct founding_service *service)
 {
-    static char *const command[] = {"systemctl", "start", "flynode.service", NULL};
+    static const char *const command[] = {"systemctl", "start", "flynode.service", NULL};
+    const struct fly_process systemctl = {.argv = command};
     pid_t pid = 0;
-    int status = 0;
 
     if (!service->owned) {
         return 0;
@@ -89,8 +88,7 @@ int founding_end(const struct founding_service *service)
     (void)fflush(stdout);
     bool root = seteuid(0) == 0 && setegid(0) == 0;
     if (!service->start ||
-        (root && posix_spawnp(&pid, command[0], NULL, NULL, command, environ) == 0 &&
-         waitpid(pid, &status, 0) == pid && status == 0)) {
+        (root && fly_process_start(&systemctl, &pid) == 0 && fly_process_wait(pid) == 0)) {
         return 0;
     }
     (void)fprintf(stderr, "flynode: the node was created, but its service did not start: see "

@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/pidfd.h>
@@ -16,6 +15,7 @@
 
 #include "node/net/proxy/haproxy_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/process.h"
 
 enum { END_MS = 3000, LOG_MAX = 1 << 20 };
 
@@ -37,43 +37,19 @@ static const char *find_program(void)
  * business of it, but for `input`; -1: it has none, and begins the file anew. */
 static int spawn(pid_t *pid, int dir, int input, const char *program, const char *const *argv)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
     const int fresh = input < 0 ? O_TRUNC : 0;
-    sigset_t all;
-    sigset_t none;
+    const struct fly_process process = {
+        .argv = argv,
+        .program = program,
+        .directory_fd = &dir,
+        .files = {input < 0 ? FLY_FILE_NULL(O_RDONLY) : FLY_FILE_COPY(input),
+                  FLY_FILE_OPEN("log", O_WRONLY | O_CREAT | O_APPEND | fresh),
+                  FLY_FILE_COPY(STDOUT_FILENO)},
+        .closes_others = true,
+        .group = FLY_GROUP_OWN_SESSION,
+        .signals = FLY_SIGNALS_RESET};
 
-    (void)sigfillset(&all);
-    (void)sigemptyset(&none);
-    if (posix_spawnattr_init(&attributes) != 0) {
-        return ENOMEM;
-    }
-    (void)posix_spawnattr_setsigdefault(&attributes, &all);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK |
-                                                    POSIX_SPAWN_SETSID);
-    int wrong = posix_spawn_file_actions_init(&files);
-    if (wrong == 0) {
-        const int steps[] = {
-            posix_spawn_file_actions_addfchdir_np(&files, dir),
-            input < 0
-                ? posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
-                : posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO),
-            posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "log",
-                                             O_WRONLY | O_CREAT | O_APPEND | fresh, 0600),
-            posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO),
-            posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1),
-        };
-        for (size_t i = 0; i < FLY_ARRAY_COUNT(steps); i++) {
-            wrong = wrong != 0 ? wrong : steps[i];
-        }
-        wrong = wrong != 0 ? wrong
-                           : posix_spawn(pid, program, &files, &attributes,
-                                         (char *const *)(uintptr_t)argv, environ);
-        (void)posix_spawn_file_actions_destroy(&files);
-    }
-    (void)posix_spawnattr_destroy(&attributes);
-    return wrong;
+    return fly_process_start(&process, pid);
 }
 
 /* Its input ends with the node. The runtime socket is another one when another HAProxy has taken

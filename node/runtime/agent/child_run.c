@@ -1,13 +1,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/process.h"
 
 static void on_ended(struct loop_watch *watch, uint32_t events)
 {
@@ -26,42 +26,15 @@ static void on_ended(struct loop_watch *watch, uint32_t events)
  * program, which may go on when this process is killed. */
 static int spawn(pid_t *pid, const char *const *argv, const char *words, int stream)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t all;
-    sigset_t none;
+    const struct fly_process process = {
+        .argv = argv,
+        .files = {stream >= 0 ? FLY_FILE_COPY(stream) : FLY_FILE_NULL(O_RDWR),
+                  FLY_FILE_COPY(STDIN_FILENO), FLY_FILE_OPEN(words, O_WRONLY | O_CREAT | O_TRUNC)},
+        .closes_others = true,
+        .group = FLY_GROUP_OWN_SESSION,
+        .signals = FLY_SIGNALS_RESET};
 
-    (void)sigfillset(&all);
-    (void)sigemptyset(&none);
-    int wrong = posix_spawnattr_init(&attributes);
-    if (wrong != 0) {
-        return wrong;
-    }
-    wrong = posix_spawn_file_actions_init(&files);
-    if (wrong == 0) {
-        (void)posix_spawnattr_setsigdefault(&attributes, &all);
-        (void)posix_spawnattr_setsigmask(&attributes, &none);
-        (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK |
-                                                        POSIX_SPAWN_SETSID);
-        const int steps[] = {
-            stream >= 0
-                ? posix_spawn_file_actions_adddup2(&files, stream, STDIN_FILENO)
-                : posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDWR, 0),
-            posix_spawn_file_actions_adddup2(&files, STDIN_FILENO, STDOUT_FILENO),
-            posix_spawn_file_actions_addopen(&files, STDERR_FILENO, words,
-                                             O_WRONLY | O_CREAT | O_TRUNC, 0600),
-            posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1),
-        };
-        for (size_t i = 0; i < FLY_ARRAY_COUNT(steps); i++) {
-            wrong = wrong != 0 ? wrong : steps[i];
-        }
-        wrong = wrong != 0
-                    ? wrong
-                    : posix_spawnp(pid, argv[0], &files, &attributes, (char *const *)argv, environ);
-        (void)posix_spawn_file_actions_destroy(&files);
-    }
-    (void)posix_spawnattr_destroy(&attributes);
-    return wrong;
+    return fly_process_start(&process, pid);
 }
 
 bool child_run(struct child_run *child, const char *const *argv, const char *words)

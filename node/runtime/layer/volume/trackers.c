@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -11,6 +10,7 @@
 #include <unistd.h>
 
 #include "node/runtime/layer/volume/tool.h"
+#include "proto/base/process.h"
 
 enum { COMMAND_SIZE = 96 };
 
@@ -25,24 +25,20 @@ static void start(struct tracker *t, const struct source *s)
 {
     char self[PATH_MAX] = "";
     char program[PATH_MAX + sizeof "/flyvolume"];
-    char option[] = "--moment";
-    char *const argv[] = {program, option, NULL};
-    posix_spawn_file_actions_t files;
+    const char *const argv[] = {program, "--moment", NULL};
     int ends[2] = {-1, -1};
 
     tool_check(readlink("/proc/self/exe", self, sizeof self - 1) > 0 &&
-                   socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0 &&
-                   posix_spawn_file_actions_init(&files) == 0,
+                   socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0,
                "cannot start flyvolume");
     (void)snprintf(program, sizeof program, "%s/flyvolume", dirname(self));
-    if (posix_spawn_file_actions_addfchdir_np(&files, s->directory) != 0 ||
-        posix_spawn_file_actions_adddup2(&files, ends[1], STDIN_FILENO) != 0 ||
-        posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO) != 0 ||
-        posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) != 0 ||
-        posix_spawn(&t->pid, program, &files, NULL, argv, environ) != 0) {
+    const struct fly_process flyvolume = {
+        .argv = argv,
+        .directory_fd = &s->directory,
+        .files = {FLY_FILE_COPY(ends[1]), FLY_FILE_COPY(ends[1]), FLY_FILE_NULL(O_WRONLY)}};
+    if (fly_process_start(&flyvolume, &t->pid) != 0) {
         tool_fail("cannot start flyvolume");
     }
-    (void)posix_spawn_file_actions_destroy(&files);
     (void)close(ends[1]);
     t->group = s->group;
     t->socket = ends[0];

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -15,28 +14,22 @@
 #include "node/runtime/standby/tool/qmp.h"
 #include "node/runtime/standby/tool/supervisor.h"
 #include "proto/base/clock.h"
+#include "proto/base/process.h"
 
 enum { GRANULARITY = 4096, START_MS = 30000, START_POLL_MS = 5, STOP_MS = 90000, RESCAN_MS = 200 };
 
 /* Returns the child, or -1 with errno. */
 static pid_t spawn(const char *const *argv, const char *log)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
+    const struct fly_process process = {
+        .argv = argv,
+        .files = {[STDOUT_FILENO] = FLY_FILE_OPEN(log, O_WRONLY | O_CREAT | O_TRUNC),
+                  [STDERR_FILENO] = FLY_FILE_COPY(STDOUT_FILENO)},
+        .group = FLY_GROUP_OWN_SESSION};
     pid_t pid = -1;
 
-    require(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attributes) == 0,
-            "start a program");
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
-    (void)posix_spawn_file_actions_addopen(&files, STDERR_FILENO, log, O_WRONLY | O_CREAT | O_TRUNC,
-                                           0600);
-    (void)posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
-    const int error =
-        posix_spawnp(&pid, argv[0], &files, &attributes, (char *const *)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
-    errno = error;
-    return error == 0 ? pid : -1;
+    errno = fly_process_start(&process, &pid);
+    return pid;
 }
 
 void tracker_check(void)
