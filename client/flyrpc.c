@@ -13,11 +13,13 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/redact.h"
 #include "client/command/cluster/doctor.h"
+#include "client/worker/arguments.h"
+#include "client/worker/curl.h"
+#include "client/worker/order.h"
 #include "client/worker/worker.h"
+#include "client/workload/variables.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"
-#include "proto/model/check_worker.h"
-#include "proto/model/edge_worker.h"
 
 const char *argp_program_version = "flyrpc " FLY_VERSION;
 
@@ -57,26 +59,18 @@ static void on_signal(int number)
     session_interrupt();
 }
 
-int main(int argc, char **argv)
+static void begin(int argc, char **argv)
 {
-    struct sigaction action = {.sa_handler = on_signal};
+    const struct sigaction action = {.sa_handler = on_signal};
 
-    fly_program_begin("flyrpc");
-    if (argc == 2 && strcmp(argv[1], EDGE_WORKER_OPTION) == 0) {
-        worker_enter(&argc, &argv);
-    }
     redact_learn(argc, argv);
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
-    if (argc == 2 && strcmp(argv[1], BACKUP_WORKER_OPTION) == 0) {
-        return backup_worker_main(argv[0]);
-    }
-    if (argc == 2 && strcmp(argv[1], CHECK_WORKER_OPTION) == 0) {
-        return doctor_worker_main();
-    }
-    if (argc == 2 && strcmp(argv[1], WEBHOOK_WORKER_OPTION) == 0) {
-        return webhook_worker_main();
-    }
+}
+
+static int run_command(int argc, char **argv)
+{
+    begin(argc, argv);
     if (argc >= 2 && (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0)) {
         argv[1] = (char *)(uintptr_t) "version";
     }
@@ -88,4 +82,34 @@ int main(int argc, char **argv)
     }
     return command_dispatch("flyrpc", "The command-line client for a Flylight cluster.", commands,
                             FLY_ARRAY_COUNT(commands), argc, argv);
+}
+
+/* Frees the order. A job for an app runs as a command in the sandbox. */
+static int run_order(Fly__Worker__Order *order, int argc, char **argv)
+{
+    static struct deploy_arguments arguments;
+    const Fly__Worker__Order__JobCase job = order->job_case;
+
+    if (job == FLY__WORKER__ORDER__JOB_DEPLOY || job == FLY__WORKER__ORDER__JOB_FOLLOW ||
+        job == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {
+        deploy_arguments_of(order, argv[0], &arguments);
+        fly__worker__order__free_unpacked(order, NULL);
+        variables_take_secrets_literally();
+        worker_enter();
+        return run_command(arguments.count, arguments.list);
+    }
+    begin(argc, argv);
+    const int code = job == FLY__WORKER__ORDER__JOB_BACKUP
+                         ? backup_worker_main(argv[0], order->backup)
+                     : job == FLY__WORKER__ORDER__JOB_CHECK ? doctor_worker_main()
+                                                            : worker_curl(order);
+    fly__worker__order__free_unpacked(order, NULL);
+    return code;
+}
+
+int main(int argc, char **argv)
+{
+    fly_program_begin("flyrpc");
+    Fly__Worker__Order *order = argc == 2 ? worker_order_read(argv[1]) : NULL;
+    return order != NULL ? run_order(order, argc, argv) : run_command(argc, argv);
 }

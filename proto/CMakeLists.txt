@@ -13,7 +13,9 @@ file(GLOB protos RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS fly/v1/*
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/gen)
 fly_proto_messages(messages ${generated} ROOT ${CMAKE_CURRENT_SOURCE_DIR}
     PROTOS ${protos} google/protobuf/descriptor.proto)
-add_library(fly_proto STATIC ${messages})
+# What a node asks of its worker processes. These headers are not installed.
+fly_proto_messages(worker_messages ${generated} ROOT ${CMAKE_CURRENT_SOURCE_DIR} PROTOS worker/order.proto)
+add_library(fly_proto STATIC ${messages} ${worker_messages})
 target_include_directories(fly_proto SYSTEM PUBLIC ${generated})
 target_link_libraries(fly_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sanitize)
 

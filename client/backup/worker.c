@@ -67,21 +67,20 @@ static bool run(struct backup_job *job)
     return ok;
 }
 
-int backup_worker_main(char *program)
+int backup_worker_main(char *program, const Fly__V1__BackupOrder *order)
 {
     static const struct command_spec spec = {.name = "flyrpc backup", .doc = "Runs a node's job."};
     static struct command command;
     struct backup_job job = {
         .command = &command, .outcome = FLY__V1__BACKUP_OUTCOME__INIT, .result = json_object()};
-    size_t size = 0;
 
-    if (lseek(EDGE_WORKER_ARGUMENTS_FD, 0, SEEK_END) <= 0) {
-        command_usage("only flynode uses %s", BACKUP_WORKER_OPTION);
+    if (order->request == NULL) {
+        command_usage("only flynode starts a backup worker");
     }
-    char *bytes = restic_read_file(EDGE_WORKER_ARGUMENTS_FD, &size);
-    job.order = backup_unpack(&job, &fly__v1__backup_order__descriptor, bytes, size);
-    free(bytes);
-    FLY_CHECK(job.order != NULL && job.order->request != NULL);
+    /* a setup changes the settings in place, so the job has its own copy */
+    const ProtobufCBinaryData packed = backup_pack(&job, &order->base);
+    job.order = backup_unpack(&job, &fly__v1__backup_order__descriptor, packed.data, packed.len);
+    FLY_CHECK(job.order != NULL);
     job.request = job.order->request;
     command_begin(&command, &spec, 1, (char *[]){program, NULL});
     command.session.patient = true;

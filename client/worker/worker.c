@@ -34,29 +34,6 @@ static _Noreturn void fail(const char *action)
 
 /* --- the child --- */
 
-static void read_arguments(int *argc, char ***argv)
-{
-    static char text[EDGE_WORKER_ARGUMENT_BYTES_MAX + 1];
-    static char *list[EDGE_WORKER_ARGUMENTS_MAX + 2];
-    const ssize_t size = pread(EDGE_WORKER_ARGUMENTS_FD, text, sizeof text - 1, 0);
-    int count = 0;
-
-    if (size <= 0) {
-        fail("read the command");
-    }
-    list[count++] = (*argv)[0];
-    for (char *at = text; at < text + size; at += strlen(at) + 1) {
-        if (count > EDGE_WORKER_ARGUMENTS_MAX) {
-            fly_program_say("the command has more than %d arguments", EDGE_WORKER_ARGUMENTS_MAX);
-            exit(EXIT_USAGE);
-        }
-        list[count++] = at;
-    }
-    (void)close(EDGE_WORKER_ARGUMENTS_FD);
-    *argc = count;
-    *argv = list;
-}
-
 static void unpack_source(void)
 {
     struct fly_error error = {0};
@@ -168,7 +145,7 @@ static int supervise(pid_t child, const char *directory)
     return EXIT_TRY_AGAIN;
 }
 
-void worker_enter(int *argc, char ***argv)
+void worker_enter(void)
 {
     static char directory[SCRATCH_PATH_SIZE];
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
@@ -187,7 +164,6 @@ void worker_enter(int *argc, char ***argv)
         if (setpgid(0, 0) != 0 || !parent_death_signal(parent, SIGKILL)) {
             fail("start a process");
         }
-        read_arguments(argc, argv);
         isolate(directory);
         unpack_source();
         return;
@@ -197,7 +173,6 @@ void worker_enter(int *argc, char ***argv)
         fail("start a process");
     }
     (void)setpgid(child, child);
-    (void)close(EDGE_WORKER_ARGUMENTS_FD);
     (void)close(EDGE_WORKER_ARCHIVE_FD);
     (void)sigaction(SIGPIPE, &ignore, NULL); /* the node may be gone */
     const int code = supervise(child, directory);

@@ -1,5 +1,5 @@
 /*
- * worker - `flyrpc` as a node runs it for a user (proto/model/edge_worker.h).
+ * worker - `flyrpc` as a node runs it for a user (proto/worker/order.h).
  *
  * The first process supervises: it interrupts the command when the node asks, and removes all
  * processes and files afterwards. Its child enters the sandbox, unpacks the archive and runs the
@@ -8,7 +8,7 @@
 #ifndef FLY_CLIENT_WORKER_WORKER_H
 #define FLY_CLIENT_WORKER_WORKER_H
 
-/* Returns only in the child, with the command line that the node sent. */
-void worker_enter(int *argc, char ***argv);
+/* Returns only in the child. */
+void worker_enter(void);
 
 #endif

@@ -19,6 +19,8 @@ enum { FILE_SIZE_MAX = 1 << 20 };
 
 static char empty_in_shell[1]; /* the value of each secret that an empty shell variable supplied */
 
+static bool literal_secrets;
+
 static size_t find(const struct variables *v, const char *name)
 {
     size_t at = 0;
@@ -153,9 +155,14 @@ static char *read_secret(const char *name)
     return value;
 }
 
+void variables_take_secrets_literally(void)
+{
+    literal_secrets = true;
+}
+
 bool variables_reads_stdin(const char *text)
 {
-    return strcmp(text + strcspn(text, "="), "=-") == 0;
+    return !literal_secrets && strcmp(text + strcspn(text, "="), "=-") == 0;
 }
 
 void variables_take_secret(struct variables *v, const char *text)

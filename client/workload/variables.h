@@ -31,6 +31,8 @@ void variables_take_secret(struct variables *v, const char *text);
  * missing secret in that way, and no rollback restores a secret. `old` may be NULL. */
 void variables_refuse_erasure(const Fly__V1__Variable *old, const Fly__V1__Variable *given);
 bool variables_reads_stdin(const char *text);
+/* From now on, NAME=- sets a secret to a hyphen. For values that no person typed. */
+void variables_take_secrets_literally(void);
 /* NULL: there is none of this name. */
 const Fly__V1__Variable *variables_get(const struct variables *v, const char *name);
 /* One of an earlier release. A secret stands over what files say of it, and any other under all. */

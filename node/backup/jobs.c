@@ -184,8 +184,8 @@ static void add_domains(struct front *f, Fly__V1__BackupOrder *order, struct poo
     }
 }
 
-static enum fly_status write_order(struct backups *b, const struct backup_job *job,
-                                   struct deploy_arguments *out, struct fly_error *error)
+static enum fly_status send_order(struct backups *b, struct backup_job *job, const char *token,
+                                  struct fly_error *error)
 {
     const struct identity *identity = b->f->config.identity;
     Fly__V1__BackupOrder order = FLY__V1__BACKUP_ORDER__INIT;
@@ -208,30 +208,24 @@ static enum fly_status write_order(struct backups *b, const struct backup_job *j
     order.records_restores = front_older_than(b->f, SOFTWARE_DATA_SAFETY) == NULL;
     order.protects = front_older_than(b->f, SOFTWARE_PROTECTION) == NULL;
     order.follows_failure = backup_report_version(b->report) != 0 && b->report->run->failures > 0;
-    out->size = fly__v1__backup_order__get_packed_size(&order);
-    out->text = malloc(out->size);
-    FLY_CHECK(out->text != NULL);
-    (void)fly__v1__backup_order__pack(&order, (uint8_t *)out->text);
+    const enum fly_status status = worker_start(
+        &job->worker, b->f, &WORKER_ORDER(BACKUP, backup, &order), token, job->outcome, error);
     pool_free(&pool);
-    return FLY_OK;
+    return status;
 }
 
 static void start_worker(struct backups *b, struct backup_job *job)
 {
-    struct deploy_arguments order = {0};
     char token[TOKEN_TEXT_MAX + 1];
     struct fly_error error = {.text = "the node has too many open files"};
 
-    job->worker.option = BACKUP_WORKER_OPTION;
     job->outcome = memfd_create("backup", MFD_CLOEXEC);
     if (job->outcome < 0 || sign_token(b->f, job->started_wall_ms, token, &error) != FLY_OK ||
-        write_order(b, job, &order, &error) != FLY_OK ||
-        deploy_worker_start(&job->worker, b->f, &order, token, job->outcome, &error) != FLY_OK) {
+        send_order(b, job, token, &error) != FLY_OK) {
         job->worker.exit_code = EXIT_TRY_AGAIN;
         (void)fly_copy_string(job->error, sizeof job->error, error.text);
     }
     sodium_memzero(token, sizeof token);
-    deploy_arguments_fini(&order);
 }
 
 static bool make_room(struct backups *b, const Fly__V1__StartBackupRequest *q)

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/landlock.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +16,6 @@
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/process.h"
-#include "proto/model/edge_worker.h"
 
 enum { CHILD_FDS = EDGE_WORKER_ARCHIVE_FD + 1, READS_MAX = 16, EXIT_KILLED = 75 };
 
@@ -26,31 +24,6 @@ _Static_assert((int)CHILD_FDS <= (int)FLY_PROCESS_FILES_MAX, "the worker gets ev
 static const char *const inherited[] = {
     "PATH",     "TMPDIR",       "https_proxy",   "HTTPS_PROXY",  "no_proxy",
     "NO_PROXY", "ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", EDGE_WORKER_TRUST_VARIABLES};
-
-void deploy_arguments_add(struct deploy_arguments *a, const char *format, ...)
-{
-    va_list values;
-
-    if (a->text == NULL) { /* realloc would leave copies of secrets behind */
-        a->text = malloc(EDGE_WORKER_ARGUMENT_BYTES_MAX);
-        FLY_CHECK(a->text != NULL);
-    }
-    const size_t room = EDGE_WORKER_ARGUMENT_BYTES_MAX - a->size;
-    va_start(values, format);
-    const int size = vsnprintf(a->text + a->size, room, format, values);
-    va_end(values);
-    FLY_CHECK(size >= 0 && (size_t)size < room);
-    a->size += (size_t)size + 1;
-}
-
-void deploy_arguments_fini(struct deploy_arguments *a)
-{
-    if (a->text != NULL) {
-        explicit_bzero(a->text, a->size);
-    }
-    free(a->text);
-    *a = (struct deploy_arguments){0};
-}
 
 int deploy_archive_file(void)
 {
@@ -118,7 +91,7 @@ static void warn_if_unconfined(void)
     checked = true;
 }
 
-static int memory_file(const char *text, size_t size)
+static int memory_file(const void *text, size_t size)
 {
     const int fd = memfd_create("deploy", MFD_CLOEXEC);
 
@@ -126,6 +99,18 @@ static int memory_file(const char *text, size_t size)
         (void)close(fd);
         return -1;
     }
+    return fd;
+}
+
+static int order_file(const Fly__Worker__Order *order)
+{
+    const size_t size = fly__worker__order__get_packed_size(order);
+    uint8_t *bytes = malloc(size + 1);
+
+    FLY_CHECK(bytes != NULL);
+    const int fd = memory_file(bytes, fly__worker__order__pack(order, bytes));
+    explicit_bzero(bytes, size); /* an order may contain secrets */
+    free(bytes);
     return fd;
 }
 
@@ -146,7 +131,7 @@ static size_t inherit_environment(char **out)
 static int spawn(struct deploy_worker *w, const int fds[static CHILD_FDS], const char *url,
                  const char *token)
 {
-    const char *const argv[] = {"flyrpc", w->option, NULL};
+    const char *const argv[] = {"flyrpc", WORKER_ORDER_OPTION, NULL};
     char *environment[FLY_ARRAY_COUNT(inherited) + 4] = {NULL};
     size_t count = inherit_environment(environment);
     char address[DIRECTORY_URL_SIZE + 16];
@@ -195,29 +180,29 @@ static bool open_pipe(int *child, int *own, bool child_reads)
     return fcntl(*own, F_SETFL, O_NONBLOCK) == 0;
 }
 
-enum fly_status deploy_worker_start(struct deploy_worker *w, const struct front *f,
-                                    const struct deploy_arguments *arguments, const char *token,
-                                    int archive, struct fly_error *error)
+enum fly_status worker_start(struct deploy_worker *w, const struct front *f,
+                             const Fly__Worker__Order *order, const char *token, int file,
+                             struct fly_error *error)
 {
     const char *ca = f->config.identity->tls.ca;
     int fds[CHILD_FDS] = {-1, -1, -1, -1, -1, -1};
     char url[DIRECTORY_URL_SIZE];
 
-    const char *option = w->option != NULL ? w->option : EDGE_WORKER_OPTION;
-    *w = (struct deploy_worker){.option = option, .control = -1, .out = -1, .err = -1};
+    *w = (struct deploy_worker){.control = -1, .out = -1, .err = -1};
     if (!find_edge(f, url)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "no edge is running");
     }
-    if (strcmp(option, EDGE_WORKER_OPTION) == 0) {
+    if (order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY ||
+        order->job_case == FLY__WORKER__ORDER__JOB_FOLLOW) {
         warn_if_unconfined();
     }
     bool opened = open_pipe(&fds[STDIN_FILENO], &w->control, true) &&
                   open_pipe(&fds[STDOUT_FILENO], &w->out, false) &&
                   open_pipe(&fds[STDERR_FILENO], &w->err, false);
     fds[EDGE_WORKER_CA_FD] = memory_file(ca, strlen(ca));
-    fds[EDGE_WORKER_ARGUMENTS_FD] = memory_file(arguments->text, arguments->size);
+    fds[EDGE_WORKER_ARGUMENTS_FD] = order_file(order);
     fds[EDGE_WORKER_ARCHIVE_FD] =
-        archive >= 0 ? fcntl(archive, F_DUPFD_CLOEXEC, CHILD_FDS) : memory_file("", 0);
+        file >= 0 ? fcntl(file, F_DUPFD_CLOEXEC, CHILD_FDS) : memory_file("", 0);
     for (int i = 0; i < CHILD_FDS; i++) {
         opened = opened && fds[i] >= 0;
     }

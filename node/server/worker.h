@@ -1,5 +1,5 @@
 /*
- * worker - one `flyrpc` process that acts for a user (proto/model/edge_worker.h).
+ * worker - one `flyrpc` process that acts for a user (proto/worker/order.h).
  *
  * The process gets the user's token, and none of the node's environment apart from PATH, proxies
  * and trusted certificates. Nothing here blocks: the owner calls deploy_worker_poll until the end.
@@ -12,26 +12,20 @@
 
 #include "node/server/output.h"
 #include "proto/base/status.h"
+#include "proto/worker/order.h"
 
 enum { DEPLOY_WORKER_POLL_MS = 50, DEPLOY_WORKER_LIFE_MS = 3600000 };
 
 struct front;
 
-/* A command line without the program's name. All zero: empty. */
-struct deploy_arguments {
-    char *text; /* each argument ends with a NUL */
-    size_t size;
-};
-
-__attribute__((format(printf, 2, 3))) void deploy_arguments_add(struct deploy_arguments *a,
-                                                                const char *format, ...);
-/* Wipes the arguments, which may contain secrets. */
-void deploy_arguments_fini(struct deploy_arguments *a);
+/* An order whose job is the field `field`: WORKER_ORDER(FOLLOW, follow, &message). */
+#define WORKER_ORDER(kind, field, message)                                                         \
+    ((Fly__Worker__Order){PROTOBUF_C_MESSAGE_INIT(&fly__worker__order__descriptor),                \
+                          .job_case = FLY__WORKER__ORDER__JOB_##kind, .field = (message)})
 
 struct deploy_worker {
-    const char *option; /* flyrpc's only argument; NULL: EDGE_WORKER_OPTION */
-    pid_t pid;          /* 0: it does not run */
-    int control;        /* -1: it was interrupted */
+    pid_t pid;   /* 0: it does not run */
+    int control; /* -1: it was interrupted */
     int out;
     int err;
     int exit_code;
@@ -39,10 +33,10 @@ struct deploy_worker {
 
 /* An unlinked file for an archive; -1: errno. */
 int deploy_archive_file(void);
-/* `archive` may be -1, and stays the caller's. */
-enum fly_status deploy_worker_start(struct deploy_worker *w, const struct front *f,
-                                    const struct deploy_arguments *arguments, const char *token,
-                                    int archive, struct fly_error *error);
+/* `file` is a deploy's archive, receives a backup's outcome, or is -1. It stays the caller's. */
+enum fly_status worker_start(struct deploy_worker *w, const struct front *f,
+                             const Fly__Worker__Order *order, const char *token, int file,
+                             struct fly_error *error);
 /* Reads what the process has printed. True: it has ended with `exit_code`. */
 bool deploy_worker_poll(struct deploy_worker *w, struct deploy_output *output);
 /* Like Ctrl-C: also cancels a rollout. */

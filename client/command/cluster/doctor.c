@@ -4,7 +4,6 @@
  */
 #include "client/command/cluster/doctor.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -30,10 +29,8 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/disk_space.h"
-#include "proto/base/program.h"
 #include "proto/base/time.h"
 #include "proto/model/check_worker.h"
-#include "proto/model/edge_worker.h"
 
 enum { DISK_PERCENT_MIN = 10 };
 /* A small file system cannot use about 15% of its volume. */
@@ -454,13 +451,4 @@ int doctor_worker_main(void)
 
     (void)alarm(CHECK_WORKER_LIFE_S);
     return run(2, argv, true);
-}
-
-int webhook_worker_main(void)
-{
-    if (dup2(EDGE_WORKER_ARGUMENTS_FD, STDIN_FILENO) == STDIN_FILENO) {
-        (void)execlp("curl", "curl", "--disable", "--config", "-", (char *)NULL);
-    }
-    fly_program_say("cannot run curl, which notifications need: %s", strerror(errno));
-    return EXIT_ERROR;
 }

@@ -1,9 +1,8 @@
-/* doctor - the workers of proto/model/check_worker.h. */
+/* doctor - the check worker of proto/model/check_worker.h. */
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_H
 
-/* Both return the exit code. */
+/* Returns the exit code. */
 int doctor_worker_main(void);
-int webhook_worker_main(void);
 
 #endif

@@ -191,22 +191,21 @@ static void finish(struct follower *follower, struct branch *b, const char *fail
 static void begin(struct front *f, struct branch *b, const Fly__V1__AppFollow *follow,
                   struct owner_now now)
 {
-    struct deploy_arguments arguments = {0};
+    Fly__Worker__Follow step = FLY__WORKER__FOLLOW__INIT;
     char token[TOKEN_TEXT_MAX + 1];
     struct fly_error error;
 
     b->revoked = is_revoked(f, follow);
     b->due_ms = now.boot_ms + DEPLOY_WORKER_LIFE_MS;
     deploys_state(f)->follower->running++;
-    deploy_arguments_add(&arguments, "follow");
-    deploy_arguments_add(&arguments, b->revoked ? "revoked" : "sync");
-    deploy_arguments_add(&arguments, "--app=%s", b->app);
+    step.step = b->revoked ? FLY__WORKER__FOLLOW__STEP__REVOKED : FLY__WORKER__FOLLOW__STEP__SYNC;
+    step.app = b->app;
     if (sign_token(f, follow, b->revoked, front_wall_ms(f, now), token, &error) != FLY_OK ||
-        deploy_worker_start(&b->worker, f, &arguments, token, -1, &error) != FLY_OK) {
+        worker_start(&b->worker, f, &WORKER_ORDER(FOLLOW, follow, &step), token, -1, &error) !=
+            FLY_OK) {
         finish(deploys_state(f)->follower, b, error.text, now.boot_ms);
     }
     sodium_memzero(token, sizeof token);
-    deploy_arguments_fini(&arguments);
 }
 
 static void watch(struct front *f, struct branch *b, bool wanted, int64_t now_ms)

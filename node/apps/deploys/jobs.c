@@ -11,6 +11,7 @@
 #include "node/apps/app_access.h"
 #include "node/apps/deploys/feature_state.h"
 #include "node/server/handler.h"
+#include "node/server/pool.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -98,9 +99,19 @@ static void answer_waiters(struct front *f, struct deploy_job *job, int64_t now_
 
 /* --- one job --- */
 
+static void wipe_values(Fly__V1__DeployVariable *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        sodium_memzero(list[i]->value, strlen(list[i]->value));
+    }
+}
+
 static void drop_input(struct deploy_job *job)
 {
-    deploy_arguments_fini(&job->arguments);
+    if (job->request != NULL) {
+        wipe_values(job->request->env, job->request->n_env);
+        wipe_values(job->request->secrets, job->request->n_secrets);
+    }
     if (job->archive >= 0) {
         (void)close(job->archive);
         job->archive = -1;
@@ -114,7 +125,7 @@ static void job_free(struct deploy_job *job)
     }
     fly_list_drop(&job->link);
     drop_input(job);
-    deploy_arguments_fini(&job->follow);
+    message_free(job->request);
     deploy_output_fini(&job->output);
     sodium_memzero(job->token, sizeof job->token);
     free(job);
@@ -133,21 +144,29 @@ static void end(struct front *f, struct deploy_job *job, int exit_code, const ch
     (void)snprintf(job->error, sizeof job->error, "%s", exit_code != 0 ? error : "");
     sodium_memzero(job->token, sizeof job->token);
     drop_input(job);
+    message_free(job->request);
+    job->request = NULL;
     fly_log_info("deploy.ended", F_STR("id", job->id), F_STR("subject", job->user.subject),
                  F_U64("exit_code", job->exit_code));
     answer_waiters(f, job, now_ms);
 }
 
-static enum fly_status run(struct front *f, struct deploy_job *job, int64_t now_ms,
-                           struct fly_error *error)
+static enum fly_status run(struct front *f, struct deploy_job *job, const Fly__Worker__Order *order,
+                           int64_t now_ms, struct fly_error *error)
 {
     const enum fly_status status =
-        deploy_worker_start(&job->worker, f, &job->arguments, job->token, job->archive, error);
+        worker_start(&job->worker, f, order, job->token, job->archive, error);
 
     drop_input(job);
     job->state = FLY__V1__DEPLOY_STATE__DEPLOY_STATE_RUNNING;
     job->deadline_ms = now_ms + DEPLOY_WORKER_LIFE_MS;
     return status;
+}
+
+static enum fly_status run_request(struct front *f, struct deploy_job *job, int64_t now_ms,
+                                   struct fly_error *error)
+{
+    return run(f, job, &WORKER_ORDER(DEPLOY, deploy, job->request), now_ms, error);
 }
 
 /* Only the result of the deploy has the name that the app's files chose. */
@@ -157,14 +176,14 @@ static void begin_following(struct front *f, struct deploy_job *job, int64_t now
     const char *name = json_string_value(json_object_get(result, "name"));
     struct fly_error error = {.text = "the deploy reported no app name, so no branch is followed"};
     const bool named = name != NULL && fly_name_ok(name);
+    Fly__Worker__Follow step = FLY__WORKER__FOLLOW__INIT;
 
     job->following = true;
-    if (named) {
-        deploy_arguments_add(&job->follow, "--app=%s", name);
-        job->arguments = job->follow;
-        job->follow = (struct deploy_arguments){0};
-    }
-    if (!named || run(f, job, now_ms, &error) != FLY_OK) {
+    step.step = FLY__WORKER__FOLLOW__STEP__RECORD;
+    step.app = (char *)(uintptr_t)name;
+    step.git_url = job->request->git_url;
+    step.branch = job->request->branch;
+    if (!named || run(f, job, &WORKER_ORDER(FOLLOW, follow, &step), now_ms, &error) != FLY_OK) {
         end(f, job, EXIT_TRY_AGAIN, error.text, now_ms);
     }
     json_decref(result);
@@ -173,13 +192,14 @@ static void begin_following(struct front *f, struct deploy_job *job, int64_t now
 static void on_worker_ended(struct front *f, struct deploy_job *job, int64_t now_ms)
 {
     const int code = job->worker.exit_code;
+    const bool follows_next = code == 0 && job->request->follow && !job->following;
     char why[DEPLOY_LINE_SIZE];
     char text[2 * DEPLOY_LINE_SIZE];
 
     deploy_output_finish(&job->output, why);
-    if (code == 0 && job->follow.size > 0 && !job->cancelled) {
+    if (follows_next && !job->cancelled) {
         begin_following(f, job, now_ms);
-    } else if (job->following || (code == 0 && job->follow.size > 0)) {
+    } else if (job->following || follows_next) {
         (void)snprintf(text, sizeof text, "the app was deployed, but follows no branch: %.900s",
                        job->cancelled ? "the request was cancelled" : why);
         end(f, job, job->following ? code : EXIT_INTERRUPTED, text, now_ms);
@@ -226,7 +246,7 @@ void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinary
     }
     job->received += part.len;
     job->deadline_ms = now_ms + UPLOAD_IDLE_MS;
-    if (job->received == job->archive_size && run(f, job, now_ms, &error) != FLY_OK) {
+    if (job->received == job->archive_size && run_request(f, job, now_ms, &error) != FLY_OK) {
         end(f, job, EXIT_TRY_AGAIN, error.text, now_ms);
     }
 }
@@ -283,18 +303,12 @@ static struct deploy_job *job_create(struct front *f, const struct front_request
     fly_hex_encode(id, sizeof id, job->id);
     job->user = *in->user;
     (void)fly_copy_string(job->token, sizeof job->token, in->token);
-    job->arguments = deploy_request_arguments(q);
+    job->request = message_copy(&q->base);
     job->plans = q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
     (void)fly_copy_string(job->app, sizeof job->app, job->plans ? "" : q->app);
     job->archive = -1;
     job->archive_size = q->archive_size;
     job->deadline_ms = in->now.boot_ms + UPLOAD_IDLE_MS;
-    if (q->follow) {
-        deploy_arguments_add(&job->follow, "follow");
-        deploy_arguments_add(&job->follow, "record");
-        deploy_arguments_add(&job->follow, "%s", q->git_url);
-        deploy_arguments_add(&job->follow, "--branch=%s", q->branch);
-    }
     fly_list_append(&deploys_state(f)->deploys->list, &job->link);
     return job;
 }
@@ -309,7 +323,7 @@ struct deploy_job *deploy_job_start(struct front *f, const struct front_request 
     }
     struct deploy_job *job = job_create(f, in);
     if (job->archive_size == 0) {
-        status = run(f, job, in->now.boot_ms, error);
+        status = run_request(f, job, in->now.boot_ms, error);
     } else {
         job->archive = deploy_archive_file();
         status = job->archive >= 0

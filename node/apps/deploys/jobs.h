@@ -32,9 +32,8 @@ struct deploy_job {
     char token[TOKEN_TEXT_MAX + 1];
     Fly__V1__DeployState state;
     int64_t deadline_ms; /* of the next part, of the command, or of the ended job */
-    struct deploy_arguments arguments;
-    struct deploy_arguments follow; /* the second command, without the app's name; may be empty */
-    bool following;                 /* the second command runs */
+    Fly__V1__StartDeployRequest *request; /* NULL: the job has ended */
+    bool following;                       /* the second worker, which records the branch, runs */
     bool cancelled;
     bool timed_out;
     bool plans;  /* it changes nothing, so it has failed if its result is lost */

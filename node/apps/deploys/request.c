@@ -1,13 +1,11 @@
 #include "node/apps/deploys/request.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/base/reservation.h"
 #include "proto/model/edge_worker.h"
 #include "proto/model/env.h"
 #include "proto/model/git_source.h"
@@ -29,29 +27,26 @@ _Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MA
     " public_ports "
 
 static const struct action {
-    const char *command;
-    const char *subcommand; /* NULL: none */
-    const char *fields;     /* that it accepts, besides `action` and `app` */
+    const char *fields; /* that it accepts, besides `action` and `app` */
+    const char *needs;  /* NULL: it works without any of them */
 } actions[] = {
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {"deploy", NULL, SETTINGS "follow "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {"deploy", "--plan", SETTINGS},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {SETTINGS "follow ", NULL},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {SETTINGS, NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] =
-        {"rollback", NULL, " release restore_env with_data allow_downtime "},
+        {" release restore_env with_data allow_downtime ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] =
-        {"scale", NULL, " count cores millicores memory_bytes region process allow_downtime "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set",
-                                                       " env process allow_downtime "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {"env", "unset",
-                                                         " names process allow_downtime "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS] = {"secrets", "set",
-                                                           " secrets process allow_downtime "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {"secrets", "unset",
-                                                             " names process allow_downtime "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"restart", NULL, ""},
+        {" count cores millicores memory_bytes region process allow_downtime ", NULL},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {" env process allow_downtime ", "variables"},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {" names process allow_downtime ",
+                                                         "variables"},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS] = {" secrets process allow_downtime ",
+                                                           "variables"},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {" names process allow_downtime ",
+                                                             "variables"},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] =
-        {"apps", "set", " settings process allow_downtime public_ports "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {"trash", "restore",
-                                                             " trash_id trash_name "},
+        {" settings process allow_downtime public_ports ", "settings"},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {" trash_id trash_name ", NULL},
 };
 
 static bool has_source(const Fly__V1__StartDeployRequest *q)
@@ -107,9 +102,8 @@ static enum fly_status check_fields(const Fly__V1__StartDeployRequest *q, struct
     if (q->follow && q->allow_downtime) {
         return INVALID("follow and allow_downtime cannot be combined");
     }
-    if (given == 0 && actions[q->action].subcommand != NULL && !has_source(q)) {
-        return INVALID("no %s are given",
-                       strcmp(actions[q->action].command, "apps") == 0 ? "settings" : "variables");
+    if (given == 0 && actions[q->action].needs != NULL) {
+        return INVALID("no %s are given", actions[q->action].needs);
     }
     return q->base.n_unknown_fields == 0
                ? FLY_OK
@@ -175,10 +169,6 @@ static enum fly_status check_variables(const char *field, Fly__V1__DeployVariabl
                 return INVALID("%s: %.64s is given twice", field, list[i]->name);
             }
         }
-        /* for flyrpc, NAME=- means stdin */
-        if (strcmp(field, "secrets") == 0 && strcmp(list[i]->value, "-") == 0) {
-            return INVALID("secrets: the value of %.64s cannot be a single hyphen", list[i]->name);
-        }
         bytes += strlen(list[i]->name) + strlen(list[i]->value);
     }
     return bytes <= ENV_BYTES_MAX
@@ -230,7 +220,7 @@ static enum fly_status check_trash(const Fly__V1__StartDeployRequest *q, struct 
 
 enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
 {
-    if ((size_t)q->action >= FLY_ARRAY_COUNT(actions) || actions[q->action].command == NULL) {
+    if ((size_t)q->action >= FLY_ARRAY_COUNT(actions) || actions[q->action].fields == NULL) {
         return INVALID("unknown action %d", (int)q->action);
     }
     if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH) {
@@ -259,141 +249,4 @@ uint32_t deploy_request_scopes(const Fly__V1__StartDeployRequest *q)
     }
     return q->git_url[0] != '\0' ? EDGE_WORKER_GIT_SCOPES
                                  : TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ;
-}
-
-/* --- arguments --- */
-
-/* With --OPTION=VALUE, no value can become an option. */
-static void add_text(struct deploy_arguments *a, const char *option, const char *value)
-{
-    if (value[0] != '\0') {
-        deploy_arguments_add(a, "--%s=%s", option, value);
-    }
-}
-
-static void add_number(struct deploy_arguments *a, const char *option, uint64_t value,
-                       const char *unit)
-{
-    if (value != 0) {
-        deploy_arguments_add(a, "--%s=%" PRIu64 "%s", option, value, unit);
-    }
-}
-
-static void add_variables(struct deploy_arguments *a, const char *prefix,
-                          Fly__V1__DeployVariable *const *list, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        deploy_arguments_add(a, "%s%s=%s", prefix, list[i]->name, list[i]->value);
-    }
-}
-
-static void add_texts(struct deploy_arguments *a, const char *option, char *const *values,
-                      size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        deploy_arguments_add(a, "--%s=%s", option, values[i]);
-    }
-}
-
-static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
-{
-    if (q->git_url[0] != '\0') {
-        deploy_arguments_add(a, "--isolated");
-        deploy_arguments_add(a, "%s", q->git_url);
-    } else {
-        add_text(a, "untrusted-source", q->archive_size != 0 ? "directory" : "image");
-        deploy_arguments_add(a, "%s", q->archive_size != 0 ? EDGE_WORKER_SOURCE : q->image);
-    }
-    add_text(a, "name", q->app);
-    add_text(a, "branch", q->branch);
-    add_text(a, "health", q->health);
-    add_text(a, "failover", q->failover);
-    add_number(a, "count", q->n_count > 0 ? q->count[0] : 0, "");
-    add_number(a, "port", q->port, "");
-    add_variables(a, "--env=", q->env, q->n_env);
-    add_variables(a, "--secret=", q->secrets, q->n_secrets);
-    for (size_t i = 0; i < q->n_volumes; i++) {
-        deploy_arguments_add(a, "--volume=%s", q->volumes[i]);
-    }
-    add_texts(a, "file", q->compose_files, q->n_compose_files);
-    add_texts(a, "profile", q->profiles, q->n_profiles);
-    if (q->worker) {
-        deploy_arguments_add(a, "--worker");
-    }
-    if (q->n_command > 0) {
-        deploy_arguments_add(a, "--");
-    }
-    for (size_t i = 0; i < q->n_command; i++) {
-        deploy_arguments_add(a, "%s", q->command[i]);
-    }
-}
-
-static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
-{
-    const Fly__V1__DeploySettings *s = q->settings;
-
-    if (q->n_env + q->n_secrets + q->n_names > 0 && q->process[0] != '\0') {
-        deploy_arguments_add(a, "%s/%s", q->app, q->process);
-    } else {
-        deploy_arguments_add(a, "%s", q->app);
-        add_text(a, "process", q->process);
-    }
-    if (q->restore_env) {
-        deploy_arguments_add(a, "--restore-env");
-    }
-    if (q->with_data) {
-        deploy_arguments_add(a, "--with-data");
-    }
-    if (s != NULL) {
-        add_texts(a, "publish", s->publish, s->n_publish);
-        add_texts(a, "unpublish", s->unpublish, s->n_unpublish);
-        add_texts(a, "schedule", s->schedule, s->n_schedule);
-        add_texts(a, "unschedule", s->unschedule, s->n_unschedule);
-        add_texts(a, "volume", s->volume, s->n_volume);
-        add_texts(a, "unmount", s->unmount, s->n_unmount);
-    }
-    if (q->release != 0 || q->n_count > 0) {
-        deploy_arguments_add(a, "%u", q->n_count > 0 ? q->count[0] : q->release);
-    }
-    add_variables(a, "", q->env, q->n_env);
-    add_variables(a, "", q->secrets, q->n_secrets);
-    for (size_t i = 0; i < q->n_names; i++) {
-        deploy_arguments_add(a, "%s", q->names[i]);
-    }
-}
-
-struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployRequest *q)
-{
-    const struct action *action = &actions[q->action];
-    struct deploy_arguments a = {0};
-    char cores[CORES_TEXT_SIZE];
-
-    deploy_arguments_add(&a, "%s", action->command);
-    if (action->subcommand != NULL) {
-        deploy_arguments_add(&a, "%s", action->subcommand);
-    }
-    deploy_arguments_add(&a, "--json");
-    add_text(&a, "region", q->region);
-    add_number(&a, "cores", q->cores, "");
-    if (q->millicores != 0) {
-        deploy_arguments_add(&a, "--cores=%s", millicores_format(q->millicores, cores));
-    }
-    if (q->allow_downtime) {
-        deploy_arguments_add(&a, "--allow-downtime");
-    }
-    if (q->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
-        deploy_arguments_add(
-            &a, "%s",
-            q->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ? "--public" : "--unset=public");
-    }
-    add_number(&a, "memory", q->memory_bytes, "B");
-    if (has_source(q)) {
-        add_deploy(&a, q);
-    } else if (q->trash_id[0] != '\0') {
-        add_text(&a, "name", q->trash_name);
-        deploy_arguments_add(&a, "%s", q->trash_id);
-    } else {
-        add_change(&a, q);
-    }
-    return a;
 }

@@ -1,11 +1,10 @@
 /*
- * request - checks a StartDeployRequest and turns it into arguments of `flyrpc`.
+ * request - checks a StartDeployRequest before a worker gets it.
  */
 #ifndef FLY_NODE_APPS_DEPLOYS_REQUEST_H
 #define FLY_NODE_APPS_DEPLOYS_REQUEST_H
 
 #include "fly/v1/deploys.pb-c.h"
-#include "node/server/worker.h"
 #include "proto/base/status.h"
 
 enum { DEPLOY_ARCHIVE_MAX = 256 << 20 };
@@ -14,7 +13,5 @@ enum { DEPLOY_ARCHIVE_MAX = 256 << 20 };
 enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error);
 /* The caller needs all of these scopes. */
 uint32_t deploy_request_scopes(const Fly__V1__StartDeployRequest *q);
-/* For a request that passed the check. */
-struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployRequest *q);
 
 #endif

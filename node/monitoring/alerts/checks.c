@@ -5,26 +5,42 @@
 
 #include "node/monitoring/alerts/parts.h"
 #include "proto/base/check.h"
-#include "proto/model/check_worker.h"
 
 enum { FRESH_MS = 5000, KEPT_MS = 60000, RUNNING_MAX = 4 };
 
 enum { OUTPUT_MAX = 16 << 20 }; /* for the alerts of all apps at once */
 
-bool notify_run_start(struct notify_run *run, struct front *f, const char *option,
-                      const char *token, const char *input, int64_t wall_ms)
+static bool start(struct notify_run *run, struct front *f, const Fly__Worker__Order *order,
+                  const char *token, int64_t wall_ms)
 {
-    const char *text = input != NULL ? input : "";
-    const struct deploy_arguments arguments = {(char *)(uintptr_t)text, strlen(text)};
     struct fly_error error;
 
-    *run = (struct notify_run){
-        .worker.option = option, .output.result_max = OUTPUT_MAX, .began_ms = wall_ms};
-    if (deploy_worker_start(&run->worker, f, &arguments, token, -1, &error) != FLY_OK) {
+    *run = (struct notify_run){.output.result_max = OUTPUT_MAX, .began_ms = wall_ms};
+    if (worker_start(&run->worker, f, order, token, -1, &error) != FLY_OK) {
         (void)fly_copy_string(run->error, sizeof run->error, error.text);
         return false;
     }
     return true;
+}
+
+bool notify_run_check(struct notify_run *run, struct front *f, const char *token, int64_t wall_ms)
+{
+    Fly__Worker__Check check = FLY__WORKER__CHECK__INIT;
+
+    return start(run, f, &WORKER_ORDER(CHECK, check, &check), token, wall_ms);
+}
+
+bool notify_run_webhook(struct notify_run *run, struct front *f, const char *url,
+                        const struct webhook_event *event, int64_t wall_ms)
+{
+    Fly__Worker__Webhook webhook = FLY__WORKER__WEBHOOK__INIT;
+    char *body = event != NULL ? webhook_body(event) : NULL;
+
+    webhook.url = (char *)(uintptr_t)url;
+    webhook.body = body != NULL ? body : webhook.body;
+    const bool started = start(run, f, &WORKER_ORDER(WEBHOOK, webhook, &webhook), "", wall_ms);
+    free(body);
+    return started;
 }
 
 bool notify_run_poll(struct notify_run *run, json_t **result)
@@ -134,8 +150,7 @@ void checks_serve(struct front *f, const struct front_request *in)
     struct check_result *r = result_for(n, token, &running);
     const bool stale = r->ended_ms == 0 || now_ms - r->ended_ms > FRESH_MS;
     if (stale && r->run.worker.pid == 0 && running < RUNNING_MAX) {
-        if (!notify_run_start(&r->run, f, CHECK_WORKER_OPTION, token, NULL,
-                              front_wall_ms(f, in->now))) {
+        if (!notify_run_check(&r->run, f, token, front_wall_ms(f, in->now))) {
             finish(r, NULL, now_ms);
         }
         n->due_ms = 0;

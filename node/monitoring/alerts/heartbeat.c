@@ -2,14 +2,12 @@
  * heartbeat - requests a URL once a minute, so that an outside service notices when the requests
  * stop. Every node with the keys sends its own, so one node's failure causes no false alarm.
  */
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/monitoring/alerts/parts.h"
 #include "proto/base/log.h"
-#include "proto/model/check_worker.h"
 
 enum { BEAT_MS = 60000, RETRY_MS = 15000 };
 
@@ -57,12 +55,8 @@ void heartbeat_turn(struct notify *n, struct owner_now now)
         n->beat.worker.pid != 0 || now.boot_ms < n->beat_ms) {
         return;
     }
-    char *config = webhook_curl_config(n->heartbeat_url, NULL);
     n->beat_ms = now.boot_ms + BEAT_MS;
-    if (!notify_run_start(&n->beat, n->f, WEBHOOK_WORKER_OPTION, "", config,
-                          front_wall_ms(n->f, now))) {
+    if (!notify_run_webhook(&n->beat, n->f, n->heartbeat_url, NULL, front_wall_ms(n->f, now))) {
         end_beat(n, NULL, now.boot_ms);
     }
-    sodium_memzero(config, strlen(config));
-    free(config);
 }

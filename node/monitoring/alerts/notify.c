@@ -10,7 +10,6 @@
 #include "node/monitoring/alerts/parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/model/check_worker.h"
 
 enum {
     LOOK_MS = 1000,
@@ -133,7 +132,7 @@ static void start_observation(struct notify *n, struct owner_now now)
         renew_token(n, wall_ms);
     }
     n->observe_ms = now.boot_ms + OBSERVE_MS;
-    if (!notify_run_start(&n->observation, n->f, CHECK_WORKER_OPTION, n->token, NULL, wall_ms)) {
+    if (!notify_run_check(&n->observation, n->f, n->token, wall_ms)) {
         end_observation(n, NULL);
     }
 }
@@ -191,12 +190,9 @@ static void start_delivery(struct notify *n, const struct alert *alert, struct o
     n->delivering = alert != NULL ? *alert : (struct alert){.decided = 0};
     n->delivery_set_ms = n->changed_ms;
     const struct webhook_event event = event_of(n, wall_ms);
-    char *config = webhook_curl_config(n->url, &event);
-    if (!notify_run_start(&n->delivery, n->f, WEBHOOK_WORKER_OPTION, "", config, wall_ms)) {
+    if (!notify_run_webhook(&n->delivery, n->f, n->url, &event, wall_ms)) {
         end_delivery(n, NULL, now.boot_ms);
     }
-    sodium_memzero(config, strlen(config));
-    free(config);
 }
 
 /* --- turns --- */

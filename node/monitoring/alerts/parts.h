@@ -88,9 +88,11 @@ static inline bool notify_has_settings(const struct notify *n)
 }
 
 /* checks.c */
-/* False: it did not start, and `error` says why. `input` may be NULL. */
-bool notify_run_start(struct notify_run *run, struct front *f, const char *option,
-                      const char *token, const char *input, int64_t wall_ms);
+/* False: the worker did not start, and `error` says why. */
+bool notify_run_check(struct notify_run *run, struct front *f, const char *token, int64_t wall_ms);
+/* The same for a request to a webhook. Without an event, the worker sends a GET. */
+bool notify_run_webhook(struct notify_run *run, struct front *f, const char *url,
+                        const struct webhook_event *event, int64_t wall_ms);
 /* True: the worker has just ended. `result` is then its JSON, which the caller owns, or NULL. */
 bool notify_run_poll(struct notify_run *run, json_t **result);
 void notify_run_abandon(struct notify_run *run);

@@ -96,7 +96,7 @@ static json_t *id_of(const struct webhook_event *event)
     return json_string(sodium_bin2hex(hex, sizeof hex, hash, sizeof hash));
 }
 
-static char *body_of(const struct webhook_event *event)
+char *webhook_body(const struct webhook_event *event)
 {
     const struct alert *a = event->alert;
     const bool recovery = is_recovery(event);
@@ -119,37 +119,4 @@ static char *body_of(const struct webhook_event *event)
     json_decref(body);
     FLY_CHECK(text != NULL);
     return text;
-}
-
-static void put_option(FILE *out, const char *name, const char *value)
-{
-    (void)fprintf(out, "%s = \"", name);
-    for (; *value != '\0'; value++) {
-        (void)fprintf(out, "%s%c", *value == '"' || *value == '\\' ? "\\" : "", *value);
-    }
-    (void)fputs("\"\n", out);
-}
-
-char *webhook_curl_config(const char *url, const struct webhook_event *event)
-{
-    char *body = event != NULL ? body_of(event) : NULL;
-    char *config = NULL;
-    size_t size = 0;
-    FILE *out = open_memstream(&config, &size);
-
-    FLY_CHECK(out != NULL);
-    (void)fputs("silent\nshow-error\ngloboff\nmax-time = 15\n", out);
-    put_option(out, "proto", "=http,https");
-    put_option(out, "url", url);
-    put_option(out, "user-agent", "Flylight/" FLY_VERSION);
-    if (body != NULL) {
-        put_option(out, "header", "Content-Type: application/json");
-        put_option(out, "header", "Expect:");
-        put_option(out, "data-raw", body);
-    }
-    put_option(out, "output", "/dev/null");
-    put_option(out, "write-out", "{\"status\":\"%{response_code}\"}");
-    FLY_CHECK(fclose(out) == 0);
-    free(body);
-    return config;
 }

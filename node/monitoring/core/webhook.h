@@ -19,8 +19,7 @@ bool webhook_url_ok(const char *url);
 void webhook_origin(const char *url, char out[static WEBHOOK_URL_SIZE]);
 /* "Resolved: host beta is unreachable" */
 void webhook_summary(const struct webhook_event *event, char out[static WEBHOOK_SUMMARY_SIZE]);
-/* A configuration file for curl, which posts the event as JSON and prints {"status":"204"}.
- * Without an event, curl sends a GET. The caller frees the result. */
-char *webhook_curl_config(const char *url, const struct webhook_event *event);
+/* The JSON to post. The caller frees it. */
+char *webhook_body(const struct webhook_event *event);
 
 #endif

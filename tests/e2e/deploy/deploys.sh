@@ -120,7 +120,8 @@ http.server.HTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
 PYTHON
 tar -C "$tmp/shop" -czf "$tmp/shop.tgz" .
 begin "{\"app\":\"shop\",\"archive_size\":$(wc -c <"$tmp/shop.tgz"),\"memory_bytes\":200000000,\"port\":8000,
-    \"env\":[{\"name\":\"MODE\",\"value\":\"--plan \$HOME\"}],\"secrets\":[{\"name\":\"KEY\",\"value\":\"hunter2\"}],
+    \"env\":[{\"name\":\"MODE\",\"value\":\"--plan \$HOME\"}],
+    \"secrets\":[{\"name\":\"KEY\",\"value\":\"hunter2\"},{\"name\":\"DASH\",\"value\":\"-\"}],
     \"volumes\":[\"stock:/stock\"]}"
 part 0 0 < <(head -c 100 "$tmp/shop.tgz")
 part 0 0 < <(head -c 100 "$tmp/shop.tgz")
@@ -130,7 +131,7 @@ use_edges "$scopes" a
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --subject eve --scope "$scopes") call 1 Get "{\"id\":\"$id\"}"
 part 0 100 < <(tail -c +101 "$tmp/shop.tgz")
 pgrep -af "^flyrpc" >"$tmp/processes"
-expect_text "$tmp/processes" "--edge-worker"
+expect_text "$tmp/processes" "--node-worker"
 refuse_text "$tmp/processes" hunter2
 ends 0
 expect_json '(.result | fromjson).name == "shop"'
@@ -138,6 +139,7 @@ refuse_text "$out" hunter2
 # shellcheck disable=SC2016
 serves MODE '--plan $HOME'
 serves KEY hunter2
+serves DASH -
 serves stock True
 
 step "secrets, variables, size and rollback"
@@ -146,7 +148,8 @@ change() {
     begin "{\"action\":\"DEPLOY_ACTION_$1\",\"app\":\"shop\"${2:+,$2}}"
     ends 0
 }
-change SET_SECRETS '"secrets":[{"name":"KEY","value":"two\nlines"}]'
+change SET_SECRETS '"secrets":[{"name":"KEY","value":"two\nlines"},{"name":"HYPHEN","value":"-"}]'
+serves HYPHEN -
 serves KEY $'two\nlines'
 change SET_ENV '"env":[{"name":"COLOUR","value":"red"}]'
 serves COLOUR red

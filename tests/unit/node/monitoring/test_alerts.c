@@ -183,18 +183,13 @@ static void test_webhook(void **state)
     }
     webhook_origin("https://u:p@ss@chat.example:8443/hooks/a@b", origin);
     assert_string_equal(origin, "https://chat.example:8443");
-    char *config = webhook_curl_config("http://a/\"", &(struct webhook_event){"c", 1, &alert, 0});
-    assert_non_null(strstr(config, "\nurl = \"http://a/\\\"\"\n"));
-    /* for this text, curl's quoting is that of JSON */
-    json_t *data = json_loads(strstr(config, "data-raw = ") + strlen("data-raw = "),
-                              JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, NULL);
-    json_t *body = json_loads(json_string_value(data), 0, NULL);
+    char *text = webhook_body(&(struct webhook_event){"c", 1, &alert, 0});
+    json_t *body = json_loads(text, 0, NULL);
     assert_string_equal(json_string_value(json_object_get(body, "summary")), alert.summary);
     assert_string_equal(json_string_value(json_object_get(body, "text")),
                         "Flylight: \"&lt;!all&gt; @\u200bhere\\\n");
     json_decref(body);
-    json_decref(data);
-    free(config);
+    free(text);
 }
 
 static void test_an_overdue_problem_needs_one_observation(void **state)

@@ -1,0 +1,20 @@
+/*
+ * arguments - the command that carries out a node's order for an app.
+ */
+#ifndef FLY_CLIENT_WORKER_ARGUMENTS_H
+#define FLY_CLIENT_WORKER_ARGUMENTS_H
+
+#include "proto/worker/order.h"
+
+struct deploy_arguments {
+    char text[EDGE_WORKER_ARGUMENT_BYTES_MAX]; /* each argument ends with a NUL */
+    size_t size;
+    char *list[EDGE_WORKER_ARGUMENTS_MAX + 2]; /* as main gets it */
+    int count;
+};
+
+/* For a deploy, a followed branch or a command line. Exits if the order exceeds a limit. */
+void deploy_arguments_of(const Fly__Worker__Order *order, char *program,
+                         struct deploy_arguments *a);
+
+#endif

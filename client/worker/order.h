@@ -1,0 +1,14 @@
+/*
+ * order - reads the job that a node has started flyrpc for (proto/worker/order.h).
+ */
+#ifndef FLY_CLIENT_WORKER_ORDER_H
+#define FLY_CLIENT_WORKER_ORDER_H
+
+#include "proto/worker/order.h"
+
+/* NULL: `option` is not one that a node passes. Also accepts the four options of a 0.13 node, which
+ * starts this flyrpc between a package upgrade and its restart. Exits if the order is missing, or
+ * asks for something that this version does not know. The caller frees the result. */
+Fly__Worker__Order *worker_order_read(const char *option);
+
+#endif

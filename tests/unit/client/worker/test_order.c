@@ -1,0 +1,173 @@
+/* What flyrpc makes of a node's order. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "client/lib/output/exits.h"
+#include "client/worker/arguments.h"
+#include "client/worker/curl.h"
+#include "client/worker/order.h"
+#include "proto/base/process.h"
+#include "tests/unit/support/fork_quietly.h"
+
+static struct deploy_arguments arguments;
+static char program[] = "flyrpc";
+
+static Fly__Worker__Order *read_from(const char *option, const void *bytes, size_t size)
+{
+    const int created = memfd_create("order", 0);
+    const int file = fcntl(created, F_DUPFD, EDGE_WORKER_ARGUMENTS_FD + 1);
+
+    (void)close(created);
+    assert_int_equal(write(file, bytes, size), size);
+    assert_int_equal(dup2(file, EDGE_WORKER_ARGUMENTS_FD), EDGE_WORKER_ARGUMENTS_FD);
+    (void)close(file);
+    return worker_order_read(option);
+}
+
+static void test_the_input_of_an_older_node(void **state)
+{
+    static char line[40000] = "env\0set\0\0";
+    static const uint8_t backup[] = {0x0a, 0};
+
+    (void)state;
+    memset(line + 9, 'x', sizeof line - 10);
+    Fly__Worker__Order *order = read_from("--edge-worker", line, sizeof line);
+    deploy_arguments_of(order, program, &arguments);
+    assert_int_equal(arguments.count, 5);
+    assert_string_equal(arguments.list[2], "set");
+    assert_string_equal(arguments.list[3], "");
+    assert_string_equal(arguments.list[4], line + 9);
+    assert_null(arguments.list[5]);
+    fly__worker__order__free_unpacked(order, NULL);
+
+    order = read_from("--backup-worker", backup, sizeof backup);
+    assert_int_equal(order->job_case, FLY__WORKER__ORDER__JOB_BACKUP);
+    assert_non_null(order->backup->request);
+    fly__worker__order__free_unpacked(order, NULL);
+
+    order = read_from("--check-worker", "", 0);
+    assert_int_equal(order->job_case, FLY__WORKER__ORDER__JOB_CHECK);
+    fly__worker__order__free_unpacked(order, NULL);
+
+    order = read_from("--webhook-worker", "silent\n", 7);
+    assert_int_equal(order->job_case, FLY__WORKER__ORDER__JOB_CURL_CONFIG);
+    assert_int_equal(order->curl_config.len, 7);
+    assert_memory_equal(order->curl_config.data, "silent\n", 7);
+    fly__worker__order__free_unpacked(order, NULL);
+    assert_null(worker_order_read("--help"));
+}
+
+static int exit_code_for(const char *bytes, size_t size)
+{
+    const pid_t child = fork_quietly();
+
+    if (child == 0) {
+        (void)read_from(WORKER_ORDER_OPTION, bytes, size);
+        _exit(EXIT_DONE);
+    }
+    return fly_process_wait(child);
+}
+
+static void test_what_is_not_understood_is_refused(void **state)
+{
+    (void)state;
+    assert_int_equal(exit_code_for("\x0a\x00", 2), EXIT_DONE);
+    assert_int_equal(exit_code_for("", 0), EXIT_USAGE);
+    assert_int_equal(exit_code_for("\x0a\x05", 2), EXIT_USAGE);
+    assert_int_equal(exit_code_for("\x6a\x00", 2), EXIT_TRY_AGAIN);             /* job 13 */
+    assert_int_equal(exit_code_for("\x0a\x03\xf8\x7f\x01", 5), EXIT_TRY_AGAIN); /* setting 2047 */
+}
+
+/* The arguments for a request with an action, an app and `extra`, which is packed. */
+static json_t *arguments_with(uint8_t action, const uint8_t *extra, size_t size)
+{
+    uint8_t packed[32] = {0x08, action | 0x80, action >> 7, 0x12, 1, 'a'};
+    Fly__Worker__Order order = FLY__WORKER__ORDER__INIT;
+
+    memcpy(packed + 6, extra, size);
+    order.job_case = FLY__WORKER__ORDER__JOB_DEPLOY;
+    order.deploy = fly__v1__start_deploy_request__unpack(NULL, 6 + size, packed);
+    assert_non_null(order.deploy);
+    deploy_arguments_of(&order, program, &arguments);
+    fly__v1__start_deploy_request__free_unpacked(order.deploy, NULL);
+    return json_stringn_nocheck(arguments.text, arguments.size);
+}
+
+static bool reaches_a_command(const ProtobufCFieldDescriptor *field)
+{
+    const ProtobufCEnumDescriptor *actions = &fly__v1__deploy_action__descriptor;
+    const bool number =
+        field->type != PROTOBUF_C_TYPE_STRING && field->type != PROTOBUF_C_TYPE_MESSAGE;
+    const unsigned tag = field->id << 3 | (number ? 0 : 2);
+    /* the number 1, or three bytes that are both a text and a message with a text as field 1 */
+    const uint8_t extra[] = {
+        (uint8_t)(tag | 0x80), (uint8_t)(tag >> 7), number ? 1 : 3, 0x0a, 1, 'x'};
+    bool reaches = false;
+
+    for (unsigned i = 0; i < actions->n_values; i++) {
+        json_t *without = arguments_with((uint8_t)actions->values[i].value, extra, 0);
+        json_t *with = arguments_with((uint8_t)actions->values[i].value, extra, number ? 3 : 6);
+        reaches = reaches || !json_equal(without, with);
+        json_decref(without);
+        json_decref(with);
+    }
+    return reaches;
+}
+
+static void test_no_field_of_a_request_is_ignored(void **state)
+{
+    const ProtobufCMessageDescriptor *type = &fly__v1__start_deploy_request__descriptor;
+
+    (void)state;
+    for (unsigned i = 0; i < type->n_fields; i++) {
+        const char *name = type->fields[i].name;
+        /* `follow` makes a second order, and `trash_name` counts only beside `trash_id` */
+        if (strcmp(name, "follow") != 0 && strcmp(name, "trash_name") != 0 &&
+            !reaches_a_command(&type->fields[i])) {
+            fail_msg("client/worker/arguments.c ignores %s", name);
+        }
+    }
+}
+
+static void test_curl_gets_the_url_and_the_body_unchanged(void **state)
+{
+    Fly__Worker__Webhook webhook = FLY__WORKER__WEBHOOK__INIT;
+    char url[] = "http://a/\"";
+    char body[] = "{\"summary\":\"\\\"<!all>\\\\\\n\"}";
+
+    (void)state;
+    webhook.url = url;
+    char *config = worker_curl_config(&webhook);
+    assert_non_null(strstr(config, "\nurl = \"http://a/\\\"\"\n"));
+    assert_null(strstr(config, "data-raw"));
+    free(config);
+    webhook.body = body;
+    config = worker_curl_config(&webhook);
+    /* for this text, curl's quoting is that of JSON */
+    json_t *data = json_loads(strstr(config, "data-raw = ") + strlen("data-raw = "),
+                              JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, NULL);
+    assert_string_equal(json_string_value(data), body);
+    json_decref(data);
+    free(config);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_input_of_an_older_node),
+        cmocka_unit_test(test_what_is_not_understood_is_refused),
+        cmocka_unit_test(test_no_field_of_a_request_is_ignored),
+        cmocka_unit_test(test_curl_gets_the_url_and_the_body_unchanged),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
