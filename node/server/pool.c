@@ -52,6 +52,7 @@ void *message_copy(const ProtobufCMessage *message)
     const size_t size = protobuf_c_message_pack(message, packed);
     ProtobufCMessage *copy = protobuf_c_message_unpack(message->descriptor, NULL, size, packed);
     FLY_CHECK(copy != NULL);
+    explicit_bzero(packed, size); /* a message may contain secrets */
     free(packed);
     return copy;
 }
