@@ -13,7 +13,7 @@
 #include "proto/base/status.h"
 
 /* As in edge_worker.h, but the arguments are a packed fly.v1.BackupOrder, and the worker writes a
- * packed fly.v1.BackupOutcome into the archive's file. */
+ * packed fly.v1.BackupOutcome into the archive's file. Only nodes up to 0.13 pass this option. */
 #define BACKUP_WORKER_OPTION "--backup-worker"
 
 #define BACKUP_VARIABLES                                                                           \

@@ -1,6 +1,7 @@
 /*
  * check_worker - the two `flyrpc` workers behind checks and notifications. A node starts them as in
- * edge_worker.h, but they need no temporary directory, so they also work on a full disk. Pure.
+ * edge_worker.h, but they need no temporary directory, so they also work on a full disk. Only nodes
+ * up to 0.13 pass these options. Pure.
  */
 #ifndef FLY_MODEL_CHECK_WORKER_H
 #define FLY_MODEL_CHECK_WORKER_H
