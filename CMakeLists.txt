@@ -72,7 +72,7 @@ function(fly_library name)
 endfunction()
 
 add_subdirectory(proto)
-# Inside another project (docs/reference/RPC.md) that is all: fly_rpc, fly_proto_library.
+# Inside another project (proto/README.md) that is all: fly_rpc, fly_proto_library.
 if(NOT PROJECT_IS_TOP_LEVEL)
     return()
 endif()

@@ -8,7 +8,7 @@
  * A record proves itself: claims are signed by their subject, accusations by the accuser. So
  * records need no trust in the packet's sender, and go on as the bytes that came. Decoding is
  * strict and changes nothing; all integers are little-endian. Pure. The table is in
- * docs/internals/GOSSIP.md.
+ * docs/internals/FORMATS.md.
  */
 #ifndef FLY_GOSSIP_PACKET_H
 #define FLY_GOSSIP_PACKET_H

@@ -44,7 +44,7 @@ add_library(flylight::rpc ALIAS fly_rpc)
 fly_library(fly_nng GLOB nng/*.c LINK fly_rpc ${NNG_LIBRARY})
 fly_library(fly_door GLOB gateway/*.c LINK fly_rpc fly_feed)
 
-# For programs of others: find_package(flylight) or pkg-config (docs/reference/RPC.md).
+# For programs of others: find_package(flylight) or pkg-config (proto/README.md).
 if(PROJECT_IS_TOP_LEVEL)
     include(CMakePackageConfigHelpers)
     set(package ${CMAKE_INSTALL_LIBDIR}/cmake/flylight)

@@ -1,7 +1,7 @@
 /*
  * frame - what a dash says to a browser over its WebSocket, and the fleet's snapshot: bytes.
  *
- * Little-endian. Layout in docs/reference/DASH.md ("The wire"). One frame is made per flush and
+ * Little-endian. Layout in docs/reference/HTTP.md ("The wire"). One frame is made per flush and
  * shared by all browsers: nothing in it is about one of them.
  *
  *   FRAME    u8 kind=1, u8 version, u16 flags, u32 seq, f64 oldest_ms, u32 words, u32 moves,

@@ -146,7 +146,7 @@ uint32_t picture_take_region(struct picture *p);
 bool picture_has_dirty(const struct picture *p);
 
 /* FNV-1a 64 over all machines, order-independent (the sum of each machine's hash over name, slice,
- * cores, cores_free, memory, memory_free, cordoned, as docs/reference/DASH.md lays the bytes out):
+ * cores, cores_free, memory, memory_free, cordoned, as docs/reference/HTTP.md lays the bytes out):
  * two pictures of the same machines have the same, whatever their indices. O(1): kept at every
  * change.
  */

@@ -1,6 +1,6 @@
 /*
  * tail - the msgpack of the wire: the tail of a frame and of the fleet, and messages about one
- * browser. Layout in docs/reference/DASH.md ("The wire").
+ * browser. Layout in docs/reference/HTTP.md ("The wire").
  *
  *   tail   {"r": [region, ...], "u": bits of the unreachable machines, "m": [member, ...],
  *           "e": [event, ...], "x": left out}

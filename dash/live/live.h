@@ -3,7 +3,7 @@
  *
  * A frame is made once per flush and shared by all; a browser has only a place in the ring of the
  * last frames. Who falls out of the ring is told so and goes on from the newest. Nobody waits for a
- * slow browser. Runs on the dash's thread. Source: docs/reference/DASH.md, "The wire". Shell.
+ * slow browser. Runs on the dash's thread. Source: docs/reference/HTTP.md, "The wire". Shell.
  */
 #ifndef FLY_DASH_LIVE_H
 #define FLY_DASH_LIVE_H

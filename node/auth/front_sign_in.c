@@ -4,7 +4,7 @@
  *
  * An invite is judged by its seal alone, so nobody keeps it. That it is used once is decided in the
  * root slice: using it settles a key there as CANCEL does, and who finds it settled comes too late
- * (docs/decisions/0021).
+ * (decision 0021).
  */
 #include <sodium.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /*
  * front_work_cron - the node that leads an app's queue is its worker: it leases a job when a copy
  * of the app runs, has that copy's host run the entry, and answers with how it ended
- * (docs/decisions/0027).
+ * (decision 0027).
  */
 #include <stdio.h>
 #include <stdlib.h>

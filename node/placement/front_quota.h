@@ -5,7 +5,7 @@
  *
  * Owners count only while none of that user's launches is under way at this edge, so nothing is
  * missed and nothing counted twice. One that does not fit still asks its key's home: the key may
- * have its VM already. Edges do not tell each other what they let through (docs/decisions/0026).
+ * have its VM already. Edges do not tell each other what they let through (decision 0026).
  */
 #ifndef FLY_NODE_PLACEMENT_FRONT_QUOTA_H
 #define FLY_NODE_PLACEMENT_FRONT_QUOTA_H

@@ -1,5 +1,5 @@
 /*
- * app_cron - how `flyrpc deploy` and nodes agree on the [cron] of an app (docs/decisions/0027).
+ * app_cron - how `flyrpc deploy` and nodes agree on the [cron] of an app (decision 0027).
  *
  * Each entry is a variable of the release, APP_CRON_VARIABLE and its name: "# TIMES", and from the
  * next line on a script for sh. A plan of that name puts jobs into the app's queue, whose data is

@@ -1,6 +1,6 @@
 /*
  * failover - copies of an app that another host starts when theirs is gone, and never before they
- * have ended there (docs/decisions/0028).
+ * have ended there (decision 0028).
  *
  * Their label `failover=SECONDS` says how long another node leads their slice before it gives them
  * up. Their own node lets them run for less than that, counted from its last proof that it leads:

@@ -9,7 +9,7 @@
  * Whoever holds it can find the cluster, knows its certificate, and may become `subject` there,
  * once. The seal is a keyed BLAKE2b under a key made from the issuer's: only who could sign the
  * token can make an invite or judge one, and nobody has to keep it. That it is used once is kept in
- * a slice's log (docs/decisions/0021). It is a secret: never logged. Pure.
+ * a slice's log (decision 0021). It is a secret: never logged. Pure.
  */
 #ifndef FLY_PROTO_MODEL_INVITE_H
 #define FLY_PROTO_MODEL_INVITE_H

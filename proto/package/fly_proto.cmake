@@ -65,7 +65,7 @@ endfunction()
 
 # fly_proto_library(NAME PROTOS <files> [PREFIX <name>] [LINK <libs>]): one archive of the messages and
 # services of .proto files, named as they import each other from the current folder. Include
-# "greeter.rpc.h" and link NAME: a server or a client of your own (docs/reference/RPC.md).
+# "greeter.rpc.h" and link NAME: a server or a client of your own (proto/README.md).
 function(fly_proto_library name)
     cmake_parse_arguments(ARG "" "PREFIX" "PROTOS;LINK" ${ARGN})
     set(folder ${CMAKE_CURRENT_BINARY_DIR}/${name}.gen)

@@ -12,7 +12,7 @@
  * it; a late, malformed, unknown or excess call is answered by the library and counted.
  *
  * What the library itself answers with, by gRPC's table (doc/statuscodes.md; the whole of it stands
- * in docs/reference/RPC.md). Behind *, the client is told that nothing was done (rpc_reply.sent):
+ * in proto/README.md). Behind *, the client is told that nothing was done (rpc_reply.sent):
  *
  *     CANCELLED           the caller gave up (*: while it was still waiting for its handler)
  *     DEADLINE_EXCEEDED   * the deadline passed before the handler was to run

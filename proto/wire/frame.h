@@ -2,7 +2,7 @@
  * frame - the envelope of RPC: preface, frame header, and what REQ and END carry beside a message.
  *
  * Every connection starts with a 44-byte preface each way, then frames, each behind a 16-byte
- * little-endian header. docs/internals/PROTOCOL.md draws them. Nothing here looks into messages;
+ * little-endian header. docs/internals/FORMATS.md draws them. Nothing here looks into messages;
  * every length is checked before the bytes behind it are awaited or touched. Pure, no allocation.
  */
 #ifndef FLY_WIRE_FRAME_H

@@ -202,7 +202,7 @@ uint64_t top_region_age_ms(const struct top_region *region, int64_t now_ms);
  */
 bool top_region_old(const struct top_region *region, int64_t now_ms);
 /* How much is taken of the scarcer of cores and memory: 0 nothing, TOP_LEVEL_MAX nothing left,
- * else 1 + floor(29 * taken / total). The dashboard's cells say the same (docs/reference/DASH.md).
+ * else 1 + floor(29 * taken / total). The dashboard's cells say the same (docs/reference/HTTP.md).
  */
 uint8_t top_level(uint64_t cores, uint64_t cores_free, uint64_t memory_bytes,
                   uint64_t memory_free_bytes);

@@ -1,12 +1,12 @@
 #!/bin/bash
-# The clients of docs/guides/CLIENTS.md, one idempotency key across all entry points, and the scopes of HTTP routes.
+# The clients of docs/reference/APIS.md, one idempotency key across all entry points, and the scopes of HTTP routes.
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/grpc.sh"
 needs python3:grpc python3:google.protobuf grpc_python_plugin nngcat
 
 step "the guide shows the examples as they are"
 for file in "$clients"/* "$root/tests/e2e/lib/nng/tour.sh"; do
-    [[ "$(<"$root/docs/guides/CLIENTS.md")" == *"$(<"$file")"* ]] || fail "not ${file##*/}"
+    [[ "$(<"$root/docs/reference/APIS.md")" == *"$(<"$file")"* ]] || fail "not ${file##*/}"
 done
 
 make_stubs

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The nng door: docs/reference/RPC.md's three examples from C, Python and a shell, and flyrpc. One key, one VM,
+# The nng door: proto/README.md's three examples from C, Python and a shell, and flyrpc. One key, one VM,
 # whichever way it came.
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
@@ -19,9 +19,9 @@ one_vm() {
     expect_equal "$(cat "$out")" "[]"
 }
 
-step "docs/reference/RPC.md shows the examples as they are"
+step "proto/README.md shows the examples as they are"
 for file in launch.c launch.py call.sh; do
-    [[ "$(<"$root/docs/reference/RPC.md")" == *"$(<"$examples/$file")"* ]] || fail "not $file"
+    [[ "$(<"$root/proto/README.md")" == *"$(<"$examples/$file")"* ]] || fail "not $file"
     [ "$(wc -l <"$examples/$file")" -lt 30 ] || fail "$file has 30 lines or more"
 done
 

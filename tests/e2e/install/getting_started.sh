@@ -1,5 +1,5 @@
 #!/bin/bash
-# The commands of docs/guides/GETTING-STARTED.md print what the guide shows, on three hosts in network namespaces
+# The commands of docs/start/GETTING-STARTED.md print what the guide shows, on three hosts in network namespaces
 # with default settings. To run offline, the test departs from the guide in these ways:
 #
 # - It uses the built programs and starts the nodes itself. tests/e2e/system/guest covers deploy/install and systemd.
@@ -74,7 +74,7 @@ mkdir "$tmp/user"
 postgres_image "$tmp/postgres.tar"
 sed "s|10\.0\.0\.|10.74.0.|; s|postgres:16|$tmp/postgres.tar|; s|/var/lib/postgresql/data|/data|
     s|sftp:[^ ]* --ssh-key [^ ]*|$tmp/repository|" \
-    "$root/docs/guides/GETTING-STARTED.md" >"$tmp/guide.md"
+    "$root/docs/start/GETTING-STARTED.md" >"$tmp/guide.md"
 follow_page "$tmp/guide.md" '[0-9]'
 
 step "both apps run, and the app answers on another machine"

@@ -2,7 +2,7 @@
  * world - the state of one simulated cluster. The parts of the simulator advance it tick by tick.
  *
  * The decisions come from node/apps/core. Everything else is a model of a node's shell, of a host's
- * agent, of etcd or of the network. docs/internals/SIMULATION.md describes the model.
+ * agent, of etcd or of the network. docs/internals/TESTING.md describes the model.
  */
 #ifndef FLY_TESTS_SIM_APPS_WORLD_H
 #define FLY_TESTS_SIM_APPS_WORLD_H

@@ -3,7 +3,7 @@
  *
  * Time is virtual, chance is one fly_rng, so a seed is a run, bit for bit. The cores are the very
  * objects that flynode links; the shells around them (disk, net, process) are models that break in
- * the ways DESIGN 5 allows. After every step check.c looks at I1..I5. docs/internals/SIMULATION.md
+ * the ways DESIGN 5 allows. After every step check.c looks at I1..I5. docs/internals/TESTING.md
  * says more.
  */
 #ifndef FLY_TESTS_SIM_LAUNCH_SIM_H

@@ -1,5 +1,5 @@
 /*
- * dash/core/frame: a mirror that reads the bytes as docs/reference/DASH.md lays them out shows the
+ * dash/core/frame: a mirror that reads the bytes as docs/reference/HTTP.md lays them out shows the
  * picture after any number of frames; what a frame cannot tell comes in the next, or is said to.
  */
 #include <setjmp.h>
@@ -355,7 +355,7 @@ static void test_moves_overflow(void **state)
     tear_down(&w);
 }
 
-/* Bytes as docs/reference/DASH.md has them, written out by hand. */
+/* Bytes as docs/reference/HTTP.md has them, written out by hand. */
 static void test_bytes(void **state)
 {
     static const uint8_t expected[] = {

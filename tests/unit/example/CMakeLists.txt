@@ -1,4 +1,4 @@
-# The example of docs/reference/RPC.md, as somebody else would build it.
+# The example of proto/README.md, as somebody else would build it.
 
 fly_proto_library(greeter PROTOS greeter.proto)
 foreach(program server client counter)

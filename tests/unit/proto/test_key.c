@@ -101,7 +101,7 @@ static void test_digest(void **state)
         struct fly_workload workload;
         const char *digest; /* keys stored by older nodes are compared with it */
     } rows[] = {
-        {"of docs/internals/PROTOCOL.md",
+        {"of docs/internals/FORMATS.md",
          "SIN",
          4,
          6000000000,

@@ -1,6 +1,6 @@
 /*
  * types - the seam between the core (plain TypeScript: bytes, columns, canvas; no framework) and the
- * views (Svelte). The wire's layout is docs/reference/DASH.md; the names there are the names here.
+ * views (Svelte). The wire's layout is docs/reference/HTTP.md; the names there are the names here.
  */
 
 /** A machine's cell: one byte. 0: no such machine. Values of dash/core/picture.h. */

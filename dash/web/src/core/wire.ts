@@ -1,5 +1,5 @@
 /*
- * wire - the dash's bytes, decoded: FRAME, MESSAGE and FLEET of docs/reference/DASH.md ("The wire").
+ * wire - the dash's bytes, decoded: FRAME, MESSAGE and FLEET of docs/reference/HTTP.md ("The wire").
  *
  * Everything is checked before anything is returned: a message that is not whole and right throws
  * WireError, so nothing of it can have been applied. The columns are views on the message's own
@@ -22,7 +22,7 @@ export const MACHINES_MAX = 1 << 20
 /** One more than there can be. */
 export const REGION_NONE = 1024
 
-/** What came is not what docs/reference/DASH.md says; nothing of it was applied. */
+/** What came is not what docs/reference/HTTP.md says; nothing of it was applied. */
 export class WireError extends Error {
   override readonly name = 'WireError'
 }

@@ -1,5 +1,5 @@
 /*
- * api - what the page asks of its own dash over HTTP (docs/reference/DASH.md). Only same-origin requests with
+ * api - what the page asks of its own dash over HTTP (docs/reference/HTTP.md). Only same-origin requests with
  * the session's cookie; every failure becomes one ApiError with the server's own words.
  */
 import { takeAnswer } from '../core/early'

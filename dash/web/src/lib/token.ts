@@ -1,5 +1,5 @@
 /*
- * token - what a pasted token says of itself (docs/internals/PROTOCOL.md, chapter 7), for its bearer to read.
+ * token - what a pasted token says of itself (docs/internals/FORMATS.md, chapter 7), for its bearer to read.
  * Nothing is verified here: the server does that. Pure.
  */
 export interface Claims {

@@ -1,5 +1,5 @@
 /*
- * encode - the wire's bytes, written by hand from docs/reference/DASH.md: what the decoder is held against. It
+ * encode - the wire's bytes, written by hand from docs/reference/HTTP.md: what the decoder is held against. It
  * shares nothing with src/core/wire.ts.
  */
 import { encode as msgpack } from '@msgpack/msgpack'

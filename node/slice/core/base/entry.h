@@ -8,7 +8,7 @@
  *           28 batch u64 | 36 commands
  *   command type u8 | size u16 | body[size]                          (all little-endian)
  *
- * docs/internals/PROTOCOL.md has every body. Version 1 differs in one thing: the name that a VM
+ * docs/internals/FORMATS.md has every body. Version 1 differs in one thing: the name that a VM
  * gets that was given none (0004: what apply() depends on is a constant of the version). An unknown
  * version or type is FLY_UNIMPLEMENTED: the replica stops, it never skips. Pure, no allocation.
  */

@@ -1,5 +1,5 @@
 /*
- * work_snapshot - a slice's queues as bytes behind its VMs (docs/internals/PROTOCOL.md), and back.
+ * work_snapshot - a slice's queues as bytes behind its VMs (docs/internals/FORMATS.md), and back.
  *
  * Each queue with its lists in their order, so that a replica that begins here hands out the same
  * jobs as one that read the whole log.

@@ -3,7 +3,7 @@
  * written: an older node may go on with it. Version 1 (no cordons, founding time and losses) is
  * still read; an unknown version is refused.
  *
- * Encoding reads an immutable view and may run on another thread than apply. Layout: PROTOCOL.md.
+ * Encoding reads an immutable view and may run on another thread than apply. Layout: FORMATS.md.
  * A snapshot that decodes is internally consistent: sums, uniqueness and bounds are checked, so a
  * damaged one is DATA_LOSS and never a state that no log could have made. Pure, no allocation.
  */
