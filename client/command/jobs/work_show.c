@@ -1,4 +1,4 @@
-/* work_show - jobs, queues and workers, as tables and as JSON; what a queue is told. */
+/* work_show - jobs, queues and workers, as tables and as JSON. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -217,77 +217,4 @@ int work_workers(int argc, char **argv)
 
     q.kind = FLY__V1__WORK_KIND__WORK_KIND_WORKERS;
     return show(argc, argv, &spec, &q, put_workers_json, put_workers);
-}
-
-/* --- settings --- */
-
-enum { KEY_ATTEMPTS = 0x100, KEY_LEASE, KEY_RESULTS, KEY_FAILED, KEY_MAX };
-
-static uint32_t seconds(const char *name, const char *value)
-{
-    int64_t ms = 0;
-
-    if (!fly_duration_parse(value, &ms) || ms < 1000 || ms / 1000 > 366 * 24 * 3600) {
-        command_usage("%s must be a duration from 1s to 366d, not '%.40s'", name, value);
-    }
-    return (uint32_t)(ms / 1000);
-}
-
-static void take_setting(int key, const char *value, void *user)
-{
-    Fly__V1__WorkSettings *set = user;
-    char *end = NULL;
-
-    if (key == KEY_LEASE) {
-        set->lease_s = seconds("--lease", value);
-    } else if (key == KEY_RESULTS) {
-        set->results_s = seconds("--results", value);
-    } else if (key == KEY_FAILED) {
-        set->failed_s = seconds("--dead", value);
-    } else {
-        const unsigned long count = strtoul(value, &end, 10);
-        if (*end != '\0' || value[0] == '\0' || count > (key == KEY_MAX ? UINT32_MAX : 255)) {
-            command_usage("invalid number '%.40s'", value);
-        }
-        *(key == KEY_MAX ? &set->jobs_max : &set->attempts) = (uint32_t)count;
-    }
-}
-
-int work_set(int argc, char **argv)
-{
-    static const struct argp_option options[] = {
-        {"attempts", KEY_ATTEMPTS, "N", 0, "Attempts before a job fails (default 5)", 0},
-        {"lease", KEY_LEASE, "TIME", 0,
-         "Lease duration, unless a worker requests more (default 60s)", 0},
-        {"results", KEY_RESULTS, "TIME", 0, "How long results are kept (default 24h)", 0},
-        {"dead", KEY_FAILED, "TIME", 0, "How long failed jobs are kept (default 14d)", 0},
-        {"max", KEY_MAX, "N", 0, "Maximum number of unfinished jobs (default: unlimited)", 0},
-        {0},
-    };
-    Fly__V1__WorkSettings set = FLY__V1__WORK_SETTINGS__INIT;
-    Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
-    const struct command_spec spec = {
-        .name = "flyrpc work set",
-        .args_doc = "QUEUE",
-        .doc = "Configures a queue.\vSettings that you omit use their defaults.",
-        .words_min = 1,
-        .words_max = 1,
-        .options = options,
-        .take = take_setting,
-        .user = &set,
-    };
-    struct rpc_reply reply = {0};
-    struct command command;
-    int code = EXIT_DONE;
-
-    command_begin(&command, &spec, argc, argv);
-    q.kind = FLY__V1__WORK_KIND__WORK_KIND_SET;
-    q.queue = (char *)(uintptr_t)command.words[0];
-    q.settings = &set;
-    if (work_call(&command, &q, &reply, &code) == FLY_OK) {
-        command_did(&command, "set  %s", command.words[0]);
-        (void)printf(command.json ? "{\"queue\":\"%s\"}\n" : "set  %s\n", command.words[0]);
-    }
-    rpc_reply_fini(&reply);
-    return command_end(&command, code);
 }

@@ -95,6 +95,14 @@ put tight one
 expect_exit 75 flyrpc work put tight --data two --timeout 3s
 expect_text "$err" 'the queue is full'
 
+step "the settings that a change omits stay"
+expect_exit 0 flyrpc work set tight --dead 90d
+expect_exit 0 flyrpc work stats --json
+expect_json '.[] | select(.queue == "tight").settings | [.jobs_max, .attempts, .failed_s] == [1, 2, 90 * 86400]'
+expect_exit 0 flyrpc work set tight --max 0
+expect_exit 0 flyrpc work stats --json
+expect_json '.[] | select(.queue == "tight").settings | [.jobs_max, .attempts, .failed_s] == [0, 2, 90 * 86400]'
+
 step "all of it is there after the node was killed"
 put kept bytes
 expect_exit 0 flyrpc work stats --json
