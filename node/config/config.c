@@ -153,10 +153,12 @@ static enum fly_status set_list(struct node_config *c, const struct setting *set
                                 const char *value, enum source source, struct fly_error *error)
 {
     char *to = (char *)c + setting->offset;
-    bool *by_flag = to == c->join           ? &c->join_by_flag
-                    : to == c->lan_networks ? &c->lan_by_flag
-                                            : &c->domain_by_flag;
-    size_t used = source == SOURCE_FLAG && *by_flag ? strlen(to) : 0;
+    uint32_t bit = 1;
+
+    for (const struct setting *earlier = settings; earlier < setting; earlier++) {
+        bit <<= earlier->kind == LIST;
+    }
+    size_t used = source == SOURCE_FLAG && (c->lists_by_flag & bit) != 0 ? strlen(to) : 0;
     size_t size = strlen(value);
 
     if (used + (used > 0) + size >= CONFIG_LIST_SIZE) {
@@ -166,7 +168,7 @@ static enum fly_status set_list(struct node_config *c, const struct setting *set
         to[used++] = ',';
     }
     memcpy(to + used, value, size + 1);
-    *by_flag = source == SOURCE_FLAG;
+    c->lists_by_flag = source == SOURCE_FLAG ? c->lists_by_flag | bit : c->lists_by_flag & ~bit;
     return FLY_OK;
 }
 
@@ -332,7 +334,7 @@ static enum fly_status load_files(struct node_config *c, struct fly_error *error
 
 static enum fly_status load(struct node_config *out, bool dev, struct fly_error *error)
 {
-    *out = (struct node_config){.join_by_flag = false};
+    *out = (struct node_config){.lists_by_flag = 0};
     for (size_t i = 0; i < FLY_ARRAY_COUNT(settings); i++) {
         const struct setting *s = &settings[i];
         const char *value = dev && s->dev_fallback != NULL ? s->dev_fallback : s->fallback;

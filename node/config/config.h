@@ -101,10 +101,9 @@ struct node_config {
     char beacon[CONFIG_TEXT_SIZE];
     char mdns[CONFIG_TEXT_SIZE];
     char floating_address[CONFIG_TEXT_SIZE];
-    /* The first --join takes the place of other sources, the next add to it. */
-    bool join_by_flag;
-    bool domain_by_flag;
-    bool lan_by_flag;
+    /* One bit for each list that a flag has set. The first flag replaces the list, and later ones
+     * add to it. */
+    uint32_t lists_by_flag;
 };
 
 /* Numeric. */

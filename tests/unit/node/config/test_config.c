@@ -59,6 +59,23 @@ static void test_precedence(void **state)
 }
 
 /* As people write values who know JSON, or YAML. */
+static void test_each_list_is_replaced_by_its_first_flag(void **state)
+{
+    char dir[256];
+    struct node_config c;
+    struct fly_error error;
+
+    (void)state;
+    make_home(dir, sizeof dir);
+    write_file(dir, "{\"trusted-proxies\": \"10.0.0.0/8\"}");
+    assert_int_equal(config_load(&c, &error), FLY_OK);
+    assert_string_equal(c.trusted_proxies, "10.0.0.0/8");
+    assert_int_equal(config_set(&c, "domain", "apps.test", &error), FLY_OK);
+    assert_int_equal(config_set(&c, "trusted-proxies", "10.0.0.1", &error), FLY_OK);
+    assert_int_equal(config_set(&c, "trusted-proxies", "10.0.0.2", &error), FLY_OK);
+    assert_string_equal(c.trusted_proxies, "10.0.0.1,10.0.0.2");
+}
+
 static void test_forms(void **state)
 {
     char dir[256];
@@ -167,6 +184,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_precedence),
+        cmocka_unit_test(test_each_list_is_replaced_by_its_first_flag),
         cmocka_unit_test(test_forms),
         cmocka_unit_test(test_bad_files),
         cmocka_unit_test(test_values),

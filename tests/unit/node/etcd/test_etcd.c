@@ -38,7 +38,7 @@ static void test_settings(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct node_config c = {.join_by_flag = false};
+        struct node_config c = {.lists_by_flag = 0};
         struct etcd_config etcd;
         struct fly_error error = {.text = ""};
         (void)snprintf(c.etcd, sizeof c.etcd, "%s", rows[i].etcd);

@@ -39,7 +39,7 @@ static void write_file(const char *dir, const char *name, const char *text)
 
 static void set_up(struct node_config *c, struct config_run *r, const char *machines)
 {
-    *c = (struct node_config){.join_by_flag = false};
+    *c = (struct node_config){.lists_by_flag = 0};
     (void)snprintf(c->machines, sizeof c->machines, "%s", machines);
     (void)snprintf(c->regions_file, sizeof c->regions_file, "%s/data/regions.csv", FLY_SOURCE);
     *r = (struct config_run){.roles = NODE_ROLE_PEER, .share = 1, .shares = 1, .name = "node-7"};
