@@ -45,7 +45,7 @@ enum {
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
-    "A command after -- overrides the detected one. A failed deploy changes nothing. Ctrl-C "
+    "A command after -- overrides the detected one. A failed deploy is rolled back. Ctrl-C "
     "cancels the rollout; if flyrpc is killed, the cluster finishes it. Later deploys keep all "
     "settings except --env, --build-arg and a program's --env-file.";
 

@@ -97,8 +97,8 @@ const struct argp_option launch_options[] = {
     {"disk", PROGRAM_DISK, "SIZE", 0,
      "Size of the disk at /data, such as 2 (GB) or 500MB (default 1 GB)", 1},
     {"volume", PROGRAM_VOLUME, "NAME:/PATH[:SIZE][:ro]", 0,
-     "Mount a persistent volume that outlives the VM (repeatable). SIZE applies to a new volume "
-     "(default 1 GB); the mode is rw (default) or ro (read-only)",
+     "Mount a persistent volume that outlives the VM (repeatable). Without SIZE, it grows as "
+     "needed; the mode is rw (default) or ro (read-only)",
      1},
     {"link", PROGRAM_LINK, "NAME", 0,
      "Let the program reach every TCP and UDP port of this app or VM by name, on any host "

@@ -406,7 +406,7 @@ int apps_set_main(int argc, char **argv)
         {"volume", KEY_VOLUME, "NAME:PATH[:SIZE]", 0, "Mount a volume", 0},
         {"unmount", KEY_UNMOUNT, "NAME", 0, "Unmount a volume, and keep its data", 0},
         {"public", KEY_PUBLIC, NULL, 0, "Open the automatic ports to everyone", 0},
-        {"unset", KEY_UNSET, "public", 0, "End that; neither needs a new release", 0},
+        {"unset", KEY_UNSET, "public", 0, "Undo --public, without a new release", 0},
         {"process", KEY_PROCESS, "NAME", 0, "The process to change (default: the main process)", 0},
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),

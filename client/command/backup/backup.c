@@ -104,8 +104,9 @@ static int setup(int argc, char **argv)
         OPTION("every", EVERY, "DURATION", "The time between backups (default: 1d)"),
         OPTION("keep-last", KEEP_LAST, "N", "Keep the newest N backups (default: 3)"),
         OPTION("keep-daily", KEEP_DAILY, "N", "Also keep one for each of N days (default: 7)"),
-        OPTION("keep-weekly", KEEP_WEEKLY, "N", "And for each of N weeks (default: 4)"),
-        OPTION("keep-monthly", KEEP_MONTHLY, "N", "And for each of N months (default: 6)"),
+        OPTION("keep-weekly", KEEP_WEEKLY, "N", "Keep one backup for each of N weeks (default: 4)"),
+        OPTION("keep-monthly", KEEP_MONTHLY, "N",
+               "Keep one backup for each of N months (default: 6)"),
         REPOSITORY_OPTIONS,
         {0}};
 

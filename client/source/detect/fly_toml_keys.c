@@ -24,7 +24,7 @@ const struct app_rule fly_toml_rules[] = {
     {"statics*", UNSUPPORTED, NULL, "the program must serve these files itself"},
     {"files*", UNSUPPORTED, NULL, "the program does not get these files"},
     {"metrics*", UNSUPPORTED, NULL, "the program's own metrics are not collected"},
-    {"restart*", UNSUPPORTED, "always", "a replica that exits is always restarted"},
+    {"restart*", UNSUPPORTED, "always", "a replica that fails is always restarted"},
     {"*.kill_signal", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
     {"*.kill_timeout", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
     {"*.public", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
@@ -100,7 +100,7 @@ const struct app_rule fly_toml_rules[] = {
 
     {"mount?(s)", TABLE, NULL, "a list of [[mounts]] tables"},
     {"mount?(s).initial_size", VALUE, NULL, "a size such as \"10gb\""},
-    {"mount?(s).auto_extend_*", UNSUPPORTED, "0", "volumes do not grow automatically"},
-    {"mount?(s).*snapshot*", UNSUPPORTED, "false", "snapshots are not taken automatically"},
+    {"mount?(s).auto_extend_*", UNSUPPORTED, "0", "a volume with a size does not grow by itself"},
+    {"mount?(s).*snapshot*", UNSUPPORTED, "false", "snapshots are not taken on a schedule"},
     {NULL, VALUE, NULL, NULL},
 };
