@@ -1,7 +1,7 @@
 /*
  * method - one table row declares an RPC method: who may call it, where it runs, and its handler.
  *
- * Each subject keeps its table beside its handlers, and node/loop/methods.c lists the tables. A
+ * Each subject keeps its table beside its handlers, and its feature (feature.h) lists the tables. A
  * table ends with a row whose method is NULL. The node refuses a method that has no row.
  */
 #ifndef FLY_NODE_SERVER_METHOD_H

@@ -1,4 +1,4 @@
-"""The kinds of sequence. The variants other than "plain" wait for minutes, so few of them run before --long."""
+"""The kinds of sequence. The variants other than "plain" wait for minutes, so only --long runs them."""
 from dataclasses import dataclass, field
 
 # The operations that may follow a fault before it is repaired.

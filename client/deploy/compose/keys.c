@@ -30,7 +30,7 @@ struct rule {
 #define NO_GPUS "GPUs cannot be requested by kind: list their device files in devices"
 #define NO_ADDRESSES "Flylight assigns the addresses, and services reach each other by name"
 
-/* docs/apps/COMPOSE.md has this table for users. */
+/* docs/reference/COMPOSE-KEYS.md has this table for users. */
 static const struct rule rules[] = {
     {"", "name", USED, NULL, NULL},
     {"", "services networks volumes secrets configs", EACH, NULL, NULL},
