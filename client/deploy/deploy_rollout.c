@@ -155,12 +155,17 @@ static int scale(struct deploy_target *t)
         leave_out_resting(t, &request);
     }
     /* With nothing to do, the cluster only confirms the revision, and adds no event. */
+    const bool runs_as_wanted = request.n_counts == 0 && request.revision != 0 &&
+                                !t->view.app->unmanaged && !has_completed_service(t) &&
+                                t->view.status->settled && t->view.status->n_unreachable == 0 &&
+                                (strcmp(t->view.status->state, "running") == 0 ||
+                                 strcmp(t->view.status->state, "sleeping") == 0);
     request.dry_run =
-        request.n_counts == 0 && request.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP &&
-        request.revision != 0 && !t->view.app->unmanaged && !has_completed_service(t) &&
-        t->view.status->settled && t->view.status->n_unreachable == 0 &&
-        (strcmp(t->view.status->state, "running") == 0 ||
-         strcmp(t->view.status->state, "sleeping") == 0);
+        runs_as_wanted && request.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+    if (runs_as_wanted && !request.dry_run) {
+        request.change = FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC;
+        request.n_services = 0;
+    }
     databases_find(t->command, request.n_counts > 0 ? t->view.status : NULL, &databases);
     int code = watch_merges(t);
     code = code == EXIT_DONE ? submit(t, &request, &reply, &refused, NULL) : code;

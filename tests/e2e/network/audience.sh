@@ -90,6 +90,9 @@ expect_exit 0 deploy --public --plan --json
 expect_json '.public and all(.audiences[]; (.audience == "lan") == (.kind == "name"))'
 expect_exit 0 deploy --public --json
 expect_json '.release == 1 and any(.change_summary[]; .name == "public" and .audience == "everyone")'
+cat "$tmp"/*/log >"$tmp/events"
+expect_text "$tmp/events" "made the app public"
+refuse_text "$tmp/events" "started the app"
 echo two >"$tmp/site/index.html"
 expect_exit 0 deploy
 expect_text "$err" "keeping --public"
