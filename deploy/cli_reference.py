@@ -44,11 +44,7 @@ def run(directory, *command):
 def command_names(directory, program):
     """Each command is followed by its subcommands."""
     rows = [line.split("\t") for line in run(directory, ROOT / "deploy/commands", program).splitlines()]
-    listed = [f"{command} {word}" for command, word, *_ in rows if not word.startswith("--")]
-    # --help=all lists no subcommands for a command that also runs alone, such as `apps`. The source names them.
-    unlisted = sorted({name for path in (ROOT / "client/command").rglob("*.c")
-                       for name in re.findall(r'"(flyrpc [a-z-]+ [a-z-]+)"', path.read_text())} - set(listed))
-    return [each for name in listed for each in [name, *(sub for sub in unlisted if sub.startswith(name + " "))]]
+    return [f"{command} {word}" for command, word, *_ in rows if not word.startswith("--")]
 
 
 def read_command(directory, name):

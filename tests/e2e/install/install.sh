@@ -22,6 +22,7 @@ export PATH=$tmp/p/bin:$PATH
 [ "$(command -v flynode)" = "$tmp/p/bin/flynode" ] || fail "flynode is not installed"
 
 [ -s "$tmp/p/share/man/man1/flyrpc-launch.1" ] || fail "no man page"
+[ -s "$tmp/p/share/man/man1/flyrpc-backup-setup.1" ] || fail "no man page for a subcommand that --help=all omits"
 # shellcheck disable=SC1090
 complete_word() { # WORD... - what bash offers for the last one
     . "$tmp/p/share/bash-completion/completions/$1"
@@ -30,6 +31,7 @@ complete_word() { # WORD... - what bash offers for the last one
     printf '%s' "${COMPREPLY[*]}"
 }
 expect_equal "$(complete_word flyrpc lau)" launch completion
+expect_equal "$(complete_word flyrpc apps s)" "set share show" completion
 expect_equal "$(complete_word flyrpc slice forget --tok)" "--token= --token-file=" completion
 expect_equal "$(complete_word flynode run --reg)" "--region= --regions= --regions-file=" completion
 
