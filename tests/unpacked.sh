@@ -1,6 +1,6 @@
 # unpacked.sh - programs of Debian that tests and benches start beside ours: from PATH, or from packages (`unpacked`
 # and `bench` in deploy/packages) that are unpacked below build/ and not installed, since some would start a service.
-# After ../e2e/lib.sh:
+# After e2e/lib/lib.sh:
 #
 #   unpacked etcd etcd-server      # sets `program` to where it is
 #   unpack_into "$tmp/root" nginx

@@ -1,6 +1,6 @@
 # beside.sh - N agents of Debian's serf, the control of what is said about members: each in a network
 # namespace of its own on a bridge of their own, with the LAN profile and a key, as it comes otherwise.
-# After ../e2e/lib.sh and ../e2e/netns.sh:
+# After ../e2e/lib/lib.sh and ../e2e/lib/netns.sh:
 #
 #   serf_up 5; serf members as agent 2 sees them: serf_on 2 members; netns and agents end with the script
 #   count_sent                     # counters of what each of our nodes and each agent sends; sent_of reads

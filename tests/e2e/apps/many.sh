@@ -1,7 +1,7 @@
 #!/bin/bash
 # One user's apps on one host, each with three releases: no limit of one part stops them.
 #
-#   many_apps.sh [RUNNING SLEEPING]    default: 100 and 1000, which takes about 20 minutes
+#   many.sh [RUNNING SLEEPING]    default: 100 and 1000, which takes about 20 minutes
 # Labels: long
 [ -n "${OWN_NETWORK:-}" ] || OWN_NETWORK=1 exec unshare --net bash "$0" "$@"
 ip link set lo up

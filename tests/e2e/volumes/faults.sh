@@ -1,5 +1,5 @@
 #!/bin/bash
-# volume_faults.sh [FAULTS [SEED]] - kills and cut links during rounds, moves and promotions [100 faults].
+# faults.sh [FAULTS [SEED]] - kills and cut links during rounds, moves and promotions [100 faults].
 #
 # An app writes to two volumes with a standby, and refuses to start on a state that it has never been in. A witness
 # watches the loop devices of all hosts for a second writer. After each fault exactly one host has the volumes, and
