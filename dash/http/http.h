@@ -1,6 +1,6 @@
 /*
  * http - one HTTP request and its answer, between the server (dash/server*.c, libwebsockets) and
- * who answers it (dash/api*.c). Everything here is called on the dash's thread but what says "any
+ * who answers it (dash/api/). Everything here is called on the dash's thread but what says "any
  * thread".
  *
  * A request is handed over whole: path decoded and without the query, body at most HTTP_BODY_MAX,

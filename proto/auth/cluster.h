@@ -8,8 +8,9 @@
  *   node.key       flynode-ed25519-1.…    one line; base64url of a seed; signs for this node
  *
  * The last two came with clusters of several nodes; a record without them is of a `flynode dev`
- * before that. The record holds no secret. Both ends of the arrow read these files (node/identity,
- * client/lib/config/issuer), so their form stands here; opening files is their business. Pure.
+ * before that. The record holds no secret. Both ends of the arrow read these files
+ * (node/statedir/identity, client/lib/config/issuer), so their form stands here; opening files is
+ * their business. Pure.
  */
 #ifndef FLY_WIRE_CLUSTER_H
 #define FLY_WIRE_CLUSTER_H

@@ -4,8 +4,8 @@
  *   ours_server [--cert FILE --key FILE] [--connections N] [--calls N]
  *
  * Prints "listening URL [TLS-URL]". Allocate is answered where it arrives (INLINE); Mailed goes
- * through node/mailbox into a libuv loop, batched as node/loop/ does it; Stream sends until its
- * reader's credit is used up, and again when there is some.
+ * through node/cluster/peers/mailbox into a libuv loop, batched as node/loop/ does it; Stream sends
+ * until its reader's credit is used up, and again when there is some.
  */
 #include <argp.h>
 #include <pthread.h>

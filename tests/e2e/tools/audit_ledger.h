@@ -13,7 +13,8 @@
  *   settled        home cancelled the key, and there is a VM
  *   shared         a machine that is in two slices holds more, in both together, than it has
  *
- * Knows nothing of slice/state.h: an auditor that shared the bookkeeping would share its mistakes.
+ * Knows nothing of node/slice/core/state/state.h: an auditor that shared the bookkeeping would
+ * share its mistakes.
  */
 #ifndef FLY_TESTS_E2E_TOOLS_AUDIT_LEDGER_H
 #define FLY_TESTS_E2E_TOOLS_AUDIT_LEDGER_H

@@ -1,6 +1,6 @@
 /*
- * Tests of client/lib/schema: what all.desc (tests/vectors/transcode) and the node's own services
- * say, what is shown of it, and sets of descriptors that nobody should believe.
+ * Tests of client/command/rpc/schema: what all.desc (tests/vectors/transcode) and the node's own
+ * services say, what is shown of it, and sets of descriptors that nobody should believe.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,7 @@
 /*
- * Tests of client/lib/transcode. The oracle is Google's own implementation: tests/vectors/transcode
- * holds what it made of random messages (`make` there), and protobuf-c for the descriptors'.
+ * Tests of client/command/rpc/transcode. The oracle is Google's own implementation:
+ * tests/vectors/transcode holds what it made of random messages (`make` there), and protobuf-c for
+ * the descriptors'.
  */
 #include <setjmp.h>
 #include <stdarg.h>
