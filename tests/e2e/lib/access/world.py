@@ -85,7 +85,12 @@ class World:
         def settled():
             apps = self.ask("Apps/List").get("apps", [])
             return (all(app.get("settled") and "rollout" not in app["app"] for app in apps) and
-                    not any(volume.get("busy") for volume in self._volumes()))
+                    not any(volume.get("busy") for volume in self._volumes()) and not spare_is_leaving(apps))
+
+        def spare_is_leaving(apps):
+            """The host moves a destroyed app to the trash, and only then drops its releases."""
+            return (not any(app["app"]["name"] == "spare" and "current" in app["app"] for app in apps) and
+                    any(each["release"]["app"] == "spare" for each in self.ask("Edge/Releases")["releases"]))
 
         wait_for("the apps to settle", settled)
 
