@@ -160,7 +160,7 @@ COMMAND_MAIN(command_audience)
         .name = "flyrpc audience",
         .args_doc = "[lan|everyone]",
         .doc = "Shows or sets who reaches the stable ports and host ports of apps.\v"
-               "With lan, they accept only the LAN, unless an app is deployed with --public. "
+               "With lan, they accept only the LAN, unless an app is public. "
                "Running apps follow at once. Setting it needs a token with scope admin.",
         .words_max = 1,
     };
