@@ -24,7 +24,7 @@
     ROW(monitoring_feature)
 
 #define DECLARE(name) extern const struct feature name;
-#define ADDRESS(name) &name,
+#define ADDRESS(name) &(name),
 
 FEATURES(DECLARE)
 
