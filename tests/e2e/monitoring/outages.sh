@@ -75,6 +75,9 @@ restart_first() { kill -KILL "${node_pid[h1]}" && start_host 1; }
 kill -TERM "${node_pid[h2]}"
 wait_for 60 "the finding" doctor_says "host2 is shut down"
 wait_for 90 "the alert" has_events host:host2 firing
+# A node that is killed before it has stored a delivery repeats the call.
+wait_for 60 "the node to note the delivery" grep -q 'webhook.sent summary="host2' "$tmp/h1/log"
+wait_for 60 "the finding" doctor_says "host2 is shut down"
 restart_first
 wait_for 60 "the finding after a restart" doctor_says "host2 is missing"
 expect_exit 0 fly members forget host2
