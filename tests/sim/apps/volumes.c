@@ -236,6 +236,8 @@ void check_data(struct world *w, int app, const Fly__V1__App *base, const Fly__V
                 "the record of %s forgets its snapshot", made->name);
         return;
     }
+    REQUIRE(w, !unknown || w->faults != 0,
+            "%s does not wait for its undo, although nothing has failed", made->name);
     REQUIRE(w,
             unknown || undone == (strstr(warning, "took no traffic") != NULL ||
                                   strstr(warning, "has returned") != NULL),
