@@ -32,7 +32,7 @@ static void on_pushed(struct domains *d, void *user, const Fly__V1__DomainRecord
     }
 }
 
-/* The claim is new, so that it gives way to whoever has taken the name since the backup. */
+/* The claim is new, so an app that has taken the name since the backup keeps it. */
 static Fly__V1__DomainRecord renew_claim(struct front *f, const Fly__V1__DomainRecord *saved,
                                          const Fly__V1__App *app, int64_t wall_ms)
 {

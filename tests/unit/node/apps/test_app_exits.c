@@ -1,4 +1,4 @@
-/* Which services are one-offs, and which make their app unwell when they exit or stop. */
+/* Which services are one-offs, and which make their app unhealthy when they exit or stop. */
 #include "node/apps/core/health/observe.h"
 #include "tests/unit/node/apps/health_fixture.h"
 
