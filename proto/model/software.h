@@ -54,6 +54,7 @@ enum {
         14 << 8, /* protected apps, and copies of several volumes from one moment */
     SOFTWARE_APP_HEALTH = 14 << 8,  /* the health of apps, and what edges observe */
     SOFTWARE_ACCESS_ENDS = 14 << 8, /* revocation ends open streams; larger variables */
+    SOFTWARE_ADDRESSES = 14 << 8,   /* replicas with addresses, and Container.dns */
 };
 
 #endif
