@@ -7,6 +7,7 @@
 #include "client/apps/trash/deletion.h"
 #include "client/cli/cluster_version.h"
 #include "client/deploy/deploy_spec.h"
+#include "client/lib/app_scale.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -292,13 +293,13 @@ static bool may_mount(const struct deploy_target *t)
 static bool count_needs_release(const struct deploy_target *t, const struct deploy_process *p)
 {
     const Fly__V1__AppProcess *live = live_of(t, p);
-    bool unmounts = live != NULL && p->count > 1 && live->n_volumes > 0;
+    const enum app_scale_release release = app_scale_release(live, p->count);
+    bool unmounts = release == APP_SCALE_UNMOUNT;
 
     for (size_t i = 0; unmounts && i < live->n_volumes; i++) {
         unmounts = deploy_volumes_is_for_image(t, p, live->volumes[i]);
     }
-    return unmounts ||
-           (live != NULL && live->n_detached_paths > 0 && p->count == 1 && may_mount(t));
+    return unmounts || (release == APP_SCALE_MOUNT && may_mount(t));
 }
 
 /* Hosts do not store an image's configuration, so the record has the paths of a stored release. */

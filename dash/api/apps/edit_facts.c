@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "client/lib/app_scale.h"
+
 int facts_count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b)
 {
     int count = 0;
@@ -23,8 +25,7 @@ bool facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRe
         const Fly__V1__AppProcess *p = live->processes[i];
         const Fly__V1__AppCount *wanted = q->counts[0];
         if (wanted->process[0] != '\0' ? strcmp(wanted->process, p->name) == 0 : i == 0) {
-            return wanted->count > 1 ? p->n_image_paths > 0 && p->n_volumes > 0
-                                     : wanted->count == 1 && p->n_detached_paths > 0;
+            return app_scale_release(p, wanted->count) != APP_SCALE_NO_RELEASE;
         }
     }
     return false;
