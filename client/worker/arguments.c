@@ -52,6 +52,22 @@ __attribute__((format(printf, 2, 3))) static void deploy_arguments_add(struct de
     a->size += (size_t)size + 1;
 }
 
+/* Every value without an option of its own comes through here, except a program's words after --.
+ * The node's checks refuse such a request first. */
+static void add_operand(struct deploy_arguments *a, const char *first, const char *separator,
+                        const char *second)
+{
+    if (first[0] == '-') {
+        refuse("a name or source in the request begins with -");
+    }
+    deploy_arguments_add(a, "%s%s%s", first, separator, second);
+}
+
+static void add_word(struct deploy_arguments *a, const char *word)
+{
+    add_operand(a, word, "", "");
+}
+
 /* With --OPTION=VALUE, no value can become an option. */
 static void add_text(struct deploy_arguments *a, const char *option, const char *value)
 {
@@ -68,11 +84,16 @@ static void add_number(struct deploy_arguments *a, const char *option, uint64_t 
     }
 }
 
-static void add_variables(struct deploy_arguments *a, const char *prefix,
+/* `option` NULL: as operands. */
+static void add_variables(struct deploy_arguments *a, const char *option,
                           Fly__V1__DeployVariable *const *list, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        deploy_arguments_add(a, "%s%s=%s", prefix, list[i]->name, list[i]->value);
+        if (option != NULL) {
+            deploy_arguments_add(a, "--%s=%s=%s", option, list[i]->name, list[i]->value);
+        } else {
+            add_operand(a, list[i]->name, "=", list[i]->value);
+        }
     }
 }
 
@@ -88,10 +109,10 @@ static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployReq
 {
     if (q->git_url[0] != '\0') {
         deploy_arguments_add(a, "--isolated");
-        deploy_arguments_add(a, "%s", q->git_url);
+        add_word(a, q->git_url);
     } else {
         add_text(a, "untrusted-source", q->archive_size != 0 ? "directory" : "image");
-        deploy_arguments_add(a, "%s", q->archive_size != 0 ? EDGE_WORKER_SOURCE : q->image);
+        add_word(a, q->archive_size != 0 ? EDGE_WORKER_SOURCE : q->image);
     }
     add_text(a, "name", q->app);
     add_text(a, "branch", q->branch);
@@ -99,8 +120,8 @@ static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     add_text(a, "failover", q->failover);
     add_number(a, "count", q->n_count > 0 ? q->count[0] : 0, "");
     add_number(a, "port", q->port, "");
-    add_variables(a, "--env=", q->env, q->n_env);
-    add_variables(a, "--secret=", q->secrets, q->n_secrets);
+    add_variables(a, "env", q->env, q->n_env);
+    add_variables(a, "secret", q->secrets, q->n_secrets);
     for (size_t i = 0; i < q->n_volumes; i++) {
         deploy_arguments_add(a, "--volume=%s", q->volumes[i]);
     }
@@ -122,9 +143,9 @@ static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     const Fly__V1__DeploySettings *s = q->settings;
 
     if (q->n_env + q->n_secrets + q->n_names > 0 && q->process[0] != '\0') {
-        deploy_arguments_add(a, "%s/%s", q->app, q->process);
+        add_operand(a, q->app, "/", q->process);
     } else {
-        deploy_arguments_add(a, "%s", q->app);
+        add_word(a, q->app);
         add_text(a, "process", q->process);
     }
     if (q->restore_env) {
@@ -144,10 +165,10 @@ static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     if (q->release != 0 || q->n_count > 0) {
         deploy_arguments_add(a, "%u", q->n_count > 0 ? q->count[0] : q->release);
     }
-    add_variables(a, "", q->env, q->n_env);
-    add_variables(a, "", q->secrets, q->n_secrets);
+    add_variables(a, NULL, q->env, q->n_env);
+    add_variables(a, NULL, q->secrets, q->n_secrets);
     for (size_t i = 0; i < q->n_names; i++) {
-        deploy_arguments_add(a, "%s", q->names[i]);
+        add_word(a, q->names[i]);
     }
 }
 
@@ -182,7 +203,7 @@ static void add_request(struct deploy_arguments *a, const Fly__V1__StartDeployRe
         add_deploy(a, q);
     } else if (q->trash_id[0] != '\0') {
         add_text(a, "name", q->trash_name);
-        deploy_arguments_add(a, "%s", q->trash_id);
+        add_word(a, q->trash_id);
     } else {
         add_change(a, q);
     }
@@ -200,7 +221,7 @@ static void add_follow(struct deploy_arguments *a, const Fly__Worker__Follow *fo
     deploy_arguments_add(a, "follow");
     deploy_arguments_add(a, "%s", steps[follow->step]);
     if (follow->git_url[0] != '\0') {
-        deploy_arguments_add(a, "%s", follow->git_url);
+        add_word(a, follow->git_url);
     }
     add_text(a, "branch", follow->branch);
     add_text(a, "app", follow->app);

@@ -13,7 +13,8 @@ struct deploy_arguments {
     int count;
 };
 
-/* For a deploy, a followed branch or a command line. Exits if the order exceeds a limit. */
+/* For a deploy, a followed branch or a command line. Exits if the order exceeds a limit, or if the
+ * command would take one of its values for an option. */
 void deploy_arguments_of(const Fly__Worker__Order *order, char *program,
                          struct deploy_arguments *a);
 

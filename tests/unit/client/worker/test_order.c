@@ -138,6 +138,92 @@ static void test_no_field_of_a_request_is_ignored(void **state)
     }
 }
 
+static char dash[] = "--addr=x";
+
+/* In a child: exits 0 if `dash` is only a value or follows --, and 1 if it became an option. */
+static _Noreturn void look_for_option(Fly__Worker__Order *order)
+{
+    deploy_arguments_of(order, program, &arguments);
+    for (int i = 0; i < arguments.count && strcmp(arguments.list[i], "--") != 0; i++) {
+        if (strncmp(arguments.list[i], dash, strlen(dash)) == 0) {
+            _exit(EXIT_ERROR);
+        }
+    }
+    _exit(EXIT_DONE);
+}
+
+static int outcome_of(Fly__Worker__Order *order)
+{
+    const pid_t child = fork_quietly();
+
+    if (child == 0) {
+        look_for_option(order);
+    }
+    return fly_process_wait(child);
+}
+
+/* Puts `dash` into each text of the message in turn. Returns how many orders were refused. */
+static int try_dash_in(Fly__Worker__Order *order, ProtobufCMessage *message)
+{
+    char *list[] = {dash};
+    int refused = 0;
+
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        if (field->type != PROTOBUF_C_TYPE_STRING) {
+            continue;
+        }
+        const bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
+        size_t unused = 0;
+        size_t *count = repeated ? (size_t *)((char *)message + field->quantifier_offset) : &unused;
+        void **value = (void **)((char *)message + field->offset);
+        void *before = *value;
+        *value = repeated ? (void *)list : dash;
+        *count = 1;
+        const int code = outcome_of(order);
+        if (code != EXIT_DONE && code != EXIT_USAGE) {
+            fail_msg("%s.%s became an option", message->descriptor->name, field->name);
+        }
+        refused += code == EXIT_USAGE;
+        *value = before;
+        *count = 0;
+    }
+    return refused;
+}
+
+static void test_no_value_becomes_an_option(void **state)
+{
+    const ProtobufCEnumDescriptor *actions = &fly__v1__deploy_action__descriptor;
+    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    Fly__V1__DeploySettings settings = FLY__V1__DEPLOY_SETTINGS__INIT;
+    Fly__V1__DeployVariable variable = FLY__V1__DEPLOY_VARIABLE__INIT;
+    Fly__V1__DeployVariable *variables[] = {&variable};
+    Fly__Worker__Follow follow = FLY__WORKER__FOLLOW__INIT;
+    Fly__Worker__Order order = FLY__WORKER__ORDER__INIT;
+
+    (void)state;
+    order.job_case = FLY__WORKER__ORDER__JOB_DEPLOY;
+    order.deploy = &request;
+    request.settings = &settings;
+    request.env = request.secrets = variables;
+    for (unsigned i = 0; i < actions->n_values; i++) {
+        request.action = (Fly__V1__DeployAction)actions->values[i].value;
+        request.n_env = request.n_secrets = 0;
+        assert_int_equal(outcome_of(&order), EXIT_DONE);
+        assert_true(try_dash_in(&order, &request.base) > 0);
+        assert_int_equal(try_dash_in(&order, &settings.base), 0);
+        request.n_env = request.n_secrets = 1;
+        assert_true(try_dash_in(&order, &variable.base) <= 1); /* the name, and never the value */
+    }
+    request.process = program; /* APP/PROCESS */
+    request.app = dash;
+    assert_int_equal(outcome_of(&order), EXIT_USAGE);
+
+    order.job_case = FLY__WORKER__ORDER__JOB_FOLLOW;
+    order.follow = &follow;
+    assert_int_equal(try_dash_in(&order, &follow.base), 1); /* the URL */
+}
+
 static void test_curl_gets_the_url_and_the_body_unchanged(void **state)
 {
     Fly__Worker__Webhook webhook = FLY__WORKER__WEBHOOK__INIT;
@@ -166,6 +252,7 @@ int main(void)
         cmocka_unit_test(test_the_input_of_an_older_node),
         cmocka_unit_test(test_what_is_not_understood_is_refused),
         cmocka_unit_test(test_no_field_of_a_request_is_ignored),
+        cmocka_unit_test(test_no_value_becomes_an_option),
         cmocka_unit_test(test_curl_gets_the_url_and_the_body_unchanged),
     };
 
