@@ -9,6 +9,7 @@
 #include "client/cli/hint.h"
 #include "client/cli/print.h"
 #include "client/cli/redact.h"
+#include "client/cli/source_failure.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/config/context.h"
 #include "client/lib/config/context_edges.h"
@@ -187,6 +188,7 @@ static void put_json(json_t *value)
 
 void command_put_json(json_t *value)
 {
+    source_failure_mark(value);
     put_json(value);
     (void)putchar('\n');
 }

@@ -11,6 +11,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/print.h"
+#include "client/cli/source_failure.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
 #include "client/lib/scratch.h"
@@ -115,6 +116,7 @@ const char *deploy_source_clone(const char *word, bool here, const char *branch)
                       word);
     }
     if (code != 0) {
+        source_failure_note();
         command_usage("git cannot clone %.200s", word);
     }
     if (app_has(to, ".gitmodules")) { /* they may name any repository that the user can read */
@@ -303,6 +305,7 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     const int code = deploy_side_unpack(command, &input, words, to, &ended, NULL);
     if (code != EXIT_DONE || ended != 0) {
         if (code == EXIT_DONE && ended != EXIT_INTERRUPTED) {
+            source_failure_note();
             command_usage("git cannot clone %.200s", word);
         }
         exit(command_end(command, code != EXIT_DONE ? code : ended));

@@ -12,6 +12,7 @@
 
 #include "client/cli/again.h"
 #include "client/cli/print.h"
+#include "client/cli/source_failure.h"
 #include "proto/base/check.h"
 #include "proto/base/process.h"
 
@@ -76,6 +77,7 @@ static bool read_error(int fd, bool print, char error[static RPC_TEXT_SIZE])
     const json_t *details = json_object_get(result, "error");
     const char *message = json_string_value(json_object_get(details, "message"));
     const bool retryable = json_is_true(json_object_get(details, "retryable"));
+    const bool source_failed = source_failure_take(result);
 
     (void)snprintf(error, RPC_TEXT_SIZE, "%s", message != NULL ? message : "");
     if (result != NULL && print) {
@@ -84,8 +86,7 @@ static bool read_error(int fd, bool print, char error[static RPC_TEXT_SIZE])
     } else {
         json_decref(result);
     }
-    return retryable || strstr(error, "git cannot clone") == error ||
-           strstr(error, "cannot be fetched") != NULL;
+    return retryable || source_failed;
 }
 
 struct branch_outcome branch_deploy(const struct command *command, const struct branch *branch,
@@ -93,7 +94,9 @@ struct branch_outcome branch_deploy(const struct command *command, const struct 
 {
     FLY_CHECK(setenv(BRANCH_DEPLOY_VARIABLE, "1", 1) == 0);
     const int output = json ? memfd_create("result", MFD_CLOEXEC) : -1;
+    source_failure_ask(output >= 0);
     const pid_t child = command_again(command, argv, output);
+    source_failure_ask(false);
     struct branch_outcome outcome = {.exit_code = child > 0 ? wait_for(child) : EXIT_TRY_AGAIN};
     const int code = outcome.exit_code;
     char commit[BRANCH_COMMIT_SIZE];

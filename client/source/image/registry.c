@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/source_failure.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
 #include "client/lib/session/session.h"
@@ -41,6 +42,7 @@ static void put_words(int fd, char out[static WORDS_SIZE])
 
 static enum fly_status no_room(struct fly_error *error)
 {
+    source_failure_note();
     return fly_error_set(error, FLY_UNAVAILABLE,
                          "cannot be fetched: %s; set $TMPDIR to a directory with free space",
                          strerror(errno));
@@ -118,6 +120,9 @@ static enum fly_status run_skopeo(const char *const *argv, int out, const struct
     status = wrong == 0 ? wait_for_skopeo(child, pull) : 0;
     put_words(errors, words);
     (void)close(errors);
+    if (wrong != 0 || status != 0) {
+        source_failure_note();
+    }
     if (wrong != 0) {
         return fly_error_set(
             error, FLY_FAILED_PRECONDITION,
