@@ -159,14 +159,13 @@ static json_t *process_of(const Fly__V1__AppProcess *process)
     return object;
 }
 
-/* `status` may be NULL. */
 static json_t *processes_of(const Fly__V1__AppRelease *release, const Fly__V1__AppStatus *status)
 {
     json_t *array = json_array();
 
     for (size_t i = 0; i < release->n_processes; i++) {
         json_t *process = process_of(release->processes[i]);
-        for (size_t k = 0; status != NULL && k < status->n_processes; k++) {
+        for (size_t k = 0; k < status->n_processes; k++) {
             const Fly__V1__AppProcessStatus *seen = status->processes[k];
             if (strcmp(seen->name, release->processes[i]->name) == 0) {
                 process = merge(
@@ -218,7 +217,6 @@ static json_t *protection_of(const Fly__V1__AppProtection *p)
                                  "failover_s", number(p->failover_s), "paused", p->paused);
 }
 
-/* `status` may be NULL. */
 static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *status)
 {
     static const Fly__V1__AppRelease none = FLY__V1__APP_RELEASE__INIT;
@@ -341,20 +339,4 @@ json_t *shape_app(const ProtobufCMessage *message)
 
     return merge(shape_app_status(reply->status),
                  json_pack("{s:b}", "may_change", reply->may_change));
-}
-
-json_t *shape_apps(const ProtobufCMessage *message)
-{
-    const Fly__V1__ListAppsReply *page = (const Fly__V1__ListAppsReply *)message;
-    json_t *apps = json_array();
-
-    for (size_t i = 0; i < page->n_apps; i++) {
-        append(&apps, shape_app_summary(page->apps[i]));
-    }
-    return json_pack("{s:o,s:o}", "apps", apps, "next", text_or_null(page->next));
-}
-
-json_t *shape_app_change(const ProtobufCMessage *message)
-{
-    return record_of(((const Fly__V1__ChangeAppReply *)message)->app, NULL);
 }

@@ -22,9 +22,7 @@ const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out,
 json_t *shape_app_replica(const Fly__V1__AppReplica *replica);
 json_t *shape_app_event(const Fly__V1__AppEvent *event);
 
-shape_reply shape_app;        /* GetAppReply: the status with `may_change` */
-shape_reply shape_apps;       /* ListAppsReply: {"apps": [summaries], "next"} */
-shape_reply shape_app_change; /* ChangeAppReply: the summary's fields that come from the record */
+shape_reply shape_app; /* GetAppReply: the status with `may_change` */
 
 /* The live release, or else the one that is being deployed. NULL: the app does not exist. */
 const Fly__V1__AppRelease *shape_app_release(const Fly__V1__App *app);

@@ -92,18 +92,3 @@ json_t *shape_backup_status(const ProtobufCMessage *reply)
         shape_backup_skipped(s->skipped, s->n_skipped), "one_by_one",
         shape_backup_skipped(s->one_by_one, s->n_one_by_one), "now", time_or_null(s->now_ms));
 }
-
-json_t *shape_backup_job(const ProtobufCMessage *reply)
-{
-    const Fly__V1__BackupJob *job = (const Fly__V1__BackupJob *)reply;
-    json_t *lines = json_array();
-
-    for (size_t i = 0; i < job->n_lines; i++) {
-        (void)json_array_append_new(lines, shape_text(job->lines[i]));
-    }
-    return json_pack("{s:o,s:o,s:b,s:o,s:I,s:o,s:o?,s:o}", "id", shape_text(job->id), "node",
-                     shape_text(job->node), "ended", job->ended, "lines", lines, "next_line",
-                     (json_int_t)job->next_line, "exit_code",
-                     job->ended ? json_integer(job->exit_code) : json_null(), "result",
-                     json_loads(job->result, 0, NULL), "error", text_or_null(job->error));
-}

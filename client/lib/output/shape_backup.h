@@ -11,8 +11,6 @@
 
 /* Of a fly.v1.BackupStatus. */
 json_t *shape_backup_status(const ProtobufCMessage *reply);
-/* Of a fly.v1.BackupJob. */
-json_t *shape_backup_job(const ProtobufCMessage *reply);
 /* With the texts of BackupStatus.stored. The location is shown as it is. */
 json_t *shape_backup_settings(const Fly__V1__BackupSettings *s, const char *const *stored,
                               size_t count);
