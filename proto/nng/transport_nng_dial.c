@@ -8,6 +8,7 @@
 #include "proto/base/descriptors.h"
 #include "proto/nng/transport_nng.h"
 #include "proto/nng/transport_nng_stream.h"
+#include "proto/rpc/transport_internal.h"
 #include "proto/rpc/transport_tls.h"
 
 struct dial {

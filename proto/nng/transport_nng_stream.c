@@ -13,6 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/rpc/batch.h"
+#include "proto/rpc/transport_internal.h"
 #include "proto/rpc/transport_tls.h"
 
 enum { RECEIVE_SIZE = 32 * 1024, DECRYPT_SIZE = 16 * 1024 };

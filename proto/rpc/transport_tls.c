@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/rpc/transport_internal.h"
 
 enum { SEAL_MAX = 64 * 1024 /* sealed before it is sent */ };
 

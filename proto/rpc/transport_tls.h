@@ -9,8 +9,11 @@
 #ifndef FLY_RPC_TRANSPORT_TLS_H
 #define FLY_RPC_TRANSPORT_TLS_H
 
-#include "proto/rpc/transport_internal.h"
+#include <sys/types.h>
 
+#include "proto/rpc/transport.h"
+
+struct transport_buffer;
 struct tls_context; /* one side's settings, parsed */
 struct tls_session;
 

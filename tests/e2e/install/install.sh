@@ -88,7 +88,15 @@ expect_exit 0 "${away[@]}" gcc -I "$tmp/app/build/greeter.gen" -o "$tmp/client" 
     "$tmp/app/build/greeter.gen/greeter.pb-c.c" "$tmp/app/build/greeter.gen/greeter.rpc.c" \
     $(pkg-config --cflags --libs flylight)
 
-step "the same from a git URL, by FetchContent"
+step "each installed header compiles alone"
+mkdir "$tmp/headers"
+while read -r header; do
+    echo "#include \"proto/$header\"" >"$tmp/headers/${header//\//_}.c"
+done < <(grep -v '^#' "$root/proto/package/headers.txt")
+# shellcheck disable=SC2046
+expect_exit 0 "${away[@]}" gcc -fsyntax-only -Wall -Werror $(pkg-config --cflags flylight) "$tmp"/headers/*.c
+
+step "the program of others from a git URL, by FetchContent"
 git -C "$root" rev-parse --git-dir >/dev/null 2>&1 || { skip_part "FetchContent: needs a git checkout"; exit 0; }
 git clone -q --bare "$root" "$tmp/flylight.git" || fail "no clone"
 sed -i "s,^find_package.*,include(FetchContent)\nFetchContent_Declare(flylight GIT_REPOSITORY file://$tmp/flylight.git GIT_TAG HEAD)\nFetchContent_MakeAvailable(flylight)," \
