@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/monitoring/alerts/parts.h"
+#include "node/monitoring/alerts/webhook_body.h"
 #include "proto/base/check.h"
 
 enum { FRESH_MS = 5000, KEPT_MS = 60000, RUNNING_MAX = 4 };

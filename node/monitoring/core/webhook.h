@@ -1,4 +1,4 @@
-/* webhook - a webhook's URL, and the request for one event. Pure. */
+/* webhook - a webhook's URL, and the summary of one event. Pure. */
 #ifndef FLY_NODE_MONITORING_CORE_WEBHOOK_H
 #define FLY_NODE_MONITORING_CORE_WEBHOOK_H
 
@@ -17,9 +17,8 @@ struct webhook_event {
 bool webhook_url_ok(const char *url);
 /* The scheme, host and port, without credentials and path. "" for "". */
 void webhook_origin(const char *url, char out[static WEBHOOK_URL_SIZE]);
+bool webhook_is_recovery(const struct webhook_event *event);
 /* "Resolved: host beta is unreachable" */
 void webhook_summary(const struct webhook_event *event, char out[static WEBHOOK_SUMMARY_SIZE]);
-/* The JSON to post. The caller frees it. */
-char *webhook_body(const struct webhook_event *event);
 
 #endif

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "node/monitoring/alerts/webhook_body.h"
 #include "node/monitoring/core/webhook.h"
 
 enum { NODES = 3, KEYS = 3, SEEDS = 200, STEPS = 300, CALM_STEPS = 20 };
