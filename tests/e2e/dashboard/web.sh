@@ -18,7 +18,9 @@ export DASH_READ_TOKEN
 
 step "everything by the keyboard"
 export DASH_WATCH=$tmp/watch.json
-flyrpc watch --json >"$DASH_WATCH" 2>"$tmp/watch.err" </dev/null &
+expect_exit 0 flyrpc rpc call --json fly.v1.Edge/Events # the watch may connect after the first launch
+cursor=$(json_get .cursor)
+flyrpc watch --json --since "$cursor" >"$DASH_WATCH" 2>"$tmp/watch.err" </dev/null &
 browse dash 1200
 
 step "every view at 200 %, how a machine is added, and who one is"

@@ -4,7 +4,7 @@
  * --json` beside this writes.
  */
 import { readFileSync } from 'node:fs'
-import { axe, browser, check, page, signIn, tabTo, token, until, url, WAIT_MS } from './lib.mjs'
+import { axe, browser, check, page, signIn, tabTo, token, until, url, WAIT_MS, whileStill } from './lib.mjs'
 
 const began = performance.now()
 let now = ''
@@ -16,11 +16,24 @@ function step(words) {
 function watched() {
   return readFileSync(process.env.DASH_WATCH, 'utf8')
     .split('\n')
+    .slice(0, -1) // the last line may be incomplete
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line))
 }
 function sawEvent(type, vm) {
   return watched().some((event) => JSON.stringify(event).toLowerCase().includes(vm) && String(event.type).toLowerCase().includes(type))
+}
+
+/** The keys share one timestamp, because the page accepts the second key of a sequence only for a short time. */
+async function pressTogether(one, keys) {
+  const session = await one.context().newCDPSession(one)
+  const timestamp = Date.now() / 1000
+  for (const key of keys) {
+    for (const type of ['keyDown', 'keyUp']) {
+      await session.send('Input.dispatchKeyEvent', { type, key, timestamp })
+    }
+  }
+  await session.detach()
 }
 
 const chrome = await browser()
@@ -105,8 +118,7 @@ try {
   await until('flyrpc watch to tell of the launch', async () => sawEvent('vm_started', vm))
 
   step('the same VM in the history, by its key')
-  await one.keyboard.press('g')
-  await one.keyboard.press('h')
+  await pressTogether(one, 'gh')
   await one.locator(`a[href="/vm/${vm}"]`).first().waitFor()
 
   step('the next launch need not wait; the table is live')
@@ -159,8 +171,8 @@ try {
     await one.locator('main h1', { hasText: title }).waitFor()
     await until('the heading to have the focus', () => one.evaluate(() => document.activeElement?.tagName === 'H1' || document.activeElement?.closest('main') !== null))
     for (const scheme of ['dark', 'light']) {
-      await one.emulateMedia({ colorScheme: scheme })
-      findings.push(...(await axe(one)).serious.map((one) => `${title} ${scheme}: ${one.id} ${one.nodes.join(' ')}`))
+      const { serious } = await whileStill(one, scheme, () => axe(one))
+      findings.push(...serious.map((one) => `${title} ${scheme}: ${one.id} ${one.nodes.join(' ')}`))
     }
   }
   check(findings.length === 0, findings.join('\n'))

@@ -35,6 +35,7 @@ export async function page(from, { width = 1280, height = 900, scheme = 'dark', 
   })
   context.setDefaultTimeout(WAIT_MS)
   const one = await context.newPage()
+  one.motion = motion
   one.wrong = []
   one.outside = []
   one.on('pageerror', (error) => one.wrong.push(String(error)))
@@ -65,7 +66,7 @@ export async function signIn(one, with_ = token) {
   await one.waitForSelector('[data-link="live"]')
 }
 
-/** What axe finds that is serious or critical, in words. */
+/** What axe finds that is serious or critical, in words. Call it inside whileStill. */
 export async function axe(one) {
   // by the debugger's own evaluate: the page's policy allows no foreign script tag
   await one.evaluate(axeSource)
@@ -119,25 +120,38 @@ export async function pressAt(one, selector) {
   await one.keyboard.press('Enter')
 }
 
+/**
+ * Calls `sample` once the page shows the colour scheme. The page applies its theme from a listener, at some time after
+ * emulateMedia has returned. With reduced motion, neither that change nor live data starts a transition or an animation.
+ */
+export async function whileStill(one, colorScheme, sample) {
+  const shown = (scheme) =>
+    matchMedia(`(prefers-color-scheme: ${scheme}) and (prefers-reduced-motion: reduce)`).matches &&
+    (document.documentElement.dataset.theme ?? scheme) === scheme && // only the dashboard has a theme
+    document.getAnimations().length === 0
+  await one.emulateMedia({ colorScheme, reducedMotion: 'reduce' })
+  await until(`the ${colorScheme} theme without motion`, () => one.evaluate(shown, colorScheme))
+  const result = await sample()
+  await one.emulateMedia({ reducedMotion: one.motion })
+  return result
+}
+
 /** The page as it is fits the screen, and axe finds nothing serious in either colour; SHOTS: pictures go there. */
 export async function lookAt(one, name) {
-  const wide = await one.evaluate(() => document.documentElement.scrollWidth - window.innerWidth)
-  check(wide <= 0, `${name} is ${wide} px wider than the screen`)
-  const small = await one.evaluate(() =>
-    [...document.querySelectorAll('input, select')].some((field) => innerWidth < 760 && parseFloat(getComputedStyle(field).fontSize) < 16),
-  )
-  check(!small, `${name} has a field that a phone would zoom in on`)
   for (const colorScheme of ['light', 'dark']) {
-    await one.emulateMedia({ colorScheme })
-    await one.evaluate(async () => {
-      await new Promise(requestAnimationFrame)
-      await Promise.allSettled(document.getAnimations().flatMap((change) => (change instanceof CSSTransition ? change.finished : [])))
+    await whileStill(one, colorScheme, async () => {
+      const wide = await one.evaluate(() => document.documentElement.scrollWidth - window.innerWidth)
+      check(wide <= 0, `${name} is ${wide} px wider than the screen`)
+      const small = await one.evaluate(() =>
+        [...document.querySelectorAll('input, select')].some((field) => innerWidth < 760 && parseFloat(getComputedStyle(field).fontSize) < 16),
+      )
+      check(!small, `${name} has a field that a phone would zoom in on`)
+      const { serious } = await axe(one)
+      check(serious.length === 0, `${name}, ${colorScheme}: ${JSON.stringify(serious)}`)
+      if (process.env.SHOTS !== undefined) {
+        await one.screenshot({ path: `${process.env.SHOTS}/${name}-${colorScheme}.png`, fullPage: true })
+      }
     })
-    const { serious } = await axe(one)
-    check(serious.length === 0, `${name}, ${colorScheme}: ${JSON.stringify(serious)}`)
-    if (process.env.SHOTS !== undefined) {
-      await one.screenshot({ path: `${process.env.SHOTS}/${name}-${colorScheme}.png`, fullPage: true })
-    }
   }
 }
 

@@ -34,11 +34,9 @@ try {
   const charts = (await one.locator('figure').allInnerTexts()).join(' ').replaceAll(/\s+/g, ' ')
   check(/CPU 0\.\d\d of 1 core.*Memory [\d.]+ MB of 100 MB/.test(charts), `the charts say: ${charts}`)
   const life = () => one.locator('[data-life] li').allInnerTexts()
-  const went = (await life()).map((step) => step.replace(/^.*\d:\d\d\s*/s, ''))
-  check(
-    went.join('; ').startsWith('running; exited with code 3; starts again in 1 s; starting; launched by '),
-    `its life: ${went.join('; ')}`,
-  )
+  const went = async () => (await life()).map((step) => step.replace(/^.*\d:\d\d\s*/s, '')).join('; ')
+  // the page builds the list from the history and the log, which arrive separately
+  await until('its whole life', async () => (await went()).startsWith('running; exited with code 3; starts again in 1 s; starting; launched by '))
 
   step('its machine says what it is')
   await press('.is a[href^="/machine/"]')

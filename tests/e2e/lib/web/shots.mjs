@@ -3,7 +3,7 @@
  * to look at; and axe-core on each: a serious or critical finding fails.
  */
 import { mkdirSync } from 'node:fs'
-import { axe, browser, check, page, signIn, url } from './lib.mjs'
+import { axe, browser, check, page, signIn, url, whileStill } from './lib.mjs'
 
 const folder = process.env.SHOTS ?? 'build/shots'
 const only = process.env.SHOT ?? ''
@@ -21,7 +21,7 @@ try {
     for (const scheme of schemes) {
       const one = await page(chrome, { ...size, scheme, zone: 'Europe/Berlin' })
       async function shot(name) {
-        const { serious: bad, minor } = await axe(one)
+        const { serious: bad, minor } = await whileStill(one, scheme, () => axe(one))
         looked++
         serious += bad.length
         for (const finding of [...bad, ...minor]) {

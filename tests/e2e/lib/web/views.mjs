@@ -2,7 +2,7 @@
  * views - every view at 200 % of a small screen, where nothing may be wider than that, with reduced motion,
  * in both colours through axe; how a machine is added; and that signing in says who one is and leads back.
  */
-import { axe, browser, check, failed, page, signIn, tabTo, token, until, url } from './lib.mjs'
+import { axe, browser, check, failed, page, signIn, tabTo, token, until, url, whileStill } from './lib.mjs'
 
 const chrome = await browser()
 let now = ''
@@ -17,8 +17,7 @@ try {
     check(wide <= 0, `${wide} px wider than the screen`)
     check((await one.evaluate(() => document.getAnimations().length)) === 0, 'something moves')
     for (const colorScheme of ['dark', 'light']) {
-      await one.emulateMedia({ colorScheme })
-      const { serious } = await axe(one)
+      const { serious } = await whileStill(one, colorScheme, () => axe(one))
       check(serious.length === 0, `${colorScheme}: ${JSON.stringify(serious)}`)
     }
   }
@@ -71,8 +70,9 @@ try {
   await one.locator('#token').fill(invite)
   await one.keyboard.press('Enter')
   await one.locator('[data-link="live"]').waitFor()
+  await one.goto('about:blank') // the page that knows the token could sign in again by itself
   await one.context().clearCookies()
-  await one.reload()
+  await one.goto(url)
   await one.locator('h1', { hasText: 'Welcome back, ada' }).waitFor()
   await one.locator('#token').fill(invite)
   await one.keyboard.press('Enter')
