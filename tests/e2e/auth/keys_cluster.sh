@@ -2,7 +2,6 @@
 # Key holders, join tokens, rotation and revocation, each with a node that is down meanwhile.
 # Labels: slow
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
-. "$root/tests/e2e/lib/slowdown.sh"
 
 scopes=read,watch,admin
 at() { flyrpc "${@:2}" --addr "127.0.0.1:${node_port[$1]}"; }
@@ -110,15 +109,15 @@ expect_equal "$code" 77 "the exit code of a revoked node"
 step "a rotation waits for a live node, and the cluster finishes it without the command"
 expect_exit 0 flyrpc keys --json
 before=$(json_get '.gossip_keys[0].id')
-freeze d
-measure_slowdown # the command must get as far as waiting for d
-expect_exit 75 flyrpc keys rotate gossip --timeout "$((1 + slowdown))s"
+# d cannot store the new key, and stays alive. A frozen node would count as dead after a few seconds.
+mkdir "$tmp/d/state/trust.tmp" || fail "d is still writing its keys"
+expect_exit 75 flyrpc keys rotate gossip --timeout 5s
 expect_text "$err" "waiting for"
 keys_are a '.gossip_keys | map(.state) == ["staged", "active"]' || fail "the key was used too early"
 staged=$(json_get '.gossip_keys[0].id')
-expect_exit 75 flyrpc keys rotate gossip --timeout 1s
-thaw d
-wait_for 30 "the rotation" keys_are d "(.gossip_keys | map(.id)) == [\"$staged\"] and \"$staged\" != \"$before\""
+expect_exit 75 flyrpc keys rotate gossip --timeout 5s
+rmdir "$tmp/d/state/trust.tmp"
+wait_for 90 "the rotation" keys_are d "(.gossip_keys | map(.id)) == [\"$staged\"] and \"$staged\" != \"$before\""
 
 step "retiring the old token key ends its tokens and watches, but not the caller's login"
 flyrpc watch --addr "127.0.0.1:${node_port[d]}" --json >/dev/null 2>&1 &
