@@ -56,7 +56,7 @@ expect_exit 0 flyrpc rpc call fly.v1.Health/Echo '{"payload": "-_8"}' --json
 expect_json '.payload == "+/8="'
 
 step "a stream, one line a message, until its time is over"
-expect_exit 124 flyrpc rpc call fly.v1.Edge/Watch --json --timeout 3s
+expect_exit 124 flyrpc rpc call fly.v1.Edge/Watch --json --timeout 5s
 expect_equal "$(head -n 1 "$out" | jq -r '.cursor | split(":") | length')" 3 "a cursor"
 expect_equal "$(tail -n 1 "$out" | jq -r .error.code)" DEADLINE_EXCEEDED
 

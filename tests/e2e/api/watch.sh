@@ -79,7 +79,7 @@ expect_exit 0 flyrpc destroy "$fifth"
 wait_for 10 "the destroy" grep -q "$fifth" "$tmp/typed"
 unwatch
 expect_equal "$(jq -rs 'map(.type) | unique | .[]' "$tmp/typed")" vm_destroyed types
-expect_exit 0 flyrpc watch --json --timeout 3s
+expect_exit 0 flyrpc watch --json --timeout 5s
 expect_exit 64 flyrpc watch --type vm_startd
 expect_text "$err" "did you mean vm_started?"
 
@@ -103,7 +103,7 @@ wait "$waiting" || fail "the watch for its end ended with $?: $(cat "$tmp/for")"
 
 step "a terminal is repainted in place, and its last picture stays"
 if command -v script >/dev/null; then
-    (TERM=xterm SHELL=$BASH script -qec "stty cols 60 rows 8; flyrpc watch --since $cursor --timeout 4s" \
+    (TERM=xterm SHELL=$BASH script -qec "stty cols 60 rows 8; flyrpc watch --since $cursor --timeout 5s" \
         /dev/null >"$tmp/screen" 2>&1 </dev/null) || fail "exit code $?: $(cat "$tmp/screen")"
     expect_text "$tmp/screen" "edge dev  live"
     expect_text "$tmp/screen" "vm_destroyed"

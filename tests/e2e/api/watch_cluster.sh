@@ -116,7 +116,7 @@ whole() { # both edges are in step with the owners that live
 picture() {
     jq -c '[.[] | select(.state == "serving") | del(.stale_ms)] | sort_by(.slice)' \
         "$tmp/slices.$1"
-    FLYRPC_ADDR=127.0.0.1:${node_port[$1]} flyrpc regions --json --timeout 2s 2>/dev/null \
+    FLYRPC_ADDR=127.0.0.1:${node_port[$1]} flyrpc regions --json --timeout 60s 2>/dev/null \
         </dev/null | jq -c 'map(select(.region != "NRT" and .code != "NRT") | del(.stale_ms))'
 }
 

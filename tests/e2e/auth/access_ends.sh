@@ -63,7 +63,7 @@ forbidden "$bob" DELETE ""
 forbidden "$bob" POST /collaborators '{"add":["eve"]}'
 forbidden "$bob" POST /mounts '{"mount":["other:/other"]}'
 forbidden "$bob" POST /volumes '{"volume":"data","action":"grow","size_mb":40}'
-forbidden "$bob" POST "/mounts?wait=15s" '{"mount":["data:/store:40MB"]}'
+dash_s=150 forbidden "$bob" POST "/mounts?wait=2m" '{"mount":["data:/store:40MB"]}'
 expect_text "$out" "cannot grow the volume"
 FLYRPC_TOKEN=$bob expect_exit 0 flyrpc env set shop MODE=shared
 

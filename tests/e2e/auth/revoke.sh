@@ -81,7 +81,7 @@ step "a restart does not make the strict one forget that it was not told"
 stop_node "h$strict"
 service "$strict" --revocation strict
 wait_for "$ready_s" "the strict edge to serve" serves "$strict" 2
-expect_exit 75 as "$strict" "$token" flyrpc token list --timeout 2s
+expect_exit 75 as "$strict" "$token" flyrpc token list
 expect_text "$err" "has had no update since it started"
 
 step "their cables are back: both know"

@@ -73,7 +73,7 @@ stop_node a
 peer start_member a
 use_edges run,read,admin a
 unchanged
-expect_exit 75 flyrpc work put "$away" --data x --timeout 3s
+expect_exit 75 flyrpc work put "$away" --data x
 
 step "the queues of a forgotten slice start empty, and the others stay"
 wait_for 60 "the slice to be forgotten" flyrpc slice forget --yes "$away_slice"

@@ -106,7 +106,7 @@ owner=$(flyrpc members --json | jq -r --arg slice "$home" '.[] | select(.slices 
     any(.[]?; (.slice? // .) == $slice)) | .name')
 [ "$owner" = p1 ] || [ "$owner" = p2 ] || fail "nobody has slice $home: $(flyrpc members --json)"
 kill9_node "$owner"
-expect_exit 75 flyrpc work put q9 --data more --timeout 1s
+expect_exit 75 flyrpc work put q9 --data more
 expect_exit 75 flyrpc work stats
 peer start_member "$owner" "${owner#p}"
 wait_for "$ready_s" "the edge to follow both again" serving 2

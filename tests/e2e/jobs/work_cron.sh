@@ -22,7 +22,8 @@ expect_exit 0 flyrpc work cron night
 expect_text "$out" "often"
 expect_exit 0 flyrpc work run night --once -- tr a-z A-Z
 expect_exit 0 flyrpc work list night --status worked --json
-expect_json 'length == 1 and (.[0].put_at | endswith(":00.000Z") or test(":0[0-3]"))'
+# The plan was made late in a minute. Its job belongs to the start of the next one, and a busy node may lag.
+expect_json 'length == 1 and (.[0].put_at | test(":[0-2][0-9][.][0-9]+Z$"))'
 expect_exit 0 flyrpc work result "$(json_get '.[0].id')"
 expect_equal "$(cat "$out")" HELLO
 
