@@ -39,6 +39,9 @@ key_holders_are() {
     fly keys --json >"$out" 2>"$err" &&
         jq -e "[.nodes[] | select(.has_token_key and .has_ca_key) | .name] == $1" "$out" >/dev/null
 }
+# A node that stands still for half a second is suspected, so only deaths show that gossip was interrupted.
+count_deaths() { grep -c ' member .*state=dead' "$tmp"/h[234]/log; }
+are_alive() { fly members --json 2>/dev/null | jq -e 'map(select(.state == "alive")) | length == 3' >/dev/null; }
 made_rounds() { [ "$(wc -l <"$tmp/rounds")" -ge "$1" ]; }
 
 step "a laptop signs in while the cluster has one host"
@@ -85,14 +88,15 @@ load &
 loader=$!
 wait_for 60 "requests" made_rounds 1
 cp "$tmp/home2/state/gossip.key" "$tmp/home2/state/issuer.key" "$tmp"
-grep -c ' member .*state=\(suspect\|dead\)' "$tmp"/h[234]/log >"$tmp/doubts"
+deaths=$(count_deaths)
 expect_exit 0 fly keys rotate gossip
 expect_exit 0 fly keys rotate token
 wait_for 60 "more requests" made_rounds "$(($(wc -l <"$tmp/rounds") + 2))"
 touch "$tmp/enough"
 wait "$loader"
 [ ! -s "$tmp/failures" ] || fail "requests failed: $(cat "$tmp/failures")"
-grep -c ' member .*state=\(suspect\|dead\)' "$tmp"/h[234]/log | diff "$tmp/doubts" - || fail "gossip was interrupted"
+wait_for 60 "the hosts to be alive" are_alive
+expect_equal "$(count_deaths)" "$deaths" "the deaths that gossip has declared"
 for file in gossip.key issuer.key; do
     expect_equal "$(sort -u "$tmp"/home[234]/state/"$file" | wc -l)" 1 "different lines in $file"
     ! cmp -s "$tmp/$file" "$tmp/home4/state/$file" || fail "$file has not changed"
