@@ -52,6 +52,8 @@ class Sources:
             overrides[name] = {"environment": {"WHO": name, **service.environment,
                                                **({FILLED: "db://${TOKEN:-none}"} if service.fills else {}),
                                                **({"CRASH": "1"} if name == crashing else {})}}
+            if name == crashing:  # without a check, a crash that is a second late goes live
+                overrides[name]["healthcheck"] = {"test": ["CMD", "perl", "-e", "exit 1"]}
         return {"compose.yaml": json.dumps({"services": services, "volumes": volumes}),
                 "compose.override.yaml": json.dumps({"services": overrides}), "config": self.config,
                 **{f"uploads/{path}": text for path, text in self.uploads.items()}}

@@ -81,8 +81,8 @@ step "exec chooses a replica of the main process, or of another"
 printf '%s\n' 'worker: sh count.sh worker' 'clock: sh count.sh clock' >"$app/Procfile"
 release three
 expect_exit 0 flyrpc deploy "$app"
-expect_exit 0 flyrpc logs shop --json
-cp "$out" "$tmp/lines"
+both_began() { flyrpc logs shop --json >"$tmp/lines" 2>"$err" && [ "$(grep -c 'begins three' "$tmp/lines")" -eq 2 ]; }
+wait_for 30 "the first line of each process" both_began
 for process in worker clock; do
     [ "$process" = worker ] && option=() || option=(--process "$process")
     expect_exit 0 flyrpc exec shop "${option[@]}" -- printenv FLY_VM
@@ -104,6 +104,7 @@ release four
 expect_exit 0 flyrpc deploy "$app"
 stop_node edge
 start_member edge --roles edge
+wait_for 30 "the signal handlers" followed 'begins four' 2
 expect_exit 0 flyrpc scale shop worker=0 clock=0
 wait_for 30 "the last lines" followed 'last words of four' 2
 expect_exit 1 flyrpc exec shop -- true
@@ -116,7 +117,7 @@ wait_for 30 "the new replicas" followed 'worker begins four' 3
 
 step "a failed release keeps its log"
 echo 'echo the-error; exit 3' >"$app/count.sh"
-expect_exit 1 flyrpc deploy "$app"
+expect_exit 1 flyrpc deploy "$app" --health-cmd false # without a check, a crash that is a second late goes live
 expect_text "$err" the-error
 expect_exit 0 flyrpc logs shop --release 5
 expect_text "$out" the-error

@@ -54,6 +54,7 @@ served) nc -l -p 9000 >/dev/null; echo order >>/data/log; exit 1 ;;
 pulls) nc $(cat /data/source) >>/data/log; exit 1 ;;
 esac
 trap exit TERM
+: >/dev/shm/started
 sleep 100000 &
 wait
 SH
@@ -65,7 +66,9 @@ services:
   db:
     image: $registry/db:$1
     command: [sh, /db.sh]
-    healthcheck: {test: [CMD, sh, -c, 'read v </version; [ \$\$v -gt 0 ]'], interval: 1s}
+    healthcheck:
+      test: [CMD, sh, -c, 'read v </version; [ \$\$v -gt 0 ] && until [ -e /dev/shm/started ]; do sleep 0.1; done']
+      interval: 1s
     volumes: ["data:/data", "wal:/wal", "./db.sh:/db.sh:ro"]
   client:
     image: $registry/db:1

@@ -12,7 +12,7 @@ call_s=$((3 * call_s))
 shop=$tmp/shop
 timeout=$((15 * ${FLY_SLOW:-1}))s
 
-# project VERSION APP-COMMAND [DB-KEY]
+# project VERSION APP-COMMAND [DB-KEY] [APP-KEY]
 project() {
     cat >"$shop/compose.yaml" <<YAML
 services:
@@ -28,6 +28,7 @@ services:
     environment: {PGHOST: db, PGUSER: postgres, PGPASSWORD: secret}
     depends_on: [db]
     volumes: ["./app.sh:/app.sh:ro"]
+    ${4:-}
 volumes: {data: {}}
 YAML
 }
@@ -85,7 +86,8 @@ wait
 SH
 
 step "a failed first deploy lets the database finish"
-project 1 '[sh, -c, "echo a setting is missing; exit 1"]'
+# Without a check, a crash that is a second late goes live.
+project 1 '[sh, -c, "echo a setting is missing; exit 1"]' "" 'healthcheck: {test: [CMD, sh, -c, "exit 1"]}'
 expect_exit 1 flyrpc deploy "$shop" --timeout "$timeout"
 expect_text "$err" "a setting is missing"
 expect_text "$err" "db is still writing to its volume"
