@@ -5,7 +5,7 @@ import signal
 from copy import deepcopy
 
 from cluster import USERS
-from failure import Violation
+from failure import NotYet, Violation
 
 OPERATIONS = {}  # (function, weight) by name
 
@@ -150,7 +150,10 @@ class Turn:
 
     def interrupt(self, how, send_signal):
         """Waits for the rollout, so that no request is still on its way when the observer looks."""
-        app = self.driver.get(self.app.owner, f"apps/{self.app.name}", 404)
+        try:
+            app = self.driver.get(self.app.owner, f"apps/{self.app.name}", 404)
+        except NotYet:
+            return False
         if not app or not app["rollout"]:
             return False
         if how in self.cluster.names:

@@ -11,7 +11,8 @@ start() { start_member "$1" --host --host-cores 4 --vm-ports "${ports[$1]}"; }
 two_hosts() {
     flyrpc rpc call --json fly.v1.Edge/Machines '{}' | jq -e '[.machines[].programs] == [true, true]' >/dev/null
 }
-rolls_out() { flyrpc apps --json | jq -e '.[0].state == "updating"' >/dev/null; }
+# A slow script may miss the whole rollout.
+rolls_out() { flyrpc apps --json | jq -e '.[0].state == "updating"' >/dev/null || ! kill -0 "$client" 2>/dev/null; }
 
 cluster_init a --region SIN
 take_vm_ports
@@ -42,7 +43,10 @@ for pair in a:b b:a; do
     expect_exit 75 flyrpc secrets set shop KEY=2
     expect_text "$err" "two hosts"
     start "$victim"
-    wait_for 60 "both nodes" members_are alive a b
+    for edge in a b; do
+        use_edges "$scopes" "$edge"
+        wait_for 60 "node $edge to see both nodes" members_are alive a b
+    done
 done
 
 expect_exit 0 flyrpc apps destroy shop

@@ -66,9 +66,8 @@ step "a standby"
 expect_exit 0 fly volume standby db --interval 1s
 expect_text "$out" extra
 await_current
-expect_exit 0 fly volume list
+wait_for 60 "the standby's age in the list" list_says "$out" " s old"
 expect_text "$out" "host$standby, "
-expect_text "$out" " s old"
 expect_all_rows
 next_round
 await_group '.last_round.changed_bytes > 0' # a round may fall between two inserts
@@ -131,8 +130,7 @@ step "the former primary returns"
 power_on "$from"
 await_group '.state == "current" and (.other_copies | length) == 1'
 expect_equal "$(cksum <"$(group_get '.other_copies[0].directory')/db/disk")" "$sum" "the old copy"
-expect_exit 0 fly volume list
-expect_text "$err" "host$from keeps an old copy"
+wait_for 60 "the old copy in the list" list_says "$err" "host$from keeps an old copy"
 expect_exit 0 fly volume remove db --old
 expect_text "$err" "flyrpc trash restore"
 await_group '.other_copies == []'

@@ -107,8 +107,7 @@ await_group '.state == "current" and (.other_copies | map(select(.old)) | length
 expect_equal "$(modified "$(group_get '.other_copies[] | select(.old).directory')/box_own/disk")" "$before" \
     "the time of the last write to the old copy"
 expect_word three
-expect_exit 0 fly volume list
-expect_text "$err" "--old\` moves it to the trash"
+wait_for 60 "the old copy in the list" list_says "$err" "--old\` moves it to the trash"
 
 step "a move names the volumes whose snapshots stay behind"
 await_current

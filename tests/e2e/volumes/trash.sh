@@ -132,8 +132,11 @@ fallocate -l "$((free_kb - 480 * 1024))K" "$tmp/one/filler"
 wait_for 30 "an eviction" grep -q trash.evicted "$tmp/one/log"
 expect_trash 'map(.name) == ["shop", "second"]'
 expect_text "$err" "(volume first) was deleted early"
-run flyrpc doctor --json
-expect_json 'map(select(.about == "trash") | .ok) == [false]'
+doctor_tells() { # it waits only two seconds for the hosts
+    run flyrpc doctor --json
+    jq -e 'map(select(.about == "trash") | .ok) == [false]' "$out" >/dev/null
+}
+wait_for 30 "the doctor's finding" doctor_tells
 
 step "the sweep that follows an eviction spares the app's two workloads, and no dropped one besides"
 dropped_are() { [ "$(find "$state/workloads" -type f ! -newermt 2000-01-01 | wc -l)" = "$1" ]; }

@@ -45,6 +45,9 @@ await_group() {
 }
 await_current() { await_group '.state == "current" and .writable and .cause == null and .failover_armed == (.failover_s > 0)'; }
 
+# list_says FILE WORDS - `volume list` leaves out the copies of a host that is silent for two seconds
+list_says() { fly volume list >"$out" 2>"$err" </dev/null && grep -qF -- "$2" "$1"; }
+
 # daemon_of I - the process id of qemu-storage-daemon on that host
 daemon_of() { pgrep -P "$(cat "$tmp/home$1"/state/standby/[0-9a-f]*/tracker)"; }
 
