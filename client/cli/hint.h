@@ -9,7 +9,7 @@
 
 #include <stddef.h>
 
-enum { HINT_OPTIONS_MAX = 64 };
+enum { HINT_OPTIONS_MAX = 96 };
 
 /* Sets the option names (without dashes) of this process's command. The strings are not copied. */
 void hint_set_options(const char *const *names, size_t count);

@@ -11,6 +11,7 @@
 #include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/cli/summary_print.h"
+#include "client/deploy/deploy_network.h"
 #include "client/deploy/deploy_options.h"
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_processes.h"
@@ -234,6 +235,7 @@ static json_t *summarise_plan(struct deploy *d)
     deploy_processes_outline(t, &d->plan);
     deploy_inherit_variables(&d->inherit);
     (void)fly_copy_string(t->of.region, sizeof t->of.region, d->plan.input.region);
+    deploy_network_choose(t);
     deploy_take_failover(d);
     deploy_choose_public(d, d->plan.app.public_ports);
     json_t *summary = deploy_target_summarise_plan(t, deploy_processes_complete, &d->plan);
@@ -361,6 +363,7 @@ static void make_release(struct deploy *d, bool migrates)
     if (migrates && plan->app.release[0] != '\0') {
         deploy_processes_add_release_command(t, plan);
     }
+    deploy_network_choose(t);
     deploy_choose_failover(d);
     deploy_choose_protection(d, plan->app.protects, plan->app.declines_protection);
     deploy_choose_public(d, plan->app.public_ports);

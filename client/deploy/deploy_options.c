@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "client/apps/app_audience.h"
+#include "client/deploy/deploy_network.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/lib/output/shape_audience.h"
@@ -39,6 +40,7 @@ enum {
     KEY_PROFILE,
     KEY_RECREATE,
     KEY_PULL,
+    KEY_NETWORK,
 };
 
 #define UNSET_OPTIONS RECORD_OPTIONS ", public, compose, file, env-file, profile"
@@ -146,6 +148,8 @@ static void take_option(struct deploy *d, int key, const char *value)
             command_usage("--pull: '%.40s' is not one of always, missing", value);
         }
         d->pull = value;
+    } else if (key == KEY_NETWORK) {
+        d->target.network = deploy_network_parse(value);
     } else if (key == KEY_PLAN) {
         d->inherit.only_plan = true;
     } else if (key == KEY_WORKER) {
@@ -220,6 +224,7 @@ static const struct argp_option *options(void)
         {"build-arg", KEY_BUILD_ARG, "NAME[=VALUE]", 0,
          "Set an ARG of the Dockerfile for this deploy; repeatable", 0},
         {"build-target", KEY_BUILD_TARGET, "STAGE", 0, "Build this stage of the Dockerfile", 0},
+        DEPLOY_NETWORK_OPTION(KEY_NETWORK),
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
@@ -245,7 +250,7 @@ static void take(int key, const char *value, void *user)
     static const char for_projects[] =
         " plan file profile env-file force-recreate name region arch secret unset build-arg branch "
         "pull follow isolated untrusted-source detach failover allow-downtime allow-single-host "
-        "public ";
+        "public network ";
     static char refused[64];
     const struct argp_option *option = options();
     struct deploy *d = user;

@@ -8,6 +8,7 @@
 #include "client/apps/trash/databases.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/summary_print.h"
+#include "client/deploy/deploy_network.h"
 #include "client/deploy/deploy_report.h"
 #include "client/deploy/deploy_spec.h"
 #include "client/deploy/deploy_stage.h"
@@ -267,8 +268,10 @@ static void summarise(struct deploy_target *t, Fly__V1__ChangeAppRequest *reques
 static int deploy(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
-    int code = deploy_volumes_locate(t);
+    int code = deploy_network_is_routed(t) ? app_audience_require(t->command, "the routed network")
+                                           : EXIT_DONE;
 
+    code = code == EXIT_DONE ? deploy_volumes_locate(t) : code;
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
     if (code == EXIT_DONE) {
         const struct merges_target merges = deploy_target_merges(t);

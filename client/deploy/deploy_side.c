@@ -46,6 +46,7 @@ static int launch(struct command *command, const struct launch_input *like,
     workload->restart = FLY__V1__RESTART__RESTART_NO;
     workload->ttl_s = LIFE_S;
     workload->release = NULL;
+    workload->subnet = 0;
     workload->check = NULL;
     workload->sleep_ms = 0;
     workload->stop_signal = 0;

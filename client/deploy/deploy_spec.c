@@ -102,6 +102,9 @@ void deploy_spec_digest(const struct deploy_target *t, struct deploy_process *p)
     } else {
         (void)crypto_generichash_update(&state, t->of.made_of, sizeof t->of.made_of);
     }
+    if (p->program->workload.subnet != 0) { /* an older client keeps `made_of`, but drops this */
+        add_text(&state, "routed");
+    }
     for (size_t i = 0; i < p->program->workload.n_volumes; i++) { /* `made_of` omits these */
         const Fly__V1__Volume *volume = p->program->workload.volumes[i];
         if (image_volume_is(&p->program->workload, volume)) {
@@ -312,6 +315,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->image = deploy_spec_image(w->image);
     out->web = w->port != 0;
     out->sleep_ms = w->sleep_ms;
+    out->subnet = w->subnet;
     out->slice = p->slice;
     out->refused_by = p->refused_by;
     out->n_refused_by = p->refusal_count;

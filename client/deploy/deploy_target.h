@@ -47,6 +47,8 @@ struct deploy_process {
     const Fly__V1__AppProcess *destroyed; /* what it was, if it returns from the trash */
 };
 
+enum deploy_network { DEPLOY_NETWORK_KEEP, DEPLOY_NETWORK_ROUTED, DEPLOY_NETWORK_RELAYED };
+
 struct deploy_target {
     struct command *command;
     const char *name;
@@ -56,6 +58,8 @@ struct deploy_target {
     bool detaches;          /* the command returns once the cluster has accepted the change */
     bool allow_single_host; /* waives the rule that two hosts store changed secrets */
     bool allow_downtime;    /* see AppRollout */
+
+    enum deploy_network network; /* --network */
 
     /* What the app is now. deploy_target_read fills these. */
     struct app_view view;            /* all zero if the edge is too old for app records */

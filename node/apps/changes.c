@@ -58,6 +58,19 @@ static bool nodes_agree(const struct front *f, struct rpc_call *call)
     return m == NULL;
 }
 
+/* The request has passed app_change_check. */
+static bool deploys_routed(const Fly__V1__ChangeAppRequest *q)
+{
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        return false;
+    }
+    bool routed = q->rollout->command != NULL && q->rollout->command->subnet != 0;
+    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
+        routed = routed || q->rollout->release->processes[i]->subnet != 0;
+    }
+    return routed;
+}
+
 static bool is_allowed(struct front *f, const struct front_request *in,
                        const Fly__V1__ChangeAppRequest *q)
 {
@@ -68,6 +81,7 @@ static bool is_allowed(struct front *f, const struct front_request *in,
         return false;
     }
     return has_scopes(f, in, q) &&
+           (!deploys_routed(q) || front_hosts_agree(f, in->call, SOFTWARE_ADDRESSES)) &&
            (q->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ||
             front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) &&
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||

@@ -103,6 +103,7 @@ static void take_workload(Fly__V1__AppRelease *release, const Fly__V1__Workload 
     if (w->release != NULL) {
         p->arch = w->release->arch;
         p->sleep_ms = w->sleep_ms;
+        p->subnet = w->subnet;
         p->name = w->release->process[0] != '\0' ? w->release->process : p->name;
         release->region = w->release->region;
         release->source = w->release->source;

@@ -74,6 +74,7 @@ static bool check(const struct front *f, struct rpc_call *call, struct checked *
     }
     c->workload = stage_check(f, call, user, c->packed, NULL);
     return c->workload != NULL && front_hosts_agree(f, call, SOFTWARE_APPS) &&
+           (c->workload->subnet == 0 || front_hosts_agree(f, call, SOFTWARE_ADDRESSES)) &&
            front_env_agreed(f, call, c->env) && find_host(f, call, c);
 }
 

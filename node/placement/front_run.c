@@ -54,6 +54,7 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
         needs->software = workload->unpublished ? SOFTWARE_PORTS : needs->software;
         needs->software = workload->container != NULL ? SOFTWARE_CONTAINERS : needs->software;
         needs->software = mounts_are_new(workload) ? SOFTWARE_MOUNTS : needs->software;
+        needs->software = workload->subnet != 0 ? SOFTWARE_ADDRESSES : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =
@@ -145,6 +146,16 @@ static bool failover_agrees(const struct front *f, struct rpc_call *call,
     return front_hosts_agree(f, call, SOFTWARE_FAILOVER);
 }
 
+/* False: refused here. */
+static bool is_relayed(struct rpc_call *call, const Fly__V1__Workload *workload)
+{
+    if (workload->subnet != 0) {
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        "deploy the program as an app", "a launched VM cannot have a subnet");
+    }
+    return workload->subnet == 0;
+}
+
 bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
                     struct front_needs *needs, struct owner_now now)
 {
@@ -154,6 +165,7 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
 
     return front_env_take_out(f, call, &workload) &&
            front_workload(call, workload, &spec->workload, needs) &&
+           is_relayed(call, needs->workload) &&
            front_scope(f, call, front_user(call), needs->scopes, now) &&
            front_launch_read(f, call, q->launch != NULL ? q->launch : &nothing, spec) &&
            failover_agrees(f, call, spec, needs->workload) &&

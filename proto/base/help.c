@@ -6,7 +6,7 @@
 
 #include "proto/base/check.h"
 
-enum { OPTIONS_MAX = 64, TEXT_SIZE = 2048, KEY_HELP = 0x7000 };
+enum { OPTIONS_MAX = 96, TEXT_SIZE = 2048, KEY_HELP = 0x7000 };
 
 struct asked {
     const struct argp *argp;

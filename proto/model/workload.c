@@ -9,6 +9,7 @@
 #include "proto/model/health_settings.h"
 #include "proto/model/mounts.h"
 #include "proto/model/placement.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/service.h"
 #include "proto/wire/validate.h"
 
@@ -55,7 +56,8 @@ bool workload_is_demo(const Fly__V1__Workload *w)
     return w->useless != 0 && w->remove != 0 && w->restart != FLY__V1__RESTART__RESTART_ALWAYS &&
            w->n_env == 0 && w->env_commitment.len == 0 && w->folder.len == 0 &&
            w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0 &&
-           w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL && w->sleep_ms == 0;
+           w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL && w->sleep_ms == 0 &&
+           w->subnet == 0;
 }
 
 static bool health_ok(const char *health)
@@ -307,6 +309,23 @@ static enum fly_status check_release(const Fly__V1__Release *release, struct fly
                      release->number, release->app);
 }
 
+static enum fly_status check_subnet(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->subnet != PRIVATE_SUBNET) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the subnet must be " PRIVATE_SUBNET_TEXT ", or 0");
+    }
+    if (w->release == NULL) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "only the replicas of an app can have a subnet");
+    }
+    if (w->container != NULL && w->container->host_network) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a program on the host's network cannot have a subnet");
+    }
+    return FLY_OK;
+}
+
 static bool is_newer(const Fly__V1__Workload *w)
 {
     bool newer = w->base.n_unknown_fields != 0 || w->restart > FLY__V1__RESTART__RESTART_NO;
@@ -368,6 +387,7 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     status = status == FLY_OK ? check_links(w, error) : status;
     status = status == FLY_OK && w->service != NULL ? service_check(w->service, error) : status;
     status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;
+    status = status == FLY_OK && w->subnet != 0 ? check_subnet(w, error) : status;
     if (status == FLY_OK && digest != NULL) {
         (void)crypto_generichash(digest->bytes, sizeof digest->bytes, packed.data, packed.size,
                                  NULL, 0);

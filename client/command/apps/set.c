@@ -1,10 +1,11 @@
-/* flyrpc apps set - changes an app's published ports, schedules and mounts without its source. */
+/* flyrpc apps set - changes an app's ports, schedules, mounts and network without its source. */
 #include <stdio.h>
 #include <string.h>
 
 #include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/command/apps/app_commands.h"
+#include "client/deploy/deploy_network.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/publishing.h"
@@ -23,6 +24,7 @@ enum {
     KEY_PROCESS,
     KEY_PUBLIC,
     KEY_UNSET,
+    KEY_NETWORK,
     KEY_DOWNTIME,
     KEY_DETACH,
     VALUES_MAX = 128,
@@ -326,6 +328,7 @@ static int apply(struct deploy_target *t, void *user)
     const bool ports = set.publish.count + set.unpublish.count > 0;
     const bool schedules = set.schedule.count + set.unschedule.count > 0;
     const bool mounts = set.volumes.count + set.unmount.count > 0;
+    const bool network = t->network != DEPLOY_NETWORK_KEEP;
     struct deploy_process *p = find_process(t);
     const int code = deploy_target_load(t);
 
@@ -342,12 +345,16 @@ static int apply(struct deploy_target *t, void *user)
     if (mounts) {
         change_mounts(p);
     }
+    if (network) {
+        deploy_network_switch(t);
+    }
     change_schedules(p->program);
     (void)snprintf(t->what, sizeof t->what, "%s changed",
-                   ports + schedules + mounts > 1 ? "settings"
-                   : ports                        ? "ports"
-                   : mounts                       ? "volumes"
-                                                  : "schedules");
+                   ports + schedules + mounts + network > 1 ? "settings"
+                   : network                                ? "network"
+                   : ports                                  ? "ports"
+                   : mounts                                 ? "volumes"
+                                                            : "schedules");
     return EXIT_DONE;
 }
 
@@ -384,6 +391,8 @@ static void take(int key, const char *value, void *user)
         vm_volumes_take(&set.volumes, value);
     } else if (key == KEY_PUBLIC || key == KEY_UNSET) {
         take_public(key, value);
+    } else if (key == KEY_NETWORK) {
+        set.target.network = deploy_network_parse(value);
     } else if (key == KEY_PROCESS) {
         set.process = value;
     } else if (key == KEY_DOWNTIME || key == KEY_DETACH) {
@@ -407,6 +416,7 @@ int apps_set_main(int argc, char **argv)
         {"unmount", KEY_UNMOUNT, "NAME", 0, "Unmount a volume, and keep its data", 0},
         {"public", KEY_PUBLIC, NULL, 0, "Open the automatic ports to everyone", 0},
         {"unset", KEY_UNSET, "public", 0, "Undo --public, without a new release", 0},
+        DEPLOY_NETWORK_OPTION(KEY_NETWORK),
         {"process", KEY_PROCESS, "NAME", 0, "The process to change (default: the main process)", 0},
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
@@ -416,7 +426,7 @@ int apps_set_main(int argc, char **argv)
         .name = "flyrpc apps set",
         .example = "shop --schedule 'clean=@daily ./clean'",
         .args_doc = "APP",
-        .doc = "Changes an app's ports, schedules or volumes in a new release.\v"
+        .doc = "Changes an app's ports, schedules, volumes or network in a new release.\v"
                "What the app's own files declare returns with the next deploy.",
         .options = options,
         .take = take,
@@ -426,9 +436,13 @@ int apps_set_main(int argc, char **argv)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    if (set.publish.count + set.unpublish.count + set.schedule.count + set.unschedule.count +
-            set.volumes.count + set.unmount.count ==
-        0) {
+    if (set.target.network != DEPLOY_NETWORK_KEEP && set.process != NULL) {
+        command_usage("--network cannot be combined with --process: an app switches as a whole");
+    }
+    if (set.target.network == DEPLOY_NETWORK_KEEP &&
+        set.publish.count + set.unpublish.count + set.schedule.count + set.unschedule.count +
+                set.volumes.count + set.unmount.count ==
+            0) {
         if (set.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
             command_usage("no change is given: see `flyrpc apps set --help`");
         }

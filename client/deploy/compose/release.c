@@ -5,6 +5,7 @@
 #include "client/deploy/compose/secrets.h"
 #include "client/deploy/compose/summary.h"
 #include "client/deploy/compose/values.h"
+#include "client/deploy/deploy_network.h"
 #include "client/deploy/kept/record.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
@@ -132,6 +133,7 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
     for (size_t i = 0; i < stack->count; i++) {
         t->processes[i] = stack->services[i].process;
     }
+    deploy_network_choose(t);
     deploy_choose_failover(d);
     const json_t *protect = stack_get(STACK_KEY(stack, "x-flylight", "protect"));
     deploy_choose_protection(d, json_is_true(protect), json_is_false(protect));

@@ -6,6 +6,7 @@
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/secrets.h"
 #include "client/deploy/compose/values.h"
+#include "client/deploy/deploy_network.h"
 #include "client/deploy/kept/outline.h"
 #include "client/lib/output/shape_summary.h"
 
@@ -98,6 +99,7 @@ json_t *stack_summarise(struct stack *stack, struct deploy *d)
     for (size_t i = 0; i < stack->count; i++) {
         t->processes[i] = stack->services[i].process;
     }
+    deploy_network_choose(t);
     deploy_take_failover(d);
     deploy_choose_public(d, stack_public(stack));
     json_t *summary = deploy_target_summarise_plan(t, outline, stack);

@@ -100,6 +100,7 @@ void outline_program(struct outline *o, struct summary_process *planned,
     w->http2 = known->http2;
     w->open = known->open;
     w->sleep_ms = known->sleep_ms;
+    w->subnet = known->subnet;
     take_variables(o, planned, live, image.exists ? NULL : "");
     planned->workload = w;
     shape_summary_limit(limits, "a plan reads no images and packs no files, so it does not compare "

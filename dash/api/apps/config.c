@@ -35,7 +35,7 @@ static Fly__V1__ReleasesRequest request_of(const struct stored *s)
     Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
 
     request.app = s->app->name;
-    request.software = SOFTWARE_APPS;
+    request.software = SOFTWARE_ADDRESSES;
     if (strcmp(s->app->owner, reading->subject) != 0) {
         request.subject = s->app->owner;
     }

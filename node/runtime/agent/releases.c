@@ -299,6 +299,9 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
     if (software < SOFTWARE_MOUNTS && mounts_are_new(w)) {
         return false;
     }
+    if (software < SOFTWARE_ADDRESSES) { /* such a client sets no AppProcess.subnet either */
+        w->subnet = 0;
+    }
     if (software < SOFTWARE_GRACEFUL_STOP) {
         w->stop_timeout_ms = 0;
         w->stop_signal = 0;

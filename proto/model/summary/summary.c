@@ -287,6 +287,7 @@ void summary_compare(const struct summary_app *before, const struct summary_app 
             }
         }
         compare_public(&c);
+        summary_compare_network(&c);
         summary_compare_records(&c);
     }
 }

@@ -6,6 +6,7 @@
 #include "node/apps/core/services/depends.h"
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/service.h"
 #include "proto/model/summary/stored.h"
 #include "proto/model/workload.h"
@@ -75,6 +76,12 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
         !are_short_lines(p->links, p->n_links, WORKLOAD_LINKS_MAX) ||
         (p->slice != 0 && !app_is_pinned(p))) {
         return INVALID(refusal, "process %s has an invalid architecture, host, volume or link",
+                       p->name);
+    }
+    if (p->subnet != 0 && (p->subnet != PRIVATE_SUBNET || p->host_network)) {
+        return INVALID(refusal,
+                       "the subnet of process %s must be 0, or " PRIVATE_SUBNET_TEXT
+                       " unless it uses the host's network",
                        p->name);
     }
     if (p->n_volumes > 0 && p->count > 1 && p->service == NULL) {
