@@ -8,6 +8,7 @@
 #include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"
 #include "client/cli/print.h"
+#include "client/lib/output/app_network.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_audience.h"
@@ -108,19 +109,21 @@ static void add_unreported(struct table *table, const Fly__V1__AppStatus *status
         const Fly__V1__AppSlot *slot = status->app->slots[i];
         if (is_unreported(status, slot)) {
             (void)snprintf(release, sizeof release, "%u", slot->release);
-            FLY_CHECK(table_add(table, (const char *const[]){"", release, "unknown", "",
-                                                             unreported_host(status, slot->slice),
-                                                             process_of_slot(status->app, slot)}));
+            FLY_CHECK(
+                table_add(table, (const char *const[]){"", release, "unknown", "",
+                                                       unreported_host(status, slot->slice),
+                                                       process_of_slot(status->app, slot), ""}));
         }
     }
 }
 
-void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
+static void put_replicas(const Fly__V1__AppStatus *const *apps, size_t count, bool with_addresses)
 {
-    static const struct table_column columns[] = {{"ID", false},      {"RELEASE", true},
-                                                  {"STATE", false},   {"REGION", false},
-                                                  {"MACHINE", false}, {"PROCESS", false}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    static const struct table_column columns[] = {
+        {"ID", false},      {"RELEASE", true},  {"STATE", false},  {"REGION", false},
+        {"MACHINE", false}, {"PROCESS", false}, {"ADDRESS", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !with_addresses);
+    char address[PRIVATE_TEXT_SIZE];
     char state[SHAPE_VM_WORDS_SIZE];
     char release[NUMBER_SIZE];
 
@@ -137,12 +140,31 @@ void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
                 (void)snprintf(state, sizeof state, "unknown: the host is unreachable");
             }
             (void)snprintf(release, sizeof release, "%u", replica->release);
-            FLY_CHECK(table_add(table, (const char *const[]){vm->id, release, state, vm->region,
-                                                             vm->machine, replica->process}));
+            (void)app_network_replica_address(apps[i]->app, replica, address);
+            FLY_CHECK(
+                table_add(table, (const char *const[]){vm->id, release, state, vm->region,
+                                                       vm->machine, replica->process, address}));
         }
         add_unreported(table, apps[i]);
     }
     table_finish(table, stdout);
+}
+
+void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
+{
+    put_replicas(apps, count, false);
+}
+
+static bool has_routed_replica(const Fly__V1__AppStatus *status)
+{
+    char address[PRIVATE_TEXT_SIZE];
+
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        if (app_network_replica_address(status->app, status->replicas[i], address)[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
 }
 
 void app_put_collaborators(const Fly__V1__App *app)
@@ -193,6 +215,29 @@ static void put_settings(const Fly__V1__App *app)
                        app->rollout->release->number, app->rollout->by,
                        shape_app_phase(app->rollout->phase));
         command_put_line("rollout", line);
+    }
+}
+
+/* The processes get a line each if they have an address, or differ from the app. */
+static void put_network(const Fly__V1__App *app)
+{
+    const Fly__V1__AppRelease *release = shape_app_release(app);
+    const char *network = app_network_of_release(release);
+    char address[PRIVATE_TEXT_SIZE];
+    char line[RPC_TEXT_SIZE];
+
+    if (network == NULL) {
+        return;
+    }
+    command_put_line("network", network);
+    for (size_t i = 0; i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        const bool named = app_network_name_address(app, p, address)[0] != '\0';
+        if (named || strcmp(app_network_of_process(p), network) != 0) {
+            (void)snprintf(line, sizeof line, "%s: %s", p->name,
+                           named ? address : app_network_of_process(p));
+            command_put_line("", line);
+        }
     }
 }
 
@@ -290,6 +335,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
             command_put_line("warning", status->health->problems[i]->text);
         }
     }
+    put_network(app);
     put_settings(app);
     put_survival(status);
     for (size_t i = 0; i < app->n_superseded; i++) {
@@ -303,7 +349,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
     }
     if (status->n_replicas > 0 || app_outage_hides_replicas(status)) {
         (void)putchar('\n');
-        app_put_replicas(&status, 1);
+        put_replicas(&status, 1, has_routed_replica(status));
     }
     if (app->n_history > 0) {
         (void)putchar('\n');

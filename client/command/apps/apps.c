@@ -111,8 +111,8 @@ static int put_replicas(struct command *command, const struct app_list *list)
         for (size_t i = 0; i < list->count; i++) {
             for (size_t k = 0; k < list->apps[i]->n_replicas; k++) {
                 if (list->apps[i]->replicas[k]->vm != NULL) {
-                    command_put_json_element(shape_app_replica(list->apps[i]->replicas[k]),
-                                             count++);
+                    command_put_json_element(
+                        shape_app_replica(list->apps[i]->app, list->apps[i]->replicas[k]), count++);
                 }
             }
         }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/output/app_network.h"
 #include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_address.h"
@@ -126,10 +127,11 @@ static json_t *events(Fly__V1__AppEvent *const *list, size_t count)
     return array;
 }
 
-json_t *shape_app_replica(const Fly__V1__AppReplica *replica)
+json_t *shape_app_replica(const Fly__V1__App *app, const Fly__V1__AppReplica *replica)
 {
     const Fly__V1__Vm *vm = replica->vm;
     char cause[RUNNING_WHY_SIZE];
+    char address[PRIVATE_TEXT_SIZE];
 
     if (vm == NULL) {
         return NULL;
@@ -139,32 +141,36 @@ json_t *shape_app_replica(const Fly__V1__AppReplica *replica)
                          vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST;
     const bool is_known = app_state_of_replica(vm) != REPLICA_UNKNOWN;
     running_why(&running, cause);
-    return json_pack("{s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:b,s:o}", "id", shape_text(vm->id), "release",
-                     number(replica->release), "state",
+    return json_pack("{s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:b,s:o,s:o}", "id", shape_text(vm->id),
+                     "release", number(replica->release), "state",
                      is_known ? shape_vm_word(&running) : "unknown", "cause", text_or_null(cause),
                      "region", shape_text(vm->region), "machine", shape_text(vm->machine),
                      "process", text_or_null(replica->process), "healthy", healthy, "restarts",
-                     number(vm->restarts));
+                     number(vm->restarts), "private_address",
+                     text_or_null(app_network_replica_address(app, replica, address)));
 }
 
-static json_t *process_of(const Fly__V1__AppProcess *process)
+static json_t *process_of(const Fly__V1__App *app, const Fly__V1__AppProcess *process)
 {
-    json_t *object =
-        json_pack("{s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "name", shape_text(process->name), "sleep_ms",
-                  number(process->sleep_ms), "count", number(process->count), "cores",
-                  number(process->cores), "memory_bytes", number(process->memory_bytes), "web",
-                  process->web, "volumes", texts(process->volumes, process->n_volumes));
+    char address[PRIVATE_TEXT_SIZE];
+    json_t *object = json_pack(
+        "{s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:s,s:o}", "name", shape_text(process->name), "sleep_ms",
+        number(process->sleep_ms), "count", number(process->count), "cores", number(process->cores),
+        "memory_bytes", number(process->memory_bytes), "web", process->web, "volumes",
+        texts(process->volumes, process->n_volumes), "network", app_network_of_process(process),
+        "private_address", text_or_null(app_network_name_address(app, process, address)));
 
     (void)shape_reservation(object, RESERVATION_OF(process));
     return object;
 }
 
-static json_t *processes_of(const Fly__V1__AppRelease *release, const Fly__V1__AppStatus *status)
+static json_t *processes_of(const Fly__V1__App *app, const Fly__V1__AppRelease *release,
+                            const Fly__V1__AppStatus *status)
 {
     json_t *array = json_array();
 
     for (size_t i = 0; i < release->n_processes; i++) {
-        json_t *process = process_of(release->processes[i]);
+        json_t *process = process_of(app, release->processes[i]);
         for (size_t k = 0; k < status->n_processes; k++) {
             const Fly__V1__AppProcessStatus *seen = status->processes[k];
             if (strcmp(seen->name, release->processes[i]->name) == 0) {
@@ -228,15 +234,16 @@ static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *stat
     const Fly__V1__AppRelease *release =
         shape_app_release(app) != NULL ? shape_app_release(app) : &none;
     return json_pack(
-        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s?,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name",
+        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s?,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s?}", "name",
         shape_text(app->name), "owner", shape_text(app->owner), "release", number(release->number),
         "revision", number(app->revision), "stopped", app->stopped, "source",
         text_or_null(release->source), "region", text_or_null(release->region), "failover",
         release->n_processes > 0 ? NAME_OF(failovers, release->failover) : NULL, "failover_s",
         release->failover_s != 0 ? number(release->failover_s) : json_null(), "processes",
-        processes_of(release, status), "schedules", schedules_of(release), "rollout",
+        processes_of(app, release, status), "schedules", schedules_of(release), "rollout",
         rollout_of(app->rollout), "collaborators", texts(app->collaborators, app->n_collaborators),
-        "follow", follow_of(app->follow), "protection", protection_of(app->protection));
+        "follow", follow_of(app->follow), "protection", protection_of(app->protection), "network",
+        app_network_of_release(release));
 }
 
 static json_t *url_of(const Fly__V1__AppStatus *status)
@@ -325,7 +332,7 @@ json_t *shape_app_status(const Fly__V1__AppStatus *status)
     const Fly__V1__App *app = status->app;
     json_t *replicas = json_array();
     for (size_t i = 0; i < status->n_replicas; i++) {
-        append(&replicas, shape_app_replica(status->replicas[i]));
+        append(&replicas, shape_app_replica(app, status->replicas[i]));
     }
     return merge(shape_app_summary(status),
                  json_pack("{s:o,s:o,s:o}", "replicas", replicas, "history",

@@ -19,7 +19,7 @@ json_t *shape_app_status(const Fly__V1__AppStatus *status);
 const char *shape_app_protection_text(const Fly__V1__App *app, char *out, size_t size);
 const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out, size_t size);
 /* An element of `flyrpc ps --json`. */
-json_t *shape_app_replica(const Fly__V1__AppReplica *replica);
+json_t *shape_app_replica(const Fly__V1__App *app, const Fly__V1__AppReplica *replica);
 json_t *shape_app_event(const Fly__V1__AppEvent *event);
 
 shape_reply shape_app; /* GetAppReply: the status with `may_change` */

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "proto/base/check.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/summary/stored.h"
 
 enum { LIST_SIZE = 1024 };
@@ -224,6 +225,51 @@ static void test_the_history_counts_what_does_not_fit(void **state)
     }
 }
 
+static void keep_text(void *text, const struct summary_entry *e)
+{
+    (void)snprintf(text, LIST_SIZE, "%s", e->text);
+}
+
+static void test_a_switch_of_the_network_is_named_once(void **state)
+{
+    (void)state;
+    after.web.subnet = after.db.subnet = PRIVATE_SUBNET;
+    expect("changed setting /network;");
+    before.web.subnet = before.db.subnet = after.web.subnet = PRIVATE_SUBNET;
+    expect("changed setting db/network;");
+    before.web.subnet = before.db.subnet = after.web.subnet = PRIVATE_SUBNET;
+    after.container.host_network = true;
+    expect("added setting db/host_network;");
+}
+
+/* The cluster compares only records, for a client that sends no summary. */
+static void test_records_show_a_switch_with_its_consequence(void **state)
+{
+    static struct summary_app apps[2];
+    Fly__V1__AppProcess processes[2] = {FLY__V1__APP_PROCESS__INIT, FLY__V1__APP_PROCESS__INIT};
+    Fly__V1__AppProcess *list[] = {&processes[0], &processes[1]};
+    Fly__V1__AppRelease releases[2] = {FLY__V1__APP_RELEASE__INIT, FLY__V1__APP_RELEASE__INIT};
+    Fly__V1__Service service = FLY__V1__SERVICE__INIT;
+    char text[LIST_SIZE] = "";
+
+    (void)state;
+    processes[1].subnet = PRIVATE_SUBNET;
+    for (size_t i = 0; i < 2; i++) {
+        processes[i].name = "web";
+        releases[i].processes = &list[i];
+        releases[i].n_processes = 1;
+        summary_describe(&apps[i], NULL, &releases[i]);
+    }
+    summary_compare(&apps[1], &apps[0], keep_text, text);
+    assert_non_null(strstr(text, "cached its address must restart"));
+    summary_compare(&apps[0], &apps[1], keep_text, text);
+    assert_non_null(strstr(text, "in 172.23.0.0/16 instead of 10.0.3.2"));
+    assert_null(strstr(text, "localhost"));
+    processes[0].service = processes[1].service = &service;
+    summary_compare(&apps[0], &apps[1], keep_text, text);
+    assert_non_null(strstr(text, "localhost becomes private"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +280,8 @@ int main(void)
         cmocka_unit_test(test_the_protection_of_the_whole_app_is_compared),
         cmocka_unit_test(test_a_smaller_volume_has_no_effect),
         cmocka_unit_test(test_the_history_counts_what_does_not_fit),
+        cmocka_unit_test(test_a_switch_of_the_network_is_named_once),
+        cmocka_unit_test(test_records_show_a_switch_with_its_consequence),
     };
 
     return cmocka_run_group_tests(tests, set_up, NULL);

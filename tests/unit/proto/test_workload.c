@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "proto/base/check.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/workload.h"
 
 enum { MANY = WORKLOAD_VARIABLES_MAX + 1 };
@@ -369,6 +370,36 @@ static void test_digest(void **state)
     assert_memory_not_equal(&first, &second, sizeof first);
 }
 
+static void test_subnet(void **state)
+{
+    Fly__V1__Container container = FLY__V1__CONTAINER__INIT;
+    Fly__V1__Release release = FLY__V1__RELEASE__INIT;
+    Fly__V1__Image image = FLY__V1__IMAGE__INIT;
+    Fly__V1__Layer layer = FLY__V1__LAYER__INIT;
+    Fly__V1__Layer *layers[] = {&layer};
+    uint8_t digest[FLY_WORKLOAD_SIZE] = {1};
+    Fly__V1__Workload w = make();
+
+    (void)state;
+    w.subnet = PRIVATE_SUBNET;
+    expect("without a release", &w, "only the replicas of an app");
+    release.app = "shop";
+    release.number = 1;
+    release.digest = "aa";
+    w.release = &release;
+    expect("routed", &w, NULL);
+    w.subnet++;
+    expect("another subnet", &w, "must be 172.23.0.0/16");
+    layer.digest = (ProtobufCBinaryData){sizeof digest, digest};
+    layer.size = image.n_layers = 1;
+    image.layers = layers;
+    container.host_network = true;
+    w.image = &image;
+    w.container = &container;
+    w.subnet = PRIVATE_SUBNET;
+    expect("on the host's network", &w, "cannot have a subnet");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -381,6 +412,7 @@ int main(void)
         cmocka_unit_test(test_size),
         cmocka_unit_test(test_bytes),
         cmocka_unit_test(test_digest),
+        cmocka_unit_test(test_subnet),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

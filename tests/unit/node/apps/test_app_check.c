@@ -1,4 +1,5 @@
 /* app_change_check: the requests that are refused before any node is asked. */
+#include "proto/model/ports/subnet.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static char long_text[302];
@@ -67,6 +68,8 @@ static void test_numbers(void **state)
         {"a process of another release", &x.web.release, 2, "needs the release's number"},
         {"release 0", &x.release.number, 0, "needs a release with a number"},
         {"a fixed host without a volume", &x.web.slice, 1, "invalid architecture, host"},
+        {"a routed process", &x.web.subnet, PRIVATE_SUBNET, NULL},
+        {"another subnet", &x.web.subnet, 0x0a000000, "the subnet of process web"},
         {"the shortest lease", &x.release.failover_s, 10, NULL},
         {"a lease that is too short", &x.release.failover_s, 9, "from 10 s to 3600 s"},
         {"a lease that is too long", &x.release.failover_s, 3601, "from 10 s to 3600 s"},
@@ -106,6 +109,9 @@ static void test_shapes(void **state)
     refused("a deploy without a rollout", "a deploy needs a release");
     x.release.n_processes = 0;
     refused("a release without processes", "1 to 128 processes");
+    x.web.subnet = PRIVATE_SUBNET;
+    x.web.host_network = true;
+    refused("a routed process on the host's network", "the subnet of process web");
     x.request.any_revision = true;
     refused("a deploy for any revision", "needs the revision");
     x.web.memory_bytes = 999999;

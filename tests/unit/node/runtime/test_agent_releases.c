@@ -20,6 +20,7 @@
 #include "fly/v1/slice.pb-c.h"
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/id.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/software.h"
 #include "proto/model/workload.h"
 #include "tests/unit/support/state_folder.h"
@@ -75,6 +76,7 @@ static struct fly_workload store_process(const char *owner, const char *app, uin
     w.n_command = 1;
     w.owner = (char *)(uintptr_t)owner;
     w.release = &release;
+    w.subnet = strcmp(app, "routed") == 0 ? PRIVATE_SUBNET : 0;
     if (secret != NULL) {
         w.env_commitment = (ProtobufCBinaryData){sizeof commitment, commitment};
         variable.name = "SECRET";
@@ -318,6 +320,25 @@ static void test_drop_selection(void **state)
     assert_int_equal(reply->releases[0]->release->number, 2);
 }
 
+static uint32_t subnet_for(uint32_t software)
+{
+    ask_app("routed", 1, "aa", software, NULL);
+    expect_workload("aa", "");
+    const ProtobufCBinaryData packed = reply->releases[0]->workload;
+    Fly__V1__Workload *w = fly__v1__workload__unpack(NULL, packed.len, packed.data);
+    const uint32_t subnet = w->subnet;
+    fly__v1__workload__free_unpacked(w, NULL);
+    return subnet;
+}
+
+static void test_an_older_client_gets_no_subnet(void **state)
+{
+    (void)state;
+    (void)store_process("ann", "routed", 1, NULL, "", "aa");
+    assert_int_equal(subnet_for(SOFTWARE_APPS), 0);
+    assert_int_equal(subnet_for(SOFTWARE_ADDRESSES), PRIVATE_SUBNET);
+}
+
 static int set_up(void **state)
 {
     struct fly_error error;
@@ -347,9 +368,12 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_kept),           cmocka_unit_test(test_dropped),
-        cmocka_unit_test(test_whole),          cmocka_unit_test(test_processes),
+        cmocka_unit_test(test_kept),
+        cmocka_unit_test(test_dropped),
+        cmocka_unit_test(test_whole),
+        cmocka_unit_test(test_processes),
         cmocka_unit_test(test_drop_selection),
+        cmocka_unit_test(test_an_older_client_gets_no_subnet),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
