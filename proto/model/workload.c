@@ -11,12 +11,11 @@
 #include "proto/model/placement.h"
 #include "proto/model/service.h"
 #include "proto/wire/validate.h"
+#include "proto/base/private_subnet.h"
 
 #define DISK_DEFAULT UINT64_C(1000000000)
 /* Compose files state no size, and disks are thin. */
 #define DISK_OF_SERVICES UINT64_C(20000000000)
-/* PRIVATE_SUBNET, whose directory depends on this one. A unit test compares the two. */
-#define SUBNET UINT32_C(0xac170000)
 
 enum { USELESS_PORT = 8080 };
 
@@ -312,8 +311,8 @@ static enum fly_status check_release(const Fly__V1__Release *release, struct fly
 
 static enum fly_status check_subnet(const Fly__V1__Workload *w, struct fly_error *error)
 {
-    if (w->subnet != SUBNET) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the subnet must be 172.23.0.0/16, or 0");
+    if (w->subnet != PRIVATE_SUBNET) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the subnet must be " PRIVATE_SUBNET_TEXT ", or 0");
     }
     if (w->release == NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

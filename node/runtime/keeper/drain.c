@@ -2,11 +2,25 @@
 
 #include <stddef.h>
 
+#include "node/runtime/keeper/net/ethernet.h"
 #include "node/runtime/keeper/requests.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum { POLL_MIN_MS = 10, POLL_MAX_MS = 500 };
+enum { POLL_MIN_MS = 10, POLL_MAX_MS = 500, PASSIVE_OPENS_COLUMN = 5 };
+
+static bool awaits_routers(struct drain *drain, int64_t elapsed_ms)
+{
+    uint64_t accepted = 0;
+
+    if (!drain->routed || elapsed_ms >= DRAIN_ROUTED_MS ||
+        !inside_counter(drain->inside, "snmp", "Tcp:", PASSIVE_OPENS_COLUMN, &accepted)) {
+        return false;
+    }
+    drain->accepted_ms = accepted != drain->accepted ? elapsed_ms : drain->accepted_ms;
+    drain->accepted = accepted;
+    return elapsed_ms - drain->accepted_ms < DRAIN_ROUTED_QUIET_MS;
+}
 
 static void on_poll(struct loop_timer *timer)
 {
@@ -17,7 +31,7 @@ static void on_poll(struct loop_timer *timer)
     if (elapsed_ms >= DRAIN_ACCEPT_MS) {
         relay_shut(drain->relay);
     }
-    if ((drain->unannounced && elapsed_ms < DRAIN_ACCEPT_MS) ||
+    if (awaits_routers(drain, elapsed_ms) || (drain->unannounced && elapsed_ms < DRAIN_ACCEPT_MS) ||
         (drain->relay->count > 0 && elapsed_ms < DRAIN_IDLE_MS) ||
         requests_in_flight(drain->inside, elapsed_ms)) {
         loop_set(drain->relay->loop, timer, pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS);
@@ -31,6 +45,8 @@ void drain_start(struct drain *drain, bool unannounced)
 {
     drain->since_ms = fly_clock_boot_ms();
     drain->unannounced = unannounced;
+    drain->routed = ethernet_has_received(drain->inside);
+    drain->accepted_ms = 0;
     drain->poll.due = on_poll;
     loop_set(drain->relay->loop, &drain->poll, 0);
 }

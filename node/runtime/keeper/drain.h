@@ -10,6 +10,10 @@
 enum {
     DRAIN_ACCEPT_MS = 1000, /* the host port stays open for edges that learn of the stop late */
     DRAIN_IDLE_MS = 30000,  /* a quiet connection to the host port may be a paused response */
+    /* Routers learn of the stop late too. A replica that they have reached waits until no
+     * connection has arrived for the first time, and at most for the second. */
+    DRAIN_ROUTED_QUIET_MS = 250,
+    DRAIN_ROUTED_MS = 5000,
 };
 
 struct drain {
@@ -20,6 +24,9 @@ struct drain {
     struct loop_timer poll;
     int64_t since_ms;
     bool unannounced;
+    bool routed;
+    uint64_t accepted;   /* the VM's count of connections */
+    int64_t accepted_ms; /* when it last changed, after the drain began */
 };
 
 /* Calls `done` later, once. `unannounced`: edges do not know of the stop yet. */

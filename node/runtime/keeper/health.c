@@ -211,8 +211,11 @@ static void on_dialled(struct dial *dial, int fd, int error)
         return;
     }
     if (error != 0) {
+        const bool hidden =
+            !busy && h->inside->private_localhost && requests_on_localhost(h->inside, h->port);
         (void)snprintf(text, sizeof text, "cannot connect to the VM's port %u: %s", h->port,
-                       strerror(error));
+                       hidden ? "the service listens only on localhost, not on 0.0.0.0"
+                              : strerror(error));
         conclude(h, busy ? HEALTH_BUSY : HEALTH_FAILED, text);
         return;
     }

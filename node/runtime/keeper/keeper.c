@@ -189,7 +189,8 @@ static void on_disk(struct disk *disk, const char *words)
     struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
     struct fly_error error;
 
-    enum fly_status status = root_open(&k->root, &k->vm, &error);
+    enum fly_status status = ethernet_claim(&k->run.ethernet, &error);
+    status = status == FLY_OK ? root_open(&k->root, &k->vm, &error) : status;
     if (status == FLY_ABORTED) {
         life_health(&k->life, false, error.text);
         status_publish(k);
@@ -297,6 +298,11 @@ static void dial_in(struct relay *relay, struct dial *dial, int caller)
     const struct keeper *k = FLY_CONTAINER(relay, struct keeper, relay);
 
     dial_for_caller(dial, relay->loop, &k->run.inside, 0, caller);
+}
+
+static bool is_starting(const struct inside *inside)
+{
+    return inbound_is_starting(&FLY_CONTAINER(inside, struct keeper, run.inside)->links.inbound);
 }
 
 static bool vm_lives(const struct ctl *ctl)
@@ -454,6 +460,7 @@ static void open_gate(struct keeper *k)
     k->gate = (struct gate){.loop = &k->loop, .arrived = on_arrived, .port = k->vm.port};
     gate_prepare(&k->gate);
     k->run.inside.gate = &k->gate;
+    k->run.inside.starting = is_starting;
     sleep_init(&k->sleep, k->vm.sleep_ms,
                !k->ending && state_was_sleeping(k->vm.turn, k->vm.asleep));
     (void)follow_sleep(k, LIFE_WAIT);
@@ -494,6 +501,7 @@ void keeper_run(struct keeper *k)
     run_clean(&k->run);
     loop_run(&k->loop);
     relay_finish(&k->links.relay);
+    ethernet_close(&k->run.ethernet);
     root_close(&k->root);
     (void)unlink("ctl");
     cgroup_leave(&k->cgroup);

@@ -26,6 +26,8 @@ struct survey {
     bool connected;
     bool bound;
     bool offered;
+    uint16_t port;     /* in network byte order */
+    bool on_localhost; /* something listens there on that port */
 };
 
 bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
@@ -68,6 +70,13 @@ static bool is_of_caller(const struct inet_diag_msg *socket)
     return (near == LOCALHOST && far == OUTSIDE) || (near == OUTSIDE && far == LOCALHOST);
 }
 
+/* For an accepted connection. The VM's own processes connect from the address that they dial. */
+static bool is_from_elsewhere(const struct inet_diag_msg *socket)
+{
+    return place_of(socket->idiag_family, socket->id.idiag_dst) == OUTSIDE &&
+           memcmp(socket->id.idiag_src, socket->id.idiag_dst, sizeof socket->id.idiag_src) != 0;
+}
+
 static void inspect(struct survey *survey, const uint8_t *data, size_t size)
 {
     struct inet_diag_msg socket;
@@ -83,6 +92,9 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
     }
     if (1 << socket.idiag_state == LISTENING) {
         survey->listens[port / 8] |= (uint8_t)(1U << port % 8);
+        survey->on_localhost =
+            survey->on_localhost ||
+            (port == survey->port && place_of(socket.idiag_family, socket.id.idiag_src) != OUTSIDE);
         survey->offered =
             survey->offered || (socket.idiag_uid != geteuid() &&
                                 place_of(socket.idiag_family, socket.id.idiag_src) == OUTSIDE);
@@ -92,6 +104,7 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
     if ((survey->listens[port / 8] & 1U << port % 8) == 0) {
         return; /* an outgoing connection */
     }
+    survey->connected = survey->connected || is_from_elsewhere(&socket);
     for (size_t at = sizeof socket; at + sizeof part <= size; at += RTA_ALIGN(part.rta_len)) {
         memcpy(&part, data + at, sizeof part);
         if (part.rta_len < sizeof part || at + part.rta_len > size) {
@@ -171,6 +184,14 @@ bool requests_tcp_offered(const struct inside *inside)
 
     take_survey(&survey, inside);
     return survey.offered;
+}
+
+bool requests_on_localhost(const struct inside *inside, uint16_t port)
+{
+    struct survey survey = {.port = htons(port)};
+
+    take_survey(&survey, inside);
+    return survey.on_localhost;
 }
 
 bool requests_udp_bound(const struct inside *inside)

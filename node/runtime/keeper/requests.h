@@ -32,6 +32,8 @@ bool requests_in_flight(const struct inside *inside, int64_t draining_ms);
 bool requests_connected(const struct inside *inside);
 /* Whether a program in the VM listens for TCP on more than a loopback address. */
 bool requests_tcp_offered(const struct inside *inside);
+/* Whether one listens for TCP on this port of a loopback address. */
+bool requests_on_localhost(const struct inside *inside, uint16_t port);
 /* Whether a program in the VM has bound a UDP port that is not an ephemeral one. */
 bool requests_udp_bound(const struct inside *inside);
 

@@ -7,6 +7,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/private_subnet.h"
 
 #define VM_MEMORY_MIN UINT64_C(1000000)
 #define VM_MEMORY_MAX UINT64_C(64000000000000)
@@ -189,6 +190,24 @@ static enum fly_status unpack_container(struct vm *vm, struct fly_error *error)
     return status;
 }
 
+static enum fly_status unpack_address(struct vm *vm, struct fly_error *error)
+{
+    const json_t *text = json_object_get(vm->json, "address");
+    struct in_addr address;
+
+    if (text == NULL) {
+        return FLY_OK;
+    }
+    if (!json_is_string(text) || inet_pton(AF_INET, json_string_value(text), &address) != 1 ||
+        !private_contains(ntohl(address.s_addr)) || vm->container.host_network) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "address must be in " PRIVATE_SUBNET_TEXT ", without host_network");
+    }
+    vm->address = ntohl(address.s_addr);
+    vm->private_localhost = json_object_get(vm->json, "service") != NULL;
+    return FLY_OK;
+}
+
 static enum fly_status unpack(struct vm *vm, struct fly_error *error)
 {
     struct numbers n = {.processes = VM_PROCESSES};
@@ -254,6 +273,7 @@ enum fly_status vm_parse(const char *text, struct vm *out, struct fly_error *err
     }
     enum fly_status status = unpack(out, error);
     status = status == FLY_OK ? unpack_container(out, error) : status;
+    status = status == FLY_OK ? unpack_address(out, error) : status;
     if (status != FLY_OK) {
         vm_free(out);
     }

@@ -13,7 +13,7 @@
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
  * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep,
- * container (vm_container.h), app.
+ * container (vm_container.h), app, address.
  * Members that are not known here are left to newer keepers.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_BASE_VM_H
@@ -84,6 +84,8 @@ struct vm {
     struct vm_container container;
     const char *runtime;
     bool out;
+    uint32_t address;       /* of eth0, in host byte order; 0: keepers relay its connections */
+    bool private_localhost; /* it is a Compose service with an address */
 };
 
 /* INVALID_ARGUMENT: what is wrong with it, in words; then there is nothing to free. */

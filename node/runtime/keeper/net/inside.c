@@ -10,12 +10,21 @@
 #include <sched.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "node/runtime/keeper/net/routes.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/private_subnet.h"
+
+/* Any IPv6 address that is not ::1 reaches only listeners on all addresses. */
+#define OWN_ADDRESS_V6 "fd66:6c79::3"
+
+enum { PATIENT_PAUSE_MIN_MS = 20, PATIENT_PAUSE_MAX_MS = 500 };
 
 bool inside_init(struct inside *inside, bool on_host)
 {
@@ -127,6 +136,68 @@ uint16_t inside_next_port(const struct inside *inside, uint16_t after)
     return port;
 }
 
+bool inside_counter(const struct inside *inside, const char *table, const char *key, int skip,
+                    uint64_t *out)
+{
+    char line[512];
+
+    *out = 0;
+    (void)snprintf(line, sizeof line, "/proc/thread-self/net/%s", table);
+    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
+        return false;
+    }
+    FILE *file = fopen(line, "re");
+    FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
+    if (file == NULL) {
+        return false;
+    }
+    while (fgets(line, sizeof line, file) != NULL) {
+        char *at = strstr(line, key);
+        at = at != NULL ? at + strlen(key) : NULL;
+        for (int i = 0; at != NULL && i <= skip; i++) {
+            *out = strtoull(at, &at, 10);
+        }
+    }
+    (void)fclose(file);
+    return true;
+}
+
+static union ip_address address_v4(uint32_t address, uint16_t port)
+{
+    union ip_address at = source_loopback(AF_INET, port);
+
+    at.v4.sin_addr.s_addr = htonl(address);
+    return at;
+}
+
+int inside_targets(const struct inside *inside, int family, uint16_t port,
+                   union ip_address out[static INSIDE_TARGETS_MAX])
+{
+    const union ip_address own = address_v4(inside->address, port);
+    union ip_address v6 = source_loopback(AF_INET6, port);
+    int count = 0;
+
+    if (inside->private_localhost) {
+        (void)inet_pton(AF_INET6, OWN_ADDRESS_V6, &v6.v6.sin6_addr);
+    }
+    if (inside->ipv6 && family == AF_INET6) {
+        out[count++] = v6;
+    }
+    out[count++] = inside->private_localhost ? own : source_loopback(AF_INET, port);
+    if (inside->ipv6 && family != AF_INET6) {
+        out[count++] = v6;
+    }
+    if (inside->address != 0 && !inside->private_localhost) {
+        out[count++] = own;
+    }
+    return count;
+}
+
+union ip_address inside_neighbor(const struct inside *inside)
+{
+    return inside->address != 0 ? address_v4(PRIVATE_GATEWAY, 0) : source_parse("");
+}
+
 static void end(struct dial *dial, int error)
 {
     int fd = loop_release(dial->loop, &dial->watch);
@@ -142,17 +213,22 @@ static void end(struct dial *dial, int error)
 }
 
 /* Returns 0 or errno. */
-static int start_connect(struct dial *dial, int family)
+static int start_connect(struct dial *dial, const union ip_address *to)
 {
-    const union ip_address to = source_loopback(family, dial->port);
+    const int family = to->any.sa_family;
+    const union ip_address loopback = source_loopback(family, 0);
     const union ip_address from = source_in_family(family, &dial->source);
+    const bool marked = !source_same_host(to, &loopback);
+    const bool binds = (dial->outside && !dial->inside->on_host) || (marked && family == AF_INET6);
+    const int mark = ROUTES_KEPT_MARK;
     const int fd = inside_socket(dial->inside, family, SOCK_STREAM, 0);
 
     if (fd < 0) {
         return errno;
     }
-    if ((dial->outside && !dial->inside->on_host && !source_bind(fd, &from)) ||
-        (connect(fd, &to.any, sizeof to) != 0 && errno != EINPROGRESS)) {
+    if ((marked && setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof mark) != 0) ||
+        (binds && !source_bind(fd, &from)) ||
+        (connect(fd, &to->any, sizeof *to) != 0 && errno != EINPROGRESS)) {
         const int error = errno;
         (void)close(fd);
         return error;
@@ -160,21 +236,35 @@ static int start_connect(struct dial *dial, int family)
     return loop_watch(dial->loop, &dial->watch, fd, EPOLLOUT) ? 0 : ENOMEM;
 }
 
-/* Tries the caller's address family first, then the other one. */
-static void try_next_family(struct dial *dial)
+/* False: the caller has waited long enough. */
+static bool wait_for_listener(struct dial *dial)
 {
+    const int64_t elapsed_ms = fly_clock_boot_ms() - dial->since_ms;
+    const int64_t pause_ms = PATIENT_PAUSE_MIN_MS + elapsed_ms / 4;
+
+    if (!dial->patient || elapsed_ms >= DIAL_CALLER_LIMIT_MS ||
+        !dial->inside->starting(dial->inside)) {
+        return false;
+    }
+    dial->attempts = 0;
+    loop_set(dial->loop, &dial->timer,
+             pause_ms < PATIENT_PAUSE_MAX_MS ? pause_ms : PATIENT_PAUSE_MAX_MS);
+    return true;
+}
+
+static void try_next_target(struct dial *dial)
+{
+    union ip_address targets[INSIDE_TARGETS_MAX];
+    const int count = inside_targets(dial->inside, dial->source.any.sa_family, dial->port, targets);
     int error = ECONNREFUSED;
 
     loop_close(dial->loop, &dial->watch);
-    while (error != 0 && dial->attempts < 2) {
-        const bool first = dial->attempts++ == 0;
-        if (first != (dial->source.any.sa_family == AF_INET6)) {
-            error = start_connect(dial, AF_INET);
-        } else if (dial->inside->ipv6 && start_connect(dial, AF_INET6) == 0) {
-            error = 0;
-        }
+    while (error != 0 && dial->attempts < count) {
+        const union ip_address *to = &targets[dial->attempts++];
+        const int result = start_connect(dial, to);
+        error = result == 0 || to->any.sa_family == AF_INET ? result : error;
     }
-    if (error != 0) {
+    if (error != 0 && (error != ECONNREFUSED || !wait_for_listener(dial))) {
         end(dial, error);
     }
 }
@@ -190,7 +280,7 @@ static void on_ready(struct loop_watch *watch, uint32_t events)
         error = errno;
     }
     if (error == ECONNREFUSED) {
-        try_next_family(dial);
+        try_next_target(dial);
     } else {
         end(dial, error);
     }
@@ -198,7 +288,14 @@ static void on_ready(struct loop_watch *watch, uint32_t events)
 
 static void on_late(struct loop_timer *timer)
 {
-    end(FLY_CONTAINER(timer, struct dial, timer), ETIMEDOUT);
+    struct dial *dial = FLY_CONTAINER(timer, struct dial, timer);
+
+    if (dial->watch.fd >= 0) {
+        end(dial, ETIMEDOUT);
+        return;
+    }
+    loop_set(dial->loop, timer, DIAL_CALLER_LIMIT_MS); /* a pause of wait_for_listener() is over */
+    try_next_target(dial);
 }
 
 static void prepare(struct dial *dial, struct loop *loop, const struct inside *inside,
@@ -207,6 +304,7 @@ static void prepare(struct dial *dial, struct loop *loop, const struct inside *i
     dial->loop = loop;
     dial->inside = inside;
     dial->port = port;
+    dial->since_ms = fly_clock_boot_ms();
     dial->watch = (struct loop_watch){.fd = -1, .ready = on_ready};
     dial->timer.due = on_late;
 }
@@ -217,7 +315,7 @@ static void begin(struct dial *dial, int default_limit_ms)
         dial->port = dial->inside->gate->port;
     }
     loop_set(dial->loop, &dial->timer, dial->limit_ms != 0 ? dial->limit_ms : default_limit_ms);
-    try_next_family(dial);
+    try_next_target(dial);
 }
 
 void dial_start(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port)

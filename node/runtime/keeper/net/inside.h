@@ -19,11 +19,15 @@ enum {
 };
 
 struct inside {
-    int home;          /* the keeper's namespace */
-    int vm;            /* -1: the VM has none now */
-    bool ipv6;         /* replies from ::1 are routed (routes.h) */
-    bool on_host;      /* the VM uses the host's network, which must stay as it is */
-    struct gate *gate; /* that callers pass; or NULL */
+    int home;               /* the keeper's namespace */
+    int vm;                 /* -1: the VM has none now */
+    bool ipv6;              /* replies from ::1 are routed (routes.h) */
+    bool on_host;           /* the VM uses the host's network, which must stay as it is */
+    struct gate *gate;      /* that callers pass; or NULL */
+    uint32_t address;       /* of eth0, in host byte order; 0: the VM has none */
+    bool private_localhost; /* callers do not reach what listens only on localhost */
+    /* Whether the program may begin to listen soon; or NULL. */
+    bool (*starting)(const struct inside *inside);
 };
 
 /* Without a VM yet. False: errno. */
@@ -41,12 +45,26 @@ int inside_netlink(const struct inside *inside);
  */
 uint16_t inside_next_port(const struct inside *inside, uint16_t after);
 
+/* The number after `key`, and after `skip` other numbers, in the last such line of a table in the
+ * VM's /proc/net. False: the table cannot be read. */
+bool inside_counter(const struct inside *inside, const char *table, const char *key, int skip,
+                    uint64_t *out);
+
+enum { INSIDE_TARGETS_MAX = 3 };
+/* The addresses at which a program may listen for a client of this family, in the order to try
+ * them. Returns their number. */
+int inside_targets(const struct inside *inside, int family, uint16_t port,
+                   union ip_address out[static INSIDE_TARGETS_MAX]);
+/* The source that a VM of the same owner appears to have, if keepers relay its connection. */
+union ip_address inside_neighbor(const struct inside *inside);
+
 /* link_ask.c's part of a dial. */
 struct dial_ask {
     struct link_asker *asker;
     int kind;
     int index; /* of the name, for a connection */
     const char *name;
+    char *found; /* for a reverse look-up */
     int stream;  /* borrowed; -1: none */
     bool direct; /* the request went to another keeper, not to the node */
     int64_t since_ms;
@@ -60,17 +78,19 @@ struct dial {
     /* Once: `fd` is the caller's, non-blocking; -1: `error` (errno) says why. */
     void (*done)(struct dial *dial, int fd, int error);
     int limit_ms; /* optional; 0: DIAL_LIMIT_MS or DIAL_CALLER_LIMIT_MS */
+    bool patient; /* optional: a refusal does not count while the program is starting */
     /* inside.c's: */
+    int64_t since_ms;
     const struct inside *inside;
     uint16_t port;
     bool outside; /* it connects from `source` */
     union ip_address source;
-    int attempts; /* one for each address family */
+    int attempts; /* how many of inside_targets() were tried */
     struct gate_wait wait;
     struct dial_ask ask;
 };
 
-/* To a port on the VM's loopback, from localhost: only for the keeper's own health checks. `dial`
+/* To a port of the VM, from the VM itself: only for the keeper's own health checks. `dial`
  * is all zero but for `done`, which may be called at once. */
 void dial_start(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port);
 /* The same for a caller, from its address (source.h), as soon as the gate lets it in. Port 0 means

@@ -17,8 +17,30 @@ bool routes_keep_replies(int netlink, int family);
 /* A UDP socket that is bound to all addresses does not reply from the loopback address. So the
  * datagrams from `port` to each added client are kept too. Repeating a call is harmless. */
 bool routes_add_udp_port(int netlink, int family, uint16_t port);
-bool routes_add_udp_client(int netlink, const union ip_address *client);
-bool routes_remove_udp_client(int netlink, const union ip_address *client);
+/* `own`: the IPv4 address from which such a socket replies, in host byte order; 0: loopback. */
+bool routes_add_udp_client(int netlink, const union ip_address *client, uint32_t own);
+bool routes_remove_udp_client(int netlink, const union ip_address *client, uint32_t own);
+
+enum { ROUTES_KEPT_MARK = 0x464c };
+
+/* Keeps packets with ROUTES_KEPT_MARK in the namespace too, whatever their source. */
+bool routes_keep_marked(int netlink, int family);
+/* Lets datagrams from the loopback address leave for the private network (localhost.h). */
+bool routes_release_datagrams(int netlink);
+bool routes_add_mark_rule(int netlink, int family, uint32_t mark, uint8_t table);
+
+/* IPv4, in host byte order. */
+struct route {
+    uint32_t to;
+    uint8_t bits;
+    uint32_t device;
+    uint32_t gateway; /* 0: none */
+    uint32_t metric;
+    uint8_t table; /* 0: main */
+};
+
+/* Replaces a route with the same destination and metric. */
+bool routes_set(int netlink, const struct route *route);
 
 /* Gives the device an address in a /64, usable at once, and a default route. */
 bool routes_add_ipv6(int netlink, uint32_t device, const struct in6_addr *address,

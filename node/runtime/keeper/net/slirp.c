@@ -4,10 +4,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <net/if.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -161,37 +159,15 @@ void slirp_start(struct slirp *slirp, pid_t vm)
     spawn(&slirp->restart);
 }
 
-/* The number after `key` in a table of the kernel, and after `skip` other numbers. 0: none. */
-static uint64_t read_counter(FILE *table, const char *key, int skip)
-{
-    char line[512];
-    uint64_t value = 0;
-
-    while (table != NULL && fgets(line, sizeof line, table) != NULL) {
-        char *at = strstr(line, key);
-        at = at != NULL ? at + strlen(key) : NULL;
-        for (int i = 0; at != NULL && i <= skip; i++) {
-            value = strtoull(at, &at, 10);
-        }
-    }
-    if (table != NULL) {
-        (void)fclose(table);
-    }
-    return value;
-}
-
 /* Whether anything but router and neighbour advertisements has come from the outside. */
 static bool has_received(const struct inside *inside)
 {
-    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
-        return inside->vm >= 0;
-    }
-    FILE *devices = fopen("/proc/thread-self/net/dev", "re");
-    FILE *ipv6 = fopen("/proc/thread-self/net/dev_snmp6/" DEVICE, "re");
-    const bool known = devices != NULL;
-    FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
-    const uint64_t packets = read_counter(devices, DEVICE ":", 1);
-    return packets > read_counter(ipv6, "Icmp6InMsgs", 0) || !known;
+    uint64_t packets = 0;
+    uint64_t advertisements = 0;
+
+    (void)inside_counter(inside, "dev_snmp6/" DEVICE, "Icmp6InMsgs", 0, &advertisements);
+    return inside->vm >= 0 &&
+           (!inside_counter(inside, "dev", DEVICE ":", 1, &packets) || packets > advertisements);
 }
 
 void slirp_stop(struct slirp *slirp)

@@ -178,7 +178,7 @@ static void finish(struct run *run);
 /* The program begins when flyinit stands and the network does, or never will. */
 static void let_go(struct run *run)
 {
-    if (run->stage == RUN_NETWORK && !run->slirp.starting) {
+    if (run->stage == RUN_NETWORK && !run->slirp.starting && run->localhost.nft.pid == 0) {
         run->stage = RUN_RUNNING;
         run->running(run);
         (void)close(run->let_go);
@@ -186,15 +186,28 @@ static void let_go(struct run *run)
     }
 }
 
-static void on_slirp_changed(struct slirp *slirp)
+static bool network_has_ended(const struct run *run)
 {
-    struct run *run = FLY_CONTAINER(slirp, struct run, slirp);
+    return run->slirp.process.pid == 0 && run->localhost.nft.pid == 0;
+}
 
+static void on_network_changed(struct run *run)
+{
     if (run->stage != RUN_DELETE) {
         let_go(run);
-    } else if (run->tool.pid == 0 && slirp->process.pid == 0) {
+    } else if (run->tool.pid == 0 && network_has_ended(run)) {
         finish(run);
     }
+}
+
+static void on_slirp_changed(struct slirp *slirp)
+{
+    on_network_changed(FLY_CONTAINER(slirp, struct run, slirp));
+}
+
+static void on_localhost_changed(struct localhost *localhost)
+{
+    on_network_changed(FLY_CONTAINER(localhost, struct run, localhost));
 }
 
 static void start(struct run *run)
@@ -209,13 +222,16 @@ static void start(struct run *run)
         refuse(run, words);
         return;
     }
-    if (!inside_enter(&run->inside, run->first.pid)) {
+    if (!inside_enter(&run->inside, run->first.pid) || !ethernet_attach(&run->ethernet)) {
         (void)snprintf(
             words, sizeof words,
-            "cannot set up the VM's network, which needs policy routing in the kernel: %s",
+            "cannot set up the VM's network, which needs policy routing and veth in the kernel: %s",
             strerror(errno));
         refuse(run, words);
         return;
+    }
+    if (run->vm->address != 0 && !run->vm->private_localhost) {
+        localhost_open(&run->localhost);
     }
     if (run->vm->out) {
         slirp_start(&run->slirp, run->first.pid);
@@ -248,6 +264,10 @@ static void on_first_ended(struct child *child, int status)
         run->ending(run);
     }
     slirp_stop(&run->slirp);
+    localhost_shut(&run->localhost);
+    if (ethernet_has_received(&run->inside)) {
+        gate_note_use(run->inside.gate);
+    }
     if (run->tool.pid == 0) {
         dispose(run, RUN_DELETE);
     } else { /* the runtime ends first; crun waits for ever if it came too late */
@@ -341,7 +361,7 @@ static void on_tool_ended(struct child *child, int status)
         on_started(run, status);
         return;
     case RUN_DELETE:
-        if (run->slirp.process.pid == 0) { /* else it ends next */
+        if (network_has_ended(run)) { /* else it ends next */
             finish(run);
         }
         return;
@@ -376,7 +396,12 @@ bool run_init(struct run *run)
     run->slirp.host_ids = run->vm->container.host_ids;
     guard_init(&run->guard, run->children);
     input_init(&run->input);
-    return inside_init(&run->inside, run->vm->container.host_network);
+    run->localhost = (struct localhost){
+        .inside = &run->inside, .children = run->children, .changed = on_localhost_changed};
+    localhost_init(&run->localhost, run->loop, run->output);
+    const bool ready = inside_init(&run->inside, run->vm->container.host_network);
+    ethernet_init(&run->ethernet, run->vm, &run->inside, run->loop);
+    return ready;
 }
 
 void run_clean(struct run *run)

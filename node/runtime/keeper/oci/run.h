@@ -19,7 +19,9 @@
 #include "node/runtime/keeper/base/life.h"
 #include "node/runtime/keeper/base/vm.h"
 #include "node/runtime/keeper/log/output.h"
+#include "node/runtime/keeper/net/ethernet.h"
 #include "node/runtime/keeper/net/inside.h"
+#include "node/runtime/keeper/net/localhost.h"
 #include "node/runtime/keeper/net/slirp.h"
 #include "node/runtime/keeper/oci/cgroup.h"
 #include "node/runtime/keeper/oci/guard.h"
@@ -60,6 +62,8 @@ struct run {
     struct child first;     /* process 1 of the VM */
     struct slirp slirp;     /* its way out */
     struct inside inside;
+    struct ethernet ethernet;
+    struct localhost localhost;
     struct guard guard;
     struct input input;
     struct loop_watch told; /* flyinit's words; it ends when this is hung up */

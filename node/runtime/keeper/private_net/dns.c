@@ -10,6 +10,8 @@
 #include "node/runtime/keeper/private_net/service_names.h"
 #include "node/runtime/keeper/private_net/steer.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/private_subnet.h"
 
 #define INTERNAL ".internal"
 
@@ -28,6 +30,7 @@ struct client {
     struct dns_question question; /* its name has lost HOST_OWN_DOMAIN */
     bool own_domain;
     char private_name[LINK_NAME_SIZE]; /* "": it cannot be a name of the private network */
+    char found[DNS_NAME_SIZE];         /* by a reverse look-up */
     struct dial dial;
     struct dns_forward *forward;
     size_t size;
@@ -84,12 +87,29 @@ static void reply_without_records(struct client *c, enum dns_code code)
     reply(c, code, NULL, 0, 0);
 }
 
-/* The name has only an IPv4 address, so other types get an empty answer. */
+/* The name has only IPv4 addresses, so other types get an empty answer. */
+static void reply_with_addresses(struct client *c, const uint32_t *addresses, size_t count)
+{
+    uint32_t records[LINK_ADDRESSES_MAX];
+
+    for (size_t i = 0; i < count; i++) {
+        records[i] = htonl(addresses[i]);
+    }
+    reply(c, DNS_OK, records, c->question.type == DNS_A ? count * sizeof records[0] : 0,
+          sizeof records[0]);
+}
+
 static void reply_with_address(struct client *c, uint32_t address)
 {
-    const uint32_t record = htonl(address);
+    reply_with_addresses(c, &address, 1);
+}
 
-    reply(c, DNS_OK, &record, c->question.type == DNS_A ? sizeof record : 0, sizeof record);
+static void reply_with_name(struct client *c, const char *name)
+{
+    uint8_t record[DNS_NAME_SIZE];
+    const size_t size = dns_name_encode(name, record);
+
+    reply(c, size > 0 ? DNS_OK : DNS_NXDOMAIN, record, size, size);
 }
 
 static void on_forwarded(void *user, struct fly_bytes answer)
@@ -124,14 +144,29 @@ static void resolve_like_the_host(struct client *c)
 static void on_resolved(struct dial *dial, int fd, int error)
 {
     struct client *c = FLY_CONTAINER(dial, struct client, dial);
-    const int index = link_names_find(&c->dns->asker->names, c->private_name);
+    const struct link_names *names = &c->dns->asker->names;
+    const int index = link_names_find(names, c->private_name);
 
     (void)fd;
     (void)error;
-    if (index >= 0) {
+    if (index >= 0 && names->list[index].address_count > 0) {
+        reply_with_addresses(c, names->list[index].addresses, names->list[index].address_count);
+    } else if (index >= 0) {
         reply_with_address(c, LINK_FIRST_ADDRESS + (uint32_t)index);
     } else {
         resolve_like_the_host(c);
+    }
+}
+
+static void on_reversed(struct dial *dial, int fd, int error)
+{
+    struct client *c = FLY_CONTAINER(dial, struct client, dial);
+
+    (void)fd;
+    if (error == 0) {
+        reply_with_name(c, c->found);
+    } else {
+        reply_without_records(c, DNS_NXDOMAIN);
     }
 }
 
@@ -153,12 +188,17 @@ static bool resolve_address(struct client *c, uint32_t address)
     const struct link_names *names = &c->dns->asker->names;
     const int index = link_names_at(names, address);
     char name[DNS_NAME_SIZE];
-    uint8_t record[DNS_NAME_SIZE];
 
+    if (c->dns->asker->vm->address != 0 && private_contains(address)) {
+        (void)inet_ntop(AF_INET, &(uint32_t){htonl(address)}, c->private_name,
+                        sizeof c->private_name);
+        c->dial = (struct dial){.done = on_reversed};
+        link_ask_reverse(c->dns->asker, &c->dial, c->private_name, c->found);
+        return true;
+    }
     if (index >= 0) {
         (void)snprintf(name, sizeof name, "%s" INTERNAL, names->list[index].text);
-        const size_t size = dns_name_encode(name, record);
-        reply(c, DNS_OK, record, size, size);
+        reply_with_name(c, name);
         return true;
     }
     if (htonl(address) == inet_addr(SOURCE_GATEWAY_V4)) {
@@ -187,6 +227,14 @@ static bool is_own_name(const struct link_asker *asker, const char *name)
            !link_names_linked(&asker->names, name);
 }
 
+static bool must_ask(const struct link_asker *asker, const char *name)
+{
+    const int index = link_names_find(&asker->names, name);
+
+    return index < 0 || (asker->vm->address != 0 &&
+                         fly_clock_boot_ms() >= asker->names.list[index].fresh_until_ms);
+}
+
 static void resolve(struct client *c)
 {
     struct link_asker *asker = c->dns->asker;
@@ -208,9 +256,10 @@ static void resolve(struct client *c)
     if (!c->question.ordinary || !may_be_private(asker, name, internal)) {
         resolve_like_the_host(c);
     } else if (!internal && is_own_name(asker, name)) {
-        reply_with_address(c, INADDR_LOOPBACK);
+        const bool routed = asker->vm->address != 0 && strcmp(name, "localhost") != 0;
+        reply_with_address(c, routed ? asker->vm->address : INADDR_LOOPBACK);
     } else if (fly_copy_string(c->private_name, sizeof c->private_name, name) &&
-               link_names_find(&asker->names, name) < 0) {
+               must_ask(asker, name)) {
         link_ask_resolve(asker, &c->dial, c->private_name);
     } else {
         on_resolved(&c->dial, -1, 0);

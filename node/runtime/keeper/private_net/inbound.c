@@ -19,10 +19,11 @@ struct request {
     struct inbound *inbound;
     struct loop_watch control;
     int carried;
+    bool neighbor; /* the caller is a VM of the same owner */
     struct dial dial;
 };
 
-static bool is_starting(const struct inbound *inbound)
+bool inbound_is_starting(const struct inbound *inbound)
 {
     return inbound->life->state == LIFE_CREATING ||
            (inbound->life->state == LIFE_STARTED &&
@@ -70,7 +71,7 @@ static void refuse(struct request *r, const char *key, const char *why)
 static void on_dialled(struct dial *dial, int fd, int error)
 {
     struct request *r = FLY_CONTAINER(dial, struct request, dial);
-    const bool starting = error == ECONNREFUSED && is_starting(r->inbound);
+    const bool starting = error == ECONNREFUSED && inbound_is_starting(r->inbound);
     char why[160];
 
     if (error != 0) {
@@ -106,7 +107,7 @@ static void serve_udp(struct request *r, uint16_t port, bool published)
     }
     r->carried = ends[0];
     if (answer(r, "ok", "true", ends[1])) {
-        udp_in_serve(&r->inbound->udp, r->carried, port, published);
+        udp_in_serve(&r->inbound->udp, r->carried, port, published, r->neighbor);
         r->carried = -1;
     }
     if (ends[1] >= 0) {
@@ -118,7 +119,9 @@ static void serve_udp(struct request *r, uint16_t port, bool published)
 static void serve_tcp(struct request *r, uint16_t port, bool published, const char *client)
 {
     const struct inbound *inbound = r->inbound;
-    const union ip_address source = r->carried >= 0 ? source_of(r->carried) : source_parse(client);
+    const union ip_address source = r->neighbor       ? inside_neighbor(inbound->inside)
+                                    : r->carried >= 0 ? source_of(r->carried)
+                                                      : source_parse(client);
     const bool main = published && port == inbound->vm->port && inbound->inside->gate != NULL;
 
     dial_from(&r->dial, inbound->loop, inbound->inside, main ? 0 : port, &source);
@@ -130,19 +133,21 @@ void inbound_take(struct inbound *inbound, int control, const json_t *request, i
     const char *verb = json_string_value(json_object_get(request, "do"));
     const char *client = json_string_value(json_object_get(request, "client"));
     const bool published = json_is_true(json_object_get(request, "published"));
+    const bool stranger = json_is_true(json_object_get(request, "stranger"));
     struct request *r = calloc(1, sizeof *r);
 
     FLY_CHECK(r != NULL);
     *r = (struct request){.inbound = inbound,
                           .control.ready = on_asker_left,
                           .carried = carried,
+                          .neighbor = !published && !stranger,
                           .dial.done = on_dialled};
     inbound->waiting++;
     if (!loop_watch(inbound->loop, &r->control, control, 0)) {
         end(r);
     } else if (port < 1 || port > UINT16_MAX) {
         refuse(r, "error", "port must be 1 to 65535");
-    } else if (json_is_true(json_object_get(request, "stranger")) && !inbound->vm->open) {
+    } else if (stranger && !inbound->vm->open) {
         refuse(r, "error",
                "the VM belongs to another user and was not launched with `flyrpc launch --open`");
     } else if (inbound->waiting > RELAY_MAX || !descriptors_spare(control) ||

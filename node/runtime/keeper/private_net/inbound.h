@@ -26,6 +26,8 @@ struct inbound {
 
 /* The members before `udp` are set, and the others are zero. */
 void inbound_init(struct inbound *inbound);
+/* Whether the program may begin to listen soon. */
+bool inbound_is_starting(const struct inbound *inbound);
 /* Takes over `control`, on which it answers, and the socket that came with the request (-1: none).
  */
 void inbound_take(struct inbound *inbound, int control, const json_t *request, int carried);

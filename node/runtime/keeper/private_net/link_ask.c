@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/base/packet.h"
+#include "node/runtime/keeper/private_net/dns_message.h"
 #include "node/runtime/keeper/private_net/link_wire.h"
 #include "node/runtime/keeper/private_net/service_names.h"
 #include "proto/base/bytes.h"
@@ -21,11 +22,12 @@ enum {
     RETRY_MAX_MS = 500,
     CONNECT_MS = GATE_WAIT_MS + DIAL_CALLER_LIMIT_MS + 5000, /* the target may have to wake */
     ANSWER_MS = 2000,                                        /* for the other requests */
+    FRESH_MS = 2000,                                         /* of the addresses of a name */
     LOG_PERIOD_MS = 10000,
     LOG_LINES_MAX = 20,
 };
 
-enum kind { TCP, UDP, RESOLVE, IDENTIFY };
+enum kind { TCP, UDP, RESOLVE, IDENTIFY, REVERSE };
 
 static bool connects(const struct dial *dial)
 {
@@ -66,6 +68,26 @@ static void log_failure(const struct dial *dial, const char *why)
         name_of(dial)->logged = hash;
         asker->log_lines++;
         output_say(asker->output, text);
+    }
+}
+
+/* `answer` NULL: the node is down, so its last answer stands. */
+static void note_addresses(const struct dial *dial, int index, const json_t *answer)
+{
+    const json_t *list = json_object_get(answer, "addresses");
+    struct link_name *name = index >= 0 ? &dial->ask.asker->names.list[index] : NULL;
+
+    if (name == NULL || dial->ask.kind != RESOLVE || dial->ask.asker->vm->address == 0) {
+        return;
+    }
+    name->fresh_until_ms = fly_clock_boot_ms() + FRESH_MS;
+    if (answer == NULL) {
+        return;
+    }
+    const size_t count = json_array_size(list);
+    name->address_count = count < LINK_ADDRESSES_MAX ? count : LINK_ADDRESSES_MAX;
+    for (size_t i = 0; i < name->address_count; i++) {
+        name->addresses[i] = (uint32_t)json_integer_value(json_array_get(list, i));
     }
 }
 
@@ -123,7 +145,8 @@ static void retry(struct dial *dial, const char *why)
     const int64_t pause_ms = RETRY_MIN_MS + elapsed_ms / 4;
     const bool starting = strstr(why, LINK_STARTING) != NULL;
 
-    if (dial->ask.kind != IDENTIFY && !dial->ask.direct && !starting && ask_neighbor(dial)) {
+    note_addresses(dial, link_names_find(&dial->ask.asker->names, dial->ask.name), NULL);
+    if (dial->ask.kind <= RESOLVE && !dial->ask.direct && !starting && ask_neighbor(dial)) {
         return;
     }
     if (!connects(dial) || elapsed_ms >= (starting ? STARTING_FOR_MS : RETRY_FOR_MS)) {
@@ -157,7 +180,10 @@ static void succeed(struct dial *dial, const json_t *answer, int fd)
         name_of(dial)->logged = 0;
         ok = dial->ask.kind == UDP || fd >= 0;
     } else if (dial->ask.kind == RESOLVE) {
-        (void)link_names_add(&asker->names, dial->ask.name);
+        note_addresses(dial, link_names_add(&asker->names, dial->ask.name), answer);
+    } else if (dial->ask.kind == REVERSE) {
+        const char *name = json_string_value(json_object_get(answer, "name"));
+        ok = name != NULL && fly_copy_string(dial->ask.found, DNS_NAME_SIZE, name);
     } else {
         ok = take_identity(asker, json_object_get(answer, "identity"));
     }
@@ -182,6 +208,7 @@ static void on_answer(struct loop_watch *watch, uint32_t events)
     if (fd >= 0 || json_is_true(json_object_get(answer, "ok"))) {
         succeed(dial, answer, fd);
     } else if (error != NULL) {
+        note_addresses(dial, link_names_find(&dial->ask.asker->names, dial->ask.name), answer);
         refuse(dial, error);
     } else {
         retry(dial, again != NULL      ? again
@@ -193,8 +220,11 @@ static void on_answer(struct loop_watch *watch, uint32_t events)
 
 static void ask_node(struct dial *dial)
 {
-    static const char *const verbs[] = {
-        [TCP] = NULL, [UDP] = "udp", [RESOLVE] = "resolve", [IDENTIFY] = "identify"};
+    static const char *const verbs[] = {[TCP] = NULL,
+                                        [UDP] = "udp",
+                                        [RESOLVE] = "resolve",
+                                        [IDENTIFY] = "identify",
+                                        [REVERSE] = "reverse"};
     static const struct sockaddr_un node = {.sun_family = AF_UNIX, .sun_path = LINKS_SOCKET};
     const struct link_asker *asker = dial->ask.asker;
     struct link_target to = {.app = ""};
@@ -258,6 +288,14 @@ void link_ask_udp(struct link_asker *asker, struct dial *dial, int index, uint16
 void link_ask_resolve(struct link_asker *asker, struct dial *dial, const char *name)
 {
     start(dial, (struct dial_ask){.asker = asker, .kind = RESOLVE, .name = name, .stream = -1}, 0);
+}
+
+void link_ask_reverse(struct link_asker *asker, struct dial *dial, const char *address, char *found)
+{
+    start(dial,
+          (struct dial_ask){
+              .asker = asker, .kind = REVERSE, .name = address, .found = found, .stream = -1},
+          0);
 }
 
 void link_ask_identify(struct link_asker *asker, struct dial *dial)

@@ -34,6 +34,10 @@ void link_ask_udp(struct link_asker *asker, struct dial *dial, int index, uint16
 /* If the VM may use the name, it is in asker->names when `done` is called. `name` is borrowed until
  * then. */
 void link_ask_resolve(struct link_asker *asker, struct dial *dial, const char *name);
+/* Finds the name of an address of the private network. `found` has room for DNS_NAME_SIZE bytes.
+ * Both are borrowed until `done` is called. */
+void link_ask_reverse(struct link_asker *asker, struct dial *dial, const char *address,
+                      char *found);
 /* Announces the VM to its neighbors, and learns the names of its app's processes. The error ENOENT
  * means that this keeper has no node. */
 void link_ask_identify(struct link_asker *asker, struct dial *dial);

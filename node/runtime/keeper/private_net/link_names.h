@@ -4,6 +4,9 @@
  * A name is NAME, PROCESS.process.APP, or any alias of a Compose service. Each name keeps its own
  * loopback address while the keeper runs. The VM's links come first and are in /etc/hosts; DNS
  * queries add the other names.
+ *
+ * A routed replica uses that address only for a target that is not routed, or is another user's. It
+ * gets all names from DNS.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_LINK_NAMES_H
 #define FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_LINK_NAMES_H
@@ -12,6 +15,7 @@
 #include <stdint.h>
 
 #include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/private_net/link_wire.h"
 
 /* In host byte order. The name server has the address of Docker's, which configurations name. */
 #define LINK_FIRST_ADDRESS UINT32_C(0x7f000201)
@@ -30,6 +34,10 @@ struct link_name {
     bool linked;                   /* the VM has a link with this name */
     uint32_t logged;               /* hash of the last failure in the log; 0: it has worked since */
     char last_vm[LINK_VM_ID_SIZE]; /* on this host, that the node chose last */
+    /* For a routed replica: the node's last answer, in host byte order, and when to ask again. */
+    uint32_t addresses[LINK_ADDRESSES_MAX];
+    size_t address_count;
+    int64_t fresh_until_ms;
 };
 
 struct link_names {
@@ -56,6 +64,8 @@ bool link_target_parse(const char *text, struct link_target *out);
 
 /* Whether the VM's name means the VM itself. For a service it is the name of the project. */
 bool link_name_is_hostname(const struct vm *vm);
+/* The address of the VM's host name. */
+const char *link_own_address(const struct vm *vm);
 /* The text of /etc/hosts, which the caller frees. */
 char *link_hosts(const struct vm *vm);
 

@@ -7,7 +7,9 @@
  *
  *   {"name":"db","port":5432}             {"ok":true,"vm":ID} with a socket that leads there
  *   {"do":"udp","host":"db","port":53}    the same, but the request carries a datagram stream
- *   {"do":"resolve","host":"worker"}      {"ok":true} if the VM may use the name
+ *   {"do":"resolve","host":"worker"}      {"ok":true} if the VM may use the name. "addresses" lists
+ *                                         those at which a routed replica reaches it, as numbers
+ *   {"do":"reverse","host":"172.23.40.7"} {"ok":true,"name":"shop-web-1.shop_default"}
  *   {"do":"identify"}                     {"ok":true,"identity":{…}}, as in neighbors.h
  *
  * The node, or a keeper whose node is down, then sends a line to the target keeper's ctl socket:
@@ -28,6 +30,6 @@
 /* Ends an "again" for which callers wait longer. */
 #define LINK_STARTING "the program is still starting"
 
-enum { LINKS_PACKET_MAX = 4096 };
+enum { LINKS_PACKET_MAX = 4096, LINK_ADDRESSES_MAX = 16 };
 
 #endif

@@ -20,6 +20,7 @@ struct stream {
     struct datagram_stream frames;
     uint16_t port;
     bool published;
+    bool neighbor;
     struct datagram current; /* the last one that was received */
     bool paused;             /* `current` waits for `wait` or `retry` */
     struct gate_wait wait;
@@ -52,6 +53,12 @@ static struct fly_list *bucket_of(const struct udp_in *in, const union ip_addres
     return &in->buckets[((address + peer->v4.sin_port) * UINT32_C(0x9e3779b1) >> 16) % UDP_BUCKETS];
 }
 
+/* From which a socket on all addresses replies; 0: the loopback address. */
+static uint32_t reply_address(const struct udp_in *in)
+{
+    return in->inside->private_localhost ? in->inside->address : 0;
+}
+
 static void remove_route(const struct udp_in *in, const union ip_address *source)
 {
     for (const struct fly_list *at = in->flows.next; at != &in->flows; at = at->next) {
@@ -61,7 +68,7 @@ static void remove_route(const struct udp_in *in, const union ip_address *source
     }
     const int netlink = inside_netlink(in->inside);
     if (netlink >= 0) {
-        (void)routes_remove_udp_client(netlink, source);
+        (void)routes_remove_udp_client(netlink, source, reply_address(in));
         (void)close(netlink);
     }
 }
@@ -124,16 +131,16 @@ static void on_reply(struct loop_watch *watch, uint32_t events)
 }
 
 /* -1: errno. */
-static int connect_flow(const struct stream *s, const union ip_address *source)
+static int connect_flow(const struct stream *s, const union ip_address *source,
+                        const union ip_address *to)
 {
     const int family = source->any.sa_family;
-    const union ip_address to = source_loopback(family, s->port);
     const int room = REPLY_BUFFER;
     const int netlink = inside_netlink(s->in->inside);
     const int fd = netlink >= 0 ? inside_socket(s->in->inside, family, SOCK_DGRAM, 0) : -1;
-    const bool ok = fd >= 0 && source_bind(fd, source) && connect(fd, &to.any, sizeof to) == 0 &&
+    const bool ok = fd >= 0 && source_bind(fd, source) && connect(fd, &to->any, sizeof *to) == 0 &&
                     routes_add_udp_port(netlink, family, s->port) &&
-                    routes_add_udp_client(netlink, source);
+                    routes_add_udp_client(netlink, source, reply_address(s->in));
 
     if (netlink >= 0) {
         (void)close(netlink);
@@ -147,10 +154,11 @@ static int connect_flow(const struct stream *s, const union ip_address *source)
     return ok ? fd : -1;
 }
 
-static struct flow *open_flow(struct stream *s, const union ip_address *source)
+static struct flow *open_flow(struct stream *s, const union ip_address *source,
+                              const union ip_address *to)
 {
     struct udp_in *in = s->in;
-    const int fd = connect_flow(s, source);
+    const int fd = connect_flow(s, source, to);
 
     if (fd < 0) {
         return NULL;
@@ -204,20 +212,28 @@ static bool send_current(struct flow *f)
     return error == 0;
 }
 
-/* Tries the peer's address family first, then the other one. False: nothing listens. */
+/* False: nothing listens. */
 static bool deliver(struct stream *s)
 {
-    const union ip_address none = {.v6.sin6_family = AF_UNSPEC};
-    const union ip_address client = s->published ? source_shown(&s->current.peer) : none;
+    const struct inside *inside = s->in->inside;
+    const union ip_address client = s->published  ? source_shown(&s->current.peer)
+                                    : s->neighbor ? inside_neighbor(inside)
+                                                  : source_parse("");
+    union ip_address targets[INSIDE_TARGETS_MAX];
     struct flow *f = find_flow(s);
 
     if (f != NULL && send_current(f)) {
         return true;
     }
-    for (int attempt = 0; attempt < 2; attempt++) {
-        const bool v6 = (attempt == 0) == (client.any.sa_family == AF_INET6);
-        const union ip_address source = source_in_family(v6 ? AF_INET6 : AF_INET, &client);
-        f = !v6 || s->in->inside->ipv6 ? open_flow(s, &source) : NULL;
+    const int count = inside_targets(inside, client.any.sa_family, s->port, targets);
+    for (int i = 0; i < count; i++) {
+        const int family = targets[i].any.sa_family;
+        /* IPv6 replies come from ::1, the only such address that the VM is sure to have. */
+        const union ip_address to =
+            family == AF_INET6 ? source_loopback(family, s->port) : targets[i];
+        const union ip_address source = source_in_family(family, &client);
+        const bool allowed = family == AF_INET || !inside->private_localhost || s->published;
+        f = allowed ? open_flow(s, &source, &to) : NULL;
         if (f != NULL && send_current(f)) {
             return true;
         }
@@ -309,7 +325,7 @@ static void on_stream(struct loop_watch *watch, uint32_t events)
     }
 }
 
-void udp_in_serve(struct udp_in *in, int fd, uint16_t port, bool published)
+void udp_in_serve(struct udp_in *in, int fd, uint16_t port, bool published, bool neighbor)
 {
     struct stream *s = calloc(1, sizeof *s);
 
@@ -325,6 +341,7 @@ void udp_in_serve(struct udp_in *in, int fd, uint16_t port, bool published)
                          .watch.ready = on_stream,
                          .port = port,
                          .published = published,
+                         .neighbor = neighbor,
                          .wait.done = on_gate,
                          .retry.due = on_retry};
     fly_list_append(&in->streams, &s->link);

@@ -27,8 +27,8 @@ struct udp_in {
 /* The members before `streams` are set. */
 void udp_in_init(struct udp_in *in);
 /* Takes `fd` over. The program sees the peers' addresses only if the port is `published`: another
- * VM could forge them. */
-void udp_in_serve(struct udp_in *in, int fd, uint16_t port, bool published);
+ * VM could forge them. `neighbor`: they come from a VM of the same owner. */
+void udp_in_serve(struct udp_in *in, int fd, uint16_t port, bool published, bool neighbor);
 /* The VM's network has ended. Streams that wait for the program to wake stay open. */
 void udp_in_shut(struct udp_in *in);
 

@@ -1,0 +1,32 @@
+/*
+ * ethernet - gives a routed replica its eth0, which leads to the host's router. Shell.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_NET_ETHERNET_H
+#define FLY_NODE_RUNTIME_KEEPER_NET_ETHERNET_H
+
+#include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/net/inside.h"
+#include "node/runtime/keeper/net/wake.h"
+
+#define ETHERNET_DEVICE "eth0"
+
+struct ethernet {
+    const struct vm *vm;
+    struct inside *inside;
+    struct host_router router;
+    int claim; /* a socket whose name reserves the address on this host; -1: none yet */
+    struct wake wake;
+    bool wakes;
+};
+
+void ethernet_init(struct ethernet *e, const struct vm *vm, struct inside *inside,
+                   struct loop *loop);
+/* Reserves the VM's address, if it has one. ABORTED: another keeper has it; try again later. */
+enum fly_status ethernet_claim(struct ethernet *e, struct fly_error *error);
+/* After inside_enter. The device ends with the VM's namespace. False: errno. */
+bool ethernet_attach(struct ethernet *e);
+/* Whether any packet has reached the VM's present namespace through eth0. */
+bool ethernet_has_received(const struct inside *inside);
+void ethernet_close(struct ethernet *e);
+
+#endif

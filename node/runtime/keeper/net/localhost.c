@@ -1,0 +1,115 @@
+#include "node/runtime/keeper/net/localhost.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/log/output.h"
+#include "node/runtime/keeper/net/ethernet.h"
+#include "proto/base/check.h"
+
+#define ADDRESS "127.0.0.11"
+#define ARRIVES "iifname \"" ETHERNET_DEVICE "\" "
+#define OPENS ARRIVES "tcp flags & (syn | ack) == syn "
+#define HAS_LISTENER "socket wildcard <= 1 accept; "
+
+enum { PORT = 2 }; /* as in the rules. The program cannot bind this port to all addresses. */
+
+static const char rules[] =
+    "table ip flylight { "
+    "chain connections { type filter hook prerouting priority -300; meta l4proto tcp "
+    "notrack; " OPENS HAS_LISTENER OPENS "tproxy to " ADDRESS ":2; }; "
+    "chain replies { type filter hook output priority -300; meta l4proto tcp notrack; }; "
+    "chain datagrams { type nat hook prerouting priority -100; " ARRIVES HAS_LISTENER ARRIVES
+    "meta l4proto udp dnat to 127.0.0.1; }; }";
+
+static void dial_in(struct relay *relay, struct dial *dial, int caller)
+{
+    const struct localhost *l = FLY_CONTAINER(relay, struct localhost, relay);
+    struct sockaddr_in to = {.sin_port = 0};
+    socklen_t size = sizeof to;
+
+    if (getsockname(caller, (struct sockaddr *)&to, &size) != 0 ||
+        ntohl(to.sin_addr.s_addr) != l->inside->address) {
+        dial->done(dial, -1, ECONNREFUSED);
+        return;
+    }
+    dial->patient = true;
+    dial_for_caller(dial, relay->loop, l->inside, ntohs(to.sin_port), caller);
+}
+
+static void log_failure(const struct localhost *l, const char *why)
+{
+    char text[200];
+
+    (void)snprintf(text, sizeof text, "links cannot reach ports that listen only on localhost: %s",
+                   why);
+    output_say(l->relay.output, text);
+}
+
+static void on_ended(struct child *child, int status)
+{
+    struct localhost *l = FLY_CONTAINER(child, struct localhost, nft);
+
+    if (WIFEXITED(status) && WEXITSTATUS(status) != 0) {
+        log_failure(l, WEXITSTATUS(status) == CHILD_NOT_RUN
+                           ? "nft is not installed: apt install nftables"
+                           : "the kernel needs the modules nft_socket, nft_tproxy and nft_nat");
+    }
+    l->changed(l);
+}
+
+void localhost_init(struct localhost *l, struct loop *loop, struct output *output)
+{
+    l->relay = (struct relay){.loop = loop, .dial = dial_in, .output = output};
+    relay_init(&l->relay, RELAY_FILES);
+    l->nft.ended = on_ended;
+}
+
+static bool listen_inside(struct localhost *l)
+{
+    const struct sockaddr_in at = {
+        .sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr.s_addr = inet_addr(ADDRESS)};
+    const int fd = inside_socket(l->inside, AF_INET, SOCK_STREAM, 0);
+    const int on = 1;
+
+    if (fd < 0) {
+        return false;
+    }
+    if (setsockopt(fd, IPPROTO_IP, IP_TRANSPARENT, &on, sizeof on) != 0 ||
+        bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 || listen(fd, SOMAXCONN) != 0) {
+        (void)close(fd);
+        return false;
+    }
+    return relay_serve(&l->relay, fd);
+}
+
+void localhost_open(struct localhost *l)
+{
+    const char *const argv[] = {"nft", rules, NULL};
+    const struct child_way way = {.argv = argv};
+
+    if (!listen_inside(l) || setns(l->inside->vm, CLONE_NEWNET) != 0) {
+        log_failure(l, strerror(errno));
+        return;
+    }
+    const bool started = child_start(l->children, &l->nft, &way);
+    const int error = errno;
+    FLY_CHECK(setns(l->inside->home, CLONE_NEWNET) == 0);
+    if (!started) {
+        log_failure(l, strerror(error));
+    }
+}
+
+void localhost_shut(struct localhost *l)
+{
+    relay_finish(&l->relay);
+    if (l->nft.pid != 0) {
+        (void)kill(l->nft.pid, SIGKILL);
+    }
+}

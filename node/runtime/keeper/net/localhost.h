@@ -1,0 +1,31 @@
+/*
+ * localhost - lets the private network reach a program that listens only on localhost. A Compose
+ * service does without this.
+ *
+ * Firewall rules in the VM apply to what arrives at eth0 for a port without a listener. Datagrams
+ * are redirected to 127.0.0.1. Connections go to the keeper, which dials both loopback addresses,
+ * and waits for a program that is still starting. Shell.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_NET_LOCALHOST_H
+#define FLY_NODE_RUNTIME_KEEPER_NET_LOCALHOST_H
+
+#include "node/runtime/keeper/base/child.h"
+#include "node/runtime/keeper/net/relay.h"
+
+struct localhost {
+    const struct inside *inside;
+    struct fly_list *children;
+    void (*changed)(struct localhost *l); /* nft has ended */
+
+    struct relay relay;
+    struct child nft; /* pid 0: the rules are loaded, or that has failed */
+};
+
+/* The members before `relay` are set, and the others are zero. */
+void localhost_init(struct localhost *l, struct loop *loop, struct output *output);
+/* The VM has its eth0. Failures go to the VM's log. */
+void localhost_open(struct localhost *l);
+/* The VM has ended. What it had written to its connections still arrives. */
+void localhost_shut(struct localhost *l);
+
+#endif
