@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/network/network.h"
 #include "node/runtime/agent/pressure/pressure.h"
 #include "node/runtime/agent/standbys.h"
 #include "node/runtime/agent/usage.h"
@@ -113,6 +114,8 @@ static void answer(struct agent *a, const struct job *job)
         trash_answer(a, &job->upload, job->ticket);
     } else if (job->question == AGENT_LAN_LIMIT) {
         lan_limit_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_NETWORK) {
+        network_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {
@@ -261,6 +264,7 @@ static void release(struct agent *a)
     layers_close(a);
     volumes_close(a);
     standbys_close(a);
+    network_close(a);
     retained_logs_close(&a->logs);
     loop_close(&a->loop, &a->wake);
     loop_close(&a->loop, &a->links);

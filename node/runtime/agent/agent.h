@@ -16,6 +16,7 @@
  *   images/         layers of images (layers.c)
  *   volumes/        disks that outlive VMs (volume/volume.h)
  *   volumes/.trash/ deleted data (node/runtime/trash/store.h)
+ *   network/        who holds the router (node/runtime/keeper/net/host_router.h)
  *   links           the socket at which keepers ask the node for a link
  * (node/runtime/keeper/private_net/links.h)
  *
@@ -47,6 +48,7 @@ enum {
 };
 
 #define AGENT_LINK UINT64_MAX
+#define AGENT_PACKETS (UINT64_MAX - 1)
 
 struct agent_config {
     const char *dir;    /* the state folder */
@@ -84,9 +86,10 @@ enum agent_question {
     /* `bytes`: the new LAN_LIMIT_FILE; none: it is removed. The answer has the 64-bit ids of the
      * VMs whose keepers are too old to obey it. */
     AGENT_LAN_LIMIT,
+    AGENT_NETWORK, /* `bytes`: a packed fly.v1.NetworkPlan */
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_LAN_LIMIT,
+    AGENT_QUESTION_LAST = AGENT_NETWORK,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,
@@ -118,7 +121,8 @@ struct agent_hooks {
     /* The answer to agent_ask. */
     void (*told)(void *user, uint64_t ticket, const struct agent_told *told);
     /* A connection to the VM's keeper (ctl.h), the receiver's to close; or -1, in words. With the
-     * ticket AGENT_LINK: one that a keeper has made, to ask for a link. */
+     * ticket AGENT_LINK: one that a keeper has made, to ask for a link. With AGENT_PACKETS: the
+     * device that a NetworkPlan has asked for. */
     void (*opened)(void *user, uint64_t ticket, int fd, const struct fly_error *error);
     /* agent_phase says something else. */
     void (*changed)(void *user);

@@ -163,6 +163,7 @@ struct agent {
     struct volumes volumes;
     struct retained_logs logs;
     struct standbys *standbys; /* NULL until they are first needed */
+    struct network *network;   /* likewise */
     struct pressure *pressure;
     struct agent_trash *trash; /* while the thread runs */
     struct loop loop;

@@ -161,7 +161,8 @@ static bool get_question(struct fly_reader *r, struct message *m)
     m->upload.bytes.data = fly_get_bytes(r, m->upload.bytes.size);
     return m->question >= AGENT_LAYER_PUT && (int)m->question <= AGENT_QUESTION_LAST &&
            m->upload.size <= WORKLOAD_LAYER_MAX &&
-           m->upload.bytes.size <= (m->question == AGENT_STAGE || m->question == AGENT_TRANSFER
+           m->upload.bytes.size <= (m->question == AGENT_STAGE || m->question == AGENT_TRANSFER ||
+                                            m->question == AGENT_NETWORK
                                         ? AGENT_BYTES_MAX
                                         : ARCHIVE_PIECE_MAX);
 }

@@ -162,6 +162,9 @@ enum fly_status programs_check(struct agent *a, struct fly_bytes description,
     char interpreter[NAME_MAX + 1];
     enum fly_status status = workload_check(description, &arena, &w, NULL, error);
 
+    if (status == FLY_OK && w->subnet != 0 && !is_there("nft")) {
+        return fly_error_set(error, FLY_UNIMPLEMENTED, "nft");
+    }
     if (status != FLY_OK || w->n_command == 0 || w->image != NULL) {
         return status;
     }

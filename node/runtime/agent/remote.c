@@ -102,8 +102,9 @@ static enum message_kind answer_of(enum message_kind job)
 /* False: nobody asked. */
 static bool take_answer(struct remote *r, struct message *m, int fd)
 {
-    if (m->kind == MESSAGE_OPENED && m->ticket == AGENT_LINK && fd >= 0) {
-        answer(r, m, fd); /* a keeper asks */
+    if (m->kind == MESSAGE_OPENED && (m->ticket == AGENT_LINK || m->ticket == AGENT_PACKETS) &&
+        fd >= 0) {
+        answer(r, m, fd); /* these have no job */
         return true;
     }
     for (struct fly_list *at = r->asked.next; at != &r->asked; at = at->next) {

@@ -7,6 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/mounts.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/workload.h"
 
 /* --- vm.json --- */
@@ -97,6 +98,16 @@ static json_t *encode_check(const Fly__V1__HealthSettings *s)
                      "no_restart", s->no_restart);
 }
 
+static void add_address(json_t *all, const struct agent_vm *vm, const Fly__V1__Workload *w)
+{
+    char text[PRIVATE_TEXT_SIZE];
+
+    if (w->subnet != 0) {
+        (void)json_object_set_new(all, "address",
+                                  json_string(private_format(private_address(vm->id), text)));
+    }
+}
+
 char *vm_file_encode(const struct agent_config *config, const char *dir, const struct agent_vm *vm,
                      const Fly__V1__Workload *w, const struct vm_file *file)
 {
@@ -166,6 +177,7 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
                               w->release != NULL ? json_sprintf("%s/%s", w->owner, w->release->app)
                                                  : json_string(""));
     service_file_add(all, w);
+    add_address(all, vm, w);
     char *text = json_dumps(all, JSON_INDENT(1));
     json_decref(all);
     FLY_CHECK(text != NULL);

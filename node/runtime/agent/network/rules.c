@@ -1,0 +1,299 @@
+#include "node/runtime/agent/network/rules.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/runtime/keeper/net/host_router.h"
+#include "proto/base/check.h"
+#include "proto/model/ports/subnet.h"
+
+#define HOSTS "\"" ROUTER_HOSTS "\""
+#define WAKE "\"" ROUTER_WAKE_PREFIX "*\""
+
+/* A packet's mark holds the index of its backend, and later that of its group. */
+enum { FIRST_MARK = ROUTER_WAKE_MARK + 1 };
+
+/* --- validation --- */
+
+struct address_set {
+    uint8_t bits[(UINT16_MAX + 1) / 8];
+};
+
+/* `once` may be NULL. */
+static bool addresses_valid(const uint32_t *addresses, size_t count, struct address_set *once)
+{
+    for (size_t i = 0; i < count; i++) {
+        const uint16_t offset = (uint16_t)addresses[i];
+        const uint8_t bit = (uint8_t)(1U << offset % 8);
+        if (!private_contains(addresses[i]) || offset < PRIVATE_NAMES_FIRST ||
+            (once != NULL && (once->bits[offset / 8] & bit) != 0)) {
+            return false;
+        }
+        if (once != NULL) {
+            once->bits[offset / 8] |= bit;
+        }
+    }
+    return true;
+}
+
+static bool callers_valid(const Fly__V1__NetworkCallers *c, size_t groups, struct address_set *once)
+{
+    bool valid = addresses_valid(c->addresses, c->n_addresses, once);
+
+    for (size_t i = 0; i < c->n_groups; i++) {
+        valid = valid && c->groups[i] < groups;
+    }
+    for (size_t i = 0; i < c->n_ports; i++) {
+        valid = valid && c->ports[i]->group < groups && c->ports[i]->port <= UINT16_MAX;
+    }
+    return valid;
+}
+
+bool rules_plan_valid(const Fly__V1__NetworkPlan *plan)
+{
+    struct address_set targets = {0};
+    struct address_set backends = {0};
+    struct address_set located = {0};
+    bool valid = addresses_valid(plan->remote, plan->n_remote, &located) &&
+                 addresses_valid(plan->starting, plan->n_starting, NULL);
+
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        const Fly__V1__NetworkGroup *g = plan->groups[i];
+        valid = valid && addresses_valid(&g->address, g->address != 0, &targets) &&
+                addresses_valid(g->members, g->n_members, &targets) &&
+                addresses_valid(g->backends, g->n_backends, &backends);
+    }
+    for (size_t i = 0; i < plan->n_callers; i++) {
+        valid = valid && callers_valid(plan->callers[i], plan->n_groups, &located);
+    }
+    return valid;
+}
+
+/* --- rules with a set, which nft refuses if the set is empty --- */
+
+struct rule {
+    FILE *file;
+    const char *before;
+    bool begun;
+};
+
+/* The element is the address, followed by what `format` gives. */
+__attribute__((format(printf, 3, 4))) static void add(struct rule *r, uint32_t address,
+                                                      const char *format, ...)
+{
+    char text[PRIVATE_TEXT_SIZE];
+    va_list args;
+
+    (void)fprintf(r->file, "%s%s %s", r->begun ? "" : r->before, r->begun ? "," : " {",
+                  private_format(address, text));
+    va_start(args, format);
+    (void)vfprintf(r->file, format, args);
+    va_end(args);
+    r->begun = true;
+}
+
+static void add_all(struct rule *r, const uint32_t *addresses, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        add(r, addresses[i], "%s", "");
+    }
+}
+
+static void finish(const struct rule *r, const char *after)
+{
+    if (r->begun) {
+        (void)fprintf(r->file, " } %s\n", after);
+    }
+}
+
+/* --- chains --- */
+
+static size_t backend_count(const Fly__V1__NetworkGroup *g)
+{
+    return g->address != 0 ? g->n_backends : 0;
+}
+
+/* A name's address leads to its backends in turn. One rule serves all names with equally many. */
+static void write_names(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    struct rule choice = {file, "dnat to ip daddr . meta mark map", false};
+    char text[PRIVATE_TEXT_SIZE];
+    char after[80];
+
+    (void)fputs("chain names { type nat hook prerouting priority -100\n", file);
+    for (size_t count = 1, next = 0; count != SIZE_MAX; count = next) {
+        struct rule some = {file, "ip daddr", false};
+        next = SIZE_MAX;
+        for (size_t i = 0; i < plan->n_groups; i++) {
+            const size_t its = backend_count(plan->groups[i]);
+            add_all(&some, &plan->groups[i]->address, its == count);
+            next = its > count && its < next ? its : next;
+        }
+        (void)snprintf(after, sizeof after, "meta mark set numgen random mod %zu offset %d", count,
+                       FIRST_MARK);
+        finish(&some, after);
+    }
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        const Fly__V1__NetworkGroup *g = plan->groups[i];
+        for (size_t k = 0; k < backend_count(g); k++) {
+            add(&choice, g->address, " . %zu : %s", FIRST_MARK + k,
+                private_format(g->backends[k], text));
+        }
+    }
+    finish(&choice, "");
+    (void)fputs("}\n", file);
+}
+
+/* A replica that its own name leads to must not see its own address as the source. */
+static void write_sources(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    struct rule itself = {file, "ip saddr . ip daddr", false};
+    char text[PRIVATE_TEXT_SIZE];
+    char after[64];
+
+    (void)fputs("chain sources { type nat hook postrouting priority 100\n"
+                "oifname \"" ROUTER_UPLINK "\" masquerade\n",
+                file);
+    for (size_t i = 0; i < plan->n_callers; i++) {
+        for (size_t k = 0; k < plan->callers[i]->n_addresses; k++) {
+            const uint32_t address = plan->callers[i]->addresses[k];
+            add(&itself, address, " . %s", private_format(address, text));
+        }
+    }
+    (void)snprintf(after, sizeof after, "snat to %s", private_format(PRIVATE_GATEWAY, text));
+    finish(&itself, after);
+    (void)fputs("}\n", file);
+}
+
+/* For addresses that no replica on this host has at the moment. */
+static void write_absent(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    struct rule remote = {file, "iifname != " HOSTS " ip daddr", false};
+    struct rule soon = {file, "ip daddr", false};
+    struct rule known = {file, "ip daddr", false};
+
+    (void)fputs("chain absent {\n", file);
+    add_all(&remote, plan->remote, plan->n_remote);
+    finish(&remote, "return");
+    (void)fputs("tcp flags & (syn | ack) == syn | ack drop\n"
+                "tcp flags & ack == ack goto refuse\n",
+                file);
+    add_all(&soon, plan->starting, plan->n_starting);
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        const Fly__V1__NetworkGroup *g = plan->groups[i];
+        add_all(&soon, &g->address, g->address != 0 && g->expected);
+    }
+    finish(&soon, "drop");
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        const Fly__V1__NetworkGroup *g = plan->groups[i];
+        add_all(&known, &g->address, g->address != 0);
+        add_all(&known, g->members, g->n_members);
+    }
+    finish(&known, "goto refuse");
+    (void)fputs("drop\n}\n", file);
+}
+
+static void write_permissions(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    struct rule groups = {file, "meta mark set ip daddr map", false};
+    struct rule whole = {file, "ip saddr . meta mark", false};
+    struct rule ports = {file, "ip saddr . meta mark . meta l4proto . th dport", false};
+
+    (void)fputs("meta mark set 0\n", file);
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        for (size_t k = 0; k < plan->groups[i]->n_members; k++) {
+            add(&groups, plan->groups[i]->members[k], " : %zu", FIRST_MARK + i);
+        }
+    }
+    finish(&groups, "");
+    for (size_t i = 0; i < plan->n_callers; i++) {
+        const Fly__V1__NetworkCallers *c = plan->callers[i];
+        for (size_t k = 0; k < c->n_addresses * c->n_groups; k++) {
+            add(&whole, c->addresses[k / c->n_groups], " . %u",
+                FIRST_MARK + c->groups[k % c->n_groups]);
+        }
+    }
+    finish(&whole, "accept");
+    for (size_t i = 0; i < plan->n_callers; i++) {
+        const Fly__V1__NetworkCallers *c = plan->callers[i];
+        for (size_t k = 0; k < c->n_addresses * c->n_ports; k++) {
+            const Fly__V1__NetworkPort *port = c->ports[k % c->n_ports];
+            add(&ports, c->addresses[k / c->n_ports], " . %u . %s . %u", FIRST_MARK + port->group,
+                port->udp ? "udp" : "tcp", port->port);
+        }
+    }
+    finish(&ports, "accept");
+}
+
+/* `outbound`: only the replicas that may reach the LAN. */
+static void write_callers(FILE *file, const Fly__V1__NetworkPlan *plan, bool outbound,
+                          const char *before, const char *after)
+{
+    struct rule rule = {file, before, false};
+
+    for (size_t i = 0; i < plan->n_callers; i++) {
+        const Fly__V1__NetworkCallers *c = plan->callers[i];
+        add_all(&rule, c->addresses, !outbound || c->outbound ? c->n_addresses : 0);
+    }
+    finish(&rule, after);
+}
+
+/* The sender's host has checked what arrives from other hosts. A UDP flow's mark names its backend,
+ * so that the agent can end the flow with the backend. */
+static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    struct rule flows = {file, "meta l4proto udp ct status dnat ct mark set ip daddr map", false};
+
+    (void)fputs("chain forward { type filter hook forward priority 0; policy drop\n"
+                "oifname " HOSTS " jump absent\n"
+                "ct state established,related accept\n"
+                "iifname " WAKE " oifname " WAKE " goto refuse\n"
+                "iifname " WAKE " accept\n"
+                "ct state invalid drop\n"
+                "iifname \"" ROUTER_UPLINK "\" drop\n",
+                file);
+    write_callers(file, plan, false, "iifname " HOSTS " ip daddr", "accept");
+    (void)fputs("iifname " HOSTS " drop\n", file);
+    write_callers(file, plan, true, "oifname \"" ROUTER_UPLINK "\" ip saddr", "accept");
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        const Fly__V1__NetworkGroup *g = plan->groups[i];
+        for (size_t k = 0; k < backend_count(g); k++) {
+            add(&flows, g->backends[k], " : %u", g->backends[k]);
+        }
+    }
+    finish(&flows, "");
+    write_permissions(file, plan);
+    write_callers(file, plan, false, "meta mark != 0 ip saddr", "goto refuse");
+    (void)fputs("}\n", file);
+}
+
+char *rules_text(const Fly__V1__NetworkPlan *plan)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *file = open_memstream(&text, &size);
+
+    FLY_CHECK(file != NULL);
+    (void)fprintf(file,
+                  "table ip flylight\nflush table ip flylight\ntable ip flylight {\n"
+                  "chain refuse {\n"
+                  "meta l4proto tcp reject with tcp reset\n"
+                  "meta l4proto udp reject\n"
+                  "reject with icmp type host-unreachable\n}\n"
+                  "chain woken { type filter hook prerouting priority -300\n"
+                  "iifname " WAKE " notrack\n}\n"
+                  "chain wakes { type filter hook prerouting priority 0\n"
+                  "ct state new meta mark set %d\n"
+                  "meta l4proto udp ct direction original meta mark set %d\n}\n"
+                  "chain input { type filter hook input priority 0\n"
+                  "iifname \"" ROUTER_UPLINK "\" drop\n}\n",
+                  ROUTER_WAKE_MARK, ROUTER_WAKE_MARK);
+    write_names(file, plan);
+    write_sources(file, plan);
+    write_absent(file, plan);
+    write_forward(file, plan);
+    (void)fputs("}\n", file);
+    FLY_CHECK(fclose(file) == 0);
+    return text;
+}
