@@ -7,6 +7,7 @@
 #include "node/admin/front_uses.h"
 #include "node/apps/app_ports.h"
 #include "node/apps/apps.h"
+#include "node/apps/core/addresses.h"
 #include "node/apps/core/decide/change.h"
 #include "node/apps/core/decide/plan.h"
 #include "node/apps/decide.h"
@@ -271,7 +272,20 @@ static struct ports_view all_records(struct operation *op)
     return view;
 }
 
-/* Checks a deploy's ports, and assigns the stable port. */
+static void assign_addresses(struct operation *op, const struct ports_view *view)
+{
+    struct address_holders *holders = pool_take(&op->gather.pool, 1, sizeof *holders);
+
+    for (size_t i = 0; i < view->app_count; i++) {
+        if (strcmp(view->apps[i]->name, op->name) != 0 ||
+            strcmp(view->apps[i]->owner, op->owner) != 0) {
+            addresses_add_holder(holders, view->apps[i]);
+        }
+    }
+    addresses_assign(holders, op->r->draft);
+}
+
+/* Checks a deploy's ports, and assigns the stable port and the private addresses. */
 static bool claim_ports(struct operation *op, struct app_refusal *why)
 {
     struct reconciler *r = op->r;
@@ -289,6 +303,9 @@ static bool claim_ports(struct operation *op, struct app_refusal *why)
         return false;
     }
     ports_assign(&view, &r->draft->app);
+    if (deploys(op)) {
+        assign_addresses(op, &view);
+    }
     return true;
 }
 

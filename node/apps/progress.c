@@ -6,7 +6,9 @@
 #include "node/apps/local.h"
 #include "node/apps/members.h"
 #include "node/apps/parts.h"
+#include "node/net/private/private_network.h"
 #include "proto/base/check.h"
+#include "proto/model/vmid.h"
 
 enum { PAUSE_MS = 500, PAUSE_MAX_MS = 30000, REPORT_MS = 10000 };
 
@@ -133,6 +135,13 @@ static enum app_stock stock_of(void *user, const Fly__V1__AppProcess *p)
     return stock != NULL ? stock->state : APP_STOCK_UNKNOWN;
 }
 
+static bool lacks_address(const void *network, const Fly__V1__AppReplica *replica)
+{
+    uint64_t vm = 0;
+
+    return vmid_parse(replica->vm->id, &vm) && private_network_outranks(network, vm);
+}
+
 struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                                 const struct led_slice *slice, const Fly__V1__AppHostReport *host,
                                 struct pool *pool, int64_t now_ms)
@@ -146,6 +155,8 @@ struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                               .millicores_free = host != NULL ? host->millicores_free : 0,
                               .memory_free_bytes = host != NULL ? host->memory_free_bytes : 0,
                               .stock = stock_of,
+                              .lacks_address = lacks_address,
+                              .network = r->f->config.network,
                               .user = entry};
 
     if (entry->progress != NULL) {

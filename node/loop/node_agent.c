@@ -61,9 +61,10 @@ static void on_opened(void *user, uint64_t ticket, int fd, const struct fly_erro
 {
     struct node *n = user;
 
-    if (ticket == AGENT_LINK) {
-        if (!mailbox_post(&n->mailbox, MAIL_START, MAIL_AGENT_LINK, (void *)(intptr_t)fd)) {
-            (void)close(fd); /* the keeper asks again */
+    if (ticket == AGENT_LINK || ticket == AGENT_PACKETS) {
+        const enum mail_kind kind = ticket == AGENT_LINK ? MAIL_AGENT_LINK : MAIL_AGENT_PACKETS;
+        if (!mailbox_post(&n->mailbox, MAIL_START, kind, (void *)(intptr_t)fd)) {
+            (void)close(fd); /* whoever wants it asks again */
         }
         return;
     }
@@ -311,6 +312,7 @@ void node_agent_open(struct node *n)
                                            .open = open_tunnel,
                                            .app = find_app,
                                            .app_at = app_at,
+                                           .packets = node_network_serve,
                                            .user = n};
 
     n->execs = execs_create(&execs);
@@ -335,6 +337,7 @@ void node_agent_open(struct node *n)
     }
     a->region = n->inventory.machines[n->inventory.host - 1].region;
     a->logs = log_pages_create(&logs);
+    node_network_open(n, &tunnels);
     node_cache_open(n);
 }
 
@@ -377,6 +380,7 @@ static bool is_ready(struct node *n, const char *machine)
     if (a->agent != NULL && agent_phase(a->agent) == AGENT_LOST) {
         agent_destroy(a->agent);
         a->agent = NULL;
+        private_network_again(n->network);
         a->told = false;
         a->source = RECORDS_NONE;
         if (owner != NULL) {
@@ -440,6 +444,8 @@ void node_agent_fini(struct node *n)
     facts_close(&n->facts);
     execs_destroy(n->execs);
     tunnels_destroy(n->tunnels);
+    private_network_destroy(n->network);
+    n->network = NULL;
     ports_destroy(n->ports);
     n->ports = NULL;
 }

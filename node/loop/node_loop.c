@@ -112,6 +112,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
     due_ms = earlier(due_ms, registry_deadline(n->registry));
     due_ms = earlier(due_ms, ingress_deadline(n->ingress));
     due_ms = earlier(due_ms, ports_deadline(n->ports));
+    due_ms = earlier(due_ms, private_network_deadline(n->network));
     due_ms = earlier(due_ms, lan_deadline(n->lan));
     if (n->host != NULL) {
         due_ms = earlier(due_ms, host_deadline(n->host));
@@ -194,6 +195,7 @@ static void turn(struct node *n)
     ingress_tick(n->ingress, now.boot_ms);
     lan_tick(n->lan, ingress_lan_port(n->ingress), now.boot_ms);
     ports_tick(n->ports, now.boot_ms);
+    node_network_turn(n, now.boot_ms);
     node_dash_turn(n, now);
     front_turn(n->front, now);
     node_evacuate_turn(n, now.boot_ms);

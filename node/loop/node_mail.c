@@ -61,10 +61,14 @@ static void deliver(struct node *n, const struct mail *letter, struct owner_now 
     case MAIL_AGENT_LINK:
         tunnels_ask(n->tunnels, (int)(intptr_t)letter->what);
         break;
+    case MAIL_AGENT_PACKETS:
+        private_network_take_device(n->network, (int)(intptr_t)letter->what);
+        break;
     case MAIL_EXECS:
         atomic_store(&n->execs_rung, false);
         execs_turn(n->execs);
         tunnels_turn(n->tunnels);
+        private_network_move(n->network);
         if (n->seating != NULL) {
             seating_rung(n->seating);
         }

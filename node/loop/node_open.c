@@ -290,6 +290,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .execs = n->execs,
                                   .cron_runs = &n->cron_runs,
                                   .ports = n->ports,
+                                  .network = n->network,
                                   .names = registry_names(n->registry),
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,

@@ -34,6 +34,7 @@
 #include "node/loop/node_missing.h"
 #include "node/net/lan/lan.h"
 #include "node/net/ports/ports.h"
+#include "node/net/private/private_network.h"
 #include "node/net/proxy/ingress.h"
 #include "node/net/tunnel/tunnel.h"
 #include "node/placement/core/sweep.h"
@@ -184,7 +185,8 @@ struct node {
     struct cron_runs cron_runs;
     struct execs *execs;
     struct tunnels *tunnels;
-    atomic_bool execs_rung; /* a letter for both is on its way */
+    struct private_network *network; /* NULL: this node runs no programs */
+    atomic_bool execs_rung;          /* a letter for both is on its way */
     struct reconcile reconcile;
     bool inventory_applied;
     struct descriptor_shares shares;
@@ -305,6 +307,12 @@ void node_make_front(struct node *n, front_lead *lead);
 /* node_ports.c */
 struct app_source node_app_source(const struct node *n);
 void node_make_ports(struct node *n, const struct config_names *names);
+
+/* node_network.c */
+void node_network_open(struct node *n, const struct tunnels_config *tunnels);
+/* For tunnels_config.packets. */
+void node_network_serve(void *user, struct rpc_call *call);
+void node_network_turn(struct node *n, int64_t now_ms);
 
 /* node_cluster.c. The feed's sockets are made before any thread of the node's own, gossip last. */
 void node_make_streams(struct node *n);

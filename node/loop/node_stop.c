@@ -30,6 +30,7 @@ void node_begin_drain(struct node *n)
     front_stop(n->front);
     ports_stop(n->ports);
     tunnels_stop(n->tunnels);
+    private_network_stop(n->network);
     node_turn_in(n, 0);
 }
 

@@ -54,14 +54,15 @@ struct front_config {
     struct catalog *catalog;
     struct directory *directory;
     struct streams *streams;
-    struct router *router;         /* its answers are the front's */
-    struct hosts *hosts;           /* what their machines are */
-    const struct ingress *ingress; /* NULL: VMs are not reached by name here */
-    struct ports *ports;           /* NULL: this node is not an edge */
-    struct links *links;           /* NULL: no other nodes (dev) */
-    const struct seen *seen;       /* which slices were declared lost */
-    const struct peers *peers;     /* the other nodes that were ever met; needed with `strict` */
-    struct log_pages *logs;        /* of what runs here; NULL: nothing does */
+    struct router *router;           /* its answers are the front's */
+    struct hosts *hosts;             /* what their machines are */
+    const struct ingress *ingress;   /* NULL: VMs are not reached by name here */
+    struct private_network *network; /* NULL: this node runs no programs */
+    struct ports *ports;             /* NULL: this node is not an edge */
+    struct links *links;             /* NULL: no other nodes (dev) */
+    const struct seen *seen;         /* which slices were declared lost */
+    const struct peers *peers;       /* the other nodes that were ever met; needed with `strict` */
+    struct log_pages *logs;          /* of what runs here; NULL: nothing does */
     struct execs *execs;
     struct cron_runs *cron_runs;
     const struct names *names; /* of all VMs in which something runs */

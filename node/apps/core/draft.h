@@ -37,6 +37,8 @@ struct app_draft {
     char *standby_volumes[4 * STANDBY_VOLUMES_MAX]; /* of new and changed entries */
     size_t standby_volume_count;
     Fly__V1__AppProtection protection;
+    Fly__V1__AppProcessAddress addresses[2 * APP_PROCESSES_MAX]; /* once addresses_assign has run */
+    Fly__V1__AppProcessAddress *address_pointers[2 * APP_PROCESSES_MAX];
     Fly__V1__AppSnapshot snapshots[APP_SNAPSHOTS_MAX]; /* of the rollout */
     Fly__V1__AppSnapshot *snapshot_pointers[APP_SNAPSHOTS_MAX];
     char *snapshot_volumes[APP_SNAPSHOTS_MAX][SNAPSHOT_VOLUMES_MAX]; /* of new ones */

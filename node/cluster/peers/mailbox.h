@@ -33,6 +33,7 @@ enum mail_kind {
     MAIL_AGENT_TOLD,
     MAIL_AGENT_OPENED,
     MAIL_AGENT_LINK,
+    MAIL_AGENT_PACKETS,
     MAIL_EXECS,
 };
 

@@ -285,11 +285,6 @@ const struct named_vm *names_next(const struct names *n, const char *name,
     return NULL;
 }
 
-static bool older(const struct named_vm *a, const struct named_vm *b)
-{
-    return a->created_ms != b->created_ms ? a->created_ms < b->created_ms : a->id < b->id;
-}
-
 const struct named_vm *names_holder(const struct names *n, const char *name)
 {
     struct index_cursor cursor = names_find(n, name);
@@ -297,7 +292,7 @@ const struct named_vm *names_holder(const struct names *n, const char *name)
     const struct named_vm *vm = NULL;
 
     while ((vm = names_next(n, name, &cursor)) != NULL) {
-        if ((vm->port != 0 || vm->new) && (oldest == NULL || older(vm, oldest))) {
+        if ((vm->port != 0 || vm->new) && (oldest == NULL || names_is_older(vm, oldest))) {
             oldest = vm;
         }
     }

@@ -73,6 +73,12 @@ const struct named_vm *names_by_id(const struct names *n, uint64_t id);
 struct index_cursor names_find(const struct names *n, const char *name);
 const struct named_vm *names_next(const struct names *n, const char *name,
                                   struct index_cursor *cursor);
+/* By the time of creation, then by id. */
+static inline bool names_is_older(const struct named_vm *a, const struct named_vm *b)
+{
+    return a->created_ms != b->created_ms ? a->created_ms < b->created_ms : a->id < b->id;
+}
+
 /* The VM whose owner has the name; NULL: it is free. */
 const struct named_vm *names_holder(const struct names *n, const char *name);
 

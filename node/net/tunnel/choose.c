@@ -2,11 +2,13 @@
 
 #include <string.h>
 
+#include "node/apps/core/addresses.h"
 #include "node/apps/core/record.h"
+#include "node/net/tunnel/replicas.h"
 #include "node/net/tunnel/scope.h"
 #include "node/runtime/keeper/private_net/link_wire.h"
 #include "proto/base/check.h"
-#include "proto/model/ports/process_key.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/service.h"
 
 /* The VMs that a wish means. */
@@ -18,11 +20,6 @@ struct group {
     const Fly__V1__Service *asker; /* NULL: the VM that asks is no service */
     const char *alias; /* in place of `process`: a name in the asker's networks; or NULL */
 };
-
-static bool is_older(const struct named_vm *a, const struct named_vm *b)
-{
-    return a->created_ms != b->created_ms ? a->created_ms < b->created_ms : a->id < b->id;
-}
 
 /* One of the VMs that are meant; NULL: there is none. */
 static const struct named_vm *find_first(const struct names *names, const char *subject,
@@ -36,66 +33,10 @@ static const struct named_vm *find_first(const struct names *names, const char *
         if (strcmp(vm->subject, subject) == 0) {
             return vm;
         }
-        oldest = oldest == NULL || is_older(vm, oldest) ? vm : oldest;
+        oldest = oldest == NULL || names_is_older(vm, oldest) ? vm : oldest;
     }
     const struct named_vm *holder = names_holder(names, name);
     return holder != NULL ? holder : oldest; /* nobody has the name of VMs without ports */
-}
-
-/* 0: the release that is rolling out; 1: the current one. NULL: there is none. */
-static const Fly__V1__AppRelease *release_at(const Fly__V1__App *app, int i)
-{
-    if (app == NULL) {
-        return NULL;
-    }
-    return i == 1 ? app_running_release(app) : app->rollout != NULL ? app->rollout->release : NULL;
-}
-
-const Fly__V1__AppProcess *tunnel_process(const Fly__V1__App *app, uint32_t key, bool *is_main)
-{
-    const Fly__V1__AppProcess *command =
-        app != NULL && app->rollout != NULL ? app->rollout->command : NULL;
-
-    *is_main = false;
-    for (int i = 0; i < 2; i++) {
-        const Fly__V1__AppRelease *release = release_at(app, i);
-        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
-            const Fly__V1__AppProcess *p = release->processes[k];
-            if (process_key_of(p->release, p->digest) == key) {
-                *is_main = k == 0;
-                return p;
-            }
-        }
-    }
-    return command != NULL && process_key_of(command->release, command->digest) == key ? command
-                                                                                       : NULL;
-}
-
-static const Fly__V1__AppProcess *process_named(const Fly__V1__App *app, const char *name)
-{
-    const Fly__V1__AppProcess *found = NULL;
-
-    for (int i = 0; i < 2 && found == NULL; i++) {
-        const Fly__V1__AppRelease *release = release_at(app, i);
-        found = release == NULL || release->n_processes == 0 ? NULL
-                : name[0] == '\0'                            ? release->processes[0]
-                                                             : app_process_named(release, name);
-    }
-    return found;
-}
-
-static bool links_to(const Fly__V1__App *app, const char *name)
-{
-    for (int i = 0; i < 2; i++) {
-        const Fly__V1__AppRelease *release = release_at(app, i);
-        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
-            const Fly__V1__AppProcess *p = release->processes[k];
-            if (app_names_include(p->links, p->n_links, name)) {
-                return true;
-            }
-        }
-    }
-    return false;
 }
 
 /* A replica whose release has left the record still has its service's names while it stops. */
@@ -106,7 +47,7 @@ static const Fly__V1__Service *find_asker(const Fly__V1__App *own, const struct 
     const Fly__V1__AppProcess *p = tunnel_process(own, wish->own_key, &is_main);
 
     if (p == NULL && wish->own_service != NULL && wish->own_service[0] != '\0') {
-        p = process_named(own, wish->own_service);
+        p = tunnel_process_named(own, wish->own_service);
         return p != NULL && p->service != NULL ? p->service : &removed;
     }
     return p != NULL ? p->service : NULL;
@@ -131,7 +72,7 @@ static bool find_service(const struct tunnel_view *view, const struct tunnel_wis
 static const Fly__V1__AppProcess *process_of(const struct group *g)
 {
     return g->alias != NULL ? scope_find(g->app, g->asker, g->alias)
-                            : process_named(g->app, g->process);
+                            : tunnel_process_named(g->app, g->process);
 }
 
 /* Whether the asker may reach this port of the process. */
@@ -168,12 +109,13 @@ static bool find_group(const struct tunnel_view *view, const struct tunnel_wish 
             out->owner = first->subject;
             out->app = view->app(view->user, first->subject, wish->name);
         }
-    } else if (wish->process[0] == '\0' && process_named(own, wish->name) != NULL) {
+    } else if (wish->process[0] == '\0' && tunnel_process_named(own, wish->name) != NULL) {
         if (out->asker != NULL) {
             return false; /* the two services share no network */
         }
         *out = (struct group){wish->subject, wish->own_app, wish->name, own, NULL, NULL};
-    } else if (strcmp(wish->name, wish->own_app) != 0 && !links_to(out->app, wish->own_app)) {
+    } else if (strcmp(wish->name, wish->own_app) != 0 &&
+               !tunnel_links_to(out->app, wish->own_app)) {
         return false;
     }
     return (out->process[0] == '\0' || process_of(out) != NULL) &&
@@ -182,15 +124,78 @@ static bool find_group(const struct tunnel_view *view, const struct tunnel_wish 
 
 bool tunnel_knows(const struct tunnel_view *view, const struct tunnel_wish *wish)
 {
+    char buffer[REPLICA_NAME_SIZE];
+    const struct tunnel_wish plain = replicas_drop_network(view, wish, buffer);
     struct group group;
 
-    return find_group(view, wish, &group);
+    return replicas_find(view, wish) != NULL || find_group(view, &plain, &group);
+}
+
+/* During a switch of the network, only the relays reach both kinds of replica. */
+static bool is_routed(const Fly__V1__App *app, const char *process)
+{
+    for (int i = 0; i < 2; i++) {
+        const Fly__V1__AppProcess *p = app_process_named(tunnel_release(app, i), process);
+        if (p != NULL && p->subnet == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Several services may have one alias. */
+static size_t group_addresses(const struct tunnel_view *view, const struct group *g,
+                              uint32_t out[static LINK_ADDRESSES_MAX])
+{
+    const Fly__V1__AppProcess *first = process_of(g);
+    const Fly__V1__AppRelease *release = app_release_of(g->app, first);
+    struct address_holders holders = {0};
+    const Fly__V1__App *app = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; (app = view->app_at(view->user, i)) != NULL; i++) {
+        addresses_add_holder(&holders, app);
+    }
+    release = release != NULL ? release : app_running_release(g->app);
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (g->alias != NULL ? !scope_means(g->asker, g->alias, p)
+                             : strcmp(p->name, first->name) != 0) {
+            continue;
+        }
+        const uint32_t address = addresses_find(&holders, g->app, p->name);
+        if (count == LINK_ADDRESSES_MAX || address == 0 || !is_routed(g->app, p->name)) {
+            return 0;
+        }
+        out[count++] = address;
+    }
+    return count;
+}
+
+size_t tunnel_addresses(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                        uint32_t out[static LINK_ADDRESSES_MAX])
+{
+    char buffer[REPLICA_NAME_SIZE];
+    const struct tunnel_wish plain = replicas_drop_network(view, wish, buffer);
+    const struct named_vm *vm = replicas_find(view, wish);
+    bool is_main = false;
+    struct group g;
+
+    if (vm != NULL) {
+        const Fly__V1__App *app = view->app(view->user, vm->subject, vm->name);
+        out[0] = private_address(vm->id);
+        return tunnel_process(app, vm->process, &is_main)->subnet != 0;
+    }
+    return find_group(view, &plain, &g) && strcmp(g.owner, wish->subject) == 0 &&
+                   process_of(&g) != NULL && !g.app->unmanaged
+               ? group_addresses(view, &g, out)
+               : 0;
 }
 
 static bool is_member(const struct group *g, const struct tunnel_wish *wish,
                       const struct named_vm *vm)
 {
-    const Fly__V1__AppProcess *first = process_named(g->app, "");
+    const Fly__V1__AppProcess *first = tunnel_process_named(g->app, "");
     bool is_main = false;
 
     if (strcmp(vm->subject, g->owner) != 0) {
@@ -213,15 +218,6 @@ static bool is_member(const struct group *g, const struct tunnel_wish *wish,
     return g->process[0] == '\0' ? is_main : p != NULL && strcmp(p->name, g->process) == 0;
 }
 
-/* 0: it does not run. */
-static int rank_of(const struct tunnel_view *view, const struct named_vm *vm)
-{
-    if (vm->state != VM_STARTED && vm->state != VM_CREATING) {
-        return 0;
-    }
-    return 1 + (vm->healthy ? 1 : 0) + (view->reachable(view->user, vm->id) ? 2 : 0);
-}
-
 struct tally {
     uint32_t members;
     int rank;      /* the best */
@@ -241,7 +237,7 @@ static const struct named_vm *survey(const struct tunnel_view *view, const struc
         if (!is_member(g, wish, vm)) {
             continue;
         }
-        const int rank = rank_of(view, vm);
+        const int rank = tunnel_rank(view, vm);
         if (rank == wanted && skip-- == 0) {
             return vm;
         }
@@ -252,8 +248,9 @@ static const struct named_vm *survey(const struct tunnel_view *view, const struc
     return NULL;
 }
 
-const struct named_vm *tunnel_choose(const struct tunnel_view *view, const struct tunnel_wish *wish,
-                                     uint32_t chance, struct fly_error *error)
+static const struct named_vm *choose_member(const struct tunnel_view *view,
+                                            const struct tunnel_wish *wish, uint32_t chance,
+                                            struct fly_error *error)
 {
     struct tally tally;
     struct group g;
@@ -285,4 +282,14 @@ const struct named_vm *tunnel_choose(const struct tunnel_view *view, const struc
                             p != NULL ? "the process is scaled to 0" : "no VM has this name");
     }
     return NULL;
+}
+
+const struct named_vm *tunnel_choose(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                                     uint32_t chance, struct fly_error *error)
+{
+    char buffer[REPLICA_NAME_SIZE];
+    const struct tunnel_wish plain = replicas_drop_network(view, wish, buffer);
+    const struct named_vm *vm = replicas_find(view, wish);
+
+    return vm != NULL ? vm : choose_member(view, &plain, chance, error);
 }

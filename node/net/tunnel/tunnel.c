@@ -64,15 +64,14 @@ static void identify(struct tunnel *t, uint64_t from)
     tunnel_finish(t);
 }
 
-static void resolve(struct tunnel *t, uint64_t from, const struct tunnel_wish *wish)
+/* `answer` NULL: `error` says why. */
+static void tell(struct tunnel *t, json_t *answer, const struct fly_error *error)
 {
-    struct fly_error error;
-
-    if (where_knows(&t->all->config, from, wish, &error) != FLY_OK) {
-        tunnel_fail(t, &error);
+    if (answer == NULL) {
+        tunnel_fail(t, error);
         return;
     }
-    tunnel_answer(t, json_pack("{s:b}", "ok", 1), -1);
+    tunnel_answer(t, answer, -1);
     tunnel_finish(t);
 }
 
@@ -98,7 +97,9 @@ static void take_question(struct tunnel *t, const json_t *request)
     } else if (!has_vm || wish.name[0] == '\0') {
         tunnel_fail_with(t, FLY_INVALID_ARGUMENT, "the node expects vm, name and port");
     } else if (strcmp(verb, "resolve") == 0) {
-        resolve(t, from, &wish);
+        tell(t, where_resolves(&t->all->config, from, &wish, &error), &error);
+    } else if (strcmp(verb, "reverse") == 0) {
+        tell(t, where_names(&t->all->config, from, &wish, &error), &error);
     } else if (t->udp != (t->carried >= 0) || (t->udp && !descriptors_spare(t->carried))) {
         tunnel_fail_with(t, FLY_UNAVAILABLE, "the node is out of file descriptors");
     } else if (where_leads(&t->all->config, from, &wish, &target, &error) != FLY_OK) {
@@ -216,8 +217,11 @@ static void hear_call(struct tunnel *t)
             (void)fly_copy_string(t->client, sizeof t->client, first->client);
         }
         (void)fly_copy_string(target.subject, sizeof target.subject, first->subject);
-        if (t->from_peer ||
-            (t->published && where_is_served(&t->all->config, &target, t->port, t->udp))) {
+        if (first->packets && t->from_peer) {
+            t->all->config.packets(t->all->config.user, t->call);
+            tunnel_finish(t);
+        } else if (t->from_peer ||
+                   (t->published && where_is_served(&t->all->config, &target, t->port, t->udp))) {
             tunnel_reach(t, &target);
         } else {
             tunnel_fail_with(

@@ -43,6 +43,8 @@ struct tunnels_config {
     const Fly__V1__App *(*app)(void *user, const char *owner, const char *name);
     /* NULL: `index` is past the last record. */
     const Fly__V1__App *(*app_at)(void *user, size_t index);
+    /* Takes over a Slice.Dial with which a peer asks for the packets of routed replicas. */
+    void (*packets)(void *user, struct rpc_call *call);
     void *user;
 };
 

@@ -1,9 +1,11 @@
 #include "node/net/tunnel/where.h"
 
+#include <arpa/inet.h>
 #include <sodium.h>
 #include <string.h>
 
 #include "node/apps/core/record.h"
+#include "node/net/tunnel/replicas.h"
 #include "node/net/tunnel/scope.h"
 #include "node/runtime/keeper/private_net/link_wire.h"
 #include "proto/base/bytes.h"
@@ -85,7 +87,7 @@ static bool is_reachable(const void *user, uint64_t vm)
     return host != NULL && directory_serves(host);
 }
 
-static struct tunnel_view view_of(const struct tunnels_config *node)
+struct tunnel_view where_view(const struct tunnels_config *node)
 {
     return (struct tunnel_view){registry_names(node->registry), find_app, is_reachable, node,
                                 app_at};
@@ -117,7 +119,7 @@ enum fly_status where_leads(const struct tunnels_config *node, uint64_t from,
                             const struct tunnel_wish *wish, struct tunnel_target *out,
                             struct fly_error *error)
 {
-    const struct tunnel_view view = view_of(node);
+    const struct tunnel_view view = where_view(node);
     struct local_vm asker;
 
     /* A destroyed VM needs its links until its last requests have finished. */
@@ -137,17 +139,46 @@ enum fly_status where_leads(const struct tunnels_config *node, uint64_t from,
     return where_runs(node, out, error);
 }
 
-enum fly_status where_knows(const struct tunnels_config *node, uint64_t from,
-                            const struct tunnel_wish *wish, struct fly_error *error)
+json_t *where_resolves(const struct tunnels_config *node, uint64_t from,
+                       const struct tunnel_wish *wish, struct fly_error *error)
 {
-    const struct tunnel_view view = view_of(node);
+    const struct tunnel_view view = where_view(node);
+    uint32_t addresses[LINK_ADDRESSES_MAX];
     struct local_vm asker;
 
     if (!find_local(node, from, true, &asker, error)) {
-        return error->status;
+        return NULL;
     }
     const struct tunnel_wish own = wish_of(&asker, wish);
-    return tunnel_knows(&view, &own) ? FLY_OK : fly_error_set(error, FLY_NOT_FOUND, "unknown name");
+    if (!tunnel_knows(&view, &own)) {
+        (void)fly_error_set(error, FLY_NOT_FOUND, "unknown name");
+        return NULL;
+    }
+    json_t *list = json_array();
+    for (size_t i = 0, count = tunnel_addresses(&view, &own, addresses); i < count; i++) {
+        (void)json_array_append_new(list, json_integer(addresses[i]));
+    }
+    return json_pack("{s:b, s:o}", "ok", 1, "addresses", list);
+}
+
+json_t *where_names(const struct tunnels_config *node, uint64_t from,
+                    const struct tunnel_wish *wish, struct fly_error *error)
+{
+    const struct tunnel_view view = where_view(node);
+    char name[REPLICA_NAME_SIZE];
+    struct in_addr address;
+    struct local_vm asker;
+
+    if (!find_local(node, from, true, &asker, error)) {
+        return NULL;
+    }
+    const struct tunnel_wish own = wish_of(&asker, wish);
+    if (inet_pton(AF_INET, wish->name, &address) != 1 ||
+        !replicas_name_address(&view, &own, ntohl(address.s_addr), name)) {
+        (void)fly_error_set(error, FLY_NOT_FOUND, "unknown address");
+        return NULL;
+    }
+    return json_pack("{s:b, s:s}", "ok", 1, "name", name);
 }
 
 json_t *where_identity(const struct tunnels_config *node, uint64_t vm, struct fly_error *error)

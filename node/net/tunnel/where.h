@@ -23,9 +23,13 @@ struct tunnel_target {
 enum fly_status where_leads(const struct tunnels_config *node, uint64_t from,
                             const struct tunnel_wish *wish, struct tunnel_target *out,
                             struct fly_error *error);
-/* The same, but only whether the VM may use the name. */
-enum fly_status where_knows(const struct tunnels_config *node, uint64_t from,
-                            const struct tunnel_wish *wish, struct fly_error *error);
+/* The answers to a keeper's "resolve" and "reverse" (link_wire.h). NULL: see `error`. */
+json_t *where_resolves(const struct tunnels_config *node, uint64_t from,
+                       const struct tunnel_wish *wish, struct fly_error *error);
+json_t *where_names(const struct tunnels_config *node, uint64_t from,
+                    const struct tunnel_wish *wish, struct fly_error *error);
+/* It borrows `node`. */
+struct tunnel_view where_view(const struct tunnels_config *node);
 /* Sets target->owner from target->vm. */
 enum fly_status where_runs(const struct tunnels_config *node, struct tunnel_target *target,
                            struct fly_error *error);

@@ -293,6 +293,12 @@ void app_host_step(const struct app_share *s, struct app_actions *out)
             retire(s, s->replicas[i], failover_seconds(s->replicas[i]->vm->labels) != 0, out);
             continue;
         }
+        if (p->subnet != 0 && !s->standby && s->lacks_address != NULL &&
+            s->lacks_address(s->network, s->replicas[i])) { /* its successor gets another one */
+            out->retires = true;
+            (void)add(out, APP_DESTROY, NULL, s->replicas[i]);
+            continue;
+        }
         keep(s, p, s->replicas[i], out);
         for (size_t k = 0; k < count; k++) {
             present[k] += all[k] == p;

@@ -27,6 +27,9 @@ struct app_share {
     uint32_t millicores_free;
     uint64_t memory_free_bytes;
     enum app_stock (*stock)(void *user, const Fly__V1__AppProcess *p);
+    /* Whether an older VM has the replica's private address. NULL: none has. */
+    bool (*lacks_address)(const void *network, const Fly__V1__AppReplica *replica);
+    const void *network;
     /* The latest answers of the host's agent about the rollout's snapshots. */
     Fly__V1__AppSnapshotReport *const *snapshots;
     size_t snapshot_count;

@@ -1,0 +1,283 @@
+#include "node/net/private/private_network.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/apps/core/record.h"
+#include "node/net/private/carrier.h"
+#include "node/net/private/router_plan.h"
+#include "node/net/tunnel/where.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/model/vmid.h"
+
+enum {
+    REFRESH_MS = 10000,
+    BUSY_MS = 50,
+    FAILED_MS = 1000,
+    VMS_PER_MS = 200, /* a large table is examined less often */
+    /* After its start, a node waits this long for the VMs of hosts that may be down, and for the
+     * lists of those that are up. */
+    ABSENT_HOSTS_MS = 5000,
+    LISTS_MS = 30000,
+};
+
+struct private_network {
+    struct private_network_config config;
+    struct owners owners;
+    struct carrier *carrier;
+    bool stopped;
+    bool active; /* there has been a routed replica on this host */
+    int64_t began_ms;
+    bool complete;
+
+    uint64_t names_version;
+    uint64_t apps_version;
+    bool stale;        /* the owners, and so the plan */
+    int64_t update_ms; /* not before */
+    bool unsent;
+    int64_t send_ms; /* not before, while `unsent`; otherwise the next refresh */
+    bool asking;
+    uint8_t *plan; /* as it was sent last; NULL: the agent may not have it */
+    size_t plan_size;
+    struct fly_error fault;
+    uint32_t failures;
+};
+
+struct private_network *private_network_create(const struct private_network_config *config)
+{
+    struct private_network *p = calloc(1, sizeof *p);
+
+    FLY_CHECK(p != NULL);
+    p->config = *config;
+    p->carrier = carrier_create(&p->config.node, &p->owners);
+    p->began_ms = fly_clock_boot_ms();
+    p->stale = true;
+    return p;
+}
+
+static void forget_plan(struct private_network *p, int64_t pause_ms)
+{
+    free(p->plan);
+    p->plan = NULL;
+    p->unsent = true;
+    p->send_ms = fly_clock_boot_ms() + pause_ms;
+}
+
+static bool has_vm_on(const struct names *names, const char *name, uint32_t slice)
+{
+    struct index_cursor cursor = names_find(names, name);
+    const struct named_vm *vm = NULL;
+
+    while ((vm = names_next(names, name, &cursor)) != NULL && vmid_tag(vm->id) != slice) {
+    }
+    return vm != NULL;
+}
+
+static bool knows_all_hosts(const struct tunnel_view *view, uint32_t tag)
+{
+    const Fly__V1__App *app = NULL;
+
+    for (size_t i = 0; (app = view->app_at(view->user, i)) != NULL; i++) {
+        for (size_t k = 0; app->n_addresses > 0 && k < app->n_slots; k++) {
+            const Fly__V1__AppSlot *slot = app->slots[k];
+            if (slot->slice != tag && app_slot_in(slot, SLOTS_RUNNING) &&
+                !has_vm_on(view->names, app->name, slot->slice)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static bool is_complete(const struct private_network *p, const struct tunnel_view *view,
+                        int64_t now_ms)
+{
+    const int64_t age_ms = now_ms - p->began_ms;
+
+    return p->complete || age_ms >= LISTS_MS ||
+           (registry_complete(p->config.node.registry) &&
+            (age_ms >= ABSENT_HOSTS_MS || knows_all_hosts(view, p->config.node.tag)));
+}
+
+static bool is_lost(const void *carrier, uint32_t tag)
+{
+    return carrier_is_lost(carrier, tag);
+}
+
+static void fail(struct private_network *p, const struct fly_error *error)
+{
+    if (strcmp(p->fault.text, error->text) != 0) {
+        fly_log_warn("network.not_applied", F_STR("error", error->text),
+                     F_STR("effect", "new replicas on this host cannot reach other replicas"));
+    }
+    p->fault = *error;
+    p->failures++;
+    forget_plan(p, p->failures > 1 ? FAILED_MS : BUSY_MS);
+}
+
+static void send_plan(struct private_network *p, const struct tunnel_view *view, int64_t now_ms)
+{
+    const struct router_view v = {view, &p->owners, p->config.node.tag, is_lost, p->carrier};
+    Fly__V1__NetworkPlan *plan = router_plan_make(&v);
+    const bool refresh = !p->unsent;
+    struct fly_error error;
+
+    p->complete = is_complete(p, view, now_ms);
+    plan->partial = !p->complete;
+    plan->wants_device = p->config.node.links != NULL && !carrier_has_device(p->carrier);
+    const size_t size = fly__v1__network_plan__get_packed_size(plan);
+    uint8_t *packed = malloc(size + 1);
+    FLY_CHECK(packed != NULL);
+    (void)fly__v1__network_plan__pack(plan, packed);
+    p->unsent = false;
+    p->send_ms = now_ms + (plan->partial        ? 2 * BUSY_MS
+                           : plan->wants_device ? FAILED_MS
+                                                : REFRESH_MS);
+    fly__v1__network_plan__free_unpacked(plan, NULL);
+    const bool same = p->plan != NULL && size == p->plan_size && memcmp(packed, p->plan, size) == 0;
+    free(p->plan);
+    p->plan = packed;
+    p->plan_size = size;
+    if (size > AGENT_BYTES_MAX) {
+        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED,
+                            "this host's users have too many routed replicas");
+        fail(p, &error);
+    } else if (refresh || !same) {
+        p->asking = p->config.ask(p->config.node.user, (struct fly_bytes){packed, size});
+        if (!p->asking) {
+            forget_plan(p, BUSY_MS);
+        }
+    }
+}
+
+void private_network_told(struct private_network *p, const struct agent_told *told)
+{
+    p->asking = false;
+    if (told->error.status == FLY_OK) {
+        p->fault = told->error;
+        p->fault.text[0] = '\0';
+        p->failures = 0;
+    } else if (!p->stopped) {
+        fail(p, &told->error);
+    }
+}
+
+static void mark_unsent(struct private_network *p)
+{
+    p->send_ms = p->unsent ? p->send_ms : 0;
+    p->unsent = true;
+}
+
+static bool update_owners(struct private_network *p, const struct tunnel_view *view, int64_t now_ms)
+{
+    const bool outranked = owners_update(&p->owners, view, p->config.node.tag, now_ms);
+
+    for (size_t i = 0; i < p->owners.count && !p->active; i++) {
+        const struct address_owner *owner = &p->owners.list[i];
+        p->active = vmid_tag(owner->vm.id) == p->config.node.tag && owner->process[0] != '\0';
+    }
+    carrier_learn(p->carrier);
+    p->stale = false;
+    p->update_ms = now_ms + names_count(view->names) / VMS_PER_MS;
+    mark_unsent(p);
+    return outranked;
+}
+
+bool private_network_tick(struct private_network *p, int64_t now_ms)
+{
+    if (p == NULL || p->stopped) {
+        return false;
+    }
+    const struct tunnel_view view = where_view(&p->config.node);
+    const uint64_t apps_version = p->config.apps_version(p->config.node.user);
+
+    p->stale = p->stale || apps_version != p->apps_version ||
+               names_version(view.names) != p->names_version;
+    p->apps_version = apps_version;
+    p->names_version = names_version(view.names);
+    const bool outranked = p->stale && now_ms >= p->update_ms && update_owners(p, &view, now_ms);
+    if (carrier_tick(p->carrier, now_ms)) {
+        mark_unsent(p);
+    }
+    if (p->active && !p->stale && !p->asking && now_ms >= p->send_ms) {
+        send_plan(p, &view, now_ms);
+    }
+    return outranked;
+}
+
+int64_t private_network_deadline(const struct private_network *p)
+{
+    if (p == NULL || p->stopped) {
+        return INT64_MAX;
+    }
+    const bool stale = p->stale || p->config.apps_version(p->config.node.user) != p->apps_version ||
+                       names_version(registry_names(p->config.node.registry)) != p->names_version;
+    const int64_t own_ms = stale ? p->update_ms : p->active && !p->asking ? p->send_ms : INT64_MAX;
+    const int64_t carrier_ms = carrier_deadline(p->carrier);
+
+    return own_ms < carrier_ms ? own_ms : carrier_ms;
+}
+
+void private_network_move(struct private_network *p)
+{
+    if (p != NULL) {
+        carrier_move(p->carrier);
+    }
+}
+
+void private_network_again(struct private_network *p)
+{
+    if (p != NULL) {
+        carrier_take_device(p->carrier, -1);
+        forget_plan(p, 0);
+    }
+}
+
+void private_network_take_device(struct private_network *p, int fd)
+{
+    if (p != NULL) {
+        carrier_take_device(p->carrier, fd);
+    } else {
+        (void)close(fd);
+    }
+}
+
+void private_network_serve(struct private_network *p, struct rpc_call *call)
+{
+    if (p != NULL) {
+        carrier_serve(p->carrier, call);
+    } else {
+        rpc_call_reply(call, NULL);
+    }
+}
+
+bool private_network_outranks(const struct private_network *p, uint64_t vm)
+{
+    return p != NULL && owners_outrank(&p->owners, registry_names(p->config.node.registry), vm);
+}
+
+const char *private_network_fault(const struct private_network *p)
+{
+    return p != NULL && p->failures > 1 ? p->fault.text : NULL;
+}
+
+void private_network_stop(struct private_network *p)
+{
+    if (p != NULL) {
+        p->stopped = true;
+        carrier_stop(p->carrier);
+    }
+}
+
+void private_network_destroy(struct private_network *p)
+{
+    if (p != NULL) {
+        carrier_destroy(p->carrier);
+        owners_fini(&p->owners);
+        free(p->plan);
+        free(p);
+    }
+}

@@ -1,0 +1,46 @@
+/*
+ * private_network - the node's part in the network of routed replicas (decision 0045). It keeps the
+ * agent's plan for the router current, and carries packets between hosts. Shell; the loop's thread.
+ *
+ * Every function accepts NULL, which is the network of a node that runs no programs.
+ */
+#ifndef FLY_NODE_NET_PRIVATE_PRIVATE_NETWORK_H
+#define FLY_NODE_NET_PRIVATE_PRIVATE_NETWORK_H
+
+#include "node/net/tunnel/tunnel.h"
+#include "node/runtime/agent/agent.h"
+
+struct private_network;
+
+struct private_network_config {
+    struct tunnels_config node; /* its `ring` must lead to private_network_move */
+    uint64_t (*apps_version)(void *user);
+    /* Sends AGENT_NETWORK, whose answer goes to private_network_told. False: not now. */
+    bool (*ask)(void *user, struct fly_bytes plan);
+};
+
+struct private_network *private_network_create(const struct private_network_config *config);
+/* Its handles close in the loop's next turns. */
+void private_network_stop(struct private_network *p);
+/* After those turns. */
+void private_network_destroy(struct private_network *p);
+
+/* Returns whether private_network_outranks has become true for a replica of this host. */
+bool private_network_tick(struct private_network *p, int64_t now_ms);
+int64_t private_network_deadline(const struct private_network *p);
+void private_network_move(struct private_network *p);
+
+void private_network_told(struct private_network *p, const struct agent_told *told);
+/* The node has a new agent, and perhaps a new router. */
+void private_network_again(struct private_network *p);
+/* Takes over the descriptor of AGENT_PACKETS. */
+void private_network_take_device(struct private_network *p, int fd);
+/* Takes over a Slice.Dial that asks for packets. */
+void private_network_serve(struct private_network *p, struct rpc_call *call);
+
+/* Whether an older replica has the VM's address. */
+bool private_network_outranks(const struct private_network *p, uint64_t vm);
+/* Why the router does not follow the plan; NULL: nothing is known to be wrong. */
+const char *private_network_fault(const struct private_network *p);
+
+#endif
