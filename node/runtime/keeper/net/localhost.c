@@ -13,7 +13,7 @@
 #include "node/runtime/keeper/net/ethernet.h"
 #include "proto/base/check.h"
 
-#define ADDRESS "127.0.0.11"
+#define ADDRESS "127.255.0.1" /* outside the range of steer.h */
 #define ARRIVES "iifname \"" ETHERNET_DEVICE "\" "
 #define OPENS ARRIVES "tcp flags & (syn | ack) == syn "
 #define HAS_LISTENER "socket wildcard <= 1 accept; "
