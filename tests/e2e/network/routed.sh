@@ -104,7 +104,7 @@ for vm in "${webs[@]}"; do
     for way in tcp udp; do
         enter "$vm" "${tool[@]}" steady "$way" db 7000 >"$tmp/$vm.$way" 2>&1 </dev/null &
         pids+=($!)
-        wait_for 60 "an answer by $way" grep -qx "$db" "$tmp/$vm.$way"
+        wait_for 60 "an answer by $way" grep -qsx "$db" "$tmp/$vm.$way"
     done
 done
 expect_exit 0 fly env set db ROUND=2
@@ -112,7 +112,7 @@ old=$db
 is_replaced() { db=$(replicas db) && [[ $db =~ ^[0-9a-z]{12}$ ]] && [ "$db" != "$old" ]; }
 wait_for 60 "the old replica to end" is_replaced
 for vm in "${webs[@]}"; do
-    for way in tcp udp; do wait_for 60 "the new replica by $way" grep -qx "$db" "$tmp/$vm.$way"; done
+    for way in tcp udp; do wait_for 60 "the new replica by $way" grep -qsx "$db" "$tmp/$vm.$way"; done
     expect_exit 0 fly exec "$vm" -- touch /tmp/enough
 done
 for pid in "${pids[@]}"; do wait "$pid" || fail "a connection failed: $(cat "$tmp"/*.tcp)"; done
@@ -121,7 +121,7 @@ for pid in "${pids[@]}"; do wait "$pid" || fail "a connection failed: $(cat "$tm
 step "traffic within a host needs no node, and the next node finds the router"
 enter "$near" "${tool[@]}" hold db 7000 >"$tmp/held" 2>&1 </dev/null &
 held=$!
-wait_for 60 "the first answer" grep -q "$db" "$tmp/held"
+wait_for 60 "the first answer" grep -qs "$db" "$tmp/held"
 host=$(host_of "$db")
 kill -KILL "${node_pid[h$host]}"
 expect_says "$near" "$db $(address_of "$near")" tcp db 7000
@@ -135,6 +135,6 @@ wait_for 60 "the restarted replica" says "$near" "$db $(address_of "$near")" tcp
 
 step "a connection that only waits is reset when the other host is lost"
 enter "$far" "${tool[@]}" listen db 7000 >"$tmp/idle" 2>&1 </dev/null &
-wait_for 60 "the first answer" grep -q "$db" "$tmp/idle"
+wait_for 60 "the first answer" grep -qs "$db" "$tmp/idle"
 power_off "$host"
 wait_for 90 "the reset" grep -q ConnectionResetError "$tmp/idle"
