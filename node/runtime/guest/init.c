@@ -149,6 +149,18 @@ static void become(const struct user *user)
     (void)prctl(PR_SET_DUMPABLE, 1);
 }
 
+/* Some servers exit when their input is a pipe that has ended. The keeper cannot pass /dev/null,
+ * because the runtime would change its owner. */
+static void read_from_null(void)
+{
+    const int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+    if (fd > STDIN_FILENO) {
+        (void)dup2(fd, STDIN_FILENO);
+        (void)close(fd);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static struct options options;
@@ -173,6 +185,9 @@ int main(int argc, char **argv)
     wait_until_let_go();
     become(options.user);
     end_with_keeper();
+    if (options.null_input) {
+        read_from_null();
+    }
     if (options.pid1) {
         (void)sigprocmask(SIG_SETMASK, &before, NULL);
         (void)execvp(options.command[0], options.command);

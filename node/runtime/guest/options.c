@@ -63,5 +63,6 @@ void options_take(char **arguments, struct options *out)
             out->found.surplus = strtoull(surplus, NULL, 16);
         }
         out->pid1 = out->pid1 || strcmp(option, "--pid1") == 0;
+        out->null_input = out->null_input || strcmp(option, "--null-input") == 0;
     }
 }

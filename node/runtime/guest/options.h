@@ -7,6 +7,7 @@
  *   --group=GROUP    a supplementary group; may be repeated
  *   --surplus=HEX    capabilities to drop with the change of user
  *   --pid1           process 1 becomes the program instead of supervising it
+ *   --null-input     process 1 replaces its standard input with the VM's own /dev/null
  *   --               ends the options; required
  */
 #ifndef FLY_NODE_RUNTIME_GUEST_OPTIONS_H
@@ -20,6 +21,7 @@ struct options {
     char **command;
     const struct user *user; /* NULL: the user stays */
     bool pid1;
+    bool null_input;
     struct user found;
 };
 

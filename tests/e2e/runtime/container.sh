@@ -118,6 +118,15 @@ says "127.0.0.1 web1.example
 says 50 'cat /sys/fs/cgroup/pids.max /sys/fs/cgroup/pids/pids.max 2>/dev/null'
 end_keeper
 
+step "a service reads from /dev/null, which keeps its owner, and finds /.dockerenv"
+for pid1 in true false; do
+    start_container "{pid1: $pid1}" 'echo "input: $(stat -Lc "%F %t:%T" /dev/stdin), mark: $(stat -c %u /.dockerenv)"' \
+        '{image: {user: "www"}, service: {process: "files"}}'
+    expect_log "input: character special file 1:3, mark: 0"
+    end_keeper
+done
+expect_equal "$(stat -c %u /dev/null)" 0 "the owner of the host's /dev/null"
+
 step "a shell exits at once, unless it has an open input or a terminal"
 start_container '{pid1: true}' '' '{command: ["sh"]}'
 settles '.exit_code == 0'

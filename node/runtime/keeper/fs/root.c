@@ -110,6 +110,14 @@ static enum fly_status put_etc(int top, uint32_t ids, struct fly_error *error)
     return status;
 }
 
+/* Entrypoints and libraries look for this file to learn that they run in a container. */
+static void put_docker_mark(int top, uint32_t ids)
+{
+    if (mknodat(top, ".dockerenv", S_IFREG | 0755, 0) == 0) {
+        (void)fchownat(top, ".dockerenv", ids, ids, AT_SYMLINK_NOFOLLOW);
+    }
+}
+
 static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error *error)
 {
     upper_keep_spare(false);
@@ -118,6 +126,9 @@ static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error
     if (status == FLY_OK) {
         int top = open("bundle/" ROOT_FOLDER, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
         status = put_etc(top, vm->ids, error);
+        if (json_object_get(vm->json, "service") != NULL) {
+            put_docker_mark(top, vm->ids);
+        }
         (void)close(top);
     }
     upper_keep_spare(true);

@@ -203,6 +203,9 @@ static void add_container_options(json_t *args, const struct vm_container *c, ui
     if (c->pid1) {
         (void)json_array_append_new(args, json_string("--pid1"));
     }
+    if (!c->tty && !c->stdin_open) {
+        (void)json_array_append_new(args, json_string("--null-input"));
+    }
     (void)json_array_append_new(args, json_string("--"));
 }
 
