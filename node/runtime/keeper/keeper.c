@@ -480,7 +480,7 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
     }
     (void)life_init(&k->life, k->vm.restart, health_is_enabled(&k->health));
     k->life.resumed = state_has_turn(k->vm.turn);
-    k->life.max_restarts = service_max_restarts(&k->vm);
+    service_set_restarts(&k->vm, &k->life);
     open_gate(k);
     if (k->ending) {
         (void)life_stop(&k->life, 0, fly_clock_boot_ms());

@@ -82,7 +82,10 @@ enum life_step life_refused(struct life *l, const char *words)
 
 static enum life_step pause_first(struct life *l, int64_t now_ms)
 {
-    if (now_ms - l->since_ms >= LIFE_GOOD_MS) {
+    /* The host's own kills can come late in every run, so they keep the longer period. */
+    const bool by_host = l->failing || l->end.evicted;
+
+    if (now_ms - l->since_ms >= (l->service && !by_host ? LIFE_SERVICE_GOOD_MS : LIFE_GOOD_MS)) {
         l->pause_ms = LIFE_PAUSE_MIN_MS;
     }
     l->state = LIFE_CREATING;
@@ -155,6 +158,7 @@ enum life_step life_tick(struct life *l, int64_t now_ms)
         return l->draining ? life_drained(l, now_ms) : LIFE_KILL;
     }
     l->restarts++;
+    l->since_ms = now_ms; /* the program may end before life_running() */
     return run(l);
 }
 

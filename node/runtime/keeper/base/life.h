@@ -21,7 +21,8 @@ enum {
     LIFE_PAUSE_MIN_MS = 1000, /* before the first restart; each further one waits twice as long */
     LIFE_PAUSE_MAX_MS = 60000,
     LIFE_EXIT_NOT_RUN = 127,
-    LIFE_GOOD_MS = 600000, /* who ran so long begins with the shortest pause again */
+    LIFE_GOOD_MS = 600000,        /* who ran so long begins with the shortest pause again */
+    LIFE_SERVICE_GOOD_MS = 10000, /* the same for a Compose service, as under Docker */
 };
 
 enum life_policy { LIFE_NEVER, LIFE_ON_FAILURE, LIFE_ALWAYS };
@@ -51,7 +52,8 @@ struct life {
     enum life_policy restart;
     uint32_t max_restarts; /* of LIFE_ON_FAILURE; 0: any number. The caller sets it, and `trial` */
     enum life_trial trial;
-    bool asked; /* its health is looked at */
+    bool service; /* of Compose. The caller sets it */
+    bool asked;   /* its health is looked at */
     enum life_state state;
     bool healthy;
     uint32_t restarts; /* without being told to */

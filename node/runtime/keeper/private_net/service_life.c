@@ -17,9 +17,11 @@ void service_check_port(struct vm *vm)
     }
 }
 
-uint32_t service_max_restarts(const struct vm *vm)
+void service_set_restarts(const struct vm *vm, struct life *life)
 {
-    return (uint32_t)json_integer_value(json_object_get(service_of(vm), "max_restarts"));
+    life->service = service_of(vm) != NULL;
+    life->max_restarts =
+        (uint32_t)json_integer_value(json_object_get(service_of(vm), "max_restarts"));
 }
 
 enum life_trial service_trial(const struct vm *vm, const struct health_record *record)

@@ -74,6 +74,46 @@ static void test_pauses(void **state)
     assert_int_equal(l.due_ms, now + LIFE_PAUSE_MIN_MS);
 }
 
+static void test_service_pause(void **state)
+{
+    static const struct {
+        int64_t ran_ms;
+        bool service, evicted, unhealthy, never_ran;
+        int64_t pause_ms; /* the third */
+    } rows[] = {
+        {LIFE_SERVICE_GOOD_MS, .service = true, .pause_ms = 1000},
+        {LIFE_SERVICE_GOOD_MS - 1, .service = true, .pause_ms = 4000},
+        {LIFE_SERVICE_GOOD_MS, .pause_ms = 4000},
+        {LIFE_SERVICE_GOOD_MS, .service = true, .evicted = true, .pause_ms = 4000},
+        {LIFE_SERVICE_GOOD_MS, .service = true, .unhealthy = true, .pause_ms = 4000},
+        {LIFE_SERVICE_GOOD_MS / 2, .service = true, .never_ran = true, .pause_ms = 4000},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct life l = begun(LIFE_ALWAYS, false);
+        struct life_end end = with_code(1);
+        int64_t now = 0;
+        l.service = rows[i].service;
+        end.evicted = rows[i].evicted;
+        for (int run = 0; run < 3; run++) {
+            if (run > 0) {
+                now = l.due_ms;
+                assert_int_equal(life_tick(&l, now), LIFE_RUN);
+            }
+            if (!rows[i].never_ran) {
+                (void)life_running(&l, now);
+            }
+            now += rows[i].ran_ms;
+            if (rows[i].unhealthy) {
+                (void)life_unhealthy(&l, 0, now);
+            }
+            (void)life_ended(&l, end, NULL, now);
+        }
+        assert_int_equal(l.wait_ms, rows[i].pause_ms);
+    }
+}
+
 static void test_stop(void **state)
 {
     struct life l = begun(LIFE_ALWAYS, false);
@@ -222,6 +262,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_ends),
         cmocka_unit_test(test_pauses),
+        cmocka_unit_test(test_service_pause),
         cmocka_unit_test(test_stop),
         cmocka_unit_test(test_drain_is_limited),
         cmocka_unit_test(test_requests_in_flight),
