@@ -62,6 +62,8 @@ struct vm_file {
     uint16_t host_port;
     bool obeys_lan_limit; /* the file is from 0.14.0 or later, and so is its keeper */
     uint32_t ids;         /* 0: there is no file */
+    /* OWNER/APP, whose VMs with the same text share `ids`; "": the range is this VM's alone. */
+    char ids_shared_by[2 * FLY_NAME_SIZE];
     bool once;
     bool remove;
     uint32_t ttl_s;
@@ -438,6 +440,6 @@ void agent_failed(struct agent *a, uint64_t id, const char *text);
 /* --- allot.c: both fill in l->file --- */
 
 enum fly_status allot_port(struct local *l, struct fly_error *error);
-void allot_ids(struct local *l);
+void allot_ids(struct local *l, const Fly__V1__Workload *workload);
 
 #endif

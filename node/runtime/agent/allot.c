@@ -1,6 +1,8 @@
 /* allot - chooses a VM's host port and its range of user ids. */
 #include <arpa/inet.h>
 #include <stddef.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -29,11 +31,17 @@ static bool port_is_free(uint16_t port)
     return is_free;
 }
 
+static bool share_ids(const struct local *a, const struct local *b)
+{
+    return a->file.ids_shared_by[0] != '\0' &&
+           strcmp(a->file.ids_shared_by, b->file.ids_shared_by) == 0;
+}
+
 static bool others_have(const struct local *l, uint32_t ids, uint16_t port)
 {
     for (struct fly_list *at = l->agent->locals.next; at != &l->agent->locals; at = at->next) {
         const struct local *other = FLY_CONTAINER(at, struct local, link);
-        if (other != l && ((ids != 0 && other->file.ids == ids) ||
+        if (other != l && ((ids != 0 && other->file.ids == ids && !share_ids(l, other)) ||
                            (port != 0 && other->file.host_port == port))) {
             return true;
         }
@@ -64,15 +72,40 @@ enum fly_status allot_port(struct local *l, struct fly_error *error)
                          config->port_min, config->port_max);
 }
 
-/* What it once got stays: its files belong to them. Another node on this host begins at another
- * place. */
-void allot_ids(struct local *l)
+/* The kernel shows a Unix socket's peer by its host ID, so services that can meet at a socket in a
+ * volume or a host path need the same range. */
+static void join_app(struct local *l, const Fly__V1__Workload *w)
+{
+    const bool mounts =
+        w->n_volumes > 0 || (w->container != NULL && w->container->n_host_paths > 0);
+
+    if (w->service == NULL || !mounts) {
+        return;
+    }
+    const char *app = w->release != NULL ? w->release->app : w->service->app;
+    if (app[0] == '\0' || w->owner[0] == '\0') {
+        return;
+    }
+    (void)snprintf(l->file.ids_shared_by, sizeof l->file.ids_shared_by, "%s/%s", w->owner, app);
+    for (struct fly_list *at = l->agent->locals.next; at != &l->agent->locals; at = at->next) {
+        const struct local *other = FLY_CONTAINER(at, struct local, link);
+        if (other != l && share_ids(l, other)) {
+            l->file.ids = other->file.ids;
+            return;
+        }
+    }
+}
+
+/* A VM keeps its first range, because the files on its disk belong to those IDs. Another node on
+ * this host begins at another place. */
+void allot_ids(struct local *l, const Fly__V1__Workload *workload)
 {
     uint32_t place = (uint32_t)((vmid_tag(l->id) + vmid_number(l->id)) % IDS_COUNT);
-    uint32_t ids = l->file.ids;
 
-    for (; ids == 0 || others_have(l, ids, 0); place = (place + 1) % IDS_COUNT) {
-        ids = IDS_MIN + place * IDS_EACH;
+    if (l->file.ids == 0) {
+        join_app(l, workload);
     }
-    l->file.ids = ids;
+    for (; l->file.ids == 0 || others_have(l, l->file.ids, 0); place = (place + 1) % IDS_COUNT) {
+        l->file.ids = IDS_MIN + place * IDS_EACH;
+    }
 }

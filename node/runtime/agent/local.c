@@ -241,7 +241,7 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     if (status != FLY_OK) {
         return status;
     }
-    allot_ids(l);
+    allot_ids(l, workload);
     l->file.env_file[0] = '\0';
     if (workload->env_commitment.len != 0) {
         status =

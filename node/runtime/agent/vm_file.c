@@ -97,6 +97,11 @@ static json_t *encode_check(const Fly__V1__HealthSettings *s)
                      "no_restart", s->no_restart);
 }
 
+static const char *unless_empty(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
 char *vm_file_encode(const struct agent_config *config, const char *dir, const struct agent_vm *vm,
                      const Fly__V1__Workload *w, const struct vm_file *file)
 {
@@ -124,9 +129,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     (void)json_object_update_new(all,
                                  json_pack("{s:s*, s:s*, s:O*}", "bind", config->bind, "runtime",
                                            config->runtime, "container", file->container));
-    if (file->env_file[0] != '\0') {
-        (void)json_object_set_new(all, "env_file", json_string(file->env_file));
-    }
+    (void)json_object_update_new(all,
+                                 json_pack("{s:s*, s:s*}", "env_file", unless_empty(file->env_file),
+                                           "ids_shared_by", unless_empty(file->ids_shared_by)));
     if (w->image != NULL) {
         (void)json_object_set_new(all, "image", encode_image(dir, w->image));
     }
@@ -195,6 +200,9 @@ void vm_file_decode(const char *text, struct vm_file *out)
                                 .once = strcmp(restart, "no") == 0,
                                 .remove = remove != 0,
                                 .ttl_s = (uint32_t)ttl};
+        const char *app = json_string_value(json_object_get(all, "ids_shared_by"));
+        (void)fly_copy_string(out->ids_shared_by, sizeof out->ids_shared_by,
+                              app != NULL ? app : "");
     }
     json_decref(all);
 }

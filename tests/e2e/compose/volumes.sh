@@ -160,6 +160,8 @@ expect_exit 64 fly deploy "$tmp/copy"
 expect_text "$err" "volume 'box_site.files' belongs to the app box"
 describe_copy '"site:/site"' ", external: true"
 stack_deploy "$tmp/copy"
+expect_exit 0 fly exec copy -- cat /proc/self/uid_map
+says reader "grep -cxF '$(cat "$out")' /proc/self/uid_map || true" 0 # another app has other host IDs
 describe_copy "" ", external: true"
 stack_deploy "$tmp/copy"
 expect_exit 0 fly rollback copy

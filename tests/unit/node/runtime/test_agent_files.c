@@ -100,6 +100,7 @@ static void test_vm_file(void **state)
     const struct vm_file file = {.restarts = 2,
                                  .host_port = 20001,
                                  .ids = 1879048192,
+                                 .ids_shared_by = "ann/shop",
                                  .remove = true,
                                  .ttl_s = 60,
                                  .env_file = "/run/flylight/b-1"};
@@ -146,6 +147,7 @@ static void test_vm_file(void **state)
     free(text);
     assert_true(got.turn == 5 && got.restarts == 2 && got.host_port == 20001 && got.once &&
                 got.ids == 1879048192 && got.remove && got.ttl_s == 60);
+    assert_string_equal(got.ids_shared_by, "ann/shop");
     vm_file_decode("{\"turn\":5}", &got);
     assert_int_equal(got.ids, 0);
 }
