@@ -158,6 +158,7 @@ void slirp_start(struct slirp *slirp, pid_t vm)
     slirp->vm = vm;
     slirp->down = false;
     slirp->backoff_ms = BACKOFF_MIN_MS;
+    ping_watch_begin(&slirp->pings, slirp->loop, slirp->inside, slirp->output);
     spawn(&slirp->restart);
 }
 
@@ -199,6 +200,7 @@ void slirp_stop(struct slirp *slirp)
     if (slirp->vm != 0 && has_received(slirp->inside)) { /* the device ends with the process */
         gate_note_use(slirp->inside->gate);
     }
+    ping_watch_end(&slirp->pings);
     slirp->vm = 0;
     loop_unset(&slirp->restart);
     if (slirp->process.pid != 0) {

@@ -9,6 +9,7 @@
 #include "node/runtime/keeper/base/loop.h"
 #include "node/runtime/keeper/log/output.h"
 #include "node/runtime/keeper/net/inside.h"
+#include "node/runtime/keeper/net/ping_watch.h"
 
 struct slirp {
     bool host_ids; /* the VM has no user namespace */
@@ -28,6 +29,7 @@ struct slirp {
     struct loop_timer restart;
     int64_t started_ms;
     int64_t backoff_ms;
+    struct ping_watch pings;
 };
 
 /* The members before `process` are set. Failures go to the VM's log. */
