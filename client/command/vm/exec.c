@@ -18,6 +18,7 @@
 
 #include "client/apps/app_outage.h"
 #include "client/apps/app_service.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/vm_word.h"
@@ -26,6 +27,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
+#include "proto/model/software.h"
 #include "proto/wire/validate.h"
 
 enum { INPUT_SIZE = 16384, PAUSE_MS = 200, KEY_PROCESS = 1 };
@@ -374,6 +376,11 @@ static int choose_vm(struct talk *t)
     }
     t->command.takes_copies = true;
     (void)command_vm_word(&t->command, 0, t->vm);
+    /* A word that names nothing can pass for the beginning of a VM's id. */
+    if (t->process != NULL && strlen(t->vm) < VMID_DIGITS && !t->command.nameless &&
+        !cluster_version_below(&t->command, SOFTWARE_APPS)) {
+        return app_fail_missing(&t->command, t->command.words[0]);
+    }
     if (t->process != NULL) {
         command_usage("--process needs the name of an app, and nodes of 0.13.0 or later");
     }
