@@ -13,6 +13,7 @@
 #include "node/server/forward.h"
 #include "node/storage/storage.h"
 #include "proto/base/id.h"
+#include "proto/model/container/container.h"
 #include "proto/model/software.h"
 
 enum { HOST_MS = 10000 };
@@ -74,6 +75,8 @@ static bool check(const struct front *f, struct rpc_call *call, struct checked *
     }
     c->workload = stage_check(f, call, user, c->packed, NULL);
     return c->workload != NULL && front_hosts_agree(f, call, SOFTWARE_APPS) &&
+           (!container_sets_dns(c->workload->container) ||
+            front_hosts_agree(f, call, SOFTWARE_ADDRESSES)) &&
            front_env_agreed(f, call, c->env) && find_host(f, call, c);
 }
 

@@ -13,6 +13,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/app_volumes.h"
+#include "proto/model/container/container.h"
 #include "proto/model/failover.h"
 #include "proto/model/mounts.h"
 #include "proto/model/software.h"
@@ -54,6 +55,8 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
         needs->software = workload->unpublished ? SOFTWARE_PORTS : needs->software;
         needs->software = workload->container != NULL ? SOFTWARE_CONTAINERS : needs->software;
         needs->software = mounts_are_new(workload) ? SOFTWARE_MOUNTS : needs->software;
+        needs->software =
+            container_sets_dns(workload->container) ? SOFTWARE_ADDRESSES : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =

@@ -5,6 +5,7 @@
 #include "client/cli/cluster_version.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/model/container/container.h"
 #include "proto/model/software.h"
 
 enum { HTTPS_PORT = 443 };
@@ -101,4 +102,19 @@ int cluster_describe(struct stack *stack, struct deploy_target *t)
         code = ask_about_https(t, &stack->may_publish_https);
     }
     return code;
+}
+
+int cluster_check_version(struct stack *stack, struct deploy_target *t)
+{
+    bool sets_dns = false;
+
+    for (size_t i = 0; i < stack->count; i++) {
+        sets_dns = sets_dns || container_sets_dns(stack_workload(&stack->services[i])->container);
+    }
+    if (sets_dns && cluster_version_below(t->command, SOFTWARE_ADDRESSES)) {
+        return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_NONE,
+                             "dns, dns_search and dns_opt need Flylight 0.14.0 on all nodes: "
+                             "finish the upgrade (see 'flyrpc members'), or remove these keys");
+    }
+    return EXIT_DONE;
 }

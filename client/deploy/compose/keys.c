@@ -41,7 +41,7 @@ static const struct rule rules[] = {
      "container_name links network_mode extra_hosts restart scale profiles extends init tty "
      "stdin_open read_only tmpfs shm_size volumes_from ulimits sysctls cap_add cap_drop "
      "privileged devices security_opt pids_limit mem_limit mem_reservation cpus cpu_quota "
-     "cpu_period stop_signal stop_grace_period",
+     "cpu_period stop_signal stop_grace_period dns dns_search dns_opt",
      USED, NULL, NULL},
     {SERVICE, "build deploy healthcheck storage_opt", GROUP, NULL, NULL},
     {SERVICE, "depends_on networks ports volumes secrets configs", EACH, NULL, NULL},
@@ -58,8 +58,7 @@ static const struct rule rules[] = {
      "the host decides about swap, and about which service to kill when memory is short", NULL},
     {SERVICE, "cpu_count cpu_percent credential_spec isolation", IGNORED,
      "it applies only to Windows", NULL},
-    {SERVICE, "dns dns_opt dns_search domainname", IGNORED,
-     "services use their host's DNS settings", NULL},
+    {SERVICE, "domainname", IGNORED, "give the full name in hostname", NULL},
     {SERVICE, "pid ipc uts cgroup", UNSUPPORTED, "every service has its own namespaces",
      "private shareable"},
     {SERVICE, "userns_mode", UNSUPPORTED, "the host chooses the user namespace", NULL},

@@ -134,6 +134,37 @@ static void take_extra_hosts(const struct stack_service *service, Fly__V1__Conta
         value_pairs(json_object_get(service->config, "extra_hosts"), &c->n_extra_hosts);
 }
 
+/* An unset variable leaves an empty entry, which means nothing. */
+static char **texts_without_empty(const struct stack_service *service, const char *key,
+                                  size_t *count)
+{
+    size_t all = 0;
+    char **texts = value_texts(json_object_get(service->config, key), &all);
+
+    *count = 0;
+    for (size_t i = 0; i < all; i++) {
+        if (texts[i][0] != '\0') {
+            texts[(*count)++] = texts[i];
+        }
+    }
+    return texts;
+}
+
+static void take_dns(const struct stack_service *service, Fly__V1__Container *c)
+{
+    c->dns = texts_without_empty(service, "dns", &c->n_dns);
+}
+
+static void take_dns_search(const struct stack_service *service, Fly__V1__Container *c)
+{
+    c->dns_search = texts_without_empty(service, "dns_search", &c->n_dns_search);
+}
+
+static void take_dns_options(const struct stack_service *service, Fly__V1__Container *c)
+{
+    c->dns_options = texts_without_empty(service, "dns_opt", &c->n_dns_options);
+}
+
 static void take_hostname(const struct stack_service *service, Fly__V1__Container *c)
 {
     c->hostname = value_member(service->config, "hostname");
@@ -235,6 +266,9 @@ void translate_container(struct stack_service *service)
         {"group_add", take_groups, NULL},
         {"sysctls", take_sysctls, NULL},
         {"extra_hosts", take_extra_hosts, NULL},
+        {"dns", take_dns, NULL},
+        {"dns_search", take_dns_search, NULL},
+        {"dns_opt", take_dns_options, NULL},
         {"hostname", take_hostname, NULL},
     };
     Fly__V1__Container *c = deploy_allocate(sizeof *c);

@@ -166,6 +166,87 @@ static enum fly_status check_extra_host(const char *text, struct fly_error *erro
     return FLY_OK;
 }
 
+/* These two accept what inet_pton() does, which a pure file cannot call. */
+static bool is_ipv4(const char *text)
+{
+    for (int part = 0; part < 4; part++) {
+        const size_t size = strspn(text, DIGITS);
+        if (size == 0 || size > 3 || (size > 1 && text[0] == '0') ||
+            (size == 3 && strncmp(text, "255", size) > 0) ||
+            text[size] != (part < 3 ? '.' : '\0')) {
+            return false;
+        }
+        text += size + 1;
+    }
+    return true;
+}
+
+static bool is_ipv6(const char *text)
+{
+    bool gap = starts_with(text, "::");
+    int groups = 0;
+
+    for (text += gap ? 2 : 0; *text != '\0'; groups++) {
+        if (is_ipv4(text)) {
+            groups += 2;
+            break;
+        }
+        const size_t size = strspn(text, DIGITS "abcdefABCDEF");
+        if (size == 0 || size > 4) {
+            return false;
+        }
+        text += size;
+        if (!gap && starts_with(text, "::")) {
+            gap = true;
+            text += 2;
+        } else if (text[0] == ':' && text[1] != '\0') {
+            text++;
+        } else if (text[0] != '\0') {
+            return false;
+        }
+    }
+    return gap ? groups < 8 : groups == 8;
+}
+
+static bool is_domain(const char *text)
+{
+    return strcmp(text, ".") == 0 ||
+           (strlen(text) <= DNS_NAME_MAX && is_made_of(text, strlen(text), LETTERS DIGITS "._-") &&
+            text[0] != '.' && strstr(text, "..") == NULL);
+}
+
+static enum fly_status check_dns(const Fly__V1__Container *c, struct fly_error *error)
+{
+    if (c->n_dns > CONTAINER_DNS_MAX) {
+        return INVALID("dns: the list is limited to %d servers", CONTAINER_DNS_MAX);
+    }
+    for (size_t i = 0; i < c->n_dns; i++) {
+        if (!is_ipv4(c->dns[i]) && !is_ipv6(c->dns[i])) {
+            return INVALID("dns: '%.100s' must be an IP address, without a port", c->dns[i]);
+        }
+    }
+    for (size_t i = 0; i < c->n_dns_search; i++) {
+        if (!is_domain(c->dns_search[i])) {
+            return INVALID("dns_search: '%.100s' must be a domain name, or . for none",
+                           c->dns_search[i]);
+        }
+    }
+    for (size_t i = 0; i < c->n_dns_options; i++) {
+        const char *option = c->dns_options[i];
+        if (strlen(option) > TEXT_MAX ||
+            !is_made_of(option, strlen(option), LETTERS DIGITS ":_-")) {
+            return INVALID("dns_opt: '%.100s' must be one option of resolv.conf, such as ndots:2",
+                           option);
+        }
+    }
+    return FLY_OK;
+}
+
+bool container_sets_dns(const Fly__V1__Container *c)
+{
+    return c != NULL && c->n_dns + c->n_dns_search + c->n_dns_options > 0;
+}
+
 static enum fly_status check_host_path(const char *key, const Fly__V1__HostPath *p,
                                        struct fly_error *error)
 {
@@ -222,11 +303,12 @@ static enum fly_status check_sizes(const Fly__V1__Container *c, struct fly_error
     const struct {
         const char *key;
         size_t count;
-    } lists[] = {{"group_add", c->n_groups}, {"tmpfs", c->n_tmpfs},
-                 {"ulimits", c->n_ulimits},  {"cap_drop", c->n_cap_drop},
-                 {"sysctls", c->n_sysctls},  {"extra_hosts", c->n_extra_hosts},
-                 {"cap_add", c->n_cap_add},  {"volumes", c->n_host_paths},
-                 {"devices", c->n_devices}};
+    } lists[] = {{"group_add", c->n_groups},   {"tmpfs", c->n_tmpfs},
+                 {"ulimits", c->n_ulimits},    {"cap_drop", c->n_cap_drop},
+                 {"sysctls", c->n_sysctls},    {"extra_hosts", c->n_extra_hosts},
+                 {"cap_add", c->n_cap_add},    {"volumes", c->n_host_paths},
+                 {"devices", c->n_devices},    {"dns_search", c->n_dns_search},
+                 {"dns_opt", c->n_dns_options}};
     const size_t hostname = strlen(c->hostname);
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(lists); i++) {
@@ -276,6 +358,7 @@ enum fly_status container_check(const Fly__V1__Container *c, struct fly_error *e
                              "upgrade this node");
     }
     enum fly_status status = check_sizes(c, error);
+    status = status == FLY_OK ? check_dns(c, error) : status;
     for (size_t i = 0; status == FLY_OK && i < c->n_groups; i++) {
         status = check_group(c->groups[i], error);
     }

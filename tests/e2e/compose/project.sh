@@ -59,6 +59,7 @@ services:
     volumes: [./data:/data, ./app.conf:/etc/app.conf]
     configs: [banner]
     labels: {a: b}
+    dns_search: shop.test
   Side.car:
     <<: *idle
     volumes: [./data:/seen:ro]
@@ -83,6 +84,18 @@ expect_text "$err" "compose.yaml:8: services.app.labels: has no effect"
 services_are Side.car app debug
 inside box/app 'echo $COLOUR $PORT $(cat /banner /data/from-docker /etc/app.conf)' "red 1234 welcomeold one"
 inside box/debug 'echo ${PORT-none}' none
+inside box/app 'grep search /etc/resolv.conf' "search flylight.internal shop.test"
+expect_exit 1 fly exec nest/app -- true
+expect_text "$err" "no app"
+
+step "services with volumes share a range of host IDs, also with a one-off VM, and other services do not"
+expect_exit 0 fly exec box/app -- cat /proc/self/uid_map
+shared_ids=$(cat "$out")
+inside box/Side.car 'cat /proc/self/uid_map' "$shared_ids"
+expect_exit 0 fly run box/app -- cat /proc/self/uid_map
+expect_text "$out" "$shared_ids"
+expect_exit 0 fly exec box/debug -- cat /proc/self/uid_map
+[ "$(cat "$out")" != "$shared_ids" ] || fail "a service without volumes shares the range"
 
 step "later deploys keep the project, its variables file and its profile"
 echo 'FROM scratch' >"$box/Dockerfile"

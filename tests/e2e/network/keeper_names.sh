@@ -86,3 +86,42 @@ ctl '{"do":"restart","turn":2}'
 settles '.state == "started" and .turn == 2'
 prints 192.0.2.9 getent hosts nas.home
 end_keeper
+
+step "a container's own servers, search domains and options replace the host's, and its localhost is its own"
+echo 'nameserver 192.0.2.53' >"$tmp/resolv.conf"
+. "$root/tests/e2e/lib/container_image.sh"
+runtime=${RUNTIME:-crun}
+make_layer
+add_programs dig getent /usr/sbin/dnsmasq
+start_container '{dns: ["127.0.0.11", "127.0.0.53", "2001:db8::53"], dns_search: ["home.test"], dns_options: ["ndots:2"]}' \
+    'exec sleep 1000' '{out: true}'
+started
+says $'nameserver 127.0.0.11\nsearch flylight.internal home.test\noptions ndots:2' 'cat /etc/resolv.conf'
+prints 192.0.2.9 dig +short +time=30 +search nas
+prints 192.0.2.9 dig +short +time=30 +tcp nas.home.test
+prints "" dig +short +time=30 printer.office.test
+prints 127.0.0.1 dig +short +time=30 localhost
+end_keeper
+
+step "without a route out, a container reaches only its own server"
+start_container '{dns: ["2001:db8::53", "127.0.0.53"]}' "exec ${dnsmasq[*]##*/sbin/} --no-daemon --user=root \
+    --listen-address=127.0.0.53 --local=/test/ --host-record=nas.home.test,192.0.2.77"
+expect_log "dnsmasq: started"
+prints 192.0.2.77 dig +short +time=30 nas.home.test
+end_keeper
+
+step "the log explains a lost ping only where the host forbids pings"
+ping='import socket
+ping = socket.socket(type=socket.SOCK_DGRAM, proto=socket.IPPROTO_ICMP)
+ping.sendto(bytes([8, 0, 0, 0, 0, 0, 0, 0]), ("198.51.100.1", 0))'
+# explains RANGE PROGRAM - whether the log of a VM that has run the Python program names the setting
+explains() {
+    echo "$1" >/proc/sys/net/ipv4/ping_group_range
+    start_vm "{out: true, restart: \"no\", command: [\"python3\", \"-c\", $(jq -n --arg p "$2" '$p')]}"
+    settles '.exit_code == 0'
+    end_keeper
+    log_has ping_group_range
+}
+explains "1 0" "$ping" || fail "the log does not explain the lost ping"
+! explains "1 0" pass || fail "the log of a VM that never pinged names the setting"
+! explains "0 0" "$ping" || fail "the log blames a setting that allows pings"

@@ -130,6 +130,10 @@ static json_t *encode_settings(const Fly__V1__Container *c)
         "extra_hosts", encode_strings(c->extra_hosts, c->n_extra_hosts), "port_variable",
         c->port_variable, "limit_millicores", (json_int_t)c->limit_millicores);
     FLY_CHECK(all != NULL);
+    (void)json_object_update_new(
+        all, json_pack("{s:o, s:o, s:o}", "dns", encode_strings(c->dns, c->n_dns), "dns_search",
+                       encode_strings(c->dns_search, c->n_dns_search), "dns_options",
+                       encode_strings(c->dns_options, c->n_dns_options)));
     return all;
 }
 

@@ -51,6 +51,9 @@ enum fly_status vm_container_unpack(json_t *json, struct vm_container *out, stru
         .host_network = is_set(json, "host_network"),
         .host_ids = is_set(json, "host_ids"),
         .limit_millicores = (uint32_t)json_integer_value(json_object_get(json, "limit_millicores")),
+        .dns = json_object_get(json, "dns"),
+        .dns_search = json_object_get(json, "dns_search"),
+        .dns_options = json_object_get(json, "dns_options"),
         .hostname = ""};
     if (json != NULL &&
         json_unpack_ex(json, &wrong, 0, "{s?s, s?I, s?I, s?o, s?o, s?o, s?o, s?o, s?o, s?o, s?o}",
@@ -64,8 +67,9 @@ enum fly_status vm_container_unpack(json_t *json, struct vm_container *out, stru
     if (out->shm_bytes < 0 || out->pids_limit < 0 || out->pids_limit > INT32_MAX ||
         !strings_ok(out->capabilities, "CAP_") || !strings_ok(out->groups, "") ||
         !strings_ok(out->sysctls, "=") || !strings_ok(out->extra_hosts, "=") ||
-        !mounts_ok(out->tmpfs, "options") || !mounts_ok(out->host_paths, "source") ||
-        !mounts_ok(out->devices, "source")) {
+        !strings_ok(out->dns, "") || !strings_ok(out->dns_search, "") ||
+        !strings_ok(out->dns_options, "") || !mounts_ok(out->tmpfs, "options") ||
+        !mounts_ok(out->host_paths, "source") || !mounts_ok(out->devices, "source")) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "container has an invalid list or number");
     }

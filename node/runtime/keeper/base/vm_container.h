@@ -40,6 +40,9 @@ struct vm_container {
     const json_t *ulimits;
     const json_t *sysctls;
     const json_t *extra_hosts;
+    const json_t *dns;
+    const json_t *dns_search;
+    const json_t *dns_options;
     const json_t *host_paths;
     const json_t *devices;
 };

@@ -104,7 +104,10 @@ static void on_forwarded(void *user, struct fly_bytes answer)
 static void resolve_like_the_host(struct client *c)
 {
     const struct link_asker *asker = c->dns->asker;
-    FILE *hosts = c->question.ordinary && asker->vm->out ? fopen(HOST_HOSTS, "re") : NULL;
+    struct host_resolver given;
+    const bool has_servers = host_resolver_given(&asker->vm->container, &given);
+    const bool uses_host = asker->vm->out && !has_servers;
+    FILE *hosts = c->question.ordinary && uses_host ? fopen(HOST_HOSTS, "re") : NULL;
     struct host_records found;
     const bool known = host_resolver_lookup(hosts, c->question.name, c->question.type, &found);
 
@@ -113,8 +116,12 @@ static void resolve_like_the_host(struct client *c)
     }
     if (known) {
         reply(c, DNS_OK, found.data, found.size, found.record_size);
-    } else if (c->own_domain || !asker->vm->out) {
+    } else if (c->own_domain || (!uses_host && !has_servers)) {
         reply_without_records(c, DNS_NXDOMAIN);
+    } else if (has_servers) {
+        c->forward = dns_forward_start_inside(asker->loop, c->dns->inside, &given,
+                                              (struct fly_bytes){c->query, c->size},
+                                              c->watch.fd >= 0, on_forwarded, c);
     } else {
         c->forward = dns_forward_start(asker->loop, (struct fly_bytes){c->query, c->size},
                                        c->watch.fd >= 0, on_forwarded, c);

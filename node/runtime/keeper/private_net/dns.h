@@ -1,6 +1,7 @@
 /*
  * dns - a VM's name server. It answers from the private network's names, then from the host's
- * /etc/hosts, and forwards the other queries to the host's name servers. Shell.
+ * /etc/hosts, and forwards the other queries to the host's name servers. A container's own
+ * name servers replace both. Shell.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_DNS_H
 #define FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_DNS_H
@@ -10,6 +11,7 @@
 
 struct dns {
     struct link_asker *asker;
+    const struct inside *inside;
     const int *raw; /* for steer_reply() */
 
     struct fly_list clients;

@@ -25,6 +25,7 @@ struct attempt {
 
 struct dns_forward {
     struct loop *loop;
+    const struct inside *inside; /* NULL: the queries leave from the host's network */
     struct fly_bytes query;
     bool tcp;
     dns_forward_done *done;
@@ -122,7 +123,9 @@ static void ask(struct attempt *a)
 {
     struct dns_forward *f = a->forward;
     const int type = f->tcp ? SOCK_STREAM : SOCK_DGRAM;
-    const int fd = socket(a->server.any.sa_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const int family = a->server.any.sa_family;
+    const int fd = f->inside != NULL ? inside_socket(f->inside, family, type, 0)
+                                     : socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
     f->open++;
     if (fd < 0 || !loop_watch(f->loop, &a->watch, fd, f->tcp ? EPOLLOUT : EPOLLIN) ||
@@ -145,6 +148,30 @@ static void on_time(struct loop_timer *timer)
     ask(&f->attempts[f->started++]);
 }
 
+struct dns_forward *dns_forward_start_inside(struct loop *loop, const struct inside *inside,
+                                             const struct host_resolver *given,
+                                             struct fly_bytes query, bool tcp,
+                                             dns_forward_done *done, void *user)
+{
+    struct dns_forward *f = malloc(sizeof *f + (size_t)given->server_count * sizeof f->attempts[0]);
+    FLY_CHECK(f != NULL);
+    *f = (struct dns_forward){.loop = loop,
+                              .inside = inside,
+                              .query = query,
+                              .tcp = tcp,
+                              .done = done,
+                              .user = user,
+                              .timer.due = on_time,
+                              .count = given->server_count};
+    for (int i = 0; i < f->count; i++) {
+        f->attempts[i] = (struct attempt){.forward = f,
+                                          .server = given->servers[i],
+                                          .watch = {.fd = -1, .ready = tcp ? on_tcp : on_udp}};
+    }
+    loop_set(loop, &f->timer, 0);
+    return f;
+}
+
 struct dns_forward *dns_forward_start(struct loop *loop, struct fly_bytes query, bool tcp,
                                       dns_forward_done *done, void *user)
 {
@@ -155,22 +182,7 @@ struct dns_forward *dns_forward_start(struct loop *loop, struct fly_bytes query,
     if (file != NULL) {
         (void)fclose(file);
     }
-    struct dns_forward *f = malloc(sizeof *f + (size_t)host.server_count * sizeof f->attempts[0]);
-    FLY_CHECK(f != NULL);
-    *f = (struct dns_forward){.loop = loop,
-                              .query = query,
-                              .tcp = tcp,
-                              .done = done,
-                              .user = user,
-                              .timer.due = on_time,
-                              .count = host.server_count};
-    for (int i = 0; i < f->count; i++) {
-        f->attempts[i] = (struct attempt){.forward = f,
-                                          .server = host.servers[i],
-                                          .watch = {.fd = -1, .ready = tcp ? on_tcp : on_udp}};
-    }
-    loop_set(loop, &f->timer, 0);
-    return f;
+    return dns_forward_start_inside(loop, NULL, &host, query, tcp, done, user);
 }
 
 void dns_forward_end(struct dns_forward *f)

@@ -110,6 +110,71 @@ char *host_resolver_for_vm(void)
     return text;
 }
 
+bool host_resolver_given(const struct vm_container *c, struct host_resolver *out)
+{
+    char text[INET6_ADDRSTRLEN];
+
+    out->server_count = 0;
+    out->search[0] = out->options[0] = '\0';
+    for (size_t i = 0; i < json_array_size(c->dns); i++) {
+        (void)snprintf(text, sizeof text, "%s", json_string_value(json_array_get(c->dns, i)));
+        /* Compose files name Docker's own server, whose address is that of the VM's. */
+        if (strcmp(text, LINK_NAME_SERVER_TEXT) != 0 &&
+            strcasecmp(text, "::ffff:" LINK_NAME_SERVER_TEXT) != 0) {
+            add_server(out, text);
+        }
+    }
+    return out->server_count > 0;
+}
+
+static bool has_key(const char *line, const char *key)
+{
+    return strcspn(line, BLANKS) == strlen(key) && strncmp(line, key, strlen(key)) == 0;
+}
+
+/* Writes no line if there is no word but ".". */
+static void put_words(FILE *file, const char *start, const char *between, const json_t *words)
+{
+    bool begun = false;
+
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        const char *word = json_string_value(json_array_get(words, i));
+        if (strcmp(word, ".") != 0) {
+            (void)fprintf(file, "%s %s", begun ? between : start, word);
+            begun = true;
+        }
+    }
+    (void)fputs(begun ? "\n" : "", file);
+}
+
+char *host_resolver_override(char *text, const struct vm_container *c)
+{
+    const json_t *servers = c->host_network ? c->dns : NULL;
+    char *result = NULL;
+    char *rest = NULL;
+    size_t size = 0;
+    FILE *file = open_memstream(&result, &size);
+
+    FLY_CHECK(file != NULL);
+    for (const char *line = strtok_r(text, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest)) {
+        const bool search = has_key(line, "search") || has_key(line, "domain");
+        const json_t *instead = search                        ? c->dns_search
+                                : has_key(line, "options")    ? c->dns_options
+                                : has_key(line, "nameserver") ? servers
+                                                              : NULL;
+        if (json_array_size(instead) == 0) {
+            (void)fprintf(file, "%s\n", line);
+        }
+    }
+    put_words(file, "nameserver", "\nnameserver", servers);
+    put_words(file, c->host_network ? "search" : "search " HOST_OWN_DOMAIN, "", c->dns_search);
+    put_words(file, "options", "", c->dns_options);
+    FLY_CHECK(fclose(file) == 0);
+    free(text);
+    return result;
+}
+
 /* Whether the line has the name. */
 static bool take_address(const char *address, char *names, const char *name, uint16_t type,
                          struct host_records *out)

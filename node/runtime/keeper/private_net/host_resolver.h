@@ -1,5 +1,6 @@
 /*
- * host_resolver - reads the host's resolv.conf and hosts files. A NULL file counts as empty.
+ * host_resolver - reads the host's resolv.conf and hosts files, and applies a container's own
+ * resolver settings. A NULL file counts as empty.
  * Sources: resolv.conf(5), hosts(5). Shell.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_HOST_RESOLVER_H
@@ -7,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "node/runtime/keeper/base/vm_container.h"
 #include "node/runtime/keeper/net/source.h"
 #include "node/runtime/keeper/private_net/dns_message.h"
 
@@ -29,6 +31,12 @@ struct host_resolver {
 void host_resolver_read(FILE *resolv_conf, struct host_resolver *out);
 /* The text of a VM's resolv.conf, from the host's. The caller frees it. */
 char *host_resolver_for_vm(void);
+/* Frees `text`, a resolv.conf, and returns it with the container's settings in place of its own.
+ * Only a container in the host's network asks its servers directly. The caller frees the result. */
+char *host_resolver_override(char *text, const struct vm_container *c);
+/* The name servers to which the VM's name server forwards, if the container has its own. False: it
+ * has none. */
+bool host_resolver_given(const struct vm_container *c, struct host_resolver *out);
 
 struct host_records {
     uint8_t data[HOST_RECORDS_SIZE];

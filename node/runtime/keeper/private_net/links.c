@@ -98,7 +98,7 @@ void links_init(struct links *links, struct loop *loop, uint32_t files)
     handshakes_init(&links->handshakes);
     links->udp = (struct udp_out){.asker = &links->asker, .raw = &links->raw};
     udp_out_init(&links->udp);
-    links->dns = (struct dns){.asker = &links->asker, .raw = &links->raw};
+    links->dns = (struct dns){.asker = &links->asker, .inside = links->inside, .raw = &links->raw};
     dns_init(&links->dns);
     links->inbound = (struct inbound){.loop = loop,
                                       .vm = links->vm,

@@ -40,9 +40,14 @@ static bool replace(const char *path, char *text)
     return ok;
 }
 
+static char *resolver_text(const struct vm_container *c)
+{
+    return host_resolver_override(c->host_network ? host_names_resolver() : host_resolver_for_vm(),
+                                  c);
+}
+
 bool name_files_write(const struct vm *vm)
 {
     return replace("bundle/root/etc/hosts", host_names_extend(vm, link_hosts(vm))) &&
-           replace("bundle/root/etc/resolv.conf",
-                   vm->container.host_network ? host_names_resolver() : host_resolver_for_vm());
+           replace("bundle/root/etc/resolv.conf", resolver_text(&vm->container));
 }

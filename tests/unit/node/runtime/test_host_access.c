@@ -1,5 +1,6 @@
 /* container, host_access, policy, real_path: what a container may ask for, and what it is granted.
  */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -117,6 +118,34 @@ static void test_settings(void **state)
         if (valid != (rows[i].says == NULL) ||
             (!valid && strstr(error.text, rows[i].says) == NULL)) {
             fail_msg("%s %s %s: '%s'", rows[i].key, rows[i].a, rows[i].b, error.text);
+        }
+    }
+}
+
+/* The keeper parses the servers with inet_pton(), so the check must accept exactly the same. */
+static void test_name_servers(void **state)
+{
+    static const char *const pieces[] = {"",      ":",       "::",      ".",    "0",
+                                         "01",    "255",     "256",     "fFfF", "1:2:3",
+                                         "1.2.3", "1.2.3.4", "1:2:3:4:"};
+    const size_t count = FLY_ARRAY_COUNT(pieces);
+    Fly__V1__Container c = FLY__V1__CONTAINER__INIT;
+    struct fly_error error;
+    struct in6_addr address;
+    char text[64];
+    char *server = text;
+
+    (void)state;
+    c.dns = &server;
+    c.n_dns = 1;
+    for (size_t i = 0; i < count * count * count * count * count; i++) {
+        size_t size = 0;
+        for (size_t rest = i, k = 0; k < 5; k++, rest /= count) {
+            size += (size_t)snprintf(text + size, sizeof text - size, "%s", pieces[rest % count]);
+        }
+        if ((container_check(&c, &error) == FLY_OK) !=
+            (inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1)) {
+            fail_msg("'%s'", text);
         }
     }
 }
@@ -292,9 +321,13 @@ static void test_real_path(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings),         cmocka_unit_test(test_capabilities),
-        cmocka_unit_test(test_matching),         cmocka_unit_test(test_refusals_are_policies),
-        cmocka_unit_test(test_invalid_policies), cmocka_unit_test(test_real_path),
+        cmocka_unit_test(test_settings),
+        cmocka_unit_test(test_name_servers),
+        cmocka_unit_test(test_capabilities),
+        cmocka_unit_test(test_matching),
+        cmocka_unit_test(test_refusals_are_policies),
+        cmocka_unit_test(test_invalid_policies),
+        cmocka_unit_test(test_real_path),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -67,6 +68,40 @@ static void test_resolv_conf(void **state)
     assert_int_equal(ntohs(host.servers[1].v4.sin_port), DNS_PORT);
 }
 
+static void test_own_resolver(void **state)
+{
+    static const char before[] = "nameserver 192.0.2.1\ndomain a.test\noptions edns0\n";
+    static const struct {
+        const char *container;
+        const char *after;
+        int servers; /* to which the VM's name server forwards */
+    } rows[] = {
+        {"{}", before, 0},
+        {"{\"dns\":[\"127.0.0.11\"]}", before, 0},
+        {"{\"dns\":[\"127.0.0.11\",\"::1\"]}", before, 1},
+        {"{\"dns_search\":[\".\"]}", "nameserver 192.0.2.1\noptions edns0\n", 0},
+        {"{\"dns_search\":[\"b\",\"c\"],\"dns_options\":[\"timeout:1\"]}",
+         "nameserver 192.0.2.1\nsearch flylight.internal b c\noptions timeout:1\n", 0},
+        {"{\"host_network\":true,\"dns\":[\"::1\",\"192.0.2.2\"],\"dns_search\":[\"b\"]}",
+         "options edns0\nnameserver ::1\nnameserver 192.0.2.2\nsearch b\n", 2},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        json_t *json = json_loads(rows[i].container, 0, NULL);
+        struct vm_container container;
+        struct host_resolver given;
+        struct fly_error error;
+        assert_int_equal(vm_container_unpack(json, &container, &error), FLY_OK);
+        char *text = host_resolver_override(strdup(before), &container);
+        assert_string_equal(text, rows[i].after);
+        assert_int_equal(host_resolver_given(&container, &given), rows[i].servers > 0);
+        assert_int_equal(given.server_count, rows[i].servers);
+        free(text);
+        json_decref(json);
+    }
+}
+
 /* A full socket drops whole datagrams, and never a part of one. */
 static void test_full_stream(void **state)
 {
@@ -101,9 +136,9 @@ static void test_full_stream(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_subnet),
-                                       cmocka_unit_test(test_resolv_conf),
-                                       cmocka_unit_test(test_full_stream)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_subnet), cmocka_unit_test(test_resolv_conf),
+        cmocka_unit_test(test_own_resolver), cmocka_unit_test(test_full_stream)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
