@@ -32,7 +32,7 @@ done
 events=${WATCH_EVENTS:-2000}
 faults=${WATCH_FAULTS:-4}
 clients=${WATCH_CLIENTS:-8}
-seed=${WATCH_SEED:-$RANDOM}
+seed=${WATCH_SEED:-$default_seed}
 RANDOM=$seed
 launches=$((events / 2 + 100)) # each with its end, but for those that live on
 
@@ -127,12 +127,10 @@ answer() { # reads one line of counters from the load, which must come
         fail "the load does not answer: $(tail -n 5 "$tmp/load.err")"
 }
 
-pick() { echo "${*:$((1 + RANDOM % $#)):1}"; }
-
 # fault KIND - one node is killed while launches are under way, and comes back
 fault() {
     local node
-    node=$(pick "$@")
+    node=${*:$((1 + RANDOM % $#)):1} # no subshell, which would ignore the seed
     sleep "0.$((RANDOM % 5))"
     kill9_node "$node" 2>/dev/null
     sleep "0.$((RANDOM % 10))"

@@ -2,7 +2,7 @@
 # The node is killed at any call that it makes while an app is deployed. The app ends live in the old release or
 # in the new one, with all of its copies, and never with some of each.
 #
-# KILLS (default 20; --long: 200), SEED (default: a new one, which is printed).
+# KILLS (default 20; --long: 200), SEED (default 1; --long: a new one, which is printed).
 # Labels: slow cost=100 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
@@ -10,7 +10,7 @@
 
 [ "${1:-}" != --long ] || : "${KILLS:=200}"
 kills=${KILLS:-20}
-seed=${SEED:-$RANDOM}
+seed=${SEED:-$default_seed}
 RANDOM=$seed
 launch_victim() { launch_to_kill a --host --host-cores 8 --region SIN; }
 

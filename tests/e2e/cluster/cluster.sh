@@ -51,6 +51,10 @@ wait_for "$ready_s" "the inventory to add up" adds_up "$tmp/machines.csv"
 printf '%s: five nodes after %d ms\n' "$script" $(($(date +%s%3N) - started))
 
 step "either edge tells the same"
+all_serve() {
+    expect_exit 0 flyrpc slice list --json
+    jq -e 'all(.[]; .state == "serving")' "$out" >/dev/null
+}
 for edge in e1 e2; do
     use_edges "$all" "$edge"
     wait_for "$ready_s" "the inventory to add up" adds_up "$tmp/machines.csv"
@@ -58,7 +62,7 @@ for edge in e1 e2; do
     expect_exit 0 flyrpc members --json
     expect_json 'length == 5 and ([.[] | select(.self) | .name] == [$edge]) and
         ([.[] | .slices[]] | length == 3)' --arg edge "$edge"
-    expect_exit 0 flyrpc slice list --json
+    wait_for 30 "$edge to hear from all slices" all_serve
     expect_json 'length == 3 and all(.[]; .state == "serving" and .machines == 4) and
         (map(.owner) | sort == ["p1", "p2", "p3"])'
 done

@@ -16,7 +16,9 @@ echo "heap $(memory_mb RssAnon) MB, resident $(memory_mb VmRSS) MB, file $(file_
 
 step "a long log is rotated while etcd runs"
 log=$tmp/p2/state/etcd/log
+freeze p2 # or it could rotate the log before the last line
 seq 1000000 >>"$log"
+thaw p2
 rotated() { [ "$(stat -c %s "$log")" -lt 4000000 ]; }
 wait_for 60 "the log to be rotated" rotated
 grep -qx 1000000 "$log.1" || fail "the end of the log is lost"

@@ -26,8 +26,12 @@ adds_up() {
 step "five nodes become one cluster"
 netns_up 5
 grep 'see each other' "$err" | sed "s/^/$script: /"
+suspects_nobody() {
+    expect_exit 0 members_of "$1"
+    jq -e 'all(.[]; .state == "alive")' "$out" >/dev/null
+}
 for i in 1 2 3 4 5; do
-    expect_exit 0 members_of "$i"
+    wait_for 30 "node $i to suspect nobody" suspects_nobody "$i"
     expect_json 'length == 5 and all(.[]; .state == "alive") and (map(select(.self)) | length == 1)'
     expect_json '(map(.name) | sort) == ["n1", "n2", "n3", "n4", "n5"] and
         (map(select(.slices | length == 1) | .name) | sort) == ["n1", "n2", "n3"]'

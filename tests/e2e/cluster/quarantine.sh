@@ -38,7 +38,7 @@ on_p2() {
 
 # log_says NAME WORDS - since the last mark
 log_says() {
-    tail -n "+$((${log_mark[$1]:-0} + 1))" "$tmp/$1/log" | grep -qF -- "$2"
+    tail -n "+$((${log_mark[$1]:-0} + 1))" "$tmp/$1/log" | grep -F -- "$2" >/dev/null
 }
 declare -A log_mark=()
 mark_log() { log_mark[$1]=$(wc -l <"$tmp/$1/log"); }

@@ -65,7 +65,8 @@ expect_text "$err" "no such slice"
 step "one that was moved stays there while its own node serves, and returns when that peer dies"
 expect_exit 0 flyrpc slice move "$slice" p3 --timeout 60s
 sleep 6
-leads p3 "$slice" && members_are alive p2 || fail "p2 took it back, or does not serve"
+wait_for 20 "p2 to serve" members_are alive p2
+leads p3 "$slice" || fail "p2 took it back"
 kill9_node p3
 wait_for 20 "p2 to lead $slice" leads p2 "$slice"
 peer start_member 3

@@ -33,7 +33,6 @@ step "what it says works, at either edge"
 (
     . "$dir/env"
     wait_for 30 "all members" members_are alive "${nodes[@]}"
-    expect_exit 0 flyrpc members --json
     expect_json '[.[] | select(.state == "alive")] | length == 5'
     for edge in ${FLYRPC_EDGE//,/ }; do
         FLYRPC_EDGE=$edge expect_exit 0 flyrpc regions

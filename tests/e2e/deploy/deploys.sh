@@ -130,9 +130,6 @@ part 64 101 < <(tail -c +101 "$tmp/shop.tgz")
 use_edges "$scopes" a
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --subject eve --scope "$scopes") call 1 Get "{\"id\":\"$id\"}"
 part 0 100 < <(tail -c +101 "$tmp/shop.tgz")
-pgrep -af "^flyrpc" >"$tmp/processes"
-expect_text "$tmp/processes" "--node-worker"
-refuse_text "$tmp/processes" hunter2
 ends 0
 expect_json '(.result | fromjson).name == "shop"'
 refuse_text "$out" hunter2
@@ -187,9 +184,13 @@ expect_json '(.result | fromjson).name == "idle"'
 
 step "cancelling, and the limit for one user"
 never_listens="{\"app\":\"idle\",\"image\":\"$git_host/idle:1\",\"port\":80,\"command\":[\"/bin/sleep\",\"999\"]}"
-begin "$never_listens"
+begin "$(jq -c '.secrets = [{name: "KEY", value: "hunter2"}]' <<<"$never_listens")"
 rolls_out() { flyrpc list --json | jq -e 'map(select(.name == "idle")) | length == 2' >/dev/null; }
 wait_for 60 "a replica that never listens" rolls_out
+# This deploy's worker runs until it is cancelled, and its command line must not show the secret.
+pgrep -af "^flyrpc" >"$tmp/processes"
+expect_text "$tmp/processes" "--node-worker"
+refuse_text "$tmp/processes" hunter2
 call 0 Cancel "{\"id\":\"$id\"}"
 ends 130
 expect_json '.state == "DEPLOY_STATE_CANCELLED"'

@@ -4,6 +4,7 @@
 # Labels: slow
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
+. "$root/tests/e2e/lib/upload.sh"
 
 # the host may have room for one VM only, so each goes before the next
 small=(--region SIN --memory 100MB --cores 1)
@@ -125,23 +126,21 @@ refused "more than 1073 MB" "$tmp/bad" -- true
 step "host and edge die while a folder is sent: it is sent all the same"
 use_edges run,read,destroy edge host
 head -c 100M /dev/urandom >"$tmp/app/large"
-flyrpc launch "${small[@]}" --dir "$tmp/app" --timeout 2m --json -- sleep 1000 \
-    >"$tmp/launched" 2>"$tmp/launched.err" </dev/null &
-client=$!
+start_upload flyrpc launch "${small[@]}" --dir "$tmp/app" --timeout 2m --json -- sleep 1000
 # the host stands still with a part of it
 arrives() {
     freeze host
     compgen -G "$tmp/host/state/folders/new-*" >/dev/null || { thaw host; false; }
 }
-wait_for 30 "a part of the folder" arrives
+wait_for 30 "a part of the folder" upload_reaches arrives
 kill9_node host
+continue_upload
 rm -r "$tmp/host/state/folders"/new-*
 start_member host --host
-wait_for 30 "a part of the folder again" arrives
+wait_for 30 "a part of the folder again" upload_reaches arrives
 kill9_node edge
 thaw host
-wait "$client" || fail "launch ended with $?: $(cat "$tmp/launched.err")"
-cp "$tmp/launched" "$out"
+finish_upload 0
 vm=$(json_get .id)
 cmp "$tmp/app/large" "$tmp/host/state/folders"/[0-9a-f]*/large || fail "the host has other bytes"
 expect_exit 0 flyrpc destroy "$vm"

@@ -70,8 +70,10 @@ step "a good commit, a broken one, a repository that is away, and a revoked toke
 id=$(flyrpc token inspect "$ci" --json | jq -er .id) || fail "no token id"
 FLYRPC_TOKEN=$admin expect_exit 0 flyrpc token revoke "$id"
 push shared index.html two
-push away index.html two
-mv "$tmp/git/away.git" "$tmp/git/hidden.git"
+mv "$tmp/git/away.git" "$tmp/git/hidden.git" # before the push, or a poll could see the commit
+mv "$tmp/away" "$tmp/hidden"
+push hidden index.html two
+waiting=$head
 push blog Procfile "web: exit 3"
 broken=$head
 push shop index.html two
@@ -87,7 +89,7 @@ step "following stops, and only the temporary failure is tried again"
 FLYRPC_TOKEN=$(token_for eve) expect_exit 77 flyrpc follow stop shop
 expect_exit 0 flyrpc follow stop shop
 follows shop '. == null' || fail "the record still has the branch"
-wait_for 90 "the commit that waited" follows away ".commit == \"$(git -C "$tmp/away" rev-parse HEAD)\" and .failure == null"
+wait_for 90 "the commit that waited" follows away ".commit == \"$waiting\" and .failure == null"
 runs away two
 runs shared one
 expect_exit 0 flyrpc follow sync --app blog

@@ -12,7 +12,7 @@
 launches=${CHAOS_LAUNCHES:-600}
 clients=${CHAOS_CLIENTS:-4}
 faults=${CHAOS_FAULTS:-6}
-seed=${CHAOS_SEED:-$RANDOM}
+seed=${CHAOS_SEED:-$default_seed}
 RANDOM=$seed
 kills=0
 stops=0

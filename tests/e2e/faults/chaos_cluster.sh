@@ -29,7 +29,7 @@ done
 launches=${CHAOS_LAUNCHES:-1000}
 clients=${CHAOS_CLIENTS:-8}
 faults=${CHAOS_FAULTS:-6}
-seed=${CHAOS_SEED:-$RANDOM}
+seed=${CHAOS_SEED:-$default_seed}
 RANDOM=$seed
 peers=(1 2 3)
 [ -z "$own" ] || peers=(1 2 3 4 5)

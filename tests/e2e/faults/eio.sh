@@ -36,6 +36,11 @@ heal() {
     wait "$tracer" 2>/dev/null
 }
 
+# has_failed_again COUNT - launches once more if not: a brief launch can time out before the node writes anything
+has_failed_again() {
+    [ "$(grep -c ' journal\.failed ' "$tmp/a/log")" -gt "$1" ] || { ask_briefly; false; }
+}
+
 # trouble WHAT SPEC WORDS [PASSING] - launches must meet it; then it is over and all must be well
 # again. PASSING: the client's own tries may outlast it
 trouble() {
@@ -48,10 +53,10 @@ trouble() {
         ask_briefly
         [ "$code" -eq 0 ] || failed=$((failed + 1))
     done
+    wait_for 60 "the log to name it" has_failed_again "$before"
     heal
     grep -q INJECTED "$tmp/trace" || fail "nothing was injected"
     [ "$failed" -gt 0 ] || [ -n "${4:-}" ] || fail "no launch met it"
-    [ "$(grep -c ' journal\.failed ' "$tmp/a/log")" -gt "$before" ] || fail "the log does not name it"
     logged journal.failed "$3"
     wait_for 30 "the node to recover or to give up" works_or_is_refused
     if is_refused; then

@@ -11,7 +11,7 @@
 launches=${FLY_FAULT_LAUNCHES:-160}
 faults=${FLY_FAULTS:-3}
 clients=8
-seed=${FLY_FAULT_SEED:-$RANDOM}
+seed=${FLY_FAULT_SEED:-$default_seed}
 RANDOM=$seed
 
 # client NUMBER COUNT - retries each key until it is answered. Even clients name their keys, odd

@@ -80,6 +80,7 @@ step "a full disk is told by status, stats and log, and ends when there is room"
 launch --memory 100MB -- sh -c \
     'dd if=/dev/zero of=/data/all; until [ -e /tmp/go ]; do sleep 0.1; done; rm /data/all; exec sleep 1000'
 suffers "the disk is full"
+wait_for 30 "the error of dd" log_has "No space left on device"
 expect_exit 0 flyrpc stats "$vm"
 expect_text "$out" "/20 MB full"
 expect_exit 0 flyrpc logs "$vm"

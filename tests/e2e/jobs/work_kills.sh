@@ -9,7 +9,7 @@
 [ "${1:-}" != --long ] || { : "${WORK_JOBS:=100000}" "${WORK_KILLS:=100}"; }
 jobs=${WORK_JOBS:-3000}
 kills=${WORK_KILLS:-6}
-RANDOM=${WORK_SEED:=$RANDOM}
+RANDOM=${WORK_SEED:=$default_seed}
 printf '%s: WORK_SEED=%s\n' "$script" "$WORK_SEED"
 {
     echo name,region,address,cores,memory_bytes,status

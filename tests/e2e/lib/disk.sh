@@ -49,5 +49,5 @@ audit_told() {
 
 # logged NAME WORDS - lines of that event with the words in the node's log, at least one
 logged() {
-    grep -F " $1 " "$tmp/a/log" | grep -qiE -- "$2" || fail "no $1 with \"$2\" in the log"
+    grep -F " $1 " "$tmp/a/log" | grep -iE -- "$2" >/dev/null || fail "no $1 with \"$2\" in the log"
 }

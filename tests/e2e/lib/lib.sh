@@ -53,6 +53,9 @@ join_token=
 cpu_count=$(nproc)
 call_s=${FLY_CALL_S:-$((180 * ${FLY_SLOW:-1}))} # ends a command that hangs
 ready_s=${FLY_READY_S:-60}                       # sanitizer builds on a busy machine are slow
+# For scripts that choose their faults at random: the same choices in every run, and new ones with --long.
+default_seed=1
+[[ -z ${FLY_NEW_SEEDS:-} && " $* " != *" --long "* ]] || default_seed=$RANDOM
 
 cleanup() {
     local code=$? name
@@ -356,11 +359,14 @@ use() {
     export FLYRPC_TOKEN
 }
 
+session_is_empty() { [ -z "$(session_members "$1")" ]; }
+
 # node_ended NAME - collects its exit code as `code`, and looks for what must not be in its log
 node_ended() {
     code=0
     wait "${node_pid[$1]}" 2>/dev/null || code=$?
-    session_members "${node_pid[$1]}" | grep -q . && fail "node $1 left processes behind"
+    # A host asks its language runtimes for their versions in the background, and they can end after the node.
+    wait_for 30 "the processes that node $1 left behind to end" session_is_empty "${node_pid[$1]}"
     unset "node_pid[$1]"
     ! grep -qE 'check failed:|ERROR: (Address|Leak)Sanitizer|runtime error:' "$tmp/$1/log" ||
         fail "node $1 reported a bug"

@@ -6,7 +6,11 @@
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/floating.sh"
 
-held_only_by() { [[ $(floating_holders 1 2) =~ ^$1$ ]] && [ "$(floating_page shop 2)" = open ]; }
+# held_only_by PATTERN - sets `holder`
+held_only_by() {
+    holder=$(floating_holders 1 2)
+    [[ $holder =~ ^$1$ ]] && [ "$(floating_page shop 2)" = open ]
+}
 # Each edge has then had time to take the address twice.
 has_probed() { [ "$(at "$laptop" nft list counter arp watch probes | awk '$1 == "packets" { print $2 }')" -ge 32 ]; }
 
@@ -45,7 +49,7 @@ ip -n "$(space "$laptop")" address del "$floating/24" dev eth0
 wait_for 60 "one holder" held_only_by '[12]'
 
 step "a cut cable"
-first=$(floating_holders 1 2)
+first=$holder
 second=$((3 - first))
 cut "$first"
 wait_for 60 "the address to move" held_only_by "$second"

@@ -27,10 +27,16 @@ def ask(encoding):
     response = connection.getresponse()
     body = response.read()
     print((gzip.decompress(body) if response.getheader("Content-Encoding") else body).decode(), end="", flush=True)
+begun = time.monotonic()
 ask("identity")
 while not os.path.exists(sys.argv[2]):
     time.sleep(0.05)
-ask("gzip")
+try:
+    ask("gzip")
+except ConnectionError:
+    if time.monotonic() - begun < 10: # HAProxy closes a connection that was idle for so long
+        raise
+    sys.exit(77)
 PYTHON
 visitor=$!
 wait_for 60 "the first answer" test -s "$tmp/answers"
@@ -41,5 +47,8 @@ for app in shop blog; do
     wait_for 30 "$app" comes_to "$app.localhost" "$app"
 done
 touch "$tmp/restarted"
-wait "$visitor" || fail "the visitor failed: $(cat "$tmp/answers")"
+wait "$visitor"
+code=$?
+[ "$code" -ne 77 ] || skip "the restart took longer than HAProxy keeps an idle connection"
+[ "$code" -eq 0 ] || fail "the visitor failed: $(cat "$tmp/answers")"
 expect_equal "$(xargs <"$tmp/answers")" "shop shop" "the answers"

@@ -74,11 +74,12 @@ flyrpc exec "$vm" -- sh -c "exec sleep ${mark}0 & yes" </dev/null | head -c 10 >
 wait_for 30 "what it started to end" gone "${mark}0"
 
 step "on a terminal it has one, which changes its size with ours"
+# stty sets the rows and the columns in two calls, so the program may see a size in between.
 cat >"$tmp/resize" <<END
 stty rows 33 cols 77
 { until [ -e "$data/ready" ]; do sleep 0.1; done; stty -F /dev/tty rows 44 cols 88; } &
 flyrpc exec "$vm" -- sh -c 'tty; stty size; touch /data/ready
-    while [ "\$(stty size)" = "33 77" ]; do sleep 0.1; done; stty size; seq 20000; exit 9'
+    until [ "\$(stty size)" = "44 88" ]; do sleep 0.1; done; stty size; seq 20000; exit 9'
 END
 expect_exit 9 script -qec "sh $tmp/resize" /dev/null
 # at some moment script(1) types that its own input has ended: ^@

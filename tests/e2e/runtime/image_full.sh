@@ -4,6 +4,7 @@
 # Labels: slow cost=100 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
+. "$root/tests/e2e/lib/upload.sh"
 
 needs umoci
 
@@ -28,9 +29,8 @@ image() {
     expect_exit 0 umoci tag --image "$layout:program" "$1"
     expect_exit 0 umoci insert --image "$layout:$1" "$tmp/file" /file
 }
-launch() {
-    flyrpc launch --region SIN --cores 1 --memory 100MB --disk 30MB --image "$layout:$1" --restart no --health none --json
-}
+options=(--region SIN --cores 1 --memory 100MB --disk 30MB --restart no --health none --json)
+launch() { flyrpc launch "${options[@]}" --image "$layout:$1"; }
 has_host() { flyrpc machines --json 2>"$err" | jq -e 'length == 1' >/dev/null; }
 # kept - bytes of images on the host's disk
 kept() { du -s --block-size=1 "$tmp/host/state/images" | cut -f 1; }
@@ -65,16 +65,12 @@ refused packed
 
 step "the disk is filled while an image comes"
 head -c 40000000 /dev/urandom | image small
-launch small >"$tmp/launch" 2>"$tmp/launch.err" &
-launching=$!
+start_upload flyrpc launch "${options[@]}" --image "$layout:small"
 comes() { [ "$(kept)" -gt 5000000 ]; }
-until comes; do # wait_for's pauses could miss the upload
-    kill -0 "$launching" 2>/dev/null || fail "the launch ended before the disk was filled: $(cat "$tmp/launch.err")"
-    sleep 0.01
-done
+wait_for 60 "a part of the image" upload_reaches comes
 fallocate -l 200M "$tmp/host/filler"
-wait "$launching" && fail "it was launched"
-expect_text "$tmp/launch.err" "not enough disk space on the host for the image"
+finish_upload 75
+expect_text "$err" "not enough disk space on the host for the image"
 wait_for 60 "the image to be gone" is_empty
 
 step "with room it runs"

@@ -235,7 +235,8 @@ expect_exit 0 curl -sS "http://127.0.0.1:$port/?before"
 until_ms=$(($(boot_ms) + 2000))
 ctl "{\"do\":\"lease\",\"until_ms\":$until_ms}"
 kill -STOP "$(cat "$vm/lock")"
-printf 'GET /?behind HTTP/1.0\r\n\r\n' >&"$held"
+# If the lease ended before the stop, the connection is closed, and SIGPIPE must not end the script.
+(printf 'GET /?behind HTTP/1.0\r\n\r\n' >&"$held")
 lease_is_over() { [ "$(boot_ms)" -gt "$((until_ms + 20))" ]; }
 wait_for 30 "its lease to end" lease_is_over
 kill -CONT "$(cat "$vm/lock")"
