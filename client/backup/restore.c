@@ -273,7 +273,7 @@ bool backup_restore(struct backup_job *job)
         return false;
     }
     for (size_t i = 0; i < r.plan.n_apps; i++) {
-        restore_keep_audience(&r, r.plan.apps[i]);
+        restore_keep_audience(&r, r.plan.apps[i], true);
     }
     if (restore_lacks_limit(&r)) {
         restore_note(

@@ -113,8 +113,9 @@ void restore_end_holds(struct restoring *r);
  * records. Also marks the services of `saved` as stopped, or not, as they are today. */
 Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *saved,
                               const Fly__V1__App *live);
-/* Narrows the saved app's current release to the audiences of the app in the cluster. */
-void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved);
+/* Narrows the saved app's current release to the audiences of the app in the cluster. With `says`,
+ * notes name the ports that stay closed or open again. */
+void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved, bool says);
 /* Whether the backup comes from another cluster with a limit of automatic ports that this one
  * lacks.
  */

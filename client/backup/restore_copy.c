@@ -308,7 +308,7 @@ bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved)
     Fly__V1__StartBackupRequest *request = backup_alloc(job, sizeof *request);
 
     (void)json_object_set_new(job->result, "left_out", json_array());
-    restore_keep_audience(r, saved);
+    restore_keep_audience(r, saved, false); /* the notes are about the original's ports */
     *copy = *saved;
     if (!copy_workloads(&c, saved, copy)) {
         return false;

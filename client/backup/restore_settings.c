@@ -122,14 +122,14 @@ static void adopt_narrowed(Fly__V1__AppProcess *p, Fly__V1__Workload *w)
     p->web = p->web && w->port != 0;
     p->probe = p->probe && p->web;
     publishing_describe(w, p);
-    for (size_t i = 0; w->unpublished && w->service == NULL && i < w->n_env; i++) {
+    for (size_t i = 0; w->service == NULL && i < w->n_env; i++) {
         if (strcmp(w->env[i]->name, RECORD_VARIABLE) == 0) {
-            w->env[i]->value = narrowing_private_record(w->env[i]->value);
+            w->env[i]->value = narrowing_record(w->env[i]->value, w);
         }
     }
 }
 
-void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved)
+void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved, bool says)
 {
     const Fly__V1__App *live = restore_find_app(r, saved->record->owner, saved->record->name);
     const Fly__V1__AppRelease *release = saved->record->current;
@@ -141,14 +141,19 @@ void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved)
         const bool current = w != NULL && w->release != NULL &&
                              w->release->number == release->number && w->release->digest[0] != '\0';
         for (size_t k = 0; current && k < release->n_processes; k++) {
+            const struct narrowing n = {.app = saved->record->name,
+                                        .live = live->current,
+                                        .process = release->processes[k]->name,
+                                        .is_main = k == 0,
+                                        .notes = notes};
             if (strcmp(release->processes[k]->digest, w->release->digest) == 0 &&
-                narrowing_apply(live->current, w, k == 0, notes)) {
+                narrowing_apply(&n, w)) {
                 adopt_narrowed(release->processes[k], w);
                 saved->workloads[i] = backup_pack(r->job, &w->base);
             }
         }
     }
-    for (size_t i = 0; i < json_array_size(notes); i++) {
+    for (size_t i = 0; says && i < json_array_size(notes); i++) {
         restore_note(r, backup_text(r->job, "app %s: %s", saved->record->name,
                                     json_string_value(json_array_get(notes, i))));
     }

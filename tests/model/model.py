@@ -87,11 +87,20 @@ class App:
     def forget_releases(self):
         self.releases, self.number, self.previous_deploy, self.upgrade = {}, 0, 0, ()
 
-    def keep_local_ports(self, live):
-        """For a release that returns. `live` are the services that it replaces."""
-        local = {port for service in live.values() for port, who in service.ports.items() if who == "local"}
-        for service in self.services.values():
-            service.ports.update(dict.fromkeys(local & service.ports.keys(), "local"))
+    def keep_audiences(self, live):
+        """For a release that returns. `live` are the services that it replaces. Returns the removed ports that an undo
+        of the last deploy would open again, as (service, port)."""
+        now = {port: who for service in live.values() for port, who in service.ports.items()}
+        closed = []
+        for name, service in self.services.items():
+            new = {who for port, who in live[name].ports.items() if port not in service.ports} if name in live else ()
+            for port, who in list(service.ports.items()):
+                if now.get(port) == "local":
+                    service.ports[port] = "local"
+                elif port not in now and who == "public" and "public" not in new:  # otherwise it has moved
+                    del service.ports[port]
+                    closed += [(name, port)] * (self.is_project and not new)
+        return closed
 
     def runs(self, name):
         return name not in self.stopped and self.counts[name] > 0

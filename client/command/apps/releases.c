@@ -317,9 +317,13 @@ static int restore_service(struct deploy_target *t, const char *word)
         }
         json_t *notes = persistent_hold(json_array());
         rollback_keep_in_service(t->command, p->program, now, restores_env, notes);
-        rollback_keep_audience(t, p, notes);
+        const size_t other_notes = json_array_size(notes);
+        rollback_keep_audience(t, p, release->number, notes);
+        /* The search must not pass a version that differs only in a port that stays closed. */
+        const bool has_notes = json_array_size(notes) > other_notes;
         deploy_spec_digest(t, p);
-        if (named != NULL || strcmp(p->digest, deploy_target_live(t, p->name)->digest) != 0) {
+        if (named != NULL || has_notes ||
+            strcmp(p->digest, deploy_target_live(t, p->name)->digest) != 0) {
             rollback_say(t, notes);
             deploy_release_mix(&t->of, p->digest, sizeof p->digest);
             (void)snprintf(t->what, sizeof t->what, "rollback of %.28s to release %u", p->name,
@@ -374,7 +378,7 @@ static int restore(struct deploy_target *t, void *user)
     t->of = *to;
     json_t *notes = persistent_hold(json_array());
     for (size_t i = 0; i < t->process_count; i++) {
-        rollback_keep_audience(t, &t->processes[i], notes);
+        rollback_keep_audience(t, &t->processes[i], to->number, notes);
     }
     rollback_say(t, notes);
     if (t->processes[0].program->workload.service == NULL && !app_service_is_project(t->live)) {

@@ -7,6 +7,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
 #include "proto/model/container/env_names.h"
+#include "proto/model/ports/published.h"
 
 #define COMPLETED FLY__V1__SERVICE_CONDITION__SERVICE_CONDITION_COMPLETED
 
@@ -17,18 +18,65 @@ void rollback_say(const struct deploy_target *t, const json_t *notes)
     }
 }
 
-void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, json_t *notes)
+static bool has_live_content(const struct deploy_target *t, uint32_t number)
+{
+    for (size_t i = 0; t->current != NULL && i < t->releases.count; i++) {
+        const struct deploy_release *one = &t->releases.list[i];
+        if (one->number == number) {
+            return memcmp(one->made_of, t->current->made_of, sizeof one->made_of) == 0;
+        }
+    }
+    return false;
+}
+
+/* Whether a deploy followed the release `number`, and then only changes such as `secrets set`. The
+ * event of any change but a deploy names its cause in parentheses. */
+static bool undoes_deploy(const struct deploy_target *t, uint32_t number)
+{
+    const Fly__V1__App *app = t->view.app;
+    const Fly__V1__AppEvent *next = NULL;
+    bool reached = false;
+
+    for (size_t i = 0; app != NULL && i < app->n_history && !reached; i++) {
+        const Fly__V1__AppEvent *event = app->history[i];
+        if (event->kind != FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED) {
+            continue;
+        }
+        if (event->release > number && !has_live_content(t, event->release)) {
+            return false;
+        }
+        next = event->release > number ? event : next;
+        reached = event->release <= number + 1;
+    }
+    return reached && next != NULL && strchr(next->text, '(') == NULL;
+}
+
+void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, uint32_t number,
+                            json_t *notes)
 {
     Fly__V1__Workload *w = &p->program->workload;
     const Fly__V1__Variable *record = variables_get(&p->program->variables, RECORD_VARIABLE);
+    const struct narrowing n = {.app = t->name,
+                                .live = t->live,
+                                .process = p->name,
+                                .is_main = p == &t->processes[0],
+                                .undoes_deploy = undoes_deploy(t, number),
+                                .record = record != NULL ? record->value : NULL,
+                                .notes = notes};
+    char port[PUBLISHED_TEXT_SIZE];
 
-    if (!narrowing_apply(t->live, w, p == &t->processes[0], notes) || w->service != NULL) {
+    if (!narrowing_apply(&n, w) || w->service != NULL) {
         return; /* a service's digest covers its workload */
     }
     deploy_release_mix(&t->of, "narrowed", strlen("narrowed"));
-    if (record != NULL && w->unpublished) {
+    deploy_release_mix(&t->of, w->unpublished ? "1" : "0", 1);
+    for (size_t i = 0; i < w->n_publish; i++) {
+        published_format(w->publish[i], port);
+        deploy_release_mix(&t->of, port, strlen(port));
+    }
+    if (record != NULL) {
         Fly__V1__Variable changed = *record;
-        changed.value = narrowing_private_record(record->value);
+        changed.value = narrowing_record(record->value, w);
         variables_replace(&p->program->variables, &changed);
     }
 }

@@ -16,8 +16,10 @@ int rollback_keep_in_release(struct deploy_target *t, uint32_t number, bool rest
  * sentences for the user. */
 void rollback_keep_in_service(struct command *command, struct program *earlier,
                               const struct program *now, bool restores_env, json_t *notes);
-/* Narrows the ports of an earlier process to the live audiences. Call it once `t->of` is set. */
-void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, json_t *notes);
+/* Narrows the ports of a process of the earlier release `number` to the live audiences. Call it
+ * once `t->of` is set. */
+void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, uint32_t number,
+                            json_t *notes);
 void rollback_say(const struct deploy_target *t, const json_t *notes);
 
 #endif

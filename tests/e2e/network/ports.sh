@@ -95,6 +95,24 @@ expect_exit 0 deploy --name shop --env TEXT=v3 --unset http2 --unpublish "$first
 expect_json '.published | length == 2'
 wait_for 30 "the port to close" is_closed 127.0.0.1 "$first"
 
+step "a rollback leaves a removed port closed, and so does the next deploy"
+expect_exit 0 flyrpc rollback shop --json
+expect_json '.published | length == 2'
+expect_text "$err" "port $first/tcp stays closed"
+expect_text "$err" "flyrpc apps set shop --publish $first:7000"
+expect_exit 0 client tcp 127.0.0.1 "$second"
+expect_text "$out" v2
+is_closed 127.0.0.1 "$first" || fail "the rollback opened the port"
+expect_exit 0 deploy --name shop --env TEXT=v3 --unset http2
+expect_json '.published | length == 2'
+
+step "a rollback brings back a port that has moved"
+expect_exit 0 flyrpc apps set shop --unpublish "$second" --publish "$first:7000"
+expect_exit 0 flyrpc rollback shop --json
+expect_json '[.published[] | select(.protocol == "tcp") | .port] == [$port]' --argjson port "$second"
+expect_text "$err" "port $second/tcp opens again to everyone"
+expect_text "$err" "flyrpc apps set shop --unpublish $second"
+
 step "a private app has no name and no port, but links reach it"
 expect_exit 0 deploy --name shop --env TEXT=v4 --private
 expect_json '.private and .url == null and .port == null and .published == []'
@@ -123,6 +141,20 @@ expect_exit 0 deploy --name shop --env TEXT=v3 --unset private --publish "$secon
 expect_equal "$(json_get .port_url)" "$stable"
 expect_exit 0 client tcp 127.0.0.1 "$second"
 expect_text "$out" v3
+
+step "a port of the app's file returns only if the rollback undoes the deploy that dropped it"
+printf '[[services]]\ninternal_port = 7000\nprotocol = "tcp"\n[[services.ports]]\nport = %s\n' "$first" \
+    >"$tmp/app/flylight.toml"
+expect_exit 0 deploy --name shop
+rm "$tmp/app/flylight.toml"
+expect_exit 0 deploy --name shop
+expect_exit 0 flyrpc rollback shop --json
+expect_json '.published | length == 2'
+expect_text "$err" "port $first/tcp opens again"
+expect_exit 0 flyrpc apps set shop --unpublish "$first"
+expect_exit 0 flyrpc rollback shop --json
+expect_json '.published | length == 1'
+expect_text "$err" "port $first/tcp stays closed"
 
 step "of concurrent deploys with one port, one succeeds"
 pids=()

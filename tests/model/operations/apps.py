@@ -108,16 +108,36 @@ def earlier_release(t, app):
     return numbers[t.pick("release_of_step", numbers)]
 
 
+def content(release):
+    return {name: (service.image, service.ports) for name, service in release.services.items()}
+
+
+def open_ports(app, ports):
+    for name, port in ports:
+        app.services[name].ports[port] = "public"
+
+
+def allow_open_ports(t, ports):
+    if ports:
+        t.outcomes.append(deepcopy(t.model))
+        open_ports(t.outcomes[-1].apps[t.app.name], ports)
+
+
 def restore_release(app, number):
-    """Volumes that were added later stay."""
+    """Volumes that were added later stay. Returns the ports that open again if only one deploy has followed the
+    release, where the model cannot tell that."""
+    undoes_deploy = number == app.previous_deploy == app.number - 1
+    may_undo = all(content(later) == content(app.release) for each, later in app.releases.items() if each > number)
     release = deepcopy(app.releases[number])
     if not app.is_project:
         old, live = release.services["web"], app.services["web"]
         old.mounts, old.sizes = live.mounts | old.mounts, live.sizes | old.sizes
     replaced = app.services
     app.replace_release(release, rolls_back=True)
-    app.keep_local_ports(replaced)
+    closed = app.keep_audiences(replaced)
+    open_ports(app, closed * undoes_deploy)
     app.previous_deploy = 0
+    return closed * (may_undo and not undoes_deploy)
 
 
 @operation(weight=8)
@@ -125,8 +145,9 @@ def rollback(t):
     app = t.pick_app()
     named = not (app.previous_deploy and t.chance("without_number", 2))
     number = earlier_release(t, app) if named else app.previous_deploy
-    restore_release(app, number)
+    uncertain = restore_release(app, number)
     t.start_app()
+    allow_open_ports(t, uncertain)
     t.roll_out(["rollback", app.name, *[number] * named],
                Request("POST", f"apps/{app.name}/rollback", {"release": number} if named else {}), fits_replicas(app))
 
@@ -139,10 +160,11 @@ def rollback_with_data(t):
     saved = {entry.name: entry.content for entry in t.model.trash if entry.automatic and entry.step == step}
     t.require(saved.keys() == set(volumes) and saved.keys() <= app.volumes() and not app.stopped)
     t.require(all(app.counts.values()))
-    restore_release(app, number)
+    uncertain = restore_release(app, number)
     for name in volumes:
         t.model.replace_data(name, saved[name], automatic=True)
     t.model.trash = [entry for entry in t.model.trash if not (entry.automatic and entry.step == step)]
+    allow_open_ports(t, uncertain)
     t.send(["rollback", app.name, number, "--with-data"],
            Request("POST", f"apps/{app.name}/rollback", {"release": number, "with_data": True}),
            t.user == app.owner and fits_replicas(app))

@@ -49,7 +49,8 @@ def pick_backup(t):
     backup = deepcopy(backups[t.pick("backup_of_step", backups)])
     for name, app in backup.apps.items():  # no restore widens an audience
         app.public = False
-        app.keep_local_ports(t.model.apps[name].services if name in t.model.apps else {})
+        if name in t.model.apps:
+            app.keep_audiences(t.model.apps[name].services)
     return backup
 
 
