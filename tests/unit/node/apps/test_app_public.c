@@ -107,6 +107,31 @@ static void a_new_app_of_the_same_name_is_not_public(void **state)
     assert_false(x.app->public_ports);
 }
 
+static void a_rollback_does_not_end_private(void **state)
+{
+    static const struct {
+        const char *what;
+        bool stays_private;
+        bool accepted;
+    } rows[] = {{"rollback to release 1", false, false},
+                {"rollback to release 1", true, true},
+                {"", false, true}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        begin(PUBLIC(KEEP));
+        prepare(CHANGE(DEPLOY));
+        x.web.web = x.web.unpublished = true;
+        deploy();
+        prepare(CHANGE(DEPLOY));
+        x.rollout.what = (char *)(uintptr_t)rows[i].what;
+        x.web.web = true;
+        x.web.unpublished = rows[i].stays_private;
+        assert_int_equal(submit(), rows[i].accepted);
+        assert_int_equal(x.refusal.status, rows[i].accepted ? FLY_OK : FLY_FAILED_PRECONDITION);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -114,6 +139,7 @@ int main(void)
         cmocka_unit_test(a_later_decision_prevails_over_a_rollout),
         cmocka_unit_test(a_deploy_without_the_field_changes_nothing),
         cmocka_unit_test(a_collaborator_only_closes),
+        cmocka_unit_test(a_rollback_does_not_end_private),
         cmocka_unit_test(a_new_app_of_the_same_name_is_not_public),
     };
 
