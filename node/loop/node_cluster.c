@@ -193,6 +193,9 @@ void node_tell(struct node *n)
     }
     (void)fly_copy_string(meta.note, sizeof meta.note,
                           n->note[0] != '\0' ? n->note : lan_problem(n->lan));
+    if (meta.note[0] == '\0' && n->directory.member_count > 1) {
+        (void)fly_copy_string(meta.note, sizeof meta.note, ingress_hosts_problem(n->ingress));
+    }
     if (!packet_meta_same(&meta, &n->told)) {
         n->told = meta;
         gossip_thread_set_meta(n->gossip, &meta);

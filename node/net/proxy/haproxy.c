@@ -31,8 +31,7 @@ enum {
 };
 
 struct haproxy {
-    struct haproxy_config config; /* its names.hosts: whether that address is free */
-    bool hosts;                   /* as it was told */
+    struct haproxy_config config;
     int dir;
     int wake;
     pthread_t thread;
@@ -118,8 +117,8 @@ static void enter(struct haproxy *h, enum haproxy_state state, const char *words
     char address[CONFIG_ADDRESS_TEXT_SIZE];
 
     config_address_format(at->host, at->port, address);
-    atomic_store(&h->hosts_port, state == HAPROXY_SERVES && h->config.names.hosts
-                                     ? h->config.names.hosts_address.port
+    atomic_store(&h->hosts_port, state == HAPROXY_SERVES && h->layout.hosts.count > 0
+                                     ? h->layout.hosts.addresses[0].port
                                      : 0);
     publish_listeners(h, state == HAPROXY_SERVES);
     domain_proxy_enter(h->layout.domains, state);
@@ -150,19 +149,10 @@ static void pause_first(struct haproxy *h, int64_t now_ms)
 /* Whether it may begin: what the one before had, it takes over. */
 static bool has_address(struct haproxy *h, pid_t old)
 {
-    struct config_names *names = &h->config.names;
+    const struct config_names *names = &h->config.names;
 
-    if (old != 0) {
-        return true;
-    }
-    bool had = names->hosts;
-    names->hosts = h->hosts && haproxy_can_bind(&names->hosts_address);
-    if (had && !names->hosts) {
-        fly_log_warn("names.hosts_refused", F_U64("port", names->hosts_address.port),
-                     F_STR("error", "another process is using this port"),
-                     F_STR("effect", "other nodes connect to this host's VMs without TLS"));
-    }
-    return names->on ? haproxy_can_bind(&names->address) : names->hosts;
+    haproxy_choose_hosts(&h->config, h->dir, old != 0, &h->layout.hosts);
+    return names->on ? old != 0 || haproxy_can_bind(&names->address) : h->layout.hosts.count > 0;
 }
 
 static void start(struct haproxy *h, int64_t now_ms)
@@ -297,7 +287,8 @@ static bool needs_reload(const struct haproxy *h)
 {
     return h->process.pid != 0 && h->ready &&
            (h->plan->backend_count > h->layout.backends ||
-            domain_proxy_needs_reload(h->layout.domains));
+            domain_proxy_needs_reload(h->layout.domains) ||
+            haproxy_can_improve_hosts(&h->config, &h->layout.hosts));
 }
 
 /* What is due now, and when to go on; -1: after news. */
@@ -456,7 +447,6 @@ enum fly_status haproxy_create(struct haproxy **out, const struct haproxy_config
     h->config = *config;
     traffic_log_init(&h->traffic);
     blocked_init(&h->blocked);
-    h->hosts = config->names.hosts;
     h->layout.backends = BACKENDS_MIN;
     h->plan = calloc(1, sizeof *h->plan);
     FLY_CHECK(h->plan != NULL);

@@ -70,4 +70,11 @@ bool haproxy_serves(struct haproxy *h, uint64_t vm);
 /* Where it passes on what other nodes ask of VMs here; 0: nowhere. */
 uint16_t haproxy_hosts_port(const struct haproxy *h);
 
+/* Why other nodes reach this host's VMs without TLS, as a static note for gossip; "": they use TLS,
+ * or `names` turns it off. */
+const char *haproxy_hosts_problem(const struct haproxy *h, const struct config_names *names);
+/* Two static texts for a proxy that fails in this state: the cause, and a fix that ends before the
+ * node's name. */
+const char *const *haproxy_fault_texts(enum haproxy_state state);
+
 #endif

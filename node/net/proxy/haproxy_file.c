@@ -402,10 +402,12 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
     (void)fprintf(file, "global\n  stats socket unix@%s mode 600 level admin expose-fd listeners\n",
                   layout->socket);
     (void)fprintf(file, general, FILES_MAX, thread_count());
-    if (c->names.hosts) {
+    if (layout->hosts.count > 0) {
         begin_frontend(file, "hosts");
-        write_bind(file, &c->names.hosts_address,
-                   " ssl crt node.pem ca-file ca.pem verify required alpn h2,http/1.1");
+        for (size_t i = 0; i < layout->hosts.count; i++) {
+            write_bind(file, &layout->hosts.addresses[i],
+                       " ssl crt node.pem ca-file ca.pem verify required alpn h2,http/1.1");
+        }
         (void)fprintf(file, hosts, c->vm_port_min, c->vm_port_max, c->vm_host);
     }
     if (c->names.on) {

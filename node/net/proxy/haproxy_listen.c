@@ -10,8 +10,12 @@
 
 #include "node/net/proxy/haproxy_parts.h"
 #include "proto/base/bytes.h"
+#include "proto/base/log.h"
 
-enum { HTTP_PORT = 80 };
+enum {
+    HTTP_PORT = 80,
+    SPARE_STEP = 3, /* 7409 for 7406: the ports in between belong to the node */
+};
 
 static bool is_wildcard(const char *host)
 {
@@ -68,4 +72,47 @@ void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool
     out->overlaps = takes_over && overlaps(dir, any, HTTP_PORT);
     out->http_error = add(out, dir, takes_over, any, HTTP_PORT);
     out->lan_port = out->http_error == 0 ? HTTP_PORT : error == 0 ? own->port : 0;
+}
+
+static struct config_address spare_address(const struct haproxy_config *config)
+{
+    struct config_address at = config->names.hosts_address;
+
+    at.port = (uint16_t)(at.port <= UINT16_MAX - SPARE_STEP ? at.port + SPARE_STEP
+                                                            : at.port - SPARE_STEP);
+    return at;
+}
+
+void haproxy_choose_hosts(const struct haproxy_config *config, int dir, bool takes_over,
+                          struct haproxy_listeners *out)
+{
+    const struct config_address *own = &config->names.hosts_address;
+    const struct config_address spare = spare_address(config);
+    const struct haproxy_listeners before = *out;
+
+    *out = (struct haproxy_listeners){.count = 0};
+    if (!config->names.hosts) {
+        return;
+    }
+    out->http_error = add(out, dir, takes_over, own->host, own->port);
+    /* Edges use the spare port until gossip tells them of the configured one. */
+    if (out->http_error != 0 || (takes_over && haproxy_was_bound(dir, &spare))) {
+        (void)add(out, dir, takes_over, spare.host, spare.port);
+    }
+    if (out->http_error != 0 && (before.http_error == 0 || before.count != out->count)) {
+        fly_log_warn("names.hosts_refused", F_U64("port", own->port),
+                     F_STR("error", strerror(out->http_error)), F_U64("spare_port", spare.port),
+                     F_STR("effect", out->count > 0
+                                         ? "other nodes use TLS on the spare port"
+                                         : "other nodes connect to this host's VMs without TLS"));
+    }
+}
+
+bool haproxy_can_improve_hosts(const struct haproxy_config *config,
+                               const struct haproxy_listeners *chosen)
+{
+    const struct config_address spare = spare_address(config);
+
+    return chosen->http_error != 0 && (haproxy_try_bind(&config->names.hosts_address) == 0 ||
+                                       (chosen->count == 0 && haproxy_try_bind(&spare) == 0));
 }

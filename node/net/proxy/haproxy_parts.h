@@ -41,12 +41,19 @@ struct haproxy_listeners {
     struct config_address addresses[3];
     size_t count;
     uint16_t lan_port; /* as haproxy_lan_port */
-    int http_error;    /* as haproxy_http_error */
+    int http_error;    /* as haproxy_http_error; for other nodes: of the configured port */
     bool overlaps;     /* the running HAProxy has one of the ports at another address */
 };
 /* `takes_over`: a running HAProxy will hand its sockets to the new one. */
 void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool takes_over,
                               struct haproxy_listeners *out);
+/* The TLS listeners for other nodes, of which they use the first. If another program has the
+ * configured port, a spare port takes its place. */
+void haproxy_choose_hosts(const struct haproxy_config *config, int dir, bool takes_over,
+                          struct haproxy_listeners *out);
+/* Whether a better port than the first of `chosen` has become free. */
+bool haproxy_can_improve_hosts(const struct haproxy_config *config,
+                               const struct haproxy_listeners *chosen);
 /* Whether the last configuration that was written has this address. An empty host matches any. */
 bool haproxy_was_bound(int dir, const struct config_address *at);
 
@@ -58,6 +65,7 @@ struct haproxy_layout {
     char socket[HAPROXY_SOCKET_SIZE];
     uint32_t backends; /* HAProxy cannot add one while it runs */
     struct haproxy_listeners listeners;
+    struct haproxy_listeners hosts;
     struct domain_proxy *domains;
 };
 /* Writes all that a new HAProxy reads. */

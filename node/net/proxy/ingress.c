@@ -292,6 +292,11 @@ uint16_t ingress_hosts_port(const struct ingress *i)
     return i != NULL ? haproxy_hosts_port(i->haproxy) : 0;
 }
 
+const char *ingress_hosts_problem(const struct ingress *i)
+{
+    return i != NULL ? haproxy_hosts_problem(i->haproxy, &i->config.haproxy.names) : "";
+}
+
 struct blocked_replica *ingress_blocked(const struct ingress *i, const char *name, size_t *count)
 {
     *count = 0;
@@ -300,13 +305,6 @@ struct blocked_replica *ingress_blocked(const struct ingress *i, const char *nam
 
 struct ingress_fault ingress_fault(const struct ingress *i)
 {
-    static const char *const texts[][2] = {
-        [HAPROXY_STARTS] = {"its HAProxy does not start", "see the log of node"},
-        [HAPROXY_SERVES] = {"its HAProxy does not answer", "kill HAProxy, to restart it, on"},
-        [HAPROXY_MISSING] = {"HAProxy is not installed", "apt install haproxy, on"},
-        [HAPROXY_TAKEN] = {"another program is using it", "stop that program, or set --names, on"},
-        [HAPROXY_FAILED] = {"its HAProxy is not running", "see the log of node"},
-    };
     const enum haproxy_state state = i != NULL ? haproxy_state(i->haproxy) : HAPROXY_SHARED;
 
     if (state == HAPROXY_SHARED || !atomic_load(&haproxy_blocked(i->haproxy)->proxy_fails)) {
@@ -314,7 +312,8 @@ struct ingress_fault ingress_fault(const struct ingress *i)
     }
     const struct config_names *names = &i->config.haproxy.names;
     const uint16_t port = names->on ? names->address.port : names->hosts_address.port;
-    return (struct ingress_fault){port, names->on, texts[state][0], texts[state][1]};
+    const char *const *texts = haproxy_fault_texts(state);
+    return (struct ingress_fault){port, names->on, texts[0], texts[1]};
 }
 
 void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user)

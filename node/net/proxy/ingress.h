@@ -43,6 +43,8 @@ void ingress_members(struct ingress *i);
 struct domain_proxy *ingress_domains(const struct ingress *i);
 /* As haproxy_hosts_port. */
 uint16_t ingress_hosts_port(const struct ingress *i);
+/* As haproxy_hosts_problem. */
+const char *ingress_hosts_problem(const struct ingress *i);
 /* As traffic_log_take. */
 void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user);
 /* As blocked_find. */

@@ -1,0 +1,46 @@
+#!/bin/bash
+# Edges keep using TLS while another program has a host's port for them, and doctor says when they cannot.
+# Labels: slow cost=20
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"
+
+address=127.0.0.1
+# occupy PORT - sets `occupier`
+occupy() {
+    python3 -c 'import signal, socket, sys
+listener = socket.create_server((sys.argv[1], int(sys.argv[2])))
+signal.pause()' "$address" "$1" &
+    occupier=$!
+    wait_for 30 "the other program" is_open "$1"
+}
+is_open() { (exec 3<>"/dev/tcp/$address/$1") 2>/dev/null; }
+doctor_warns() { run flyrpc doctor; grep -q "host: edges reach its apps without TLS" "$out"; }
+doctor_is_silent() { ! doctor_warns; }
+# uses_port PORT - the edge sends a request there, and the app answers
+uses_port() {
+    tell edge "show servers state" | awk -v port="$1" '$19 == port { found = 1 } END { exit !found }' &&
+        comes_to shop.localhost "$vm"
+}
+
+step "doctor reports a host that has neither its port nor the spare one"
+occupy 7406
+first=$occupier
+occupy 7409
+cluster_init host --region SIN --roles-for-join peer,edge
+start_member host --host --host-cores 3 --names-hosts "$address:7406"
+cluster_join edge --roles edge
+start_member edge --names "$at"
+use_edges regions,launch,run,read,destroy,admin edge
+wait_for 30 "HAProxy" answers shop.localhost 404
+launch shop
+wait_for 60 "the finding" doctor_warns
+
+step "the host takes the spare port, and then its own"
+kill "$occupier"
+wait_for 60 "TLS on the spare port" uses_port 7409
+wait_for 60 "the end of the finding" doctor_is_silent
+kill "$first"
+wait_for 60 "TLS on the configured port" uses_port 7406
+is_open 7409 || fail "the spare port closed, although edges may still use it"
+expect_exit 0 flyrpc destroy "$vm"
