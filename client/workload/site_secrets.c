@@ -2,7 +2,10 @@
 
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/lib/output/text.h"
@@ -11,9 +14,12 @@
 
 enum { HEAD_SIZE = 32 << 10, NOTES_MAX = 8, SHOWN_SIZE = 200 };
 
+#define NAME_FLAGS (FNM_CASEFOLD | FNM_EXTMATCH)
 #define ENV_FILE "has environment variables"
 #define PRIVATE_KEY "has a private key"
 #define SERVER_CODE "is a copy of server code"
+#define CREDENTIALS "has credentials"
+#define DATABASE "is a database or its dump"
 #define PEM_KEY "PRIVATE KEY-----"
 
 static const struct kind {
@@ -33,6 +39,27 @@ static const struct kind {
     {"*[-_]key", PEM_KEY, PRIVATE_KEY},
     {"id_*", PEM_KEY, PRIVATE_KEY},
     {"*.json", "\"private_key\": \"-----BEGIN", PRIVATE_KEY}, /* a cloud service account */
+    {"*.json", "\"private_key\":\"-----BEGIN", PRIVATE_KEY},
+    {"*.ppk", "PuTTY-User-Key-File", PRIVATE_KEY},
+    {"*.@(p12|pfx|jks|keystore)", NULL, PRIVATE_KEY},
+    {"master.key", NULL, PRIVATE_KEY},
+    {"?(*[-_.])@(secret|secrets|credentials).@(json|yml|yaml|toml|ini|conf)", NULL, CREDENTIALS},
+    {"credentials", "secret_access_key", CREDENTIALS},
+    {"@(secrets|credentials|passwords).@(txt|csv)", NULL, CREDENTIALS},
+    {"client_secret*.json", NULL, CREDENTIALS},
+    {"?(*.)htpasswd", NULL, CREDENTIALS},
+    {"*.@(tfstate|tfstate.backup|tfvars|kdbx)", NULL, CREDENTIALS},
+    {"?(*[-_.])@(dump|backup|db|database)?([-_.0-9]*).sql", NULL, DATABASE},
+    {"*dump.sql", NULL, DATABASE},
+    {"*.sql", "PostgreSQL database", DATABASE},
+    {"*.sql", "-- MySQL dump", DATABASE},
+    {"*.sql", "-- MariaDB dump", DATABASE},
+    {"*.sql", "phpMyAdmin SQL Dump", DATABASE},
+    {"*.sql", "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;", DATABASE},
+    {"*.sql.@(gz|bz2|xz|zst|zip|bak)", NULL, DATABASE},
+    {"*.@(dump|pgdump|backup)", "PGDMP", DATABASE},
+    {"dump.rdb", NULL, DATABASE},
+    {"@(db|development|production).sqlite3", NULL, DATABASE}, /* Django's and Rails' */
     {"*.php~", NULL, SERVER_CODE},
     {"*.php.bak", NULL, SERVER_CODE},
     {"*.php.old", NULL, SERVER_CODE},
@@ -46,35 +73,84 @@ struct search {
     json_t *env_files; /* keys: names without a directory, because a build copies the files */
     json_t *found;     /* keys: paths */
     size_t reported;
+    char top[PATH_MAX]; /* the site's directory, without symbolic links */
 };
 
-/* An unreadable file is left to packing, which reports it. */
+/* Returns the size that was read. An unreadable file is left to packing, which reports it. */
+static size_t read_head(const char *path, char *out, size_t max)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+
+    if (fd < 0) {
+        return 0;
+    }
+    const ssize_t size = read(fd, out, max);
+    (void)close(fd);
+    return size > 0 ? (size_t)size : 0;
+}
+
 static bool contains(const char *path, const char *text)
 {
     char head[HEAD_SIZE];
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
-    if (fd < 0) {
-        return false;
-    }
-    const ssize_t size = read(fd, head, sizeof head);
-    (void)close(fd);
-    return size > 0 && memmem(head, (size_t)size, text, strlen(text)) != NULL;
+    return memmem(head, read_head(path, head, sizeof head), text, strlen(text)) != NULL;
 }
 
-/* NULL: the file may be public. */
-static const char *find_reason(const struct search *s, const FTSENT *entry)
+/* A key file can have any name. A page that only quotes a key does not begin with it. */
+static bool begins_with_key(const char *name, const char *path)
 {
-    if (json_object_get(s->env_files, entry->fts_name) != NULL) {
+    static const char begin[] = "-----BEGIN ";
+    char head[48] = "";
+
+    return fnmatch("*.htm?(l)", name, NAME_FLAGS) != 0 &&
+           read_head(path, head, sizeof head - 1) > 0 && strncmp(head, begin, strlen(begin)) == 0 &&
+           strstr(head, "PRIVATE KEY") != NULL;
+}
+
+/* For the regular file at `path`. NULL: it may be public under this name. */
+static const char *find_reason(const struct search *s, const char *name, const char *path)
+{
+    if (json_object_get(s->env_files, name) != NULL) {
         return ENV_FILE;
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(kinds); i++) {
-        if (fnmatch(kinds[i].pattern, entry->fts_name, FNM_CASEFOLD) == 0 &&
-            (kinds[i].content == NULL || contains(entry->fts_accpath, kinds[i].content))) {
+        if (fnmatch(kinds[i].pattern, name, NAME_FLAGS) == 0 &&
+            (kinds[i].content == NULL || contains(path, kinds[i].content))) {
             return kinds[i].reason;
         }
     }
-    return NULL;
+    return begins_with_key(name, path) ? PRIVATE_KEY : NULL;
+}
+
+/* `path` begins with a slash. pnpm links each package to a hidden directory. */
+static bool is_hidden(const char *path)
+{
+    for (const char *at = strstr(path, "/."); at != NULL; at = strstr(at + 1, "/.")) {
+        if (fnmatch("/.@(well-known|pnpm)?(/*)", at, FNM_EXTMATCH) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The server follows links, and checks only the requested path for hidden names. */
+static const char *find_link_reason(const struct search *s, const FTSENT *entry)
+{
+    const size_t size = strlen(s->top);
+    char target[PATH_MAX];
+    struct stat info;
+
+    if (realpath(entry->fts_accpath, target) == NULL || strncmp(target, s->top, size) != 0 ||
+        target[size] != '/') {
+        return NULL; /* packing refuses a link that leaves the site */
+    }
+    if (is_hidden(target + size)) {
+        return "is a link to a hidden file or directory";
+    }
+    if (stat(target, &info) != 0 || !S_ISREG(info.st_mode)) {
+        return NULL;
+    }
+    return find_reason(s, entry->fts_name, target);
 }
 
 /* A pattern such as "!public" is not a decision about this file. */
@@ -103,10 +179,16 @@ static enum fly_status check_entry(void *user, const FTSENT *entry, const char *
     struct search *s = user;
     char shown[SHOWN_SIZE];
 
-    if (entry->fts_info != FTS_F || is_never_served(entry) || is_named_by_user(s->ignore, path)) {
+    if (entry->fts_level == 0 && realpath(entry->fts_accpath, s->top) == NULL) {
+        s->top[0] = '\0';
+    }
+    if ((entry->fts_info != FTS_F && entry->fts_info != FTS_SL) || is_never_served(entry) ||
+        is_named_by_user(s->ignore, path)) {
         return FLY_OK;
     }
-    const char *reason = find_reason(s, entry);
+    const char *reason = entry->fts_info == FTS_SL
+                             ? find_link_reason(s, entry)
+                             : find_reason(s, entry->fts_name, entry->fts_accpath);
     if (reason != NULL || strcmp(path, "flylight.toml") == 0 || strcmp(path, "fly.toml") == 0) {
         (void)json_object_set_new_nocheck(s->found, path, json_true());
     }
@@ -126,7 +208,7 @@ void site_secrets_withhold(struct context *site, const struct context *source,
     if (app_has(source->root, "Staticfile")) {
         return;
     }
-    struct search s = {&source->ignore, notes, json_object(), json_object(), 0};
+    struct search s = {&source->ignore, notes, json_object(), json_object(), 0, ""};
     struct fly_error ignored = {0}; /* packing walks again, and reports failures */
 
     FLY_CHECK(s.env_files != NULL && s.found != NULL && site->withheld == NULL);

@@ -7,10 +7,10 @@
 #include "client/workload/variables.h"
 
 /* Excludes from `site` the app's configuration file, files of environment variables (also those
- * that supplied `variables`), private keys, and backup copies of server code. `source` is the
- * loaded context of the app's directory, and is `site` itself unless the site was built. There, a
- * Staticfile keeps all files, and an ignore file's line "!PATH" keeps one. `notes` gets sentences
- * about the excluded files. */
+ * that supplied `variables`), private keys, credentials, database dumps, backup copies of server
+ * code, and links to hidden files. `source` is the loaded context of the app's directory, and is
+ * `site` itself unless the site was built. There, a Staticfile keeps all files, and an ignore
+ * file's line "!PATH" keeps one. `notes` gets sentences about the excluded files. */
 void site_secrets_withhold(struct context *site, const struct context *source,
                            const struct variables *variables, json_t *notes);
 

@@ -86,6 +86,23 @@ touch "$site/Staticfile"
 expect_exit 0 plan "$site" --json
 expect_json '.upload.files == 13'
 
+step "a site leaves out dumps, credentials, keys under any name, and links to hidden files"
+site=$tmp/linked
+mkdir -p "$site/.aws"
+echo A=1 | tee "$site/"{index.html,.env,.aws/config,dump.sql,lesson.sql,secrets.json,secretary.json} >/dev/null
+echo '-- MySQL dump 10.13' >"$site/shop.sql"
+echo '-----BEGIN OPENSSH PRIVATE KEY-----' >"$site/server.txt"
+ln -s .env "$site/settings"
+ln -s settings "$site/twice"
+ln -s .aws "$site/cloud"
+ln -s index.html "$site/home.html"
+expect_exit 0 plan "$site" --json
+uploads '[".aws/", ".env", "home.html", "index.html", "lesson.sql", "secretary.json"]'
+expect_text "$err" "leaves out settings, which is a link to a hidden file"
+printf '!settings\n!dump.sql\n' >"$site/.flylightignore"
+expect_exit 0 plan "$site" --json
+expect_json '.upload.files == 9'
+
 step "a value that the shell has split is refused, and not shown"
 line=$(printf 'Ab1/%.0s' {1..16})
 for first in "$line" ""; do
