@@ -1,6 +1,7 @@
 #include "client/source/dockerfile/build.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -23,6 +24,8 @@ struct job {
     char context[PATH_SIZE];
     char file[PATH_SIZE];
     char image[PATH_SIZE];
+    char root[PATH_MAX]; /* with `run_root`: buildah's store for a repository; "": the user's */
+    char run_root[PATH_MAX];
     struct job *earlier;
 };
 
@@ -157,12 +160,34 @@ static enum fly_status write_registries(struct job *job)
     return status;
 }
 
+static bool find_directory(const char *format, const char *name, char out[static PATH_MAX])
+{
+    const char *const argv[] = {"buildah", "info", "--format", format, NULL};
+
+    tool_ask_line(argv, out, PATH_MAX);
+    const size_t size = strlen(out);
+    return out[0] == '/' &&
+           (size_t)snprintf(out + size, PATH_MAX - size, "/flylight/%s", name) < PATH_MAX - size;
+}
+
+/* buildah looks for any image name in its store first, so a repository gets a store of its own,
+ * which also caches the steps for the next deploy. */
+static enum fly_status choose_store(struct job *job)
+{
+    return find_directory("{{.store.GraphRoot}}", job->build->name, job->root) &&
+                   find_directory("{{.store.RunRoot}}", job->build->name, job->run_root)
+               ? FLY_OK
+               : fly_error_set(job->error, FLY_FAILED_PRECONDITION,
+                               "buildah cannot open its image store: see `buildah info`");
+}
+
 /* An ARG, or an ONBUILD instruction of a base image, can name an image too. So buildah itself must
  * reject local files: it gets the user's signature policy with that addition. */
 static enum fly_status write_policy(struct job *job)
 {
     const char *home = getenv("HOME");
     char path[PATH_SIZE];
+    char store[PATH_MAX + 2];
     json_error_t cause;
 
     (void)snprintf(path, sizeof path, "%s/.config/containers/policy.json",
@@ -176,11 +201,12 @@ static enum fly_status write_policy(struct job *job)
     json_t *transports = json_object();
     (void)json_object_update(transports, json_object_get(policy, "transports"));
     for (const char *const *name = dockerfile_local_transports; *name != NULL; name++) {
-        if (strcmp(*name, "containers-storage") != 0) { /* buildah keeps each step there */
-            (void)json_object_set_new(transports, *name,
-                                      json_pack("{s:[{s:s}]}", "", "type", "reject"));
-        }
+        (void)json_object_set_new(transports, *name,
+                                  json_pack("{s:[{s:s}]}", "", "type", "reject"));
     }
+    (void)snprintf(store, sizeof store, "[%s]", job->root); /* buildah keeps each step there */
+    (void)json_object_set_new(json_object_get(transports, "containers-storage"), store,
+                              json_pack("[{s:s}]", "type", "insecureAcceptAnything"));
     (void)json_object_set_new(policy, "transports", transports);
     char *text = json_dumps(policy, 0);
     FLY_CHECK(text != NULL);
@@ -232,16 +258,33 @@ static void add_word(json_t *words, const char *first, const char *second, const
 }
 
 /* The caller frees the array. */
+static json_t *begin_buildah(const struct job *job, const char *command)
+{
+    json_t *words = json_pack("[s]", "buildah");
+
+    if (job->root[0] != '\0') {
+        add_word(words, "--root=", job->root, "");
+        add_word(words, "--runroot=", job->run_root, "");
+    }
+    add_word(words, command, "", "");
+    return words;
+}
+
+/* The caller frees the array. */
 static json_t *make_command(const struct job *job, const char *tag)
 {
     const struct dockerfile_build *build = job->build;
-    json_t *words = job->docker ? json_pack("[ss]", "docker", "build")
-                                : json_pack("[sssss]", "buildah", "bud", "--isolation=chroot",
-                                            "--layers", "--format=docker");
+    json_t *words = job->docker ? json_pack("[ss]", "docker", "build") : begin_buildah(job, "bud");
     const char *name = NULL;
     json_t *value = NULL;
 
+    if (job->docker && build->cloned) { /* or Docker would prefer a local image of the name */
+        add_word(words, "--pull", "", "");
+    }
     if (!job->docker) {
+        add_word(words, "--isolation=chroot", "", "");
+        add_word(words, "--layers", "", "");
+        add_word(words, "--format=docker", "", "");
         add_word(words, "--registries-conf=", job->directory, "/registries.conf");
         add_word(words, "--ignorefile=", job->file, ".dockerignore");
     }
@@ -269,38 +312,55 @@ static json_t *make_command(const struct job *job, const char *tag)
     return words;
 }
 
-static enum fly_status run_builder(struct job *job)
+/* The caller frees the array. */
+static json_t *make_export(const struct job *job, const char *tag)
 {
-    const struct dockerfile_build *build = job->build;
-    char tag[128];
-    char archive[PATH_SIZE + 16];
-    const char *const push[] = {"buildah", "push", "--quiet", tag, archive, NULL};
-    const char *const save[] = {"docker", "save", "--output", job->image, tag, NULL};
+    json_t *words =
+        job->docker ? json_pack("[sss]", "docker", "save", "--output") : begin_buildah(job, "push");
 
-    (void)snprintf(tag, sizeof tag, "localhost/flyrpc-%s", build->name);
-    (void)snprintf(job->image, sizeof job->image, "%s/image.tar", job->directory);
-    (void)snprintf(archive, sizeof archive, "docker-archive:%s", job->image);
-    json_t *words = make_command(job, tag);
+    if (job->docker) {
+        add_word(words, job->image, "", "");
+        add_word(words, tag, "", "");
+    } else {
+        add_word(words, "--quiet", "", "");
+        add_word(words, tag, "", "");
+        add_word(words, "docker-archive:", job->image, "");
+    }
+    return words;
+}
+
+/* Frees the array. */
+static bool run_words(json_t *words)
+{
     const char **argv = (const char **)calloc(json_array_size(words) + 1, sizeof *argv);
+
     FLY_CHECK(argv != NULL);
     for (size_t i = 0; i < json_array_size(words); i++) {
         argv[i] = json_string_value(json_array_get(words, i));
     }
-    const bool built = tool_run(argv) == 0 && tool_run(job->docker ? save : push) == 0;
+    const bool done = tool_run(argv) == 0;
     free((void *)argv);
     json_decref(words);
-    if (built) {
+    return done;
+}
+
+static enum fly_status run_builder(struct job *job)
+{
+    const struct dockerfile_build *build = job->build;
+    char tag[128];
+
+    (void)snprintf(tag, sizeof tag, "localhost/flyrpc-%s", build->name);
+    (void)snprintf(job->image, sizeof job->image, "%s/image.tar", job->directory);
+    if (run_words(make_command(job, tag)) && run_words(make_export(job, tag))) {
         return FLY_OK;
     }
     return fly_error_set(job->error, FLY_FAILED_PRECONDITION,
-                         "%.120s could not be built%s%.16s: nothing was changed%s", build->file,
+                         "%.120s could not be built%s%.16s: nothing was changed%s%s", build->file,
                          build->arch != NULL ? " for " : "", build->arch != NULL ? build->arch : "",
+                         build->cloned ? "; a repository cannot use local images" : "",
                          build->arch != NULL ? "; after an 'exec format error', install an "
                                                "emulator: apt install qemu-user-static"
-                         : build->cloned && !job->docker
-                             ? "; 'rejected by policy' means that the repository names an image "
-                               "on this computer"
-                             : "");
+                                             : "");
 }
 
 const char *dockerfile_build(const struct dockerfile_build *build, struct fly_error *error)
@@ -329,6 +389,7 @@ const char *dockerfile_build(const struct dockerfile_build *build, struct fly_er
     status = status == FLY_OK ? choose_builder(job, text) : status;
     status = status == FLY_OK ? prepare_context(job, text) : status;
     status = status == FLY_OK && !job->docker ? write_registries(job) : status;
+    status = status == FLY_OK && !job->docker && build->cloned ? choose_store(job) : status;
     status = status == FLY_OK && !job->docker && build->cloned ? write_policy(job) : status;
     status = status == FLY_OK ? run_builder(job) : status;
     free(text);

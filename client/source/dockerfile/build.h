@@ -17,7 +17,7 @@ struct dockerfile_build {
     const char *arch;       /* "arm64"; NULL: this machine's */
     const char *name;       /* for the local image tag, in lower case */
     bool no_cache;
-    bool cloned; /* it comes from a repository, and may not read images from this machine's files */
+    bool cloned; /* it comes from a repository, and may not read the images on this machine */
 };
 
 /* Returns the path of an image archive, which exists until the process ends. The builder's output

@@ -99,6 +99,11 @@ expect_text "$err" "Dockerfile:1: a repository can name only registry images"
 expect_exit 0 skopeo copy -q "oci:$tmp/oci:base" "docker-archive:$tmp/own.tar:own:1"
 cloned 64 "ARG A=docker\nFROM \${A}-archive:$tmp/own.tar"
 expect_text "$err" "is rejected by policy"
+cloned 64 "FROM localhost/flyrpc-app" # the first step has built it
+expect_text "$err" "a repository cannot use local images"
+cloned 64 "FROM golang:1.22\nCOPY --from=flyrpc-app /args /args"
+cloned 64 "ARG A=containers\nFROM \${A}-storage:[vfs@$tmp/store+$tmp/run]localhost/flyrpc-app"
+expect_text "$err" "is rejected by policy"
 cloned 0 'FROM golang:1.22 AS first\nFROM first\nCOPY --from=golang:1.22 /bin/cat /cat'
 expect_exit 0 flyrpc apps destroy cloned
 
