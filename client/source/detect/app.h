@@ -17,6 +17,7 @@
 #include "proto/model/ports/published.h"
 
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
+enum { APP_PIP_SIZE = 6144 };
 enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
 
 enum { APP_PROCESSES_MAX = 32, APP_PROCESS_NAME_SIZE = 33 };
@@ -44,7 +45,7 @@ struct app {
     char start[APP_TEXT_SIZE];     /* for a shell, in the folder; in place of an image's CMD */
     char npm[APP_TEXT_SIZE];       /* likewise, once before it: installs its packages; "": none */
     char build_npm[APP_TEXT_SIZE]; /* then makes of them what runs; "": that is there */
-    char pip[APP_TEXT_SIZE];       /* the same of Python's */
+    char pip[APP_PIP_SIZE];        /* the same of Python's */
     char release[APP_TEXT_SIZE];   /* likewise, once before a new release takes over; "": nothing */
     char site[APP_WORD_SIZE];      /* below the folder; "": that itself */
     char image[APP_WORD_SIZE];

@@ -54,16 +54,18 @@ void frontend_find_bundler(struct app *app, const json_t *package);
 
 struct python_lock {
     const char *name;
-    const char *manifest;             /* the file that lists the dependencies */
-    const char *install;              /* shell commands for a step */
-    const char *install_with_project; /* these also install the app itself as a package */
+    const char *manifest;                /* the file that lists the dependencies */
+    const char *install;                 /* shell commands for a step */
+    const char *install_with_project;    /* these also install the app itself as a package */
+    const char *install_or_requirements; /* beside a requirements.txt; NULL: `install` applies */
 };
 /* NULL: no lock file applies. Each lock file that is not used gets a note. */
-const struct python_lock *python_choose_lock(struct app *app, const char *folder,
-                                             bool has_requirements);
+const struct python_lock *python_choose_lock(struct app *app, const char *folder);
 
-/* Starts a Django project with DEBUG off. `needs` is the text that lists its dependencies. */
-void python_start_django(struct app *app, const char *needs);
+/* Starts a Django project with DEBUG off. `installs`: its build runs python_install_gunicorn. */
+void python_start_django(struct app *app, bool installs);
+/* Shell commands that follow the installation of the app's packages. */
+extern const char python_install_gunicorn[];
 /* Takes a Python file with a usual name. NOT_FOUND: the file starts a debugger. */
 enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error);
 /* Whether the Python code starts a server with a call such as app.run(debug=True). */

@@ -112,12 +112,25 @@ enum fly_status python_refuse_django_debug(const struct app *app, const char *fo
                  : FLY_OK;
 }
 
+/* Outside the app's packages, which stay exactly those that the app names. */
+#define GUNICORN_DIRECTORY APP_TOOLS "/gunicorn"
+
+/* A host that cannot download gunicorn must still be able to deploy an app that ran before. */
+const char python_install_gunicorn[] =
+    "{ PYTHONPATH=" APP_PYTHON_PACKAGES
+    " python3 -c 'import gunicorn' 2>/dev/null || " PYTHON_PIP_TARGET GUNICORN_DIRECTORY
+    " --quiet --retries 1 gunicorn==23.0.0 || "
+    "echo 'warning: gunicorn cannot be installed, so the development server of Django runs: add "
+    "gunicorn to the dependencies'" STEP_WARN "; }";
+
 /* Only the running app knows the value of DEBUG, so this program runs manage.py and steps in once
  * the settings are loaded. It keeps the static files, media URLs and local host names that DEBUG
- * enables. Its arguments are the server and the address. */
+ * enables. It then serves with gunicorn, unless Daphne has replaced Django's development server.
+ * Its argument is the address. */
 static const char django_program[] =
-    "import runpy, sys\n"
-    "_, server, address = sys.argv\n"
+    "import os, runpy, sys\n"
+    "home = os.getcwd()\n"
+    "_, address = sys.argv\n"
     "def execute(self, *args, **options):\n"
     " from django.conf import settings as s\n"
     " if \"use_reloader\" in options:\n"
@@ -129,10 +142,11 @@ static const char django_program[] =
     "    options[\"insecure_serving\"] = not hasattr(files, \"hashed_name\")\n"
     "   s.DEBUG = False\n"
     "   s.ALLOWED_HOSTS = s.ALLOWED_HOSTS or [\".localhost\", \"127.0.0.1\", \"[::1]\"]\n"
-    "  if server == \"gunicorn\":\n"
+    "  if \"daphne\" not in repr(getattr(self, \"server_cls\", None)):\n"
     "   serve(self.get_handler(**options))\n"
     " return original(self, *args, **options)\n"
     "def serve(handler):\n"
+    " sys.path.append(home + \"/" GUNICORN_DIRECTORY "\")\n"
     " try:\n"
     "  from gunicorn.app.base import BaseApplication\n"
     " except ImportError:\n"
@@ -154,19 +168,14 @@ static const char django_program[] =
     "sys.argv = [\"manage.py\", \"runserver\", \"--noreload\", address]\n"
     "runpy.run_path(\"manage.py\", run_name=\"__main__\")\n";
 
-void python_start_django(struct app *app, const char *needs)
+void python_start_django(struct app *app, bool installs)
 {
-    /* these two replace runserver with a server that also handles WebSockets */
-    const bool asgi = strcasestr(needs, "daphne") != NULL || strcasestr(needs, "channels") != NULL;
-    const bool gunicorn = !asgi && strcasestr(needs, "gunicorn") != NULL;
-
     FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "manage_without_debug='%s'; ",
                                django_program) < sizeof app->exports);
-    app_start(app, "manage.py", "python3 -c \"$manage_without_debug\" %s 0.0.0.0:$PORT",
-              gunicorn ? "gunicorn" : "runserver");
-    if (!gunicorn && !asgi && app->command == NULL) {
+    app_start(app, "manage.py", "python3 -c \"$manage_without_debug\" 0.0.0.0:$PORT");
+    if (!installs && app->command == NULL) {
         app_note(&(struct app_file){.app = app, .name = "manage.py"}, 0,
-                 "Django's built-in server is not meant for production, and runs with DEBUG off: "
-                 "add gunicorn to the dependencies to use that server instead");
+                 "the app lists no dependencies, so Django's development server runs unless the "
+                 "host has gunicorn: add Django to requirements.txt");
     }
 }

@@ -93,7 +93,7 @@ static void find_framework(struct app *app, const char *folder, const char *need
 
 /* Shell commands, joined by &&. */
 struct commands {
-    char text[APP_TEXT_SIZE - sizeof STEP_BEGIN - sizeof STEP_END];
+    char text[APP_PIP_SIZE - sizeof STEP_BEGIN - sizeof STEP_END];
     bool full;
 };
 
@@ -221,8 +221,9 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
     if (listed == FLY_INVALID_ARGUMENT || declared == FLY_INVALID_ARGUMENT) {
         return FLY_INVALID_ARGUMENT;
     }
-    const struct python_lock *lock = python_choose_lock(app, folder, has_requirements);
-    if (lock != NULL && app_read(folder, lock->manifest, needs, error) != FLY_OK) {
+    const struct python_lock *lock = python_choose_lock(app, folder);
+    const bool has_both = lock != NULL && has_requirements && lock->install_or_requirements != NULL;
+    if (lock != NULL && !has_both && app_read(folder, lock->manifest, needs, error) != FLY_OK) {
         return FLY_INVALID_ARGUMENT;
     }
     if (declared == FLY_OK && listed != FLY_OK && lock == NULL) {
@@ -237,7 +238,10 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
         add_version_check(c, "pyproject.toml", version);
     }
     check_pinned_version(c, folder, text);
-    if (lock != NULL) {
+    if (has_both) {
+        add_command(c, lock->install_or_requirements);
+        app->installs_own = true;
+    } else if (lock != NULL) {
         add_lock(c, lock, folder, toml.root);
         app->installs_own = true;
     } else if (has_requirements) {
@@ -253,10 +257,12 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
     if (declared == FLY_OK) {
         toml_fini(&toml);
     }
-    return c->full ? fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                   "pyproject.toml: the dependency list is too long: move the "
-                                   "dependencies to requirements.txt")
-                   : FLY_OK;
+    return c->full || strlen(c->text) + strlen(python_install_gunicorn) + sizeof " && " >
+                          sizeof c->text
+               ? fly_error_set(error, FLY_INVALID_ARGUMENT,
+                               "pyproject.toml: the dependency list is too long: move the "
+                               "dependencies to requirements.txt")
+               : FLY_OK;
 }
 
 enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error)
@@ -295,9 +301,7 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
     FLY_CHECK(needs != NULL && text != NULL);
     struct commands commands = {0};
     enum fly_status status = find_packages(app, &commands, folder, needs, text, error);
-    if (status == FLY_OK && commands.text[0] != '\0') {
-        (void)snprintf(app->pip, sizeof app->pip, "%s%s%s", STEP_BEGIN, commands.text, STEP_END);
-    }
+    const bool installs = status == FLY_OK && commands.text[0] != '\0';
     /* WhiteNoise serves only collected files. The settings may need secrets, which builds lack. */
     if (app_has(folder, "manage.py") && strcasestr(needs, "whitenoise") != NULL) {
         detect_add_build(app, "export PYTHONPATH=$PWD/" APP_PYTHON_PACKAGES " && "
@@ -308,7 +312,13 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
         status = python_refuse_django_debug(app, folder, error);
     }
     if (status == FLY_OK && app->kind == APP_UNKNOWN && app_has(folder, "manage.py")) {
-        python_start_django(app, needs);
+        python_start_django(app, installs);
+        if (installs && app->command == NULL) {
+            add_command(&commands, python_install_gunicorn);
+        }
+    }
+    if (installs) {
+        (void)snprintf(app->pip, sizeof app->pip, "%s%s%s", STEP_BEGIN, commands.text, STEP_END);
     }
     if (status == FLY_OK) {
         find_framework(app, folder, needs, text);
