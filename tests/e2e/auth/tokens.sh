@@ -84,3 +84,13 @@ expect_exit 64 flyrpc token revoke
 expect_exit 64 flyrpc token revoke no
 expect_exit 64 flyrpc token revoke nosuch
 expect_exit 64 flyrpc token revoke --subject 'A b'
+
+step "revoking a key ends the unused invites that it sealed, but no later one"
+expect_exit 0 flyrpc invite carol --scope regions
+unused=$(cat "$out")
+expect_exit 0 flyrpc token inspect "$FLYRPC_TOKEN" --json
+expect_exit 0 flyrpc token revoke --key "$(json_get .key_id)"
+expect_exit 77 login "$unused"
+expect_text "$err" "the invite was revoked"
+invites_again() { use a admin,regions && run flyrpc invite carol --scope regions && login "$(cat "$out")"; }
+wait_for 30 "an invite from after the revocation" invites_again
