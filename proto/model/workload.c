@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "proto/base/id.h"
+#include "proto/base/private_subnet.h"
 #include "proto/model/container/container.h"
 #include "proto/model/health_settings.h"
 #include "proto/model/mounts.h"
 #include "proto/model/placement.h"
 #include "proto/model/service.h"
 #include "proto/wire/validate.h"
-#include "proto/base/private_subnet.h"
 
 #define DISK_DEFAULT UINT64_C(1000000000)
 /* Compose files state no size, and disks are thin. */
@@ -312,7 +312,8 @@ static enum fly_status check_release(const Fly__V1__Release *release, struct fly
 static enum fly_status check_subnet(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->subnet != PRIVATE_SUBNET) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the subnet must be " PRIVATE_SUBNET_TEXT ", or 0");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the subnet must be " PRIVATE_SUBNET_TEXT ", or 0");
     }
     if (w->release == NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
-#include "node/runtime/agent/network/network.h"
 #include "node/runtime/agent/pressure/pressure.h"
 #include "node/runtime/agent/standbys.h"
 #include "node/runtime/agent/usage.h"

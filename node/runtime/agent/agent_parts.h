@@ -398,6 +398,10 @@ void lan_limit_answer(struct agent *a, struct fly_bytes text, uint64_t ticket);
 /* Whether the host has the limit, and the VM's keeper is too old to obey it. */
 bool lan_limit_needs_new_keeper(const struct local *l);
 
+/* AGENT_NETWORK. The answer comes once the rules are in force. */
+void network_answer(struct agent *a, struct fly_bytes question, uint64_t ticket);
+void network_close(struct agent *a);
+
 /* AGENT_TRASH. The first `about->offset` is 0; an answer with `comes` has the next in `have`. */
 void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ticket);
 /* Appends the workloads that entries keep. False: some may be missing. */

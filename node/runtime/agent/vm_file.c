@@ -98,10 +98,13 @@ static json_t *encode_check(const Fly__V1__HealthSettings *s)
                      "no_restart", s->no_restart);
 }
 
-static void add_address(json_t *all, const struct agent_vm *vm, const Fly__V1__Workload *w)
+static void add_network(json_t *all, const struct agent_vm *vm, const Fly__V1__Workload *w)
 {
     char text[PRIVATE_TEXT_SIZE];
 
+    if (w->open) {
+        (void)json_object_set_new(all, "open", json_true());
+    }
     if (w->subnet != 0) {
         (void)json_object_set_new(all, "address",
                                   json_string(private_format(private_address(vm->id), text)));
@@ -161,9 +164,6 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     if (w->check != NULL) {
         (void)json_object_set_new(all, "check", encode_check(w->check));
     }
-    if (w->open) {
-        (void)json_object_set_new(all, "open", json_true());
-    }
     if (w->useless != 0) {
         const char *end = strrchr(config->useless, '/');
         (void)json_object_set_new(all, "folder",
@@ -177,7 +177,7 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
                               w->release != NULL ? json_sprintf("%s/%s", w->owner, w->release->app)
                                                  : json_string(""));
     service_file_add(all, w);
-    add_address(all, vm, w);
+    add_network(all, vm, w);
     char *text = json_dumps(all, JSON_INDENT(1));
     json_decref(all);
     FLY_CHECK(text != NULL);

@@ -19,8 +19,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
 
-/* --- what it does --- */
-
 static void obey(struct keeper *k, enum life_step step);
 
 static void refuse(struct keeper *k, const char *words)
@@ -217,9 +215,7 @@ static void on_disk(struct disk *disk, const char *words)
 
 static void on_no_disk(struct disk *disk, const char *words)
 {
-    struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
-
-    refuse(k, words);
+    refuse(FLY_CONTAINER(disk, struct keeper, disk), words);
 }
 
 static void on_running(struct run *run)
@@ -298,11 +294,6 @@ static void dial_in(struct relay *relay, struct dial *dial, int caller)
     const struct keeper *k = FLY_CONTAINER(relay, struct keeper, relay);
 
     dial_for_caller(dial, relay->loop, &k->run.inside, 0, caller);
-}
-
-static bool is_starting(const struct inside *inside)
-{
-    return inbound_is_starting(&FLY_CONTAINER(inside, struct keeper, run.inside)->links.inbound);
 }
 
 static bool vm_lives(const struct ctl *ctl)
@@ -460,7 +451,8 @@ static void open_gate(struct keeper *k)
     k->gate = (struct gate){.loop = &k->loop, .arrived = on_arrived, .port = k->vm.port};
     gate_prepare(&k->gate);
     k->run.inside.gate = &k->gate;
-    k->run.inside.starting = is_starting;
+    k->run.inside.starting = inbound_is_starting;
+    k->run.inside.inbound = &k->links.inbound;
     sleep_init(&k->sleep, k->vm.sleep_ms,
                !k->ending && state_was_sleeping(k->vm.turn, k->vm.asleep));
     (void)follow_sleep(k, LIFE_WAIT);

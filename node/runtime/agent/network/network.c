@@ -1,5 +1,7 @@
-#include "node/runtime/agent/network/network.h"
-
+/*
+ * network - keeps the rules of the host's router (node/runtime/keeper/net/host_router.h) equal to
+ * the node's plan. The rules stay in force while the node or the agent is down. The agent's thread.
+ */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -116,6 +118,8 @@ static void on_loaded(struct child_run *child, int status)
     struct network *n = FLY_CONTAINER(child, struct network, nft);
     struct fly_error error = {.status = FLY_OK};
 
+    free(n->rules); /* nft may have replaced them, whatever else fails */
+    n->rules = NULL;
     if (status != 0) {
         read_error(n, &error);
     } else if (!start_forwarding(n)) {

@@ -301,6 +301,11 @@ enum fly_status vm_load(const char *path, struct vm *out, struct fly_error *erro
     return status == FLY_OK ? status : fly_error_wrap(error, "%s", path);
 }
 
+const char *vm_own_address(const struct vm *vm)
+{
+    return vm->address != 0 ? json_string_value(json_object_get(vm->json, "address")) : "127.0.0.1";
+}
+
 void vm_free(struct vm *vm)
 {
     json_decref(vm->json);

@@ -92,6 +92,8 @@ struct vm {
 enum fly_status vm_load(const char *path, struct vm *out, struct fly_error *error);
 enum fly_status vm_parse(const char *text, struct vm *out, struct fly_error *error);
 void vm_free(struct vm *vm);
+/* The address of the VM's host name. */
+const char *vm_own_address(const struct vm *vm);
 bool vm_uses_crun(const struct vm *vm);
 
 #endif

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/runtime/keeper/private_net/link_names.h"
 #include "proto/base/check.h"
 
 /* A VM cannot reach the host's loopback address, so this is the first other one. "": none. */
@@ -42,7 +41,7 @@ char *host_names_extend(const struct vm *vm, char *hosts)
     (void)fputs(hosts, file);
     free(hosts);
     if (c->given && strcmp(c->hostname, vm->name) != 0) {
-        (void)fprintf(file, "%s %s\n", link_own_address(vm), c->hostname);
+        (void)fprintf(file, "%s %s\n", vm_own_address(vm), c->hostname);
     }
     if (json_array_size(c->extra_hosts) > 0 && !c->host_network) {
         find_gateway(gateway);

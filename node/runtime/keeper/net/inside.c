@@ -243,7 +243,7 @@ static bool wait_for_listener(struct dial *dial)
     const int64_t pause_ms = PATIENT_PAUSE_MIN_MS + elapsed_ms / 4;
 
     if (!dial->patient || elapsed_ms >= DIAL_CALLER_LIMIT_MS ||
-        !dial->inside->starting(dial->inside)) {
+        !dial->inside->starting(dial->inside->inbound)) {
         return false;
     }
     dial->attempts = 0;

@@ -13,6 +13,8 @@
 #include "node/runtime/keeper/base/loop.h"
 #include "node/runtime/keeper/net/source.h"
 
+struct inbound;
+
 enum {
     DIAL_LIMIT_MS = 5000,
     DIAL_CALLER_LIMIT_MS = 30000, /* a busy program's backlog may be full for a while */
@@ -27,7 +29,8 @@ struct inside {
     uint32_t address;       /* of eth0, in host byte order; 0: the VM has none */
     bool private_localhost; /* callers do not reach what listens only on localhost */
     /* Whether the program may begin to listen soon; or NULL. */
-    bool (*starting)(const struct inside *inside);
+    bool (*starting)(const struct inbound *inbound);
+    const struct inbound *inbound;
 };
 
 /* Without a VM yet. False: errno. */

@@ -100,11 +100,6 @@ bool link_name_is_hostname(const struct vm *vm)
            strcmp(json_string_value(hostname), vm->name) == 0;
 }
 
-const char *link_own_address(const struct vm *vm)
-{
-    return vm->address != 0 ? json_string_value(json_object_get(vm->json, "address")) : "127.0.0.1";
-}
-
 /* Programs listen on localhost or on $HOSTNAME, and the keeper dials both. */
 char *link_hosts(const struct vm *vm)
 {
@@ -117,7 +112,7 @@ char *link_hosts(const struct vm *vm)
     link_names_init(&names, vm);
     (void)fputs("127.0.0.1 localhost\n::1 ip6-localhost\n", file);
     if (link_names_find(&names, vm->name) < 0 && link_name_is_hostname(vm)) {
-        (void)fprintf(file, "%s %s\n", link_own_address(vm), vm->name);
+        (void)fprintf(file, "%s %s\n", vm_own_address(vm), vm->name);
     }
     for (int i = 0; i < names.count && vm->address == 0; i++) {
         const uint32_t address = LINK_FIRST_ADDRESS + (uint32_t)i;

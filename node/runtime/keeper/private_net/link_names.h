@@ -64,8 +64,6 @@ bool link_target_parse(const char *text, struct link_target *out);
 
 /* Whether the VM's name means the VM itself. For a service it is the name of the project. */
 bool link_name_is_hostname(const struct vm *vm);
-/* The address of the VM's host name. */
-const char *link_own_address(const struct vm *vm);
 /* The text of /etc/hosts, which the caller frees. */
 char *link_hosts(const struct vm *vm);
 
