@@ -20,26 +20,41 @@ struct address_set {
     uint8_t bits[(UINT16_MAX + 1) / 8];
 };
 
-/* `once` may be NULL. */
-static bool addresses_valid(const uint32_t *addresses, size_t count, struct address_set *once)
+static bool has(const struct address_set *set, uint32_t address)
+{
+    return (set->bits[(uint16_t)address / 8] & 1U << address % 8) != 0;
+}
+
+static void insert(struct address_set *set, uint32_t address)
+{
+    set->bits[(uint16_t)address / 8] |= (uint8_t)(1U << address % 8);
+}
+
+/* Adds the addresses to `once`, which must not have them yet. */
+static bool replicas_valid(const uint32_t *addresses, size_t count, struct address_set *once)
 {
     for (size_t i = 0; i < count; i++) {
-        const uint16_t offset = (uint16_t)addresses[i];
-        const uint8_t bit = (uint8_t)(1U << offset % 8);
-        if (!private_contains(addresses[i]) || offset < PRIVATE_NAMES_FIRST ||
-            (once != NULL && (once->bits[offset / 8] & bit) != 0)) {
+        if (!private_contains(addresses[i]) || (uint16_t)addresses[i] < PRIVATE_REPLICAS_FIRST ||
+            has(once, addresses[i])) {
             return false;
         }
-        if (once != NULL) {
-            once->bits[offset / 8] |= bit;
-        }
+        insert(once, addresses[i]);
     }
     return true;
 }
 
+static bool name_valid(uint32_t address, struct address_set *once)
+{
+    const bool valid = address >= PRIVATE_SUBNET + PRIVATE_NAMES_FIRST &&
+                       address < PRIVATE_SUBNET + PRIVATE_REPLICAS_FIRST && !has(once, address);
+
+    insert(once, address);
+    return valid;
+}
+
 static bool callers_valid(const Fly__V1__NetworkCallers *c, size_t groups, struct address_set *once)
 {
-    bool valid = addresses_valid(c->addresses, c->n_addresses, once);
+    bool valid = replicas_valid(c->addresses, c->n_addresses, once);
 
     for (size_t i = 0; i < c->n_groups; i++) {
         valid = valid && c->groups[i] < groups;
@@ -55,19 +70,23 @@ bool rules_plan_valid(const Fly__V1__NetworkPlan *plan)
     struct address_set targets = {0};
     struct address_set backends = {0};
     struct address_set located = {0};
-    bool valid = addresses_valid(plan->remote, plan->n_remote, &located) &&
-                 addresses_valid(plan->starting, plan->n_starting, NULL);
+    struct address_set starting = {0};
+    uint64_t permissions = 0;
+    bool valid = replicas_valid(plan->remote, plan->n_remote, &located) &&
+                 replicas_valid(plan->starting, plan->n_starting, &starting);
 
     for (size_t i = 0; i < plan->n_groups; i++) {
         const Fly__V1__NetworkGroup *g = plan->groups[i];
-        valid = valid && addresses_valid(&g->address, g->address != 0, &targets) &&
-                addresses_valid(g->members, g->n_members, &targets) &&
-                addresses_valid(g->backends, g->n_backends, &backends);
+        valid = valid && (g->address == 0 || name_valid(g->address, &targets)) &&
+                replicas_valid(g->members, g->n_members, &targets) &&
+                replicas_valid(g->backends, g->n_backends, &backends);
     }
     for (size_t i = 0; i < plan->n_callers; i++) {
-        valid = valid && callers_valid(plan->callers[i], plan->n_groups, &located);
+        const Fly__V1__NetworkCallers *c = plan->callers[i];
+        valid = valid && callers_valid(c, plan->n_groups, &located);
+        permissions += (uint64_t)c->n_addresses * (c->n_groups + c->n_ports);
     }
-    return valid;
+    return valid && permissions <= RULES_PERMISSIONS_MAX;
 }
 
 /* --- rules with a set, which nft refuses if the set is empty --- */
@@ -239,14 +258,36 @@ static void write_callers(FILE *file, const Fly__V1__NetworkPlan *plan, bool out
     finish(&rule, after);
 }
 
+/* A replica on this host that has another replica's address has a route too, until the node has
+ * replaced it. It must not receive the other's packets. */
+static void write_conflicts(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    struct rule elsewhere = {file, "oifname != " HOSTS " ip daddr", false};
+    struct address_set here = {0};
+
+    for (size_t i = 0; i < plan->n_callers; i++) {
+        for (size_t k = 0; k < plan->callers[i]->n_addresses; k++) {
+            insert(&here, plan->callers[i]->addresses[k]);
+        }
+    }
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        const Fly__V1__NetworkGroup *g = plan->groups[i];
+        for (size_t k = 0; k < g->n_members; k++) {
+            add_all(&elsewhere, &g->members[k], !has(&here, g->members[k]));
+        }
+    }
+    finish(&elsewhere, "drop");
+}
+
 /* The sender's host has checked what arrives from other hosts. A UDP flow's mark names its backend,
  * so that the agent can end the flow with the backend. */
 static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
 {
     struct rule flows = {file, "meta l4proto udp ct status dnat ct mark set ip daddr map", false};
 
-    (void)fputs("chain forward { type filter hook forward priority 0; policy drop\n"
-                "oifname " HOSTS " jump absent\n"
+    (void)fputs("chain forward { type filter hook forward priority 0; policy drop\n", file);
+    write_conflicts(file, plan);
+    (void)fputs("oifname " HOSTS " jump absent\n"
                 "ct state established,related accept\n"
                 "iifname " WAKE " oifname " WAKE " goto refuse\n"
                 "iifname " WAKE " accept\n"

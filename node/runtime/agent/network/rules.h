@@ -12,8 +12,11 @@
 
 #include "fly/v1/network.pb-c.h"
 
-/* Whether all addresses are in the subnet, no address has two meanings, and all indexes are in
- * range. */
+/* Pairs of a replica on this host and a group or port that it may reach. */
+enum { RULES_PERMISSIONS_MAX = 1 << 20 };
+
+/* Whether all addresses are in their part of the subnet, no address has two meanings, and all
+ * indexes and sizes are in range. */
 bool rules_plan_valid(const Fly__V1__NetworkPlan *plan);
 /* The plan is valid. The text replaces all rules at once, and the caller frees it. */
 char *rules_text(const Fly__V1__NetworkPlan *plan);
