@@ -16,6 +16,9 @@ set(agent_core runtime/agent/agent_core.c runtime/agent/agent_core_cache.c)
 fly_library(fly_agent_core GLOB ${agent_core} LINK fly_wire)
 set(proxy_core net/proxy/names.c net/proxy/plan.c)
 fly_library(fly_names GLOB ${proxy_core} LINK fly_wire)
+set(private_core net/tunnel/choose.c net/tunnel/replicas.c net/tunnel/scope.c net/tunnel/view.c net/private/flows.c
+    net/private/packet.c)
+fly_library(fly_private_core GLOB ${private_core} LINK fly_apps fly_names)
 set(lan_core net/lan/mdns.c net/lan/mdns_packet.c net/lan/mdns_receive.c net/lan/mdns_send.c net/lan/floating.c)
 fly_library(fly_lan_core GLOB ${lan_core} LINK fly_base)
 
@@ -35,12 +38,13 @@ fly_library(fly_trash GLOB runtime/trash/*.c LINK fly_base)
 fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c runtime/standby/layout.c statedir/folder.c
     EXCEPT ${agent_core} LINK fly_agent_core fly_keeper fly_trash Threads::Threads)
 # Every other source of a subject.
-set(elsewhere node/main.c node/flyagent.c ${council_core} ${proxy_core} ${lan_core} ${floating} statedir/folder.c)
+set(elsewhere node/main.c node/flyagent.c ${council_core} ${proxy_core} ${private_core} ${lan_core} ${floating}
+    statedir/folder.c)
 list(TRANSFORM elsewhere APPEND $)
 fly_library(fly_node GLOB *.c */*.c */*/*.c
     EXCEPT ${elsewhere} "/node/[a-z]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/
     LINK fly_trust fly_floating fly_apps fly_domains fly_schedules fly_slice fly_catalog fly_council fly_edge fly_images
-        fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
+        fly_names fly_private_core fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
         fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)

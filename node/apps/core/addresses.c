@@ -40,12 +40,25 @@ static uint32_t offset_of(const Fly__V1__App *app, const char *process)
     return 0;
 }
 
+/* Whether an earlier entry of the record has the process's offset, which is not 0. */
+static bool is_repeated(const Fly__V1__App *app, const char *process, uint32_t offset)
+{
+    size_t i = 0;
+
+    while (app->addresses[i]->offset != offset) {
+        i++;
+    }
+    return strcmp(app->addresses[i]->process, process) != 0;
+}
+
 uint32_t addresses_find(const struct address_holders *holders, const Fly__V1__App *app,
                         const char *process)
 {
     const uint32_t offset = offset_of(app, process);
 
-    return offset != 0 && holders->of[offset] == app ? PRIVATE_SUBNET + offset : 0;
+    return offset != 0 && holders->of[offset] == app && !is_repeated(app, process, offset)
+               ? PRIVATE_SUBNET + offset
+               : 0;
 }
 
 static uint32_t hash_text(uint32_t hash, const char *text)

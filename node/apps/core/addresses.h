@@ -10,7 +10,7 @@
 #include "node/apps/core/draft.h"
 #include "proto/base/private_subnet.h"
 
-/* Initially all zero. Too large for a small stack. */
+/* Initially all zero. It has 64 KiB. */
 struct address_holders {
     const Fly__V1__App *of[PRIVATE_REPLICAS_FIRST];
 };

@@ -16,6 +16,12 @@ static int by_address(const void *left, const void *right)
     return (a->address > b->address) - (a->address < b->address);
 }
 
+/* Lower is better. A VM whose process is unknown may be a relayed one, which has no address. */
+static int claim_of(const struct address_owner *owner)
+{
+    return owner->gone_ms != 0 ? 2 : owner->process[0] == '\0';
+}
+
 /* The owner of an address sorts first. */
 static int by_claim(const void *left, const void *right)
 {
@@ -25,8 +31,8 @@ static int by_claim(const void *left, const void *right)
     if (a->address != b->address) {
         return by_address(a, b);
     }
-    if ((a->gone_ms == 0) != (b->gone_ms == 0)) {
-        return a->gone_ms == 0 ? -1 : 1;
+    if (claim_of(a) != claim_of(b)) {
+        return claim_of(a) - claim_of(b);
     }
     return names_is_older(&b->vm, &a->vm) - names_is_older(&a->vm, &b->vm);
 }
@@ -43,7 +49,7 @@ const struct address_owner *owners_find(const struct owners *owners, uint32_t ad
 static bool describe(const struct owners *before, const struct tunnel_view *view,
                      const struct named_vm *vm, struct address_owner *out)
 {
-    if (vm->process == 0 || vm->subject[0] == '\0') {
+    if (vm->process == 0 || vm->subject[0] == '\0' || vm->state == VM_DESTROYED) {
         return false;
     }
     bool is_main = false;
@@ -89,7 +95,7 @@ bool owners_update(struct owners *owners, const struct tunnel_view *view, uint32
         if (kept == 0 || list[kept - 1].address != list[i].address) {
             list[kept++] = list[i];
         } else {
-            outranked = outranked || (list[i].gone_ms == 0 && vmid_tag(list[i].vm.id) == tag);
+            outranked = outranked || (claim_of(&list[i]) == 0 && vmid_tag(list[i].vm.id) == tag);
         }
     }
     free(owners->list);
@@ -102,8 +108,8 @@ bool owners_outrank(const struct owners *owners, const struct names *names, uint
     const struct address_owner *owner = owners_find(owners, private_address(vm));
     const struct named_vm *own = names_by_id(names, vm);
 
-    return owner != NULL && own != NULL && names_by_id(names, owner->vm.id) != NULL &&
-           names_is_older(&owner->vm, own);
+    return owner != NULL && claim_of(owner) == 0 && own != NULL &&
+           names_by_id(names, owner->vm.id) != NULL && names_is_older(&owner->vm, own);
 }
 
 void owners_fini(struct owners *owners)

@@ -2,7 +2,8 @@
  * owners - which replica has each address of the private network. Pure, but for the heap.
  *
  * If two replicas have the same address, the older one owns it, and the other's host replaces that
- * one. A replica that has left the node's table of VMs stays here for OWNERS_LINGER_MS, because it
+ * one. A VM whose process no record has named may not be routed, so it displaces no replica. A
+ * replica that has left the node's table of VMs stays here for OWNERS_LINGER_MS, because it
  * may still be finishing its requests.
  */
 #ifndef FLY_NODE_NET_PRIVATE_OWNERS_H

@@ -6,12 +6,14 @@
 #include "node/apps/core/addresses.h"
 #include "node/net/tunnel/scope.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/process_key.h"
 #include "proto/model/ports/subnet.h"
 #include "proto/model/vmid.h"
 
+/* During a rollout, each version of a process is a group, because their networks may differ. */
 struct target {
     const Fly__V1__App *app;
-    const char *process;
+    const Fly__V1__AppProcess *process;
 };
 
 struct planner {
@@ -69,11 +71,10 @@ static void add_caller(struct planner *p, const struct address_owner *owner)
         at++;
     }
     if (at == plan->n_callers) {
-        p->callers = (const struct address_owner **)grow((void *)p->callers, at, sizeof(void *));
         plan->callers = (Fly__V1__NetworkCallers **)grow((void *)plan->callers, at, sizeof(void *));
         p->callers[at] = owner;
         plan->callers[plan->n_callers++] = make(&fly__v1__network_callers__descriptor);
-        plan->callers[at]->outbound = !owner->internal;
+        plan->callers[at]->outbound = owner->process[0] != '\0' && !owner->internal;
     }
     append(&plan->callers[at]->addresses, &plan->callers[at]->n_addresses, owner->address);
     if (owner->gone_ms == 0 && owner->vm.new) {
@@ -118,7 +119,6 @@ static void add_published(Fly__V1__NetworkCallers *c, size_t group, const Fly__V
     }
 }
 
-/* During a rollout, a caller reaches what either version of the target allows. */
 static void allow(const struct planner *p, const struct address_owner *owner,
                   Fly__V1__NetworkCallers *c)
 {
@@ -132,60 +132,71 @@ static void allow(const struct planner *p, const struct address_owner *owner,
     }
     for (size_t i = 0; i < p->plan->n_groups; i++) {
         const struct target *t = &p->targets[i];
-        bool whole = false;
-        for (int k = 0; k < 2 && !whole && strcmp(t->app->owner, owner->vm.subject) == 0; k++) {
-            const Fly__V1__AppProcess *to =
-                app_process_named(tunnel_release(t->app, k), t->process);
-            const enum tunnel_access access =
-                to != NULL ? tunnel_access(owner->vm.name, asker, t->app, to) : TUNNEL_NO_PORT;
-            whole = access == TUNNEL_ALL_PORTS;
-            if (access == TUNNEL_PUBLISHED_PORTS) {
-                add_published(c, i, to);
-            }
-        }
-        if (whole) {
+        const enum tunnel_access access =
+            strcmp(t->app->owner, owner->vm.subject) == 0
+                ? tunnel_access(owner->vm.name, asker, t->app, t->process)
+                : TUNNEL_NO_PORT;
+        if (access == TUNNEL_ALL_PORTS) {
             append(&c->groups, &c->n_groups, (uint32_t)i);
+        } else if (access == TUNNEL_PUBLISHED_PORTS) {
+            add_published(c, i, t->process);
         }
     }
 }
 
 /* --- groups --- */
 
-static bool is_member(const struct planner *p, const struct target *t, const struct named_vm *vm)
+/* NULL: the VM is no replica of the app, or does not own an address. */
+static const Fly__V1__AppProcess *process_of(const struct planner *p, const Fly__V1__App *app,
+                                             const struct named_vm *vm)
 {
     const struct address_owner *owner = owners_find(p->v->owners, private_address(vm->id));
     bool is_main = false;
-    const Fly__V1__AppProcess *process = tunnel_process(t->app, vm->process, &is_main);
+    const Fly__V1__AppProcess *process = tunnel_process(app, vm->process, &is_main);
 
-    return owner != NULL && owner->vm.id == vm->id && strcmp(vm->subject, t->app->owner) == 0 &&
-           process != NULL && !app_is_command(t->app, process) &&
-           strcmp(process->name, t->process) == 0;
+    return owner != NULL && owner->vm.id == vm->id && strcmp(vm->subject, app->owner) == 0 &&
+                   process != NULL && !app_is_command(app, process)
+               ? process
+               : NULL;
 }
 
-static void fill_group(const struct planner *p, const struct target *t, Fly__V1__NetworkGroup *g)
+/* `named`: the group has the address of the process's name, which leads to all versions. */
+static void fill_group(const struct planner *p, const struct target *t, bool named,
+                       Fly__V1__NetworkGroup *g)
 {
     const struct tunnel_view *view = p->v->view;
-    const Fly__V1__AppProcess *process = tunnel_process_named(t->app, t->process);
+    const Fly__V1__AppProcess *newest = tunnel_process_named(t->app, t->process->name);
     struct index_cursor cursor = names_find(view->names, t->app->name);
     const struct named_vm *vm = NULL;
     int best = 1;
 
-    g->address = addresses_find(&p->holders, t->app, t->process);
     while ((vm = names_next(view->names, t->app->name, &cursor)) != NULL) {
-        if (!is_member(p, t, vm)) {
+        const Fly__V1__AppProcess *its = process_of(p, t->app, vm);
+        if (its == t->process) {
+            append(&g->members, &g->n_members, private_address(vm->id));
+        }
+        if (!named || its == NULL || strcmp(its->name, t->process->name) != 0) {
             continue;
         }
         const int rank = tunnel_rank(view, vm);
-        append(&g->members, &g->n_members, private_address(vm->id));
         g->n_backends = rank > best ? 0 : g->n_backends;
         best = rank > best ? rank : best;
         if (rank == best) {
             append(&g->backends, &g->n_backends, private_address(vm->id));
         }
     }
-    g->expected = process->count > 0 && !process->waiting && !process->completed &&
-                  !app_is_stopped(t->app, process) &&
-                  (g->n_members == 0 || t->app->rollout != NULL);
+    g->address = named ? addresses_find(&p->holders, t->app, t->process->name) : 0;
+    g->expected = named && newest->count > 0 && !newest->waiting && !newest->completed &&
+                  !app_is_stopped(t->app, newest) && (g->n_members == 0 || t->app->rollout != NULL);
+}
+
+/* A service that a rollout keeps is in both releases. */
+static bool is_first_mention(const Fly__V1__App *app, const Fly__V1__AppProcess *process)
+{
+    bool is_main = false;
+
+    return tunnel_process(app, process_key_of(process->release, process->digest), &is_main) ==
+           process;
 }
 
 static void add_groups(struct planner *p, const Fly__V1__App *app)
@@ -197,18 +208,19 @@ static void add_groups(struct planner *p, const Fly__V1__App *app)
         const Fly__V1__AppRelease *release = tunnel_release(app, i);
         for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
             const Fly__V1__AppProcess *process = release->processes[k];
-            size_t at = first;
-            while (at < plan->n_groups && strcmp(p->targets[at].process, process->name) != 0) {
-                at++;
-            }
-            if (process->subnet == 0 || at < plan->n_groups) {
+            const size_t at = plan->n_groups;
+            bool named = true;
+            if (process->subnet == 0 || !is_first_mention(app, process)) {
                 continue;
+            }
+            for (size_t other = first; other < at && named; other++) {
+                named = strcmp(p->targets[other].process->name, process->name) != 0;
             }
             p->targets = grow(p->targets, at, sizeof p->targets[0]);
             plan->groups = (Fly__V1__NetworkGroup **)grow((void *)plan->groups, at, sizeof(void *));
-            p->targets[at] = (struct target){app, process->name};
+            p->targets[at] = (struct target){app, process};
             plan->groups[plan->n_groups++] = make(&fly__v1__network_group__descriptor);
-            fill_group(p, &p->targets[at], plan->groups[at]);
+            fill_group(p, &p->targets[at], named, plan->groups[at]);
         }
     }
 }
@@ -216,10 +228,13 @@ static void add_groups(struct planner *p, const Fly__V1__App *app)
 Fly__V1__NetworkPlan *router_plan_make(const struct router_view *v)
 {
     struct planner *p = calloc(1, sizeof *p);
-    Fly__V1__NetworkPlan *plan = make(&fly__v1__network_plan__descriptor);
+    Fly__V1__NetworkPlan *plan = malloc(sizeof *plan);
     const Fly__V1__App *app = NULL;
 
-    FLY_CHECK(p != NULL);
+    FLY_CHECK(p != NULL && plan != NULL);
+    *plan = (Fly__V1__NetworkPlan)FLY__V1__NETWORK_PLAN__INIT;
+    p->callers = (const struct address_owner **)calloc(v->owners->count + 1, sizeof(void *));
+    FLY_CHECK(p->callers != NULL);
     p->v = v;
     p->plan = plan;
     for (size_t i = 0; i < v->owners->count; i++) {

@@ -122,73 +122,106 @@ static bool find_group(const struct tunnel_view *view, const struct tunnel_wish 
            (wish->linked || admits(out, wish, process_of(out), 0));
 }
 
+/* An alias may end like the name of a network, so the whole name comes first. `out` borrows
+ * `buffer`. */
+static bool find_name(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                      char buffer[static REPLICA_NAME_SIZE], struct group *out)
+{
+    if (find_group(view, wish, out)) {
+        return true;
+    }
+    const struct tunnel_wish plain = replicas_drop_network(view, wish, buffer);
+    return plain.name == buffer && find_group(view, &plain, out);
+}
+
 bool tunnel_knows(const struct tunnel_view *view, const struct tunnel_wish *wish)
 {
     char buffer[REPLICA_NAME_SIZE];
-    const struct tunnel_wish plain = replicas_drop_network(view, wish, buffer);
     struct group group;
 
-    return replicas_find(view, wish) != NULL || find_group(view, &plain, &group);
+    return replicas_find(view, wish) != NULL || find_name(view, wish, buffer, &group);
 }
 
-/* During a switch of the network, only the relays reach both kinds of replica. */
-static bool is_routed(const Fly__V1__App *app, const char *process)
+/* Whether the router lets the asker reach all versions of the process alike. If not, the relays
+ * choose among the replicas. The relays also know the links of an asker that has left its record.
+ */
+static bool is_routed(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                      const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
+    const Fly__V1__AppProcess *asker = replicas_asker(view, wish);
+    const enum tunnel_access access = tunnel_access(wish->own_app, asker, app, p);
+
     for (int i = 0; i < 2; i++) {
-        const Fly__V1__AppProcess *p = app_process_named(tunnel_release(app, i), process);
-        if (p != NULL && p->subnet == 0) {
+        const Fly__V1__AppProcess *version = app_process_named(tunnel_release(app, i), p->name);
+        if (version != NULL &&
+            (version->subnet == 0 || tunnel_access(wish->own_app, asker, app, version) != access)) {
             return false;
         }
     }
-    return true;
+    return access != TUNNEL_NO_PORT;
 }
 
 /* Several services may have one alias. */
-static size_t group_addresses(const struct tunnel_view *view, const struct group *g,
-                              uint32_t out[static LINK_ADDRESSES_MAX])
+static bool means(const struct group *g, const Fly__V1__AppRelease *release, size_t index)
 {
-    const Fly__V1__AppProcess *first = process_of(g);
-    const Fly__V1__AppRelease *release = app_release_of(g->app, first);
+    const Fly__V1__AppProcess *p = release->processes[index];
+
+    return g->alias != NULL        ? scope_means(g->asker, g->alias, p)
+           : g->process[0] == '\0' ? index == 0
+                                   : strcmp(p->name, g->process) == 0;
+}
+
+/* A name that a rollout moves to another process is relayed, so that it keeps leading to the old
+ * replicas until the new ones run. */
+static size_t group_addresses(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                              const struct group *g, uint32_t out[static LINK_ADDRESSES_MAX])
+{
     struct address_holders holders = {0};
     const Fly__V1__App *app = NULL;
-    size_t count = 0;
+    uint32_t lists[2][LINK_ADDRESSES_MAX] = {{0}};
+    size_t counts[2] = {0};
 
     for (size_t i = 0; (app = view->app_at(view->user, i)) != NULL; i++) {
         addresses_add_holder(&holders, app);
     }
-    release = release != NULL ? release : app_running_release(g->app);
-    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
-        const Fly__V1__AppProcess *p = release->processes[i];
-        if (g->alias != NULL ? !scope_means(g->asker, g->alias, p)
-                             : strcmp(p->name, first->name) != 0) {
-            continue;
+    for (int i = 0; i < 2; i++) {
+        const Fly__V1__AppRelease *release = tunnel_release(g->app, i);
+        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
+            if (!means(g, release, k)) {
+                continue;
+            }
+            const uint32_t address = addresses_find(&holders, g->app, release->processes[k]->name);
+            if (counts[i] == LINK_ADDRESSES_MAX || address == 0 ||
+                !is_routed(view, wish, g->app, release->processes[k])) {
+                return 0;
+            }
+            lists[i][counts[i]++] = address;
         }
-        const uint32_t address = addresses_find(&holders, g->app, p->name);
-        if (count == LINK_ADDRESSES_MAX || address == 0 || !is_routed(g->app, p->name)) {
-            return 0;
-        }
-        out[count++] = address;
     }
-    return count;
+    if (counts[0] > 0 && counts[1] > 0 && memcmp(lists[0], lists[1], sizeof lists[0]) != 0) {
+        return 0;
+    }
+    memcpy(out, lists[counts[0] == 0], sizeof lists[0]);
+    return counts[counts[0] == 0];
 }
 
 size_t tunnel_addresses(const struct tunnel_view *view, const struct tunnel_wish *wish,
                         uint32_t out[static LINK_ADDRESSES_MAX])
 {
     char buffer[REPLICA_NAME_SIZE];
-    const struct tunnel_wish plain = replicas_drop_network(view, wish, buffer);
     const struct named_vm *vm = replicas_find(view, wish);
     bool is_main = false;
     struct group g;
 
-    if (vm != NULL) {
+    if (vm != NULL) { /* the router lets no caller reach a release command */
         const Fly__V1__App *app = view->app(view->user, vm->subject, vm->name);
+        const Fly__V1__AppProcess *p = tunnel_process(app, vm->process, &is_main);
         out[0] = private_address(vm->id);
-        return tunnel_process(app, vm->process, &is_main)->subnet != 0;
+        return p->subnet != 0 && !app_is_command(app, p);
     }
-    return find_group(view, &plain, &g) && strcmp(g.owner, wish->subject) == 0 &&
+    return find_name(view, wish, buffer, &g) && strcmp(g.owner, wish->subject) == 0 &&
                    process_of(&g) != NULL && !g.app->unmanaged
-               ? group_addresses(view, &g, out)
+               ? group_addresses(view, wish, &g, out)
                : 0;
 }
 
@@ -252,10 +285,11 @@ static const struct named_vm *choose_member(const struct tunnel_view *view,
                                             const struct tunnel_wish *wish, uint32_t chance,
                                             struct fly_error *error)
 {
+    char buffer[REPLICA_NAME_SIZE];
     struct tally tally;
     struct group g;
 
-    if (!find_group(view, wish, &g)) {
+    if (!find_name(view, wish, buffer, &g)) {
         (void)fly_error_set(error, FLY_NOT_FOUND, "no process or linked app has this name");
         return NULL;
     }
@@ -287,9 +321,7 @@ static const struct named_vm *choose_member(const struct tunnel_view *view,
 const struct named_vm *tunnel_choose(const struct tunnel_view *view, const struct tunnel_wish *wish,
                                      uint32_t chance, struct fly_error *error)
 {
-    char buffer[REPLICA_NAME_SIZE];
-    const struct tunnel_wish plain = replicas_drop_network(view, wish, buffer);
     const struct named_vm *vm = replicas_find(view, wish);
 
-    return vm != NULL ? vm : choose_member(view, &plain, chance, error);
+    return vm != NULL ? vm : choose_member(view, wish, chance, error);
 }

@@ -1,10 +1,10 @@
 #include "node/net/tunnel/replicas.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "node/apps/core/addresses.h"
 #include "node/apps/core/record.h"
 #include "node/net/tunnel/scope.h"
 #include "proto/base/bytes.h"
@@ -13,8 +13,8 @@
 #include "proto/model/service.h"
 #include "proto/model/vmid.h"
 
-static const Fly__V1__AppProcess *asker_of(const struct tunnel_view *view,
-                                           const struct tunnel_wish *wish)
+const Fly__V1__AppProcess *replicas_asker(const struct tunnel_view *view,
+                                          const struct tunnel_wish *wish)
 {
     const Fly__V1__App *own = view->app(view->user, wish->subject, wish->own_app);
     bool is_main = false;
@@ -29,7 +29,7 @@ struct tunnel_wish replicas_drop_network(const struct tunnel_view *view,
                                          const struct tunnel_wish *wish,
                                          char buffer[static REPLICA_NAME_SIZE])
 {
-    const Fly__V1__AppProcess *asker = asker_of(view, wish);
+    const Fly__V1__AppProcess *asker = replicas_asker(view, wish);
     const Fly__V1__Service *service = asker != NULL ? asker->service : NULL;
     const size_t size = strlen(wish->name);
     struct tunnel_wish plain = *wish;
@@ -55,7 +55,8 @@ static const Fly__V1__AppProcess *reached(const struct tunnel_view *view,
     bool is_main = false;
     const Fly__V1__AppProcess *p = app != NULL ? tunnel_process(app, vm->process, &is_main) : NULL;
     const enum tunnel_access access =
-        p != NULL ? tunnel_access(wish->own_app, asker_of(view, wish), app, p) : TUNNEL_NO_PORT;
+        p != NULL ? tunnel_access(wish->own_app, replicas_asker(view, wish), app, p)
+                  : TUNNEL_NO_PORT;
 
     return access == TUNNEL_ALL_PORTS ||
                    (access == TUNNEL_PUBLISHED_PORTS && scope_publishes(p, wish->port, wish->udp))
@@ -101,17 +102,30 @@ static const Fly__V1__AppProcess *numbered(const Fly__V1__App *app, const char *
     return NULL;
 }
 
+/* 0: the text is no number of a replica. */
+static uint32_t parse_number(const char *text)
+{
+    uint32_t number = 0;
+
+    for (const char *at = text; *at != '\0'; at++) {
+        if (*at < '0' || *at > '9' || text[0] == '0' || number > APP_REPLICAS_MAX) {
+            return 0;
+        }
+        number = number * 10 + (uint32_t)(*at - '0');
+    }
+    return number;
+}
+
 /* Without its network, APP-SERVICE-1 of a service with one replica is an alias of the service,
  * whose address survives a deploy. */
 static const struct named_vm *find_numbered(const struct tunnel_view *view, const char *subject,
                                             const char *name, bool qualified)
 {
     const char *dash = strrchr(name, '-');
-    char *end = NULL;
-    const unsigned long number = dash != NULL ? strtoul(dash + 1, &end, 10) : 0;
+    const uint32_t number = dash != NULL ? parse_number(dash + 1) : 0;
     const Fly__V1__App *app = NULL;
 
-    if (number == 0 || *end != '\0' || view->app_at == NULL) {
+    if (number == 0 || view->app_at == NULL) {
         return NULL;
     }
     for (size_t i = 0; (app = view->app_at(view->user, i)) != NULL; i++) {
@@ -126,7 +140,7 @@ static const struct named_vm *find_numbered(const struct tunnel_view *view, cons
         }
         const uint32_t key = process_key_of(p->release, p->digest);
         const struct named_vm *vm = next_replica(view->names, app, key, NULL);
-        for (unsigned long k = 1; k < number && vm != NULL; k++) {
+        for (uint32_t k = 1; k < number && vm != NULL; k++) {
             vm = next_replica(view->names, app, key, vm);
         }
         return vm;
@@ -153,7 +167,7 @@ static void name_replica(const struct tunnel_view *view, const struct tunnel_wis
                          const struct named_vm *vm, const Fly__V1__AppProcess *p,
                          char out[static REPLICA_NAME_SIZE])
 {
-    const Fly__V1__AppProcess *asker = asker_of(view, wish);
+    const Fly__V1__AppProcess *asker = replicas_asker(view, wish);
     struct index_cursor cursor = names_find(view->names, vm->name);
     const struct named_vm *other = NULL;
     struct tunnel_wish back = *wish;
@@ -178,27 +192,31 @@ static void name_replica(const struct tunnel_view *view, const struct tunnel_wis
 static bool name_process(const struct tunnel_view *view, const struct tunnel_wish *wish,
                          uint32_t offset, char out[static REPLICA_NAME_SIZE])
 {
+    struct address_holders holders = {0};
     const Fly__V1__App *app = NULL;
 
     for (size_t i = 0; (app = view->app_at(view->user, i)) != NULL; i++) {
-        for (size_t k = 0; strcmp(app->owner, wish->subject) == 0 && k < app->n_addresses; k++) {
-            const Fly__V1__AppProcess *p =
-                app->addresses[k]->offset == offset
-                    ? tunnel_process_named(app, app->addresses[k]->process)
-                    : NULL;
-            if (p == NULL ||
-                tunnel_access(wish->own_app, asker_of(view, wish), app, p) == TUNNEL_NO_PORT) {
-                continue;
-            }
-            if (p->service != NULL) {
-                return fly_copy_string(out, REPLICA_NAME_SIZE, p->name);
-            }
-            (void)snprintf(out, REPLICA_NAME_SIZE, "%.63s.process.%.63s.internal", p->name,
-                           app->name);
-            return true;
-        }
+        addresses_add_holder(&holders, app);
     }
-    return false;
+    app = holders.of[offset];
+    if (app == NULL || strcmp(app->owner, wish->subject) != 0) {
+        return false;
+    }
+    const Fly__V1__AppProcess *p = NULL;
+    for (size_t i = 0; i < app->n_addresses && p == NULL; i++) {
+        p = app->addresses[i]->offset == offset
+                ? tunnel_process_named(app, app->addresses[i]->process)
+                : NULL;
+    }
+    if (p == NULL ||
+        tunnel_access(wish->own_app, replicas_asker(view, wish), app, p) == TUNNEL_NO_PORT) {
+        return false;
+    }
+    if (p->service != NULL) {
+        return fly_copy_string(out, REPLICA_NAME_SIZE, p->name);
+    }
+    (void)snprintf(out, REPLICA_NAME_SIZE, "%.63s.process.%.63s.internal", p->name, app->name);
+    return true;
 }
 
 bool replicas_name_address(const struct tunnel_view *view, const struct tunnel_wish *wish,

@@ -12,6 +12,9 @@
 
 enum { REPLICA_NAME_SIZE = 256 };
 
+/* The process of the VM that asks, as tunnel_access takes it. */
+const Fly__V1__AppProcess *replicas_asker(const struct tunnel_view *view,
+                                          const struct tunnel_wish *wish);
 /* Returns the wish with a name in `buffer` if its name ends with one of the asker's networks. */
 struct tunnel_wish replicas_drop_network(const struct tunnel_view *view,
                                          const struct tunnel_wish *wish,

@@ -273,6 +273,14 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     }
 }
 
+/* A replica that has exited uses no address, and its successor would run a finished job again. */
+static bool needs_other_address(const struct app_share *s, const Fly__V1__AppProcess *p,
+                                const Fly__V1__AppReplica *r)
+{
+    return p->subnet != 0 && !s->standby && !app_vm_exited(r->vm) && s->lacks_address != NULL &&
+           s->lacks_address(s->network, r);
+}
+
 void app_host_step(const struct app_share *s, struct app_actions *out)
 {
     const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
@@ -293,8 +301,7 @@ void app_host_step(const struct app_share *s, struct app_actions *out)
             retire(s, s->replicas[i], failover_seconds(s->replicas[i]->vm->labels) != 0, out);
             continue;
         }
-        if (p->subnet != 0 && !s->standby && s->lacks_address != NULL &&
-            s->lacks_address(s->network, s->replicas[i])) { /* its successor gets another one */
+        if (needs_other_address(s, p, s->replicas[i])) {
             out->retires = true;
             (void)add(out, APP_DESTROY, NULL, s->replicas[i]);
             continue;

@@ -40,7 +40,7 @@ enum app_action_kind {
     APP_FETCH,   /* `process` */
     APP_LAUNCH,  /* `process` */
     APP_STOP,    /* the next three act on `replica` */
-    APP_DESTROY, /* it has exited, or its host is absent */
+    APP_DESTROY, /* it has exited, its host is absent, or it lacks its address */
     APP_RESTART,
 };
 
