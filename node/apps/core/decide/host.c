@@ -273,12 +273,28 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     }
 }
 
-/* A replica that has exited uses no address, and its successor would run a finished job again. */
+/* A replica that has exited by itself uses no address, and its successor would run a finished job
+ * again. */
 static bool needs_other_address(const struct app_share *s, const Fly__V1__AppProcess *p,
                                 const Fly__V1__AppReplica *r)
 {
-    return p->subnet != 0 && !s->standby && !app_vm_exited(r->vm) && s->lacks_address != NULL &&
-           s->lacks_address(s->network, r);
+    const bool retired =
+        r->vm->want == FLY__V1__VM_WANT__VM_WANT_STOP && !app_is_stopped(s->app, p);
+
+    return p->subnet != 0 && !s->standby && (retired || !app_vm_exited(r->vm)) &&
+           s->lacks_address != NULL && s->lacks_address(s->network, r);
+}
+
+/* A running program must have left its volumes before its successor starts. */
+static void replace(const struct app_share *s, const Fly__V1__AppProcess *p,
+                    const Fly__V1__AppReplica *r, struct app_actions *out)
+{
+    if (app_is_pinned(p) && r->vm->state != FLY__V1__VM_STATE__VM_STATE_CREATING) {
+        retire(s, r, false, out);
+    } else {
+        out->retires = true;
+        (void)add(out, APP_DESTROY, NULL, r);
+    }
 }
 
 void app_host_step(const struct app_share *s, struct app_actions *out)
@@ -302,8 +318,7 @@ void app_host_step(const struct app_share *s, struct app_actions *out)
             continue;
         }
         if (needs_other_address(s, p, s->replicas[i])) {
-            out->retires = true;
-            (void)add(out, APP_DESTROY, NULL, s->replicas[i]);
+            replace(s, p, s->replicas[i], out);
             continue;
         }
         keep(s, p, s->replicas[i], out);

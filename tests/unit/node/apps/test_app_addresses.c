@@ -201,7 +201,7 @@ static bool is_outranked(const void *network, const Fly__V1__AppReplica *replica
     return replica == network;
 }
 
-/* The actions of the replica's host: d destroys, l launches, and ? is any other. */
+/* The actions of the replica's host: d destroys, l launches, s stops, and ? is any other. */
 static const char *step(const Fly__V1__AppReplica *outranked, bool standby)
 {
     static char text[APP_ACTIONS_MAX + 1];
@@ -221,7 +221,10 @@ static const char *step(const Fly__V1__AppReplica *outranked, bool standby)
     memset(text, 0, sizeof text);
     for (size_t i = 0; i < actions.count; i++) {
         const enum app_action_kind kind = actions.list[i].kind;
-        text[i] = kind == APP_DESTROY ? 'd' : kind == APP_LAUNCH ? 'l' : '?';
+        text[i] = kind == APP_DESTROY  ? 'd'
+                  : kind == APP_LAUNCH ? 'l'
+                  : kind == APP_STOP   ? 's'
+                                       : '?';
     }
     return text;
 }
@@ -231,10 +234,11 @@ static void test_a_host_replaces_a_replica_that_lacks_its_address(void **state)
     static const struct {
         const char *what;
         const char *actions;
-        bool owns, relayed, standby, volume, exited;
+        bool owns, relayed, standby, volume, exited, stopped;
     } rows[] = {
         {"the successor starts at once", "dl", .owns = false},
-        {"unless it needs the volume", "d", .volume = true},
+        {"a replica with a volume stops first", "s", .volume = true},
+        {"and is then destroyed", "d", .volume = true, .exited = true, .stopped = true},
         {"the replica has its address", "", .owns = true},
         {"a relayed replica needs none", "", .relayed = true},
         {"the host is absent", "", .standby = true},
@@ -251,6 +255,9 @@ static void test_a_host_replaces_a_replica_that_lacks_its_address(void **state)
         deploy();
         if (rows[i].exited) {
             x.vms[0].state = FLY__V1__VM_STATE__VM_STATE_STOPPED;
+        }
+        if (rows[i].stopped) {
+            x.vms[0].want = FLY__V1__VM_WANT__VM_WANT_STOP;
         }
         const char *actions = step(rows[i].owns ? NULL : &x.replicas[0], rows[i].standby);
         if (strcmp(actions, rows[i].actions) != 0) {
