@@ -47,8 +47,9 @@ answers blog/db blog:5432 blog
 answers blog/blog egg egg
 wait_for 30 "the other project to learn the name" inside shop/hen nc -z blog 5432
 answers shop/hen blog:5432 blog
+own=$(inside shop/db grep '^172\.23\.' /etc/hosts)
 expect_exit 0 inside shop/db nc -vz store.example.org 5432
-grep -q '(127.0.0.1)' "$out" "$err" || fail "a service cannot listen on its own name"
+grep -qF "(${own%% *})" "$out" "$err" || fail "a service cannot listen on its own name"
 lacks_name shop/hen db 5432
 lacks_name blog/db egg 80
 lacks_name blog/blog shop_database 5432

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The private network on two hosts, with Redis, dnsmasq, dig, Node and musl: processes and linked apps reach each other
+# Relayed apps on two hosts, with Redis, dnsmasq, dig, Node and musl: processes and linked apps reach each other
 # by name on any TCP and UDP port, before they are healthy, and while their node is down. Other apps stay unreachable.
 # Labels: slow cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
@@ -49,9 +49,9 @@ END
 
 step "web becomes healthy only after a worker, which has no port, has answered"
 redis_image "$tmp/redis.tar"
-expect_exit 0 fly deploy "$tmp/redis.tar" --name cache
+expect_exit 0 fly deploy "$tmp/redis.tar" --name cache --network relayed
 # shellcheck disable=SC2046
-expect_exit 0 fly deploy "$tmp/shop" --link cache --link eves $(seq -f '--link app-%g' 300)
+expect_exit 0 fly deploy "$tmp/shop" --network relayed --link cache --link eves $(seq -f '--link app-%g' 300)
 mapfile -t webs < <(replicas shop web)
 mapfile -t workers < <(replicas shop worker)
 expect_equal "${#webs[@]} ${#workers[@]}" "2 2" "the numbers of replicas"
