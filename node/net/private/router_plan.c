@@ -77,7 +77,8 @@ static void add_caller(struct planner *p, const struct address_owner *owner)
         plan->callers[at]->outbound = owner->process[0] != '\0' && !owner->internal;
     }
     append(&plan->callers[at]->addresses, &plan->callers[at]->n_addresses, owner->address);
-    if (owner->gone_ms == 0 && owner->vm.new) {
+    /* As under Docker, a service that restarts refuses its callers. */
+    if (owner->gone_ms == 0 && (owner->service ? owner->vm.new : owner->vm.state == VM_CREATING)) {
         append(&plan->starting, &plan->n_starting, owner->address);
     }
 }

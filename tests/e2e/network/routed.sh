@@ -65,6 +65,15 @@ done
 expect_exit 0 fly run shop -- "${tool[@]}" tcp db 7003
 expect_text "$out" "$db 172.23.0.1"
 
+step "a connection waits for a program that is starting"
+app late 0.0.0.0:7000
+fly deploy "$tmp/late" --port 7000 --private --link shop --env DELAY=3 >"$tmp/late.out" 2>&1 </dev/null &
+deploy=$!
+wait_for 60 "the name" eval '[ -n "$(lookup "$near" late)" ]'
+expect_exit 0 enter "$near" "${tool[@]}" tcp late 7000
+wait "$deploy" || fail "the deploy failed: $(cat "$tmp/late.out")"
+expect_exit 0 fly apps destroy late
+
 step "an app's name leads to every replica, also from one of them"
 expect_exit 0 enter "$near" sh -c "for _ in \$(seq 30); do ${tool[*]} tcp shop.internal 7000; done"
 expect_equal "$(sort -u "$out")" "$(sort <<<"$near 172.23.0.1"$'\n'"$far $(address_of "$near")")" "the answers"

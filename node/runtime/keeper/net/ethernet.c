@@ -65,9 +65,8 @@ enum fly_status ethernet_claim(struct ethernet *e, struct fly_error *error)
 
 /* In the router. The device of an earlier start may linger while its sockets send their last data,
  * so the name includes the namespace. */
-static bool attach_outside(const struct ethernet *e, int netlink)
+static bool attach_outside(struct ethernet *e, int netlink)
 {
-    struct route route = {.to = e->vm->address, .bits = 32};
     struct stat space;
     char name[16];
 
@@ -78,8 +77,8 @@ static bool attach_outside(const struct ethernet *e, int netlink)
         (void)snprintf(name, sizeof name, ROUTER_REPLICA_PREFIX "%04x-%08x%x",
                        e->vm->address & UINT16_MAX, (uint32_t)space.st_ino, attempt);
         if (devices_add_pair(netlink, name, ETHERNET_DEVICE, e->inside->vm, e->vm->address)) {
-            route.device = devices_bring_up(netlink, name);
-            return route.device != 0 && routes_set(netlink, &route);
+            e->device = devices_bring_up(netlink, name);
+            return e->device != 0;
         }
         if (errno != EEXIST) {
             return false;
@@ -90,7 +89,7 @@ static bool attach_outside(const struct ethernet *e, int netlink)
 
 /* In the VM. The keeper marks the connections that it makes to the VM's address in the name of
  * outside clients, and these settings keep the replies away from eth0. */
-static bool attach_inside(const struct ethernet *e, int netlink)
+static bool attach_inside(struct ethernet *e, int netlink)
 {
     (void)devices_set("ipv6/conf/" ETHERNET_DEVICE "/disable_ipv6", "1");
     if (e->inside->ipv6) {
@@ -107,8 +106,7 @@ static bool attach_inside(const struct ethernet *e, int netlink)
              devices_configure(ETHERNET_DEVICE, "route_localnet", "1")));
 }
 
-static bool run_in(const struct ethernet *e, int space,
-                   bool (*step)(const struct ethernet *e, int netlink))
+static bool run_in(struct ethernet *e, int space, bool (*step)(struct ethernet *e, int netlink))
 {
     if (setns(space, CLONE_NEWNET) != 0) {
         return false;
@@ -128,6 +126,17 @@ bool ethernet_attach(struct ethernet *e)
 {
     return e->vm->address == 0 ||
            (run_in(e, e->router.fd, attach_outside) && run_in(e, e->inside->vm, attach_inside));
+}
+
+static bool add_route(struct ethernet *e, int netlink)
+{
+    return routes_set(netlink,
+                      &(struct route){.to = e->vm->address, .bits = 32, .device = e->device});
+}
+
+bool ethernet_connect(struct ethernet *e)
+{
+    return e->vm->address == 0 || run_in(e, e->router.fd, add_route);
 }
 
 bool ethernet_has_received(const struct inside *inside)

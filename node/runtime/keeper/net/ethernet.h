@@ -14,7 +14,8 @@ struct ethernet {
     const struct vm *vm;
     struct inside *inside;
     struct host_router router;
-    int claim; /* a socket whose name reserves the address on this host; -1: none yet */
+    int claim;       /* a socket whose name reserves the address on this host; -1: none yet */
+    uint32_t device; /* the index of the other end of eth0 */
     struct wake wake;
     bool wakes;
 };
@@ -25,6 +26,8 @@ void ethernet_init(struct ethernet *e, const struct vm *vm, struct inside *insid
 enum fly_status ethernet_claim(struct ethernet *e, struct fly_error *error);
 /* After inside_enter. The device ends with the VM's namespace. False: errno. */
 bool ethernet_attach(struct ethernet *e);
+/* Lets packets pass, once the rest of the VM's network is ready for them. False: errno. */
+bool ethernet_connect(struct ethernet *e);
 /* Whether any packet has reached the VM's present namespace through eth0. */
 bool ethernet_has_received(const struct inside *inside);
 void ethernet_close(struct ethernet *e);

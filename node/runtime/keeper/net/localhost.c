@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/netfilter_ipv4.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,17 +16,16 @@
 
 #define ADDRESS "127.255.0.1" /* outside the range of steer.h */
 #define ARRIVES "iifname \"" ETHERNET_DEVICE "\" "
-#define OPENS ARRIVES "tcp flags & (syn | ack) == syn "
-#define HAS_LISTENER "socket wildcard <= 1 accept; "
 
 enum { PORT = 2 }; /* as in the rules. The program cannot bind this port to all addresses. */
 
+/* A transparent proxy would need no connection tracking, but its sockets would occupy the port that
+ * the program is about to bind. */
 static const char rules[] =
     "table ip flylight { "
-    "chain connections { type filter hook prerouting priority -300; meta l4proto tcp "
-    "notrack; " OPENS HAS_LISTENER OPENS "tproxy to " ADDRESS ":2; }; "
-    "chain replies { type filter hook output priority -300; meta l4proto tcp notrack; }; "
-    "chain datagrams { type nat hook prerouting priority -100; " ARRIVES HAS_LISTENER ARRIVES
+    "chain untracked { type filter hook output priority -300; oifname \"lo\" notrack; }; "
+    "chain unheard { type nat hook prerouting priority -100; " ARRIVES
+    "socket wildcard <= 1 accept; " ARRIVES "meta l4proto tcp dnat to " ADDRESS ":2; " ARRIVES
     "meta l4proto udp dnat to 127.0.0.1; }; }";
 
 static void dial_in(struct relay *relay, struct dial *dial, int caller)
@@ -34,7 +34,7 @@ static void dial_in(struct relay *relay, struct dial *dial, int caller)
     struct sockaddr_in to = {.sin_port = 0};
     socklen_t size = sizeof to;
 
-    if (getsockname(caller, (struct sockaddr *)&to, &size) != 0 ||
+    if (getsockopt(caller, IPPROTO_IP, SO_ORIGINAL_DST, &to, &size) != 0 ||
         ntohl(to.sin_addr.s_addr) != l->inside->address) {
         dial->done(dial, -1, ECONNREFUSED);
         return;
@@ -59,7 +59,7 @@ static void on_ended(struct child *child, int status)
     if (WIFEXITED(status) && WEXITSTATUS(status) != 0) {
         log_failure(l, WEXITSTATUS(status) == CHILD_NOT_RUN
                            ? "nft is not installed: apt install nftables"
-                           : "the kernel needs the modules nft_socket, nft_tproxy and nft_nat");
+                           : "the kernel needs the modules nft_socket and nft_nat");
     }
     l->changed(l);
 }
@@ -76,13 +76,11 @@ static bool listen_inside(struct localhost *l)
     const struct sockaddr_in at = {
         .sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr.s_addr = inet_addr(ADDRESS)};
     const int fd = inside_socket(l->inside, AF_INET, SOCK_STREAM, 0);
-    const int on = 1;
 
     if (fd < 0) {
         return false;
     }
-    if (setsockopt(fd, IPPROTO_IP, IP_TRANSPARENT, &on, sizeof on) != 0 ||
-        bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 || listen(fd, SOMAXCONN) != 0) {
+    if (bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 || listen(fd, SOMAXCONN) != 0) {
         (void)close(fd);
         return false;
     }

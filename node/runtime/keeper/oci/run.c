@@ -179,6 +179,10 @@ static void finish(struct run *run);
 static void let_go(struct run *run)
 {
     if (run->stage == RUN_NETWORK && !run->slirp.starting && run->localhost.nft.pid == 0) {
+        if (run->first.pid != 0 && !ethernet_connect(&run->ethernet)) {
+            refuse(run, "cannot add the route to the VM's address");
+            return;
+        }
         run->stage = RUN_RUNNING;
         run->running(run);
         (void)close(run->let_go);

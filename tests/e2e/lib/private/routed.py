@@ -1,6 +1,6 @@
 """A server and its clients for network/routed.sh.
 
-serve ADDRESS:PORT...   answers each line, and each datagram, with "VM CALLER"
+serve ADDRESS:PORT...   answers each line, and each datagram, with "VM CALLER", after $DELAY seconds
 tcp HOST PORT           prints one answer, as does udp
 closed HOST PORT        succeeds if a connection is refused, or not answered for two seconds
 forge HOST PORT SOURCE  sends a datagram from another address
@@ -40,6 +40,7 @@ def serve_tcp(server):
 
 
 def serve(*places):
+    time.sleep(int(os.environ.get("DELAY", 0)))
     for place in places:
         host, port = place.rsplit(":", 1)
         host = socket.gethostname() if host == "own" else host
@@ -47,7 +48,9 @@ def serve(*places):
         udp = socket.socket(family, socket.SOCK_DGRAM)
         udp.bind((host, int(port)))
         threading.Thread(target=serve_udp, args=(udp,)).start()
-        server = socket.create_server((host, int(port)), family=family, backlog=1024)
+        server = socket.socket(family)  # without SO_REUSEADDR, so a waiting caller must not occupy the port
+        server.bind((host, int(port)))
+        server.listen(1024)
         threading.Thread(target=serve_tcp, args=(server,)).start()
 
 
