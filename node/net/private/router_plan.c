@@ -161,6 +161,15 @@ static const Fly__V1__AppProcess *process_of(const struct planner *p, const Fly_
                : NULL;
 }
 
+static void add_backend(Fly__V1__NetworkGroup *g, uint32_t address, bool local)
+{
+    append(&g->backends, &g->n_backends, address);
+    if (local) {
+        g->backends[g->n_backends - 1] = g->backends[g->local_backends];
+        g->backends[g->local_backends++] = address;
+    }
+}
+
 /* `named`: the group has the address of the process's name, which leads to all versions. */
 static void fill_group(const struct planner *p, const struct target *t, bool named,
                        Fly__V1__NetworkGroup *g)
@@ -180,10 +189,12 @@ static void fill_group(const struct planner *p, const struct target *t, bool nam
             continue;
         }
         const int rank = tunnel_rank(view, vm);
-        g->n_backends = rank > best ? 0 : g->n_backends;
-        best = rank > best ? rank : best;
+        if (rank > best) {
+            g->n_backends = g->local_backends = 0;
+            best = rank;
+        }
         if (rank == best) {
-            append(&g->backends, &g->n_backends, private_address(vm->id));
+            add_backend(g, private_address(vm->id), vmid_tag(vm->id) == p->v->tag);
         }
     }
     g->address = named ? addresses_find(&p->holders, t->app, t->process->name) : 0;

@@ -131,10 +131,13 @@ step "traffic within a host needs no node, and the next node finds the router"
 enter "$near" "${tool[@]}" hold db 7000 >"$tmp/held" 2>&1 </dev/null &
 held=$!
 wait_for 60 "the first answer" grep -qs "$db" "$tmp/held"
-host=$(host_of "$db")
+host=$(host_of "$db") shop=$(lookup "$db" shop)
+in_router() { nsenter --net="$(directory_of "$1")/../../network/holder.$1" "${@:2}"; }
 kill -KILL "${node_pid[h$host]}"
 expect_says "$near" "$db $(address_of "$near")" tcp db 7000
 expect_says "$eves" "" closed "$(address_of "$db")" 7000
+wait_for 30 "the router to notice" eval 'in_router "$near" ip route show dev hosts | grep linkdown >/dev/null'
+for _ in {1..10}; do expect_says "$db" "$near $(address_of "$db")" tcp "$shop" 7000; done
 start_host "$host"
 wait_for 60 "the node to run commands" fly exec "$near" -- touch /tmp/again
 wait "$held" || fail "the connection did not survive: $(cat "$tmp/held")"

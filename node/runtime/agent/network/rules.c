@@ -9,6 +9,7 @@
 #include "proto/model/ports/subnet.h"
 
 #define HOSTS "\"" ROUTER_HOSTS "\""
+#define ANY_HOSTS "\"" ROUTER_HOSTS "*\"" /* ROUTER_HOSTS_DOWN too */
 #define WAKE "\"" ROUTER_WAKE_PREFIX "*\""
 
 /* A packet's mark holds the index of its backend, and later that of its group. */
@@ -133,26 +134,37 @@ static size_t backend_count(const Fly__V1__NetworkGroup *g)
     return g->address != 0 ? g->n_backends : 0;
 }
 
-/* A name's address leads to its backends in turn. One rule serves all names with equally many. */
-static void write_names(FILE *file, const Fly__V1__NetworkPlan *plan)
+/* Marks a packet with the index of a backend. One rule serves all names with equally many.
+ * `node_down`: the rules apply only then, and keep to the backends on this host. */
+static void write_choices(FILE *file, const Fly__V1__NetworkPlan *plan, bool node_down)
 {
-    struct rule choice = {file, "dnat to ip daddr . meta mark map", false};
-    char text[PRIVATE_TEXT_SIZE];
-    char after[80];
+    char after[128];
 
-    (void)fputs("chain names { type nat hook prerouting priority -100\n", file);
     for (size_t count = 1, next = 0; count != SIZE_MAX; count = next) {
         struct rule some = {file, "ip daddr", false};
         next = SIZE_MAX;
         for (size_t i = 0; i < plan->n_groups; i++) {
-            const size_t its = backend_count(plan->groups[i]);
+            const size_t all = backend_count(plan->groups[i]);
+            const size_t local = plan->groups[i]->local_backends;
+            const size_t its = !node_down ? all : local < all ? local : 0;
             add_all(&some, &plan->groups[i]->address, its == count);
             next = its > count && its < next ? its : next;
         }
-        (void)snprintf(after, sizeof after, "meta mark set numgen random mod %zu offset %d", count,
+        (void)snprintf(after, sizeof after, "%smeta mark set numgen random mod %zu offset %d",
+                       node_down ? "fib daddr oifname \"" ROUTER_HOSTS_DOWN "\" " : "", count,
                        FIRST_MARK);
         finish(&some, after);
     }
+}
+
+static void write_names(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    struct rule choice = {file, "dnat to ip daddr . meta mark map", false};
+    char text[PRIVATE_TEXT_SIZE];
+
+    (void)fputs("chain names { type nat hook prerouting priority -100\n", file);
+    write_choices(file, plan, false);
+    write_choices(file, plan, true);
     for (size_t i = 0; i < plan->n_groups; i++) {
         const Fly__V1__NetworkGroup *g = plan->groups[i];
         for (size_t k = 0; k < backend_count(g); k++) {
@@ -262,7 +274,7 @@ static void write_callers(FILE *file, const Fly__V1__NetworkPlan *plan, bool out
  * replaced it. It must not receive the other's packets. */
 static void write_conflicts(FILE *file, const Fly__V1__NetworkPlan *plan)
 {
-    struct rule elsewhere = {file, "oifname != " HOSTS " ip daddr", false};
+    struct rule elsewhere = {file, "oifname != " ANY_HOSTS " ip daddr", false};
     struct address_set here = {0};
 
     for (size_t i = 0; i < plan->n_callers; i++) {
@@ -279,15 +291,17 @@ static void write_conflicts(FILE *file, const Fly__V1__NetworkPlan *plan)
     finish(&elsewhere, "drop");
 }
 
-/* The sender's host has checked what arrives from other hosts. A UDP flow's mark names its backend,
- * so that the agent can end the flow with the backend. */
+/* The sender's host has checked what arrives from other hosts. The mark of a UDP flow, and of a
+ * connection that has had no answer, names its backend. When that backend leaves, the agent deletes
+ * the entry, and the next packet goes to another. */
 static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
 {
-    struct rule flows = {file, "meta l4proto udp ct status dnat ct mark set ip daddr map", false};
+    struct rule flows = {file, "ct status dnat ct mark set ip daddr map", false};
 
     (void)fputs("chain forward { type filter hook forward priority 0; policy drop\n", file);
     write_conflicts(file, plan);
-    (void)fputs("oifname " HOSTS " jump absent\n"
+    (void)fputs("oifname " ANY_HOSTS " jump absent\n"
+                "tcp flags & syn == syn ct direction reply ct mark set 0\n"
                 "ct state established,related accept\n"
                 "iifname " WAKE " oifname " WAKE " goto refuse\n"
                 "iifname " WAKE " accept\n"

@@ -118,6 +118,19 @@ static bool find(struct host_router *router)
     return error == 0;
 }
 
+/* A device for the whole subnet. It has no carrier, and drops packets, until someone opens it. */
+static bool add_sink(int netlink, const char *name, uint32_t metric)
+{
+    const int fd = devices_open_tun(name, 0);
+    const bool made = fd >= 0 && ioctl(fd, TUNSETPERSIST, 1) == 0;
+
+    close_keeping_errno(fd);
+    const struct route subnet = {PRIVATE_SUBNET, PRIVATE_SUBNET_BITS,
+                                 made ? devices_bring_up(netlink, name) : 0, .metric = metric};
+    return subnet.device != 0 && devices_configure(name, "rp_filter", "0") &&
+           routes_set(netlink, &subnet);
+}
+
 /* In the new namespace, which has inherited the host's IPv4 settings. Strict reverse-path filtering
  * drops the packets of a replica that uses another's address. */
 static bool furnish(void)
@@ -129,18 +142,15 @@ static bool furnish(void)
               devices_configure("default", "forwarding", "0") &&
               devices_configure("all", "rp_filter", "0") &&
               devices_configure("default", "rp_filter", "1") &&
+              devices_configure("all", "ignore_routes_with_linkdown", "0") &&
               devices_configure("all", "send_redirects", "0") &&
               devices_configure("default", "send_redirects", "0") &&
               devices_configure("all", "accept_source_route", "0");
-    const int hosts = ok ? devices_open_tun(ROUTER_HOSTS, 0) : -1;
-    struct route subnet = {.to = PRIVATE_SUBNET, .bits = PRIVATE_SUBNET_BITS};
-    ok = hosts >= 0 && ioctl(hosts, TUNSETPERSIST, 1) == 0 &&
-         devices_configure(ROUTER_HOSTS, "rp_filter", "0");
-    subnet.device = ok ? devices_bring_up(netlink, ROUTER_HOSTS) : 0;
-    const uint32_t loopback = subnet.device != 0 ? devices_bring_up(netlink, "lo") : 0;
-    ok = loopback != 0 && devices_add_address(netlink, loopback, PRIVATE_GATEWAY, 32) &&
-         routes_set(netlink, &subnet);
-    close_keeping_errno(hosts);
+    ok = ok && add_sink(netlink, ROUTER_HOSTS, 0) && add_sink(netlink, ROUTER_HOSTS_DOWN, 1) &&
+         devices_configure(ROUTER_HOSTS, "ignore_routes_with_linkdown", "1") &&
+         devices_configure(ROUTER_HOSTS_DOWN, "ignore_routes_with_linkdown", "0");
+    const uint32_t loopback = ok ? devices_bring_up(netlink, "lo") : 0;
+    ok = loopback != 0 && devices_add_address(netlink, loopback, PRIVATE_GATEWAY, 32);
     close_keeping_errno(netlink);
     return ok;
 }

@@ -15,10 +15,11 @@
 #define ROUTER_DIRECTORY "network" /* in the agent's state directory */
 
 /* The router's devices. */
-#define ROUTER_HOSTS "hosts"      /* for the rest of the subnet; the node carries these packets */
-#define ROUTER_UPLINK "uplink"    /* to the host, for NAT */
-#define ROUTER_REPLICA_PREFIX "v" /* the other end of a replica's eth0 */
-#define ROUTER_WAKE_PREFIX "w"    /* wake.h */
+#define ROUTER_HOSTS "hosts" /* for the rest of the subnet; the node carries these packets */
+#define ROUTER_HOSTS_DOWN "hosts-down" /* takes its place while no node reads it */
+#define ROUTER_UPLINK "uplink"         /* to the host, for NAT */
+#define ROUTER_REPLICA_PREFIX "v"      /* the other end of a replica's eth0 */
+#define ROUTER_WAKE_PREFIX "w"         /* wake.h */
 
 enum {
     ROUTER_WAKE_MARK = 1, /* packets that count as use of a replica that may sleep */
