@@ -34,6 +34,15 @@ image_begin() {
     unpack_into "$tree" "${@:2}"
 }
 
+# image_add_python [MODULE...] - this machine's Python, with its standard library and these installed modules
+image_add_python() {
+    local module
+    image_add /usr/bin/python3
+    tar -c -C / --exclude={test,'config-*',ensurepip,lib2to3,pydoc_data,sitecustomize.py} \
+        "usr/lib/$(readlink /usr/bin/python3)" | tar -x -C "$tree" || fail "cannot copy Python"
+    for module; do image_add "/usr/lib/python3/dist-packages/$module"; done
+}
+
 # image_user NAME ID - adds a user and a group
 image_user() {
     echo "$1:x:$2:$2::/:/bin/sh" >>"$tree/etc/passwd"
@@ -65,10 +74,11 @@ image_push() {
 
 # --- the cluster ---
 
+# stack_hosts_up [COUNT]
 stack_hosts_up() {
     unpacked docker-registry docker-registry
     unset LD_LIBRARY_PATH
-    app_hosts_up 3
+    app_hosts_up "${1:-3}"
     local settings=$tmp/home$laptop/.config/containers
     mkdir -p "$settings"
     printf '[[registry]]\nprefix = "docker.io"\nlocation = "%s"\ninsecure = true\n' "$registry" \
@@ -130,4 +140,20 @@ stack_keeps_data() {
     "$write" afterwards || fail "cannot store data after the power cut"
     wait_for 60 "the last word" "$has" afterwards
     ! "$has" never-written || fail "the test for stored data cannot fail"
+}
+
+# stack_place_volume NAME HOST - creates an empty volume there, which draws its services to that host
+stack_place_volume() {
+    local machine
+    expect_exit 0 fly machines --json
+    machine=$(json_get ".[].name | select(test(\"^host$2(-|$)\"))")
+    tar -c -T /dev/null | fly volume import "$1" --machine "$machine" >"$out" 2>"$err" ||
+        fail "cannot create the volume $1 on host $2"
+}
+
+# stack_runs_on APP SERVICE HOST - fails the script unless the service has one replica, on that host
+stack_runs_on() {
+    expect_exit 0 fly ps "$1/$2" --json
+    expect_json 'length == 1'
+    [ -d "$tmp/home$3/state/vms/$(json_get '.[0].id')" ] || fail "$1/$2 does not run on host $3"
 }
