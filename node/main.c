@@ -50,6 +50,8 @@ struct settings_args {
     SETTING("runtime", OPTION_FIRST + 23, "PATH", "OCI runtime for VM containers [crun], or off"), \
         SETTING("host-access", OPTION_FIRST + 92, "FILE",                                          \
                 "what VMs may use of this host [/etc/flylight/host-access.json]"),                 \
+        SETTING("outbound", OPTION_FIRST + 120, "nat|slirp",                                       \
+                "outbound IPv4 of replicas: the kernel's NAT, or slirp4netns [slirp]"),            \
         SETTING("vm-ports", OPTION_FIRST + 24, "FROM-TO", "host port range for VMs [20000-29999]")
 
 #define SETTING_SLICE                                                                              \

@@ -96,6 +96,7 @@ static const struct setting settings[] = {
     {"host-access", "FLYNODE_HOST_ACCESS", offsetof(struct node_config, host_access),
      HOST_ACCESS_FILE, NULL, TEXT},
     {"runtime", "FLYNODE_RUNTIME", offsetof(struct node_config, runtime), "", NULL, TEXT},
+    {"outbound", "FLYNODE_OUTBOUND", offsetof(struct node_config, outbound), "slirp", NULL, TEXT},
     {"vm-ports", "FLYNODE_VM_PORTS", offsetof(struct node_config, vm_ports), "20000-29999", NULL,
      TEXT},
     {"host-reserve", "FLYNODE_HOST_RESERVE", offsetof(struct node_config, host_reserve), "", NULL,
@@ -312,7 +313,7 @@ static enum fly_status load_file(struct node_config *c, const char *path, struct
     return status == FLY_OK ? FLY_OK : fly_error_wrap(error, "%s", path);
 }
 
-static enum fly_status load_files(struct node_config *c, struct fly_error *error)
+static enum fly_status load_files(struct node_config *c, bool dev, struct fly_error *error)
 {
     char path[4096];
     const char *base = getenv("XDG_CONFIG_HOME");
@@ -321,6 +322,9 @@ static enum fly_status load_files(struct node_config *c, struct fly_error *error
 
     if (status != FLY_OK) {
         return status;
+    }
+    if (dev) { /* the package turns NAT on for its service, and `dev` leaves the firewall alone */
+        (void)fly_copy_string(c->outbound, sizeof c->outbound, find("outbound")->fallback);
     }
     if (base != NULL && base[0] == '/') {
         (void)snprintf(path, sizeof path, "%s/flylight/flynode.json", base);
@@ -341,7 +345,7 @@ static enum fly_status load(struct node_config *out, bool dev, struct fly_error 
         FLY_CHECK(value[0] == '\0' ||
                   set_from(out, s->key, value, SOURCE_FILE_OR_ENVIRONMENT, error) == FLY_OK);
     }
-    enum fly_status status = load_files(out, error);
+    enum fly_status status = load_files(out, dev, error);
     for (size_t i = 0; status == FLY_OK && i < FLY_ARRAY_COUNT(settings); i++) {
         const char *value = getenv(settings[i].variable);
         if (value != NULL) {

@@ -74,6 +74,7 @@ struct node_config {
     char host[CONFIG_TEXT_SIZE]; /* "" only in dev: not told */
     char runtime[CONFIG_TEXT_SIZE];
     char host_access[CONFIG_TEXT_SIZE]; /* the file that lists what VMs may use of the host */
+    char outbound[CONFIG_TEXT_SIZE];
     char vm_ports[CONFIG_TEXT_SIZE];
     char slice_memory[CONFIG_TEXT_SIZE];
     /* run */
@@ -152,6 +153,7 @@ struct config_agent {
     char runtime[CONFIG_TEXT_SIZE]; /* of an OCI runtime; "": the keeper's choice */
     uint16_t port_min;              /* VMs get a port each, from here on */
     uint16_t port_max;
+    bool nat; /* for the outbound traffic of routed replicas */
 };
 
 /* What `flynode run` was told, looked at and taken apart. */

@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "node/config/config.h"
 #include "proto/base/bytes.h"
@@ -43,6 +44,11 @@ enum fly_status config_take_agent(const struct node_config *c, struct config_age
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "invalid host-access '%.64s': must be the absolute path of a file",
                              c->host_access);
+    }
+    out->nat = strcasecmp(c->outbound, "nat") == 0;
+    if (!out->nat && strcasecmp(c->outbound, "slirp") != 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid outbound '%.32s': must be nat or slirp", c->outbound);
     }
     if (!take_ports(c->vm_ports, out)) {
         return fly_error_set(

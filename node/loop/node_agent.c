@@ -277,6 +277,7 @@ bool node_agent_host(void *user, struct host_facts *out)
     facts_read_disk(geteuid() == 0 ? n->config->state : AGENT_STATE, out);
     const uint64_t free_bytes = out->disk_free_bytes + trash_gauge_read(&n->agent.trash, n->fetch);
     out->disk_free_bytes = free_bytes < out->disk_bytes ? free_bytes : out->disk_bytes;
+    private_network_describe(n->network, &out->network);
     out->slice = n->tag;
     (void)fly_copy_string(out->machine, sizeof out->machine, n->reconcile.host_name);
     return true;
@@ -337,7 +338,7 @@ void node_agent_open(struct node *n)
     }
     a->region = n->inventory.machines[n->inventory.host - 1].region;
     a->logs = log_pages_create(&logs);
-    node_network_open(n, &tunnels);
+    node_network_open(n, &tunnels, config.nat);
     node_cache_open(n);
 }
 

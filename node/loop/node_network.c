@@ -26,10 +26,10 @@ static bool ask(void *user, struct fly_bytes plan)
     return n->fetch != NULL && fetch_ask(n->fetch, AGENT_NETWORK, &about, on_told, n, 0);
 }
 
-void node_network_open(struct node *n, const struct tunnels_config *tunnels)
+void node_network_open(struct node *n, const struct tunnels_config *tunnels, bool nat)
 {
     const struct private_network_config config = {
-        .node = *tunnels, .apps_version = records_version, .ask = ask};
+        .node = *tunnels, .nat = nat, .apps_version = records_version, .ask = ask};
 
     n->network = private_network_create(&config);
 }

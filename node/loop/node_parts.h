@@ -309,7 +309,7 @@ struct app_source node_app_source(const struct node *n);
 void node_make_ports(struct node *n, const struct config_names *names);
 
 /* node_network.c */
-void node_network_open(struct node *n, const struct tunnels_config *tunnels);
+void node_network_open(struct node *n, const struct tunnels_config *tunnels, bool nat);
 /* For tunnels_config.packets. */
 void node_network_serve(void *user, struct rpc_call *call);
 void node_network_turn(struct node *n, int64_t now_ms);

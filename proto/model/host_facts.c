@@ -18,6 +18,11 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
     message->pb.uptime_s = facts->uptime_s;
     message->pb.disk_bytes = facts->disk_bytes;
     message->pb.disk_free_bytes = facts->disk_free_bytes;
+    message->pb.network_fault = (char *)facts->network.fault;
+    message->pb.subnet_overlap = (char *)facts->network.overlap;
+    message->pb.nat = facts->network.nat;
+    message->pb.nat_obstacle = (char *)facts->network.nat_obstacle;
+    message->pb.nat_fix = (char *)facts->network.nat_fix;
     for (uint32_t i = 0; i < facts->runtime_count; i++) {
         message->runtimes[i] = (Fly__V1__HostRuntime)FLY__V1__HOST_RUNTIME__INIT;
         message->runtimes[i].name = (char *)facts->runtimes[i].name;
@@ -26,6 +31,15 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
     }
     message->pb.n_runtimes = facts->runtime_count;
     message->pb.runtimes = message->pointers;
+}
+
+static void read_network(const Fly__V1__Host *pb, struct host_network *out)
+{
+    (void)fly_copy_string(out->fault, sizeof out->fault, pb->network_fault);
+    (void)fly_copy_string(out->overlap, sizeof out->overlap, pb->subnet_overlap);
+    out->nat = pb->nat;
+    (void)fly_copy_string(out->nat_obstacle, sizeof out->nat_obstacle, pb->nat_obstacle);
+    (void)fly_copy_string(out->nat_fix, sizeof out->nat_fix, pb->nat_fix);
 }
 
 void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
@@ -39,6 +53,7 @@ void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
                                .disk_free_bytes = pb->disk_free_bytes};
     (void)fly_copy_string(out->arch, sizeof out->arch, pb->arch);
     (void)fly_copy_string(out->model, sizeof out->model, pb->model);
+    read_network(pb, &out->network);
     for (size_t i = 0; i < pb->n_runtimes && i < HOST_RUNTIMES_MAX; i++) {
         struct host_runtime *to = &out->runtimes[out->runtime_count++];
         (void)fly_copy_string(to->name, sizeof to->name, pb->runtimes[i]->name);

@@ -4,6 +4,7 @@
 #ifndef FLY_WIRE_HOST_FACTS_H
 #define FLY_WIRE_HOST_FACTS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "fly/v1/edge.pb-c.h"
@@ -14,6 +15,15 @@ enum { HOST_FACTS_MAX = 256, HOST_RUNTIMES_MAX = 8 }; /* hosts that a node asks 
 struct host_runtime {
     char name[16];
     char version[24];
+};
+
+/* As in fly.v1.Host. */
+struct host_network {
+    char fault[160];
+    char overlap[24];
+    bool nat;
+    char nat_obstacle[160];
+    char nat_fix[400];
 };
 
 struct host_facts {
@@ -28,14 +38,15 @@ struct host_facts {
     uint64_t uptime_s;
     uint64_t disk_bytes; /* 0: unknown */
     uint64_t disk_free_bytes;
+    struct host_network network;
     uint32_t runtime_count;
     struct host_runtime runtimes[HOST_RUNTIMES_MAX];
 };
 
 /* The longest fly.v1.Host of these facts, packed. */
 enum {
-    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 +
-                     HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)),
+    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 5 * 4 +
+                     sizeof(struct host_network) + HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)),
 };
 
 struct host_message {

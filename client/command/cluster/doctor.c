@@ -18,6 +18,7 @@
 #include "client/cli/print.h"
 #include "client/command/auth/key_findings.h"
 #include "client/command/backup/backup_findings.h"
+#include "client/command/cluster/doctor_network.h"
 #include "client/command/cluster/doctor_nodes.h"
 #include "client/command/cluster/doctor_notify.h"
 #include "client/command/cluster/doctor_standby.h"
@@ -105,6 +106,7 @@ static void look_at_runtimes(struct doctor *d)
         doctor_put(d, "runtimes", doctor_text(d, "machines that run programs: %zu", hosts), NULL);
     }
     look_at_host_disks(d, &list);
+    doctor_check_networks(d, &list);
     machine_list_fini(&list);
 }
 
@@ -405,12 +407,13 @@ static int run(int argc, char **argv, bool as_worker)
 {
     const struct command_spec spec = {
         .name = "flyrpc doctor",
-        .doc = "Checks the cluster for problems and suggests a fix for each.\v"
-               "Checks nodes, ports, clocks, certificates, keys, versions, runtimes, the disk "
-               "space of hosts, apps, volumes, backups, domains, notifications and your "
-               "token. On a "
-               "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
-               "scope read.",
+        .doc =
+            "Checks the cluster for problems and suggests a fix for each.\v"
+            "Checks nodes, ports, clocks, certificates, keys, versions, runtimes, the disk "
+            "space and network of hosts, apps, volumes, backups, domains, notifications and your "
+            "token. On a "
+            "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
+            "scope read.",
     };
     Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
     struct rpc_reply reply = {0};

@@ -6,6 +6,7 @@
 
 #include "node/apps/core/record.h"
 #include "node/net/private/carrier.h"
+#include "node/net/private/overlap.h"
 #include "node/net/private/router_plan.h"
 #include "node/net/tunnel/where.h"
 #include "proto/base/check.h"
@@ -29,7 +30,7 @@ struct private_network {
     struct owners owners;
     struct carrier *carrier;
     bool stopped;
-    bool active; /* there has been a routed replica on this host */
+    bool active; /* NAT is asked for, or there has been a routed replica on this host */
     int64_t began_ms;
     bool complete;
 
@@ -44,6 +45,9 @@ struct private_network {
     size_t plan_size;
     struct fly_error fault;
     uint32_t failures;
+
+    struct host_network facts; /* without the fault */
+    int64_t overlap_ms;        /* when to look again */
 };
 
 struct private_network *private_network_create(const struct private_network_config *config)
@@ -55,6 +59,7 @@ struct private_network *private_network_create(const struct private_network_conf
     p->carrier = carrier_create(&p->config.node, &p->owners);
     p->began_ms = fly_clock_boot_ms();
     p->stale = true;
+    p->active = config->nat;
     return p;
 }
 
@@ -127,6 +132,7 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
 
     p->complete = is_complete(p, view, now_ms);
     plan->partial = !p->complete;
+    plan->nat = p->config.nat;
     plan->wants_device = p->config.node.links != NULL && !carrier_has_device(p->carrier);
     const size_t size = fly__v1__network_plan__get_packed_size(plan);
     uint8_t *packed = malloc(size + 1);
@@ -153,6 +159,28 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
     }
 }
 
+static void take_report(struct host_network *facts, struct fly_bytes packed)
+{
+    Fly__V1__NetworkReport *report =
+        fly__v1__network_report__unpack(NULL, packed.size, packed.data);
+    const struct host_network before = *facts;
+
+    if (report == NULL) {
+        return;
+    }
+    facts->nat = report->nat;
+    (void)fly_copy_string(facts->nat_obstacle, sizeof facts->nat_obstacle, report->obstacle);
+    (void)fly_copy_string(facts->nat_fix, sizeof facts->nat_fix, report->fix);
+    fly__v1__network_report__free_unpacked(report, NULL);
+    if (facts->nat && !before.nat) {
+        fly_log_info("network.nat", F_STR("effect", "routed replicas use the kernel's NAT"));
+    } else if (facts->nat_obstacle[0] != '\0' &&
+               strcmp(facts->nat_obstacle, before.nat_obstacle) != 0) {
+        fly_log_warn("network.no_nat", F_STR("reason", facts->nat_obstacle),
+                     F_STR("effect", "routed replicas use slirp4netns"));
+    }
+}
+
 void private_network_told(struct private_network *p, const struct agent_told *told)
 {
     p->asking = false;
@@ -160,6 +188,7 @@ void private_network_told(struct private_network *p, const struct agent_told *to
         p->fault = told->error;
         p->fault.text[0] = '\0';
         p->failures = 0;
+        take_report(&p->facts, told->bytes);
     } else if (!p->stopped) {
         fail(p, &told->error);
     }
@@ -233,6 +262,7 @@ void private_network_again(struct private_network *p)
     if (p != NULL) {
         carrier_take_device(p->carrier, -1);
         forget_plan(p, 0);
+        p->facts.nat = false;
     }
 }
 
@@ -262,6 +292,22 @@ bool private_network_outranks(const struct private_network *p, uint64_t vm)
 const char *private_network_fault(const struct private_network *p)
 {
     return p != NULL && p->failures > 1 ? p->fault.text : NULL;
+}
+
+void private_network_describe(struct private_network *p, struct host_network *out)
+{
+    const char *fault = private_network_fault(p);
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    if (p == NULL) {
+        return;
+    }
+    if (now_ms >= p->overlap_ms) {
+        overlap_find(p->facts.overlap, sizeof p->facts.overlap);
+        p->overlap_ms = now_ms + REFRESH_MS;
+    }
+    *out = p->facts;
+    (void)fly_copy_string(out->fault, sizeof out->fault, fault != NULL ? fault : "");
 }
 
 void private_network_stop(struct private_network *p)

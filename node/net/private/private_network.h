@@ -9,11 +9,13 @@
 
 #include "node/net/tunnel/tunnel.h"
 #include "node/runtime/agent/agent.h"
+#include "proto/model/host_facts.h"
 
 struct private_network;
 
 struct private_network_config {
     struct tunnels_config node; /* its `ring` must lead to private_network_move */
+    bool nat;                   /* the setting `outbound` */
     uint64_t (*apps_version)(void *user);
     /* Sends AGENT_NETWORK, whose answer goes to private_network_told. False: not now. */
     bool (*ask)(void *user, struct fly_bytes plan);
@@ -42,5 +44,7 @@ void private_network_serve(struct private_network *p, struct rpc_call *call);
 bool private_network_outranks(const struct private_network *p, uint64_t vm);
 /* Why the router does not follow the plan; NULL: nothing is known to be wrong. */
 const char *private_network_fault(const struct private_network *p);
+/* For `flyrpc doctor`. */
+void private_network_describe(struct private_network *p, struct host_network *out);
 
 #endif

@@ -36,6 +36,11 @@ static void test_there_and_back(void **state)
     (void)state;
     fill_text(facts.arch, sizeof facts.arch);
     fill_text(facts.model, sizeof facts.model);
+    fill_text(facts.network.fault, sizeof facts.network.fault);
+    fill_text(facts.network.overlap, sizeof facts.network.overlap);
+    fill_text(facts.network.nat_obstacle, sizeof facts.network.nat_obstacle);
+    fill_text(facts.network.nat_fix, sizeof facts.network.nat_fix);
+    facts.network.nat = true;
     for (size_t i = 0; i < HOST_RUNTIMES_MAX; i++) {
         fill_text(facts.runtimes[i].name, sizeof facts.runtimes[i].name);
         fill_text(facts.runtimes[i].version, sizeof facts.runtimes[i].version);
@@ -47,6 +52,7 @@ static void test_there_and_back(void **state)
     host_facts_fill(&message, &back);
     assert_int_equal(fly__v1__host__pack(&message.pb, again), size);
     assert_memory_equal(again, sent, size);
+    assert_memory_equal(&back.network, &facts.network, sizeof facts.network);
 }
 
 static void test_strange(void **state)

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/network/nat.h"
 #include "node/runtime/agent/network/rules.h"
 #include "node/runtime/keeper/net/devices.h"
 #include "node/runtime/keeper/net/host_router.h"
@@ -32,6 +33,8 @@ struct network {
     char errors[PATH_MAX + 32]; /* the file for nft's messages */
     Fly__V1__NetworkPlan *plan; /* in force, with `rules`; NULL: unknown */
     char *rules;
+    struct nat *nat;
+    bool wants_nat;
 
     struct child_run nft;
     Fly__V1__NetworkPlan *next; /* what nft is loading */
@@ -39,9 +42,17 @@ struct network {
     uint64_t ticket;
 };
 
+/* NAT starts only behind the router's rules. */
 static void tell(const struct agent *a, uint64_t ticket, const struct fly_error *error)
 {
-    a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.error = *error});
+    uint8_t report[NAT_REPORT_MAX];
+    struct agent_told told = {.error = *error, .bytes.data = report};
+
+    if (error->status == FLY_OK) {
+        nat_want(a->network->nat, a->network->wants_nat);
+        told.bytes.size = nat_report(a->network->nat, report);
+    }
+    a->hooks.told(a->hooks.user, ticket, &told);
 }
 
 static void free_plan(Fly__V1__NetworkPlan **plan, char **rules)
@@ -192,6 +203,9 @@ static struct network *open_network(struct agent *a)
     struct network *n = a->network;
     (void)snprintf(directory, sizeof directory, "%s/" ROUTER_DIRECTORY, a->dir);
     (void)snprintf(n->errors, sizeof n->errors, "%s/nft.err", directory);
+    if (n->nat == NULL) {
+        n->nat = nat_create(&a->loop, &n->router, directory);
+    }
     return n->router.fd >= 0 || host_router_open(&n->router, directory, "agent") ? n : NULL;
 }
 
@@ -199,6 +213,7 @@ static struct network *open_network(struct agent *a)
 static bool follow(struct network *n, Fly__V1__NetworkPlan *plan, struct fly_error *error)
 {
     n->next = plan;
+    n->wants_nat = plan->nat;
     n->next_rules = rules_text(plan);
     if (plan->wants_device) {
         give_device(n);
@@ -256,6 +271,7 @@ void network_close(struct agent *a)
     }
     free_plan(&n->plan, &n->rules);
     free_plan(&n->next, &n->next_rules);
+    nat_destroy(n->nat);
     host_router_close(&n->router);
     free(n);
     a->network = NULL;

@@ -296,6 +296,8 @@ static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
                 file);
     write_callers(file, plan, false, "iifname " HOSTS " ip daddr", "accept");
     (void)fputs("iifname " HOSTS " drop\n", file);
+    (void)fprintf(file, "oifname \"" ROUTER_UPLINK "\" iifgroup %d accept\n",
+                  ROUTER_OUTBOUND_GROUP);
     write_callers(file, plan, true, "oifname \"" ROUTER_UPLINK "\" ip saddr", "accept");
     for (size_t i = 0; i < plan->n_groups; i++) {
         const Fly__V1__NetworkGroup *g = plan->groups[i];
@@ -327,9 +329,14 @@ char *rules_text(const Fly__V1__NetworkPlan *plan)
                   "chain wakes { type filter hook prerouting priority 0\n"
                   "ct state new meta mark set %d\n"
                   "meta l4proto udp ct direction original meta mark set %d\n}\n"
+                  "chain sealed { type filter hook postrouting priority 200\n" /* host_table.h */
+                  "oifname \"" ROUTER_UPLINK "\" ct direction original ip saddr set 0.0.0.0\n}\n"
+                  "chain probes { type nat hook prerouting priority -101\n"
+                  "iifname \"" ROUTER_UPLINK "\" udp dport %d redirect\n}\n"
                   "chain input { type filter hook input priority 0\n"
+                  "meta l4proto udp ct original proto-dst %d accept\n"
                   "iifname \"" ROUTER_UPLINK "\" drop\n}\n",
-                  ROUTER_WAKE_MARK, ROUTER_WAKE_MARK);
+                  ROUTER_WAKE_MARK, ROUTER_WAKE_MARK, ROUTER_PROBE_PORT, ROUTER_PROBE_PORT);
     write_names(file, plan);
     write_sources(file, plan);
     write_absent(file, plan);

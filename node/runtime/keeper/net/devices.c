@@ -76,6 +76,23 @@ uint32_t devices_bring_up(int netlink, const char *name)
     return index != 0 && netlink_submit(netlink, &r) ? index : 0;
 }
 
+bool devices_set_group(int netlink, uint32_t device, uint32_t group)
+{
+    const struct ifinfomsg body = {.ifi_index = (int)device};
+    struct netlink_request r = netlink_begin(RTM_NEWLINK, 0, &body, sizeof body);
+
+    netlink_put_number(&r, IFLA_GROUP, group);
+    return netlink_submit(netlink, &r);
+}
+
+bool devices_remove(int netlink, uint32_t device)
+{
+    const struct ifinfomsg body = {.ifi_index = (int)device};
+    const struct netlink_request r = netlink_begin(RTM_DELLINK, 0, &body, sizeof body);
+
+    return netlink_submit(netlink, &r);
+}
+
 bool devices_add_address(int netlink, uint32_t device, uint32_t address, uint8_t bits)
 {
     const struct ifaddrmsg body = {

@@ -17,6 +17,9 @@ bool devices_add_pair(int netlink, const char *near, const char *far, int far_na
 int devices_open_tun(const char *name, int flags);
 /* Returns the device's index; 0: failed. */
 uint32_t devices_bring_up(int netlink, const char *name);
+bool devices_set_group(int netlink, uint32_t device, uint32_t group);
+/* Also removes the other end of a pair. */
+bool devices_remove(int netlink, uint32_t device);
 bool devices_add_address(int netlink, uint32_t device, uint32_t address, uint8_t bits);
 /* `name` is a path below /proc/sys/net. */
 bool devices_set(const char *name, const char *value);

@@ -79,7 +79,8 @@ static bool attach_outside(const struct ethernet *e, int netlink)
                        e->vm->address & UINT16_MAX, (uint32_t)space.st_ino, attempt);
         if (devices_add_pair(netlink, name, ETHERNET_DEVICE, e->inside->vm, e->vm->address)) {
             route.device = devices_bring_up(netlink, name);
-            return route.device != 0 && routes_set(netlink, &route);
+            return route.device != 0 && routes_set(netlink, &route) &&
+                   (!e->vm->out || devices_set_group(netlink, route.device, ROUTER_OUTBOUND_GROUP));
         }
         if (errno != EEXIST) {
             return false;

@@ -224,3 +224,51 @@ int host_router_socket(const struct host_router *router, int family, int type, i
     host_router_leave(router);
     return fd;
 }
+
+void host_router_drop_note(const struct host_router *router, const char *name)
+{
+    (void)unlinkat(router->directory, name, 0);
+}
+
+int host_router_listen(const struct host_router *router)
+{
+    const struct sockaddr_nl group = {.nl_family = AF_NETLINK, .nl_groups = 1};
+    const int fd = host_router_socket(router, AF_NETLINK, SOCK_RAW, NETLINK_USERSOCK);
+
+    if (fd >= 0 && bind(fd, (const struct sockaddr *)&group, sizeof group) != 0) {
+        close_keeping_errno(fd);
+        return -1;
+    }
+    return fd;
+}
+
+void host_router_announce(const struct host_router *router)
+{
+    const struct sockaddr_nl group = {.nl_family = AF_NETLINK, .nl_groups = 1};
+    const int fd = host_router_socket(router, AF_NETLINK, SOCK_RAW, NETLINK_USERSOCK);
+
+    if (fd >= 0) {
+        (void)sendto(fd, "", 1, 0, (const struct sockaddr *)&group, sizeof group);
+        (void)close(fd);
+    }
+}
+
+bool host_router_is_shared(const struct host_router *router)
+{
+    const int fd = openat(router->directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *all = fd >= 0 ? fdopendir(fd) : NULL;
+    const struct dirent *entry = NULL;
+    bool shared = false;
+
+    if (all == NULL) {
+        close_keeping_errno(fd);
+        return true;
+    }
+    while (!shared && (entry = readdir(all)) != NULL) {
+        shared = strncmp(entry->d_name, HOLDER, strlen(HOLDER)) == 0 &&
+                 strcmp(entry->d_name + strlen(HOLDER), router->holder) != 0 &&
+                 faccessat(router->directory, entry->d_name, F_OK, 0) == 0;
+    }
+    (void)closedir(all);
+    return shared;
+}

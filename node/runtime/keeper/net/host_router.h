@@ -20,8 +20,18 @@
 #define ROUTER_REPLICA_PREFIX "v" /* the other end of a replica's eth0 */
 #define ROUTER_WAKE_PREFIX "w"    /* wake.h */
 
+/* The agent's decision about outbound traffic is one of these notes. */
+#define ROUTER_NOTE_NAT "nat"
+#define ROUTER_NOTE_SLIRP "slirp"
+/* A symbolic link to the name of the host's end of the uplink. It outlasts a reboot, so keepers
+ * know that a decision will come. */
+#define ROUTER_UPLINK_LINK "uplink"
+
 enum {
-    ROUTER_WAKE_MARK = 1, /* packets that count as use of a replica that may sleep */
+    ROUTER_OUTBOUND_GROUP =
+        1,                 /* the devices of replicas that may use the uplink, before any plan */
+    ROUTER_PROBE_PORT = 7, /* node/runtime/agent/network/nat_probe.h */
+    ROUTER_WAKE_MARK = 1,  /* packets that count as use of a replica that may sleep */
     ROUTER_WAKE_TABLE = 1,
     ROUTER_ID_SIZE = 96,
 };
@@ -48,5 +58,12 @@ int host_router_socket(const struct host_router *router, int family, int type, i
 /* Notes in ROUTER_DIRECTORY that count only for this namespace. They need no free disk block. */
 bool host_router_note(const struct host_router *router, const char *name);
 bool host_router_has_note(const struct host_router *router, const char *name);
+void host_router_drop_note(const struct host_router *router, const char *name);
+/* A socket that gets a datagram for each host_router_announce; -1: errno. */
+int host_router_listen(const struct host_router *router);
+/* Tells the listeners that a note has changed. */
+void host_router_announce(const struct host_router *router);
+/* Whether another holder may keep the namespace alive. */
+bool host_router_is_shared(const struct host_router *router);
 
 #endif

@@ -105,3 +105,9 @@ void ping_watch_end(struct ping_watch *w)
         w->watching = false;
     }
 }
+
+void ping_watch_cancel(struct ping_watch *w)
+{
+    loop_unset(&w->timer);
+    w->watching = false;
+}

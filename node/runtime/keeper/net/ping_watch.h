@@ -24,5 +24,7 @@ void ping_watch_begin(struct ping_watch *w, struct loop *loop, const struct insi
                       struct output *output);
 /* Looks a last time, so the VM must still have its network. */
 void ping_watch_end(struct ping_watch *w);
+/* Ends the watch without a last look, because pings no longer pass slirp4netns. */
+void ping_watch_cancel(struct ping_watch *w);
 
 #endif

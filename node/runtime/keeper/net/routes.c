@@ -158,6 +158,31 @@ bool routes_release_datagrams(int netlink)
     return netlink_submit(netlink, &rule);
 }
 
+/* ip rule add priority TABLE from SOURCE table TABLE */
+bool routes_add_source_rule(int netlink, uint32_t source, uint8_t table)
+{
+    const struct fib_rule_hdr body = {
+        .family = AF_INET, .src_len = 32, .table = table, .action = FR_ACT_TO_TBL};
+    struct netlink_request rule = netlink_begin(RTM_NEWRULE, NETLINK_NEW, &body, sizeof body);
+
+    netlink_put_number(&rule, FRA_PRIORITY, table);
+    netlink_put_number(&rule, FRA_SRC, htonl(source));
+    return netlink_submit(netlink, &rule);
+}
+
+bool routes_remove(int netlink, const struct route *route)
+{
+    const struct rtmsg body = {.rtm_family = AF_INET,
+                               .rtm_dst_len = route->bits,
+                               .rtm_table = route->table != 0 ? route->table : RT_TABLE_MAIN,
+                               .rtm_scope = RT_SCOPE_NOWHERE};
+    struct netlink_request r = netlink_begin(RTM_DELROUTE, 0, &body, sizeof body);
+
+    netlink_put_number(&r, RTA_DST, htonl(route->to));
+    netlink_put_number(&r, RTA_OIF, route->device);
+    return netlink_submit(netlink, &r);
+}
+
 bool routes_set(int netlink, const struct route *route)
 {
     const struct rtmsg body = {.rtm_family = AF_INET,

@@ -41,6 +41,10 @@ struct route {
 
 /* Replaces a route with the same destination and metric. */
 bool routes_set(int netlink, const struct route *route);
+/* Only a route of this device. */
+bool routes_remove(int netlink, const struct route *route);
+/* Packets from this IPv4 address, in host byte order, consult the table. */
+bool routes_add_source_rule(int netlink, uint32_t source, uint8_t table);
 
 /* Gives the device an address in a /64, usable at once, and a default route. */
 bool routes_add_ipv6(int netlink, uint32_t device, const struct in6_addr *address,

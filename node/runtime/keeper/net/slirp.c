@@ -16,8 +16,6 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-#define DEVICE "tap0"
-
 enum { BACKOFF_MIN_MS = 100, BACKOFF_MAX_MS = 10000 };
 
 /* Releases the pipes and, unless the VM has ended, schedules a restart. */
@@ -67,7 +65,7 @@ static void configure_ipv6(const struct inside *inside)
     const union ip_address address = source_parse(SUBNET_ADDRESS_V6);
     const union ip_address gateway = source_parse(SUBNET_GATEWAY_V6);
     const int netlink = inside_netlink(inside);
-    struct ifreq device = {.ifr_name = DEVICE};
+    struct ifreq device = {.ifr_name = SLIRP_DEVICE};
 
     if (netlink < 0) {
         return;
@@ -109,6 +107,7 @@ static void spawn(struct loop_timer *timer)
 
     slirp->ipv6 = slirp->inside->ipv6 && subnet_host_has_ipv6();
     const uint32_t subnet = subnet_choose("/proc/net/route");
+    slirp->subnet = subnet;
     const char *const argv[] = {"slirp4netns",
                                 "--configure",
                                 "--mtu=65520",
@@ -121,7 +120,7 @@ static void spawn(struct loop_timer *timer)
                                 cidr,
                                 userns,
                                 pid,
-                                DEVICE,
+                                SLIRP_DEVICE,
                                 slirp->ipv6 ? "--enable-ipv6" : NULL,
                                 NULL};
     (void)snprintf(cidr, sizeof cidr, "--cidr=%u.%u.%u.0/24", subnet >> 24, subnet >> 16 & 0xff,
@@ -166,9 +165,9 @@ static bool has_received(const struct inside *inside)
     uint64_t packets = 0;
     uint64_t advertisements = 0;
 
-    (void)inside_counter(inside, "dev_snmp6/" DEVICE, "Icmp6InMsgs", 0, &advertisements);
-    return inside->vm >= 0 &&
-           (!inside_counter(inside, "dev", DEVICE ":", 1, &packets) || packets > advertisements);
+    (void)inside_counter(inside, "dev_snmp6/" SLIRP_DEVICE, "Icmp6InMsgs", 0, &advertisements);
+    return inside->vm >= 0 && (!inside_counter(inside, "dev", SLIRP_DEVICE ":", 1, &packets) ||
+                               packets > advertisements);
 }
 
 void slirp_stop(struct slirp *slirp)

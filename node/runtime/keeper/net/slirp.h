@@ -11,6 +11,8 @@
 #include "node/runtime/keeper/net/inside.h"
 #include "node/runtime/keeper/net/ping_watch.h"
 
+#define SLIRP_DEVICE "tap0"
+
 struct slirp {
     bool host_ids; /* the VM has no user namespace */
     struct loop *loop;
@@ -20,10 +22,11 @@ struct slirp {
     void (*changed)(struct slirp *slirp); /* the process is ready, or has exited */
 
     struct child process;
-    pid_t vm;      /* the VM's process 1; 0: stopped */
-    bool starting; /* the process is not ready yet */
-    bool down;     /* the log says that the VM has no network */
-    bool ipv6;     /* the host had an IPv6 address when the process started */
+    pid_t vm;        /* the VM's process 1; 0: stopped */
+    bool starting;   /* the process is not ready yet */
+    bool down;       /* the log says that the VM has no network */
+    bool ipv6;       /* the host had an IPv6 address when the process started */
+    uint32_t subnet; /* subnet.h */
     struct loop_watch ready;
     int exit_fd; /* slirp4netns exits when this is closed */
     struct loop_timer restart;

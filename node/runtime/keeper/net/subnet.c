@@ -6,11 +6,12 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/private_subnet.h"
 
 #define MASK UINT32_C(0xffffff00)
 #define WIDEST_LAN UINT32_C(0xff000000) /* VPNs use wider routes in place of a default route */
 
-enum { OWN_HOST = 100, COLUMN_DESTINATION = 1, COLUMN_MASK = 7, COLUMN_SCOPE = 3 };
+enum { COLUMN_DESTINATION = 1, COLUMN_MASK = 7, COLUMN_SCOPE = 3 };
 
 /* 10.251.87.0, 172.29.251.0, 192.168.251.0 and 198.19.251.0 */
 static const uint32_t subnets[] = {0x0afb5700, 0xac1dfb00, 0xc0a8fb00, 0xc613fb00};
@@ -47,10 +48,29 @@ uint32_t subnet_choose(const char *routes_path)
     return subnets[first];
 }
 
+bool subnet_find_private_route(const char *routes_path, uint32_t *destination, uint32_t *mask)
+{
+    FILE *table = fopen(routes_path, "re");
+    char line[256];
+    bool found = false;
+
+    while (table != NULL && !found && fgets(line, sizeof line, table) != NULL) {
+        found = private_contains(ntohl(hex_column(line, COLUMN_DESTINATION)));
+    }
+    if (found) {
+        *destination = ntohl(hex_column(line, COLUMN_DESTINATION));
+        *mask = ntohl(hex_column(line, COLUMN_MASK));
+    }
+    if (table != NULL) {
+        (void)fclose(table);
+    }
+    return found;
+}
+
 bool subnet_is_local(uint32_t address)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(subnets); i++) {
-        if (address == subnets[i] + OWN_HOST || address == (subnets[i] | ~MASK)) {
+        if (address == subnets[i] + SUBNET_OWN_HOST || address == (subnets[i] | ~MASK)) {
             return true;
         }
     }

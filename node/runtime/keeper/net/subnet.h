@@ -12,8 +12,12 @@
 #define SUBNET_ADDRESS_V6 "fd00::100"
 #define SUBNET_GATEWAY_V6 "fd00::2"
 
+enum { SUBNET_GATEWAY_HOST = 2, SUBNET_OWN_HOST = 100 }; /* offsets in the /24 */
+
 /* A /24, in host byte order. `routes_path` has the format of /proc/net/route. */
 uint32_t subnet_choose(const char *routes_path);
+/* The first route inside the private network's subnet. False: there is none, and nothing is set. */
+bool subnet_find_private_route(const char *routes_path, uint32_t *destination, uint32_t *mask);
 /* Whether a VM may have this address, or its subnet's broadcast address. Host byte order. */
 bool subnet_is_local(uint32_t address);
 /* Whether the host has an IPv6 address other than loopback and link-local ones. */

@@ -178,7 +178,8 @@ static void finish(struct run *run);
 /* The program begins when flyinit stands and the network does, or never will. */
 static void let_go(struct run *run)
 {
-    if (run->stage == RUN_NETWORK && !run->slirp.starting && run->localhost.nft.pid == 0) {
+    if (run->stage == RUN_NETWORK && !outbound_is_starting(&run->outbound) &&
+        run->localhost.nft.pid == 0) {
         run->stage = RUN_RUNNING;
         run->running(run);
         (void)close(run->let_go);
@@ -188,7 +189,7 @@ static void let_go(struct run *run)
 
 static bool network_has_ended(const struct run *run)
 {
-    return run->slirp.process.pid == 0 && run->localhost.nft.pid == 0;
+    return run->outbound.slirp.process.pid == 0 && run->localhost.nft.pid == 0;
 }
 
 static void on_network_changed(struct run *run)
@@ -200,9 +201,9 @@ static void on_network_changed(struct run *run)
     }
 }
 
-static void on_slirp_changed(struct slirp *slirp)
+static void on_outbound_changed(struct outbound *outbound)
 {
-    on_network_changed(FLY_CONTAINER(slirp, struct run, slirp));
+    on_network_changed(FLY_CONTAINER(outbound, struct run, outbound));
 }
 
 static void on_localhost_changed(struct localhost *localhost)
@@ -234,7 +235,7 @@ static void start(struct run *run)
         localhost_open(&run->localhost);
     }
     if (run->vm->out) {
-        slirp_start(&run->slirp, run->first.pid);
+        outbound_start(&run->outbound, run->first.pid);
     }
     if (!tool(run, RUN_START, arguments, fds)) {
         refuse(run, strerror(errno));
@@ -263,7 +264,7 @@ static void on_first_ended(struct child *child, int status)
         loop_close(run->loop, &run->told);
         run->ending(run);
     }
-    slirp_stop(&run->slirp);
+    outbound_stop(&run->outbound);
     localhost_shut(&run->localhost);
     if (ethernet_has_received(&run->inside)) {
         gate_note_use(run->inside.gate);
@@ -386,14 +387,14 @@ bool run_init(struct run *run)
     run->tool = (struct child){.ended = on_tool_ended};
     run->late.due = on_late;
     run->first = (struct child){.ended = on_first_ended};
-    run->slirp = (struct slirp){.loop = run->loop,
-                                .children = run->children,
-                                .output = run->output,
-                                .inside = &run->inside,
-                                .changed = on_slirp_changed};
+    run->outbound.slirp = (struct slirp){.host_ids = run->vm->container.host_ids,
+                                         .loop = run->loop,
+                                         .children = run->children,
+                                         .output = run->output,
+                                         .inside = &run->inside};
+    outbound_init(&run->outbound, &run->ethernet.router, on_outbound_changed);
     run->told = (struct loop_watch){.fd = -1, .ready = on_told_closed};
     run->let_go = -1;
-    run->slirp.host_ids = run->vm->container.host_ids;
     guard_init(&run->guard, run->children);
     input_init(&run->input);
     run->localhost = (struct localhost){

@@ -22,7 +22,7 @@
 #include "node/runtime/keeper/net/ethernet.h"
 #include "node/runtime/keeper/net/inside.h"
 #include "node/runtime/keeper/net/localhost.h"
-#include "node/runtime/keeper/net/slirp.h"
+#include "node/runtime/keeper/net/outbound.h"
 #include "node/runtime/keeper/oci/cgroup.h"
 #include "node/runtime/keeper/oci/guard.h"
 #include "node/runtime/keeper/oci/input.h"
@@ -60,7 +60,7 @@ struct run {
     struct child tool;      /* the runtime, at one of its commands */
     struct loop_timer late; /* it has had its time for that */
     struct child first;     /* process 1 of the VM */
-    struct slirp slirp;     /* its way out */
+    struct outbound outbound;
     struct inside inside;
     struct ethernet ethernet;
     struct localhost localhost;

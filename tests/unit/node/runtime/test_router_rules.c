@@ -124,7 +124,8 @@ static void test_no_set_is_empty(void **state)
 
     (void)state;
     assert_null(strstr(text, "daddr"));
-    assert_null(strstr(text, "saddr"));
+    assert_null(strstr(text, "saddr {"));
+    assert_null(strstr(text, "saddr ."));
     assert_non_null(strstr(text, "hook forward priority 0; policy drop"));
     free(text);
 }

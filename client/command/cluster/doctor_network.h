@@ -1,0 +1,10 @@
+/* doctor_network - the checks of `flyrpc doctor` for each host's private network and NAT. */
+#ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NETWORK_H
+#define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NETWORK_H
+
+#include "client/cli/machine_list.h"
+#include "client/command/cluster/doctor_report.h"
+
+void doctor_check_networks(struct doctor *d, const struct machine_list *list);
+
+#endif
