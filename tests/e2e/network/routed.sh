@@ -136,7 +136,7 @@ in_router() { nsenter --net="$(directory_of "$1")/../../network/holder.$1" "${@:
 kill -KILL "${node_pid[h$host]}"
 expect_says "$near" "$db $(address_of "$near")" tcp db 7000
 expect_says "$eves" "" closed "$(address_of "$db")" 7000
-wait_for 30 "the router to notice" eval 'in_router "$near" ip route show dev hosts | grep linkdown >/dev/null'
+wait_for 30 "the router to notice" eval '! in_router "$near" ip link show hosts >/dev/null 2>&1'
 for _ in {1..10}; do expect_says "$db" "$near $(address_of "$db")" tcp "$shop" 7000; done
 start_host "$host"
 wait_for 60 "the node to run commands" fly exec "$near" -- touch /tmp/again

@@ -78,7 +78,8 @@ static bool attach_outside(struct ethernet *e, int netlink)
                        e->vm->address & UINT16_MAX, (uint32_t)space.st_ino, attempt);
         if (devices_add_pair(netlink, name, ETHERNET_DEVICE, e->inside->vm, e->vm->address)) {
             e->device = devices_bring_up(netlink, name);
-            return e->device != 0;
+            return e->device != 0 &&
+                   (!e->vm->out || devices_set_group(netlink, e->device, ROUTER_OUTBOUND_GROUP));
         }
         if (errno != EEXIST) {
             return false;

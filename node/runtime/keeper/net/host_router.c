@@ -118,17 +118,35 @@ static bool find(struct host_router *router)
     return error == 0;
 }
 
-/* A device for the whole subnet. It has no carrier, and drops packets, until someone opens it. */
-static bool add_sink(int netlink, const char *name, uint32_t metric)
+/* Routes the subnet to a new TUN device. Returns its descriptor; -1: errno. */
+static int add_subnet_device(const char *name, int flags, uint32_t metric)
 {
-    const int fd = devices_open_tun(name, 0);
-    const bool made = fd >= 0 && ioctl(fd, TUNSETPERSIST, 1) == 0;
-
-    close_keeping_errno(fd);
+    const int netlink = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+    const int fd = netlink >= 0 ? devices_open_tun(name, flags) : -1;
     const struct route subnet = {PRIVATE_SUBNET, PRIVATE_SUBNET_BITS,
-                                 made ? devices_bring_up(netlink, name) : 0, .metric = metric};
-    return subnet.device != 0 && devices_configure(name, "rp_filter", "0") &&
-           routes_set(netlink, &subnet);
+                                 fd >= 0 ? devices_bring_up(netlink, name) : 0, .metric = metric};
+    const bool routed = subnet.device != 0 && devices_configure(name, "rp_filter", "0") &&
+                        routes_set(netlink, &subnet);
+
+    close_keeping_errno(netlink);
+    close_keeping_errno(routed ? -1 : fd);
+    return routed ? fd : -1;
+}
+
+/* The node reads whole TCP bursts without checksums, as a network card would. */
+int host_router_add_hosts(const struct host_router *router)
+{
+    const unsigned long offloads = TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO_ECN;
+
+    if (!host_router_enter(router)) {
+        return -1;
+    }
+    const int fd = add_subnet_device(ROUTER_HOSTS, IFF_VNET_HDR, 0);
+    host_router_leave(router);
+    if (fd >= 0) {
+        (void)ioctl(fd, TUNSETOFFLOAD, offloads);
+    }
+    return fd;
 }
 
 /* In the new namespace, which has inherited the host's IPv4 settings. Strict reverse-path filtering
@@ -143,12 +161,13 @@ static bool furnish(void)
               devices_configure("all", "rp_filter", "0") &&
               devices_configure("default", "rp_filter", "1") &&
               devices_configure("all", "ignore_routes_with_linkdown", "0") &&
+              devices_configure("default", "ignore_routes_with_linkdown", "0") &&
               devices_configure("all", "send_redirects", "0") &&
               devices_configure("default", "send_redirects", "0") &&
               devices_configure("all", "accept_source_route", "0");
-    ok = ok && add_sink(netlink, ROUTER_HOSTS, 0) && add_sink(netlink, ROUTER_HOSTS_DOWN, 1) &&
-         devices_configure(ROUTER_HOSTS, "ignore_routes_with_linkdown", "1") &&
-         devices_configure(ROUTER_HOSTS_DOWN, "ignore_routes_with_linkdown", "0");
+    const int down = ok ? add_subnet_device(ROUTER_HOSTS_DOWN, 0, 1) : -1;
+    ok = down >= 0 && ioctl(down, TUNSETPERSIST, 1) == 0;
+    close_keeping_errno(down);
     const uint32_t loopback = ok ? devices_bring_up(netlink, "lo") : 0;
     ok = loopback != 0 && devices_add_address(netlink, loopback, PRIVATE_GATEWAY, 32);
     close_keeping_errno(netlink);
@@ -233,4 +252,52 @@ int host_router_socket(const struct host_router *router, int family, int type, i
     const int fd = socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
     host_router_leave(router);
     return fd;
+}
+
+void host_router_drop_note(const struct host_router *router, const char *name)
+{
+    (void)unlinkat(router->directory, name, 0);
+}
+
+int host_router_listen(const struct host_router *router)
+{
+    const struct sockaddr_nl group = {.nl_family = AF_NETLINK, .nl_groups = 1};
+    const int fd = host_router_socket(router, AF_NETLINK, SOCK_RAW, NETLINK_USERSOCK);
+
+    if (fd >= 0 && bind(fd, (const struct sockaddr *)&group, sizeof group) != 0) {
+        close_keeping_errno(fd);
+        return -1;
+    }
+    return fd;
+}
+
+void host_router_announce(const struct host_router *router)
+{
+    const struct sockaddr_nl group = {.nl_family = AF_NETLINK, .nl_groups = 1};
+    const int fd = host_router_socket(router, AF_NETLINK, SOCK_RAW, NETLINK_USERSOCK);
+
+    if (fd >= 0) {
+        (void)sendto(fd, "", 1, 0, (const struct sockaddr *)&group, sizeof group);
+        (void)close(fd);
+    }
+}
+
+bool host_router_is_shared(const struct host_router *router)
+{
+    const int fd = openat(router->directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *all = fd >= 0 ? fdopendir(fd) : NULL;
+    const struct dirent *entry = NULL;
+    bool shared = false;
+
+    if (all == NULL) {
+        close_keeping_errno(fd);
+        return true;
+    }
+    while (!shared && (entry = readdir(all)) != NULL) {
+        shared = strncmp(entry->d_name, HOLDER, strlen(HOLDER)) == 0 &&
+                 strcmp(entry->d_name + strlen(HOLDER), router->holder) != 0 &&
+                 faccessat(router->directory, entry->d_name, F_OK, 0) == 0;
+    }
+    (void)closedir(all);
+    return shared;
 }
