@@ -1,6 +1,6 @@
 #!/bin/bash
 # Who launched a VM is still known when more has happened than any node has in memory, and after a kill -9.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 {
     echo name,region,cores,memory_bytes

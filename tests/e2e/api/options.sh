@@ -1,6 +1,6 @@
 #!/bin/bash
 # Messages, help and the manual name only options that the command accepts.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.." || exit

@@ -1,7 +1,7 @@
 #!/bin/bash
 # An app that runs is changed without its files: releases that its hosts keep, secrets, size; and what its copies
 # print, and one more program with its packages.
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"

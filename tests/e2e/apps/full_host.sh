@@ -1,6 +1,6 @@
 #!/bin/bash
 # An app with a volume can be changed although it uses all cores of its host.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

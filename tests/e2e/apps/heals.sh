@@ -1,7 +1,7 @@
 #!/bin/bash
 # Two hosts without etcd keep apps in their declared state: through a host's death and return, changes on both sides
 # of an outage, and the loss of all records.
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

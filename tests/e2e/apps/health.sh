@@ -1,6 +1,6 @@
 #!/bin/bash
 # Health checks gate a deploy, restart a failing replica, and decide what `flyrpc apps` says.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/database_images.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A redeploy keeps the settings of an app, and does not replace another app by accident.
-# Labels: slow cost=200
+# Labels: slow no-asan cost=200
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

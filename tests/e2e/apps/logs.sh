@@ -1,7 +1,7 @@
 #!/bin/bash
 # `logs APP` and `exec APP` with two processes, through an edge that is not the host. A follower prints every line
 # once, across deploys, scaling to zero and a restart of the edge. The logs of destroyed replicas stay readable.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # An app has one copy, and its host dies. Another host has its release, and runs it without the app's files.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Replicas leave a drained host for hosts that lack their files, and leave a dead host whose slice a standby serves.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/etcd.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # A neighbour that spins, leaks memory or fills its disk causes no failed request in another app. The host offers 450 MB,
 # which is less than the neighbour's limit. PostgreSQL and the shop have no stated size.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"

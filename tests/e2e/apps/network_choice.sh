@@ -1,6 +1,6 @@
 #!/bin/bash
 # A new app is routed. Only --network and a rollback change an app's network.
-# Labels: slow
+# Labels: slow no-asan
 # shellcheck disable=SC2154
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"

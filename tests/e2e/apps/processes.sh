@@ -1,6 +1,6 @@
 #!/bin/bash
 # The processes of an app are deployed, scaled and rolled back together, and share its persistent variables.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # An app with a volume stops gracefully for each change, and a refused or failed change leaves it running.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

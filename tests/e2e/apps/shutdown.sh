@@ -1,7 +1,7 @@
 #!/bin/bash
 # A node's restart moves no replica and cuts no stream. A host's orderly shutdown moves replicas first, so that no request
 # fails. After a host's sudden death, the proxy ends the streams that it served.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 

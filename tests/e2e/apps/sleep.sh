@@ -1,6 +1,6 @@
 #!/bin/bash
 # An idle app sleeps, and wakes for requests, links, cron and exec. The setting survives changes and a host's reboot.
-# Labels: slow cost=200
+# Labels: slow no-asan cost=200
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"

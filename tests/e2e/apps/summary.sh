@@ -1,7 +1,7 @@
 #!/bin/bash
 # The summary of a change in plans, commands, the HTTP API and the history, and what a change leaves as it is. The
 # script has its own network.
-# Labels: slow
+# Labels: slow no-asan
 # shellcheck disable=SC2016,SC2154
 if [ -z "${FLY_OWN_NET:-}" ] && unshare --net --mount true 2>/dev/null; then
     FLY_OWN_NET=1 exec unshare --net --mount bash "$0" "$@"

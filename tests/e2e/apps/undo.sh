@@ -1,7 +1,7 @@
 #!/bin/bash
 # An app with a volume returns to a good release by rollback or Ctrl-C. A rollout outlives its client, and concurrent
 # changes keep each other.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

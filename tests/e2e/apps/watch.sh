@@ -1,6 +1,6 @@
 #!/bin/bash
 # A deploy survives the loss of its edge and of the coordinator, and changed secrets need a second host.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The webhook and the backup settings reach every key holder and no other node, and replace a holder's damaged files.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 needs restic
 

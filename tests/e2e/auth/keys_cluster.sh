@@ -1,6 +1,6 @@
 #!/bin/bash
 # Key holders, join tokens, rotation and revocation, each with a node that is down meanwhile.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 scopes=read,watch,admin

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Calls every RPC method and HTTP route as an app's owner, a collaborator and another user, and again after an unshare,
 # a revocation and the retirement of a key. access/rows.py has the expectations.
-# Labels: slow
+# Labels: slow no-asan
 # shellcheck disable=SC2154
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"

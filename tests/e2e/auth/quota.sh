@@ -1,6 +1,6 @@
 #!/bin/bash
 # A quota holds over all slices, also against launches at the same moment, and never keeps a key from its VM.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 peer() { "$1" "p$2" --machines "$root/data/machines.csv" --share "$2/2"; }
 cluster_init p1

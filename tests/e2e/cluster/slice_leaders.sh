@@ -1,6 +1,6 @@
 #!/bin/bash
 # A peer dies: another leads its slice with all VMs and keys in it, and gives it back when it returns.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/etcd.sh"
 . "$root/tests/e2e/lib/three_peers.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Compose services get paths, devices, capabilities and the network only of a host whose policy file lists them.
-# Labels: slow
+# Labels: slow no-asan
 # shellcheck disable=SC2016,SC2317
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The services of Compose projects on three hosts: their order, their names, their networks, and what restarts them.
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "$0")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 

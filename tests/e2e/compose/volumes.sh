@@ -1,7 +1,7 @@
 #!/bin/bash
 # The storage of Compose projects: volumes that images fill and services share, project files at any path, and project
 # directories that keep what a service writes while they follow the project.
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 

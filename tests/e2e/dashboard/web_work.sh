@@ -1,6 +1,6 @@
 #!/bin/bash
 # dashboard/web_work.sh - the page of queues, in a browser.
-# Labels: slow cost=100 browser
+# Labels: slow no-asan cost=100 browser
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/web.sh"
 

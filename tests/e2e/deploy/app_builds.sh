@@ -1,6 +1,6 @@
 #!/bin/bash
 # flyrpc deploy builds an app as its own tools would. No step needs a package registry.
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"

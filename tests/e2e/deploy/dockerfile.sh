@@ -1,7 +1,7 @@
 #!/bin/bash
 # Dockerfiles and registry images, with buildah and a registry that mirrors Docker Hub. The test runs in a network
 # namespace without a route, and a script stands in for Docker.
-# Labels: slow
+# Labels: slow no-asan
 if [ -z "${FLY_PRIVATE_NETWORK:-}" ]; then
     unshare --net true 2>/dev/null || { echo "deploy/dockerfile: skipped: needs network namespaces"; exit 77; }
     "$(dirname "${BASH_SOURCE[0]}")/../../runner/fetch" debs docker-registry || exit 77

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Branches that the cluster follows: the handover from the client, good and broken commits, a git server that is away,
 # and the end of the user's rights. The script has its own network, with a git server.
-# Labels: slow
+# Labels: slow no-asan
 if [ -z "${FLY_OWN_NET:-}" ] && unshare --net --mount true 2>/dev/null; then
     FLY_OWN_NET=1 exec unshare --net --mount bash "$0" "$@"
 fi

@@ -5,7 +5,7 @@
 #
 # CHAOS_LAUNCHES (default 600), CHAOS_CLIENTS (4), CHAOS_FAULTS (6), CHAOS_SEED (repeats the choices,
 # not the interleaving); --long: 5000 launches, 8 clients, 20 faults.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 [ "${1:-}" != --long ] || { : "${CHAOS_LAUNCHES:=5000}" "${CHAOS_CLIENTS:=8}" "${CHAOS_FAULTS:=20}"; }

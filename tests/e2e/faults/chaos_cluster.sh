@@ -11,7 +11,7 @@
 # 16 clients, 40 faults. --etcd, on loopback: the peers' logs are there, and its members are killed too.
 # --members: five peers keep their logs in an etcd that they run; more kinds: "restart oneway full lost move
 # home", and in the end there are three copies again.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 place=netns

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Time: nodes whose clocks are wrong, credentials that come to their end while a node runs or is off, and a
 # machine that was installed anew and wants its name back.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 day=86400

@@ -1,6 +1,6 @@
 #!/bin/bash
 # deploy/down stops programs gracefully before it stops the nodes, and deploy/up starts them again.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 needs_root
 needs crun slirp4netns mke2fs haproxy

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Installed into a folder of its own, with the source tree out of reach: the programs serve, and a
 # program of others is built by find_package, by pkg-config, and from a git URL (FetchContent).
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 needs_root # to hide the source tree

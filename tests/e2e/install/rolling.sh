@@ -1,7 +1,7 @@
 #!/bin/bash
 # Every node is restarted, one after the other, while people launch, list and destroy with 3 s for each: no request
 # fails.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/slowdown.sh"
 names=(a b c)

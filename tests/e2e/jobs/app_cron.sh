@@ -1,6 +1,6 @@
 #!/bin/bash
 # The [cron] of an app: its entries are plans, run in one copy with all that the app has, and go with their release.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

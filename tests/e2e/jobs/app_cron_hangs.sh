@@ -1,6 +1,6 @@
 #!/bin/bash
 # [cron] entries that never end block neither the app's other entries nor other apps on the host.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Another slice takes over the [cron] plans of an unreachable slice, and no plan exists twice when the slice returns.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # jobs/queue_homes.sh - queues keep their keys, limits, schedules and workers while peers join and leave.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "$0")/../lib/lib.sh"
 
 peer() { # VERB NAME

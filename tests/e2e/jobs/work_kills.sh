@@ -3,7 +3,7 @@
 # In the end the auditor holds the logs against all that anybody was told.
 #
 # WORK_JOBS (3000), WORK_KILLS (6), WORK_SEED. --long: 100,000 jobs and 100 kills.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "$0")/../lib/lib.sh"
 
 [ "${1:-}" != --long ] || { : "${WORK_JOBS:=100000}" "${WORK_KILLS:=100}"; }

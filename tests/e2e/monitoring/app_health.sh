@@ -1,7 +1,7 @@
 #!/bin/bash
 # A Compose project's web service goes live only if it listens and keeps running. A memory kill in a running service
 # and a stopped service are reported, and a heartbeat is sent. One node.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/database_images.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The limit of automatic ports, --public, and what the commands say about them. Root only.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 [ -n "${FLY_ISOLATED:-}" ] || skip "needs a network namespace of its own"

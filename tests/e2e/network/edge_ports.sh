@@ -1,7 +1,7 @@
 #!/bin/bash
 # An app is degraded while its edge cannot listen on a published port. An edge without the role peer serves the stable
 # and published ports of a replica on another host.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/names.sh"

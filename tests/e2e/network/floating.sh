@@ -1,7 +1,7 @@
 #!/bin/bash
 # The floating address stays with one edge, and moves when that edge's cable is cut or its node is killed. The edges
 # never take it from another device.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/floating.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # The boundary between a VM and its host: callers' addresses, the connection limit, a program's last bytes,
 # slirp4netns and /dev/null. Runs in its own network and mount namespaces.
-# Labels: slow
+# Labels: slow no-asan
 # shellcheck disable=SC2016
 [ "$(id -u)" -ne 0 ] || [ -n "${OWN_NAMESPACES:-}" ] || OWN_NAMESPACES=1 exec unshare --net --mount bash "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"

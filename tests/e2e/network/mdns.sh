@@ -1,7 +1,7 @@
 #!/bin/bash
 # After the README's install, a laptop with nss-mdns opens apps at NAME.local: through a deploy, beside avahi, and
 # after the death of the edge that answered. A name that another device has is left to that device.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/avahi.sh"

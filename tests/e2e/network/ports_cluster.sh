@@ -1,7 +1,7 @@
 #!/bin/bash
 # After the README's install, a laptop without mDNS reaches apps through every edge: at port 80, at their stable ports,
 # and at published ports, where mosquitto and dnsmasq serve it before and after a deploy.
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 # shellcheck disable=SC2016
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Relayed apps on two hosts, with Redis, dnsmasq, dig, Node and musl: processes and linked apps reach each other
 # by name on any TCP and UDP port, before they are healthy, and while their node is down. Other apps stay unreachable.
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/database_images.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Sleeping programs are woken from another host: by 200 links at once, by a datagram, and by name.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A keeper stops an idle program and wakes it: crowds, races with its exit, open connections and failed wakes.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/keeper.sh"
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Three hosts lose power and one returns. Without a quorum it starts its programs and serves their names; when the
 # quorum returns, the log wins. With LONE_FLYAGENT=1 that host's node has no root (runtime/lone_host_agent.sh).
-# Labels: slow cost=100
+# Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A database that a replica has written outside any volume goes to the trash, and the command says how to keep it.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/database_images.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Nodes keep a volume from being removed while an app mounts it, and from being replaced after its host was lost. A
 # drain names the volumes that stay.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 needs restic

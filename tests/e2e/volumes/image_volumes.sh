@@ -1,6 +1,6 @@
 #!/bin/bash
 # An image needs no options: its VOLUME paths persist, its volumes grow, and its memory limit is the host's.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/database_images.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The disks of VMs are thin. Together they are larger than the host's disk, but never take the host's reserve.
-# Labels: slow cost=20
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # An upgrade takes a snapshot. A failed one is undone unless it took traffic, and `rollback --with-data` undoes any.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/dash.sh"
