@@ -52,6 +52,7 @@ class Release:
     profile: bool = False
     step: int = 0  # that made it
     memory: dict = empty()  # a service that returns with a rollback has its size again
+    network: str = "routed"
 
 
 @dataclass
@@ -165,7 +166,9 @@ class App:
         self.counts = {name: self.counts.get(name, 1) for name in new}
         self.memory = {name: (self if name in self.services else release).memory.get(name) for name in new}
         self.stopped, self.upgrade = set(), ()
+        network = (release if rolls_back else self.release).network
         self.release = deepcopy(release)
+        self.release.network = network
         for name, service in self.services.items():
             for variable in self.variables[name if self.is_project else WHOLE_APP]:
                 service.environment.pop(variable, None)
@@ -256,7 +259,8 @@ class Model:
                 facts["protection", app.name, "", "interval"] = app.protection_s
             for name, service in app.services.items():
                 own = {("service", "image"): service.image, ("setting", "replicas"): app.counts[name],
-                       ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name)}
+                       ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name),
+                       ("setting", "network"): app.release.network}
                 own.update({("mount", path): volume for path, volume in app.mounts(name).items()})
                 own.update({("port", port): audience for port, audience in service.ports.items()})
                 own.update({("config", path): text for path, text in service.files.items() if app.runs(name)})

@@ -102,7 +102,8 @@ class Observer:
         stated = process.get("reserved_memory_bytes", process["memory_bytes"]) == process["memory_bytes"]
         own = {("service", "image"): (config["image"] or "").removeprefix(ADDRESS + "/"),
                ("setting", "replicas"): process["count"], ("setting", "running"): process["desired"] > 0,
-               ("setting", "memory"): process["memory_bytes"] // 10**6 if stated else None}
+               ("setting", "memory"): process["memory_bytes"] // 10**6 if stated else None,
+               ("setting", "network"): process["network"]}
         own.update({("mount", each["path"]): each["volume"] for each in config["mounts"]})
         variables = {each["name"]: each["value"] for each in config["env"]} | dict.fromkeys(config["secrets"], UNSEEN)
         if process["desired"]:

@@ -75,6 +75,15 @@ def resize(t):
                Request("POST", f"apps/{app.name}/scale", {"process": name, "memory_mb": size}))
 
 
+@operation(weight=2)
+def switch_network(t):
+    app = t.pick_app()
+    app.release.network = "relayed" if app.release.network == "routed" else "routed"
+    app.previous_deploy = app.number
+    t.start_app()
+    t.roll_out(["apps", "set", app.name, "--network", app.release.network])
+
+
 def stop_or_start(t, verb):
     """Returns the names of the services."""
     service, target, _ = pick_target(t)
