@@ -1,6 +1,5 @@
 #include "client/deploy/deploy_source.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +12,7 @@
 #include "client/cli/print.h"
 #include "client/cli/source_failure.h"
 #include "client/deploy/deploy_calls.h"
+#include "client/deploy/deploy_name.h"
 #include "client/deploy/deploy_side.h"
 #include "client/lib/scratch.h"
 #include "client/source/detect/app.h"
@@ -125,37 +125,6 @@ const char *deploy_source_clone(const char *word, bool here, const char *branch)
     return to;
 }
 
-/* "shop" of /srv/shop/, https://host/me/shop.git and ghcr.io/me/shop:3@sha256:… */
-static void make_name(const char *word, char out[static FLY_NAME_SIZE])
-{
-    size_t end = strlen(word);
-    size_t size = 0;
-
-    while (end > 0 && word[end - 1] == '/') {
-        end--;
-    }
-    size_t begin = end;
-    while (begin > 0 && strchr("/:", word[begin - 1]) == NULL) {
-        begin--;
-    }
-    for (size_t i = begin; i < end && word[i] != '.' && word[i] != '@' && size < FLY_NAME_SIZE - 1;
-         i++) {
-        const unsigned char c = (unsigned char)word[i];
-        if (isascii(c) && isalnum(c)) {
-            out[size++] = (char)tolower(c);
-        } else if (size > 0 && out[size - 1] != '-') {
-            out[size++] = '-';
-        }
-    }
-    while (size > 0 && out[size - 1] == '-') {
-        size--;
-    }
-    out[size] = '\0';
-    if (!fly_name_ok(out)) {
-        (void)fly_copy_string(out, FLY_NAME_SIZE, "app");
-    }
-}
-
 /* All checkouts of a repository are one source: a CI job gets a new path for each run. */
 static void find_repository(struct deploy_source *source)
 {
@@ -175,17 +144,6 @@ static void find_repository(struct deploy_source *source)
     origin_of_path(text, source->repository);
 }
 
-/* nginx:1.27 is called nginx */
-static void make_image_name(const char *word, char out[static FLY_NAME_SIZE])
-{
-    const char *slash = strrchr(word, '/');
-    const char *last = slash != NULL ? slash + 1 : word;
-    char image[SCRATCH_PATH_SIZE];
-
-    (void)snprintf(image, sizeof image, "%.*s", (int)strcspn(last, ":@"), last);
-    make_name(image, out);
-}
-
 void deploy_source_find(struct deploy_source *source, const char *word, const char *branch)
 {
     struct stat info;
@@ -193,7 +151,7 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
     char *real = here ? realpath(word, NULL) : NULL;
 
     *source = (struct deploy_source){.kind = DEPLOY_FOLDER, .path = word};
-    make_name(real != NULL ? real : word, source->name);
+    deploy_name_of_path(real != NULL ? real : word, source->name);
     if (real != NULL) {
         origin_of_path(real, source->origin);
     } else if (is_repository(word, NULL)) {
@@ -225,7 +183,7 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
         command_usage("%.200s: %s", word, strerror(errno));
     }
     source->kind = DEPLOY_IMAGE;
-    make_image_name(word, source->name);
+    deploy_name_of_image(word, source->name);
 }
 
 /* --- what others gave --- */
@@ -251,7 +209,7 @@ void deploy_source_given(struct deploy_source *source, const char *word, enum de
     *source = (struct deploy_source){.kind = kind, .path = word, .is_copy = true};
     if (kind == DEPLOY_IMAGE) {
         origin_of_image(word, source->origin);
-        make_image_name(word, source->name);
+        deploy_name_of_image(word, source->name);
     } else { /* with a commit, git never runs in the directory */
         (void)fly_copy_string(source->origin, sizeof source->origin, "an archive");
         (void)fly_copy_string(source->commit, sizeof source->commit, "archive");
@@ -290,7 +248,7 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     }
     *source = (struct deploy_source){
         .kind = DEPLOY_FOLDER, .path = scratch_path("clone/code"), .is_copy = true};
-    make_name(word, source->name);
+    deploy_name_of_path(word, source->name);
     origin_of_repository(word, source->origin);
     program_init(&input.program);
     input.program.given = true;
