@@ -3,7 +3,7 @@
 # start and destroy them. When all is left alone, what runs is what the log says: nothing twice, and
 # nothing left over.
 #
-# KILLS (default 30; --long: 500), SEED (default 4; --long: a new one, which is printed). The seed fixes what people do
+# KILLS (default 30; --long: 500), SEED (default 1; --long: a new one, which is printed). The seed fixes what people do
 # and where the kills fall, as far as processes allow.
 # Labels: slow cost=100 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
@@ -12,8 +12,7 @@
 
 [ "${1:-}" != --long ] || : "${KILLS:=500}"
 kills=${KILLS:-30}
-# With seed 1, a keeper dies while it fills the seccomp cache, and its temporary file stays in /run.
-seed=${SEED:-$((default_seed + 3))}
+seed=${SEED:-$default_seed}
 each=5   # after so many all is left alone, and compared
 people=2 # a machine may have room for no more VMs
 vms=$tmp/a/state/vms

@@ -102,10 +102,31 @@ void seccomp_cache_use(const struct vm *vm)
     free(config);
 }
 
+/* The file has no name until it is complete, so a killed keeper leaves nothing behind. */
+static void store(const char *entry, const unsigned char *filter, size_t size)
+{
+    const int fd = open(CACHE, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
+    char unnamed[PATH_SIZE];
+
+    if (file == NULL) {
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+        return;
+    }
+    put_base64(file, filter, size);
+    (void)snprintf(unnamed, sizeof unnamed, "/proc/self/fd/%d", fd);
+    if (fflush(file) == 0 && ferror(file) == 0 && fsync(fd) == 0) {
+        const int linked = linkat(AT_FDCWD, unnamed, AT_FDCWD, entry, AT_SYMLINK_FOLLOW);
+        (void)linked; /* another keeper may have stored the same filter */
+    }
+    (void)fclose(file);
+}
+
 void seccomp_cache_fill(const struct vm *vm, const char *root)
 {
     char entry[PATH_SIZE];
-    char temporary[2 * PATH_SIZE];
     char compiled[PATH_MAX + 128];
     size_t size = 0;
 
@@ -114,13 +135,9 @@ void seccomp_cache_fill(const struct vm *vm, const char *root)
     }
     (void)mkdir(CACHE, 0700);
     (void)snprintf(compiled, sizeof compiled, "%s/%s/seccomp.bpf", root, vm->id);
-    (void)snprintf(temporary, sizeof temporary, "%s.%s", entry, vm->id);
     char *filter = read_all(compiled, &size);
-    FILE *file = filter != NULL && size % INSTRUCTION_SIZE == 0 ? fopen(temporary, "wxe") : NULL;
-    if (file != NULL) {
-        put_base64(file, (const unsigned char *)filter, size);
-        commit(file, fflush(file) == 0 && ferror(file) == 0 && fsync(fileno(file)) == 0, temporary,
-               entry);
+    if (filter != NULL && size % INSTRUCTION_SIZE == 0) {
+        store(entry, (const unsigned char *)filter, size);
     }
     free(filter);
 }
