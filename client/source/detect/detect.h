@@ -64,6 +64,9 @@ const struct python_lock *python_choose_lock(struct app *app, const char *folder
 
 /* Starts a Django project with DEBUG off. `installs`: its build runs python_install_gunicorn. */
 void python_start_django(struct app *app, bool installs);
+/* The same for the Flask app `name` of `module`, which is in `file`. */
+void python_start_flask(struct app *app, const char *file, const char *module, const char *name,
+                        bool installs);
 /* Shell commands that follow the installation of the app's packages. */
 extern const char python_install_gunicorn[];
 /* Takes a Python file with a usual name. NOT_FOUND: the file starts a debugger. */

@@ -120,7 +120,7 @@ const char python_install_gunicorn[] =
     "{ PYTHONPATH=" APP_PYTHON_PACKAGES
     " python3 -c 'import gunicorn' 2>/dev/null || " PYTHON_PIP_TARGET GUNICORN_DIRECTORY
     " --quiet --retries 1 gunicorn==23.0.0 || "
-    "echo 'warning: gunicorn cannot be installed, so the development server of Django runs: add "
+    "echo 'warning: gunicorn cannot be installed, so a development server runs: add "
     "gunicorn to the dependencies'" STEP_WARN "; }";
 
 /* Only the running app knows the value of DEBUG, so this program runs manage.py and steps in once
@@ -177,5 +177,44 @@ void python_start_django(struct app *app, bool installs)
         app_note(&(struct app_file){.app = app, .name = "manage.py"}, 0,
                  "the app lists no dependencies, so Django's development server runs unless the "
                  "host has gunicorn: add Django to requirements.txt");
+    }
+}
+
+/* Loads the app as `flask run` does: with .env and .flaskenv, ignoring a call of app.run(), and in
+ * the process that serves requests. Its arguments are the app and the port. */
+static const char flask_program[] =
+    "import os, sys\n"
+    "_, name, port = sys.argv\n"
+    "sys.path.append(os.getcwd() + \"/" GUNICORN_DIRECTORY "\")\n"
+    "from flask import cli\n"
+    "try:\n"
+    " from gunicorn.app.base import BaseApplication\n"
+    "except ImportError:\n"
+    " print(\"warning: gunicorn is not installed, so the built-in server runs\")\n"
+    " sys.argv = [\"flask\", \"--app\", name, \"run\", \"-h\", \"0.0.0.0\", \"-p\", port, "
+    "\"--no-debugger\"]\n"
+    " os.execv(sys.executable, [sys.executable, \"-m\"] + sys.argv)\n"
+    "class Server(BaseApplication):\n"
+    " def load_config(self):\n"
+    "  for pair in (\"bind\", \"0.0.0.0:\" + port), (\"threads\", 32), (\"accesslog\", \"-\"), "
+    "(\"timeout\", 0):\n"
+    "   self.cfg.set(*pair)\n"
+    " def load(self):\n"
+    "  os.environ[\"FLASK_RUN_FROM_CLI\"] = \"true\"\n"
+    "  if cli.get_load_dotenv():\n"
+    "   cli.load_dotenv()\n"
+    "  return cli.ScriptInfo(app_import_path=name).load_app()\n"
+    "Server().run()\n";
+
+void python_start_flask(struct app *app, const char *file, const char *module, const char *name,
+                        bool installs)
+{
+    FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "flask_with_gunicorn='%s'; ",
+                               flask_program) < sizeof app->exports);
+    app_start(app, file, "python3 -c \"$flask_with_gunicorn\" %s:%s $PORT", module, name);
+    if (!installs && app->command == NULL) {
+        app_note(&(struct app_file){.app = app, .name = file}, 0,
+                 "the app lists no dependencies, so Flask's development server runs unless the "
+                 "host has gunicorn: add Flask to requirements.txt");
     }
 }

@@ -55,8 +55,10 @@ static bool find_flask(const char *text, const char *needs, char out[static NAME
     return strstr(text, "def create_app(") != NULL;
 }
 
-/* A framework's app is run by its server, which a file alone would not start. */
-static void find_framework(struct app *app, const char *folder, const char *needs, char *text)
+/* A framework's app is run by its server, which a file alone would not start. True: the app does
+ * not list the gunicorn that serves it. */
+static bool find_framework(struct app *app, const char *folder, const char *needs, bool installs,
+                           char *text)
 {
     static const char *const modules[][2] = {{"main.py", "main"},       {"app.py", "app"},
                                              {"server.py", "server"},   {"wsgi.py", "wsgi"},
@@ -80,15 +82,15 @@ static void find_framework(struct app *app, const char *folder, const char *need
         } else if (strcasestr(needs, "gunicorn") != NULL) {
             app_start(app, file, "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module, name);
         } else if (strstr(text, "__main__") == NULL || python_starts_debugger(text)) {
-            app_start(app, file,
-                      "python3 -m flask --app %s:%s run -h 0.0.0.0 -p $PORT --no-debugger", module,
-                      name);
+            python_start_flask(app, file, module, name, installs);
             if (strstr(text, "__main__") != NULL) {
                 app_note(&(struct app_file){.app = app, .name = file}, 0,
                          "the __main__ block does not run, because it would publish the debugger");
             }
+            return true;
         }
     }
+    return false;
 }
 
 /* Shell commands, joined by &&. */
@@ -311,17 +313,18 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
     if (status == FLY_OK && app->kind == APP_UNKNOWN) {
         status = python_refuse_django_debug(app, folder, error);
     }
+    bool needs_gunicorn = false;
     if (status == FLY_OK && app->kind == APP_UNKNOWN && app_has(folder, "manage.py")) {
         python_start_django(app, installs);
-        if (installs && app->command == NULL) {
-            add_command(&commands, python_install_gunicorn);
-        }
+        needs_gunicorn = true;
+    } else if (status == FLY_OK) {
+        needs_gunicorn = find_framework(app, folder, needs, installs, text);
+    }
+    if (needs_gunicorn && installs && app->command == NULL) {
+        add_command(&commands, python_install_gunicorn);
     }
     if (installs) {
         (void)snprintf(app->pip, sizeof app->pip, "%s%s%s", STEP_BEGIN, commands.text, STEP_END);
-    }
-    if (status == FLY_OK) {
-        find_framework(app, folder, needs, text);
     }
     free(needs);
     free(text);
