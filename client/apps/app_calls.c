@@ -17,7 +17,6 @@ enum {
     POLL_FIRST_MS = 10, /* plus a fiftieth of the time waited */
     POLL_MAX_MS = 100,
     START_MS = 60000,
-    SILENT_MS = 15000, /* as long as the cluster waits before it replaces a host's replicas */
     FIRST_PROGRESS_MS = 3000,
     PROGRESS_MS = 10000,
 };
@@ -335,12 +334,10 @@ int app_wait(struct command *command, const char *owner, const char *name,
     while (code == EXIT_DONE && view->status != NULL) {
         app_departures_see(&departures, view->status);
         const bool done = wait->done(wait->user, view->status);
-        if (done && app_departures_confirm(&departures, command, view->status)) {
-            break;
-        }
+        const bool confirmed = done && app_departures_confirm(&departures, command, view->status);
         const int64_t now_ms = fly_clock_boot_ms();
         silent_ms = !done ? 0 : silent_ms != 0 ? silent_ms : now_ms;
-        if (done && (now_ms >= until_ms || now_ms - silent_ms >= SILENT_MS)) {
+        if (confirmed || (done && (now_ms >= until_ms || now_ms - silent_ms >= APP_SILENT_MS))) {
             app_departures_warn(&departures, command, view->status);
             break;
         }

@@ -4,6 +4,9 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum { CALL_MS = 5000 };
 
 static bool is_over(const Fly__V1__Vm *vm)
 {
@@ -15,7 +18,8 @@ static bool is_over(const Fly__V1__Vm *vm)
 void app_departures_fini(struct app_departures *d)
 {
     json_decref(d->running);
-    d->running = NULL;
+    json_decref(d->absent);
+    *d = (struct app_departures){0};
 }
 
 void app_departures_see_vm(struct app_departures *d, const Fly__V1__Vm *vm)
@@ -25,20 +29,14 @@ void app_departures_see_vm(struct app_departures *d, const Fly__V1__Vm *vm)
     }
     if (d->running == NULL) {
         d->running = json_object();
-        FLY_CHECK(d->running != NULL);
+        d->absent = json_object();
+        FLY_CHECK(d->running != NULL && d->absent != NULL);
     }
     /* VM_REASON_HOST: the host is known to be away, and the commands say so themselves. */
     if (!is_over(vm) && vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST) {
         (void)json_object_set_new(d->running, vm->id, json_string(vm->machine));
     } else {
         (void)json_object_del(d->running, vm->id);
-    }
-}
-
-void app_departures_see(struct app_departures *d, const Fly__V1__AppStatus *status)
-{
-    for (size_t i = 0; status != NULL && i < status->n_replicas; i++) {
-        app_departures_see_vm(d, status->replicas[i]->vm);
     }
 }
 
@@ -52,6 +50,39 @@ static bool is_listed(const Fly__V1__AppStatus *status, const char *id)
     return false;
 }
 
+void app_departures_see(struct app_departures *d, const Fly__V1__AppStatus *status)
+{
+    const char *id = NULL;
+    json_t *machine = NULL;
+
+    if (status == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        app_departures_see_vm(d, status->replicas[i]->vm);
+    }
+    if (status->n_unreachable == 0) {
+        (void)json_object_clear(d->absent);
+        return;
+    }
+    json_object_foreach(d->running, id, machine)
+    {
+        if (is_listed(status, id)) {
+            (void)json_object_del(d->absent, id);
+        } else if (json_object_get(d->absent, id) == NULL) {
+            (void)json_object_set_new(d->absent, id, json_integer(fly_clock_boot_ms()));
+        }
+    }
+}
+
+static bool is_lost(const struct app_departures *d, const char *id)
+{
+    const json_t *since = json_object_get(d->absent, id);
+
+    return since != NULL && fly_clock_boot_ms() - json_integer_value(since) >= APP_SILENT_MS;
+}
+
+/* One call without retries: app_wait asks again, and limits the wait for a silent host. */
 static bool has_ended(struct command *command, const char *id)
 {
     Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
@@ -59,7 +90,8 @@ static bool has_ended(struct command *command, const char *id)
 
     request.vm = (char *)(uintptr_t)id;
     const enum fly_status status =
-        command_try(command, &rpc_edge_status, &request.base, &reply, NULL);
+        session_call(&command->session, &rpc_edge_status, &request.base,
+                     command->timeout_ms < CALL_MS ? command->timeout_ms : CALL_MS, &reply, NULL);
     const Fly__V1__Vm *vm =
         status == FLY_OK ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
     /* A token that may not read the VM would wait in vain. */
@@ -78,7 +110,7 @@ bool app_departures_confirm(struct app_departures *d, struct command *command,
 
     json_object_foreach_safe(d->running, next, id, machine)
     {
-        if (is_listed(status, id)) {
+        if (is_listed(status, id) || is_lost(d, id)) {
             continue;
         }
         if (!has_ended(command, id)) {
