@@ -137,6 +137,19 @@ static bool has_successor(const Fly__V1__MembersReply *all, const Fly__V1__Membe
     return false;
 }
 
+static void advise_on_note(const Fly__V1__Member *m, const char *note,
+                           char advice[static DOCTOR_TEXT_SIZE])
+{
+    if (strstr(note, "without TLS") != NULL) {
+        (void)snprintf(advice, DOCTOR_TEXT_SIZE,
+                       "on %s: journalctl -u flynode --grep names; the traffic is encrypted again "
+                       "once HAProxy listens there",
+                       m->name);
+    } else {
+        (void)snprintf(advice, DOCTOR_TEXT_SIZE, "flyrpc slice list");
+    }
+}
+
 static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
@@ -164,8 +177,8 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
             leave_node_unknown(d, m->name);
         }
         for (size_t j = 0; j < m->n_notes; j++) {
-            doctor_put(d, "nodes", doctor_text(d, "%s: %s", m->name, m->notes[j]),
-                       "flyrpc slice list");
+            advise_on_note(m, m->notes[j], fix);
+            doctor_put(d, "nodes", doctor_text(d, "%s: %s", m->name, m->notes[j]), fix);
         }
     }
     for (size_t i = 0; i < all->n_missing; i++) {

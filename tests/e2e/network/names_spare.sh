@@ -35,6 +35,7 @@ use_edges regions,launch,run,read,destroy,admin edge
 wait_for 30 "HAProxy" answers shop.localhost 404
 launch shop
 wait_for 60 "the finding" doctor_warns
+expect_text "$out" "on host: journalctl -u flynode --grep names"
 
 step "the host takes the spare port, and then its own"
 kill "$occupier"
