@@ -146,16 +146,6 @@ static json_t *result_of(const struct edit *edit, const Fly__V1__AppStatus *afte
                                (json_int_t)(fly_clock_boot_ms() - edit->began_ms)));
 }
 
-static void describe(const Fly__V1__AppStatus *status, char out[static RPC_TEXT_SIZE])
-{
-    if (status->desired == 0) {
-        (void)snprintf(out, RPC_TEXT_SIZE, "waiting for the replicas to stop");
-    } else {
-        (void)snprintf(out, RPC_TEXT_SIZE, "%u of %u replicas are healthy%s%s", status->healthy,
-                       status->desired, status->cause[0] != '\0' ? ": " : "", status->cause);
-    }
-}
-
 static void give_up(struct edit *edit, int code, enum fly_status status, const char *why)
 {
     char message[2 * RPC_TEXT_SIZE];
@@ -215,7 +205,7 @@ static void on_watched(struct edit *edit, const struct task *task)
     const bool settled =
         current && (status->settled || change == FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS ||
                     change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT);
-    describe(status, line);
+    facts_describe(status, line, sizeof line);
     if (settled && (!starts || status->healthy >= status->desired)) {
         for (size_t i = 0; i < status->n_unreachable; i++) {
             (void)snprintf(line, sizeof line, "%s is unreachable, and applies the change later",
@@ -310,6 +300,18 @@ static void on_sent(struct edit *edit, const struct task *task)
     }
 }
 
+/* A deploy scales one process, and several deploys would not be one change. */
+static void refuse_counts(struct edit *edit, const char *process)
+{
+    char message[RPC_TEXT_SIZE];
+
+    (void)snprintf(message, sizeof message,
+                   "the count of %.63s mounts or unmounts a volume of its image: scale that "
+                   "process in a request of its own",
+                   process);
+    fail_text(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, message);
+}
+
 static void on_read(struct edit *edit, struct task *task)
 {
     const Fly__V1__AppChange change = edit->request->change;
@@ -321,6 +323,8 @@ static void on_read(struct edit *edit, struct task *task)
     const bool waits = change == FLY__V1__APP_CHANGE__APP_CHANGE_SCALE ||
                        change == FLY__V1__APP_CHANGE__APP_CHANGE_STOP ||
                        change == FLY__V1__APP_CHANGE__APP_CHANGE_START;
+    const char *remounts =
+        status != NULL ? facts_need_release(edit->request, status->app->current) : NULL;
 
     if (edit->cancelled) {
         fail_text(edit, EXIT_INTERRUPTED, FLY_CANCELLED, "the change was cancelled");
@@ -336,11 +340,12 @@ static void on_read(struct edit *edit, struct task *task)
         fail_text(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, "the app has no rollout in progress");
     } else if (waits && rolling && may_change && fly_clock_boot_ms() < edit->deadline_ms) {
         say(edit, "waiting for the rollout that is in progress");
+    } else if (remounts != NULL && edit->request->n_counts > 1 && may_change) {
+        refuse_counts(edit, remounts);
     } else {
         rpc_reply_fini(&edit->before);
         rpc_reply_move(&edit->before, &task->reply);
-        edit->step =
-            facts_need_release(edit->request, status->app->current) ? STEP_DELEGATE : STEP_SEND;
+        edit->step = remounts != NULL && edit->request->n_counts == 1 ? STEP_DELEGATE : STEP_SEND;
         if (change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY) {
             app_snapshot_destroy(edit->snapshot);
             edit->snapshot = app_snapshot_create(status->app);

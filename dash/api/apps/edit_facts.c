@@ -1,5 +1,6 @@
 #include "dash/api/apps/edit_facts.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "client/lib/app_scale.h"
@@ -19,16 +20,29 @@ int facts_count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b
     return count;
 }
 
-bool facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live)
+const char *facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live)
 {
-    for (size_t i = 0; live != NULL && q->n_counts == 1 && i < live->n_processes; i++) {
+    for (size_t i = 0; live != NULL && i < live->n_processes; i++) {
         const Fly__V1__AppProcess *p = live->processes[i];
-        const Fly__V1__AppCount *wanted = q->counts[0];
-        if (wanted->process[0] != '\0' ? strcmp(wanted->process, p->name) == 0 : i == 0) {
-            return app_scale_release(p, wanted->count) != APP_SCALE_NO_RELEASE;
+        for (size_t k = 0; k < q->n_counts; k++) {
+            const Fly__V1__AppCount *wanted = q->counts[k];
+            if ((wanted->process[0] != '\0' ? strcmp(wanted->process, p->name) == 0 : i == 0) &&
+                app_scale_release(p, wanted->count) != APP_SCALE_NO_RELEASE) {
+                return p->name;
+            }
         }
     }
-    return false;
+    return NULL;
+}
+
+void facts_describe(const Fly__V1__AppStatus *status, char *out, size_t size)
+{
+    if (status->desired == 0) {
+        (void)snprintf(out, size, "waiting for the replicas to stop");
+    } else {
+        (void)snprintf(out, size, "%u of %u replicas are healthy%s%s", status->healthy,
+                       status->desired, status->cause[0] != '\0' ? ": " : "", status->cause);
+    }
 }
 
 int64_t facts_start_period_ms(const Fly__V1__App *app)

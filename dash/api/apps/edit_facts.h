@@ -9,8 +9,11 @@
 
 /* How many replicas of `a` are not in `b`. */
 int facts_count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b);
-/* Whether the new count mounts or unmounts the volumes of an image's VOLUME paths. */
-bool facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live);
+/* The name of a process whose new count mounts or unmounts the volumes of an image's VOLUME paths.
+ * NULL: there is none. */
+const char *facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live);
+/* What a change is waiting for, for the user. */
+void facts_describe(const Fly__V1__AppStatus *status, char *out, size_t size);
 /* The longest one of the live processes. `app` may be NULL. */
 int64_t facts_start_period_ms(const Fly__V1__App *app);
 

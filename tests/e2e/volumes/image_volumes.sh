@@ -56,6 +56,12 @@ dash_s=$call_s
 dash POST '/v1/apps/store/scale?wait=5m' -H 'Content-Type: application/json' -d '{"copies": 2}'
 http_is 200
 expect_json 'any(.said[]; contains("/data is temporary"))'
+expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name": "store"}'
+process=$(json_get '.status.app.current.processes[0].name')
+dash POST '/v1/apps/store/scale?wait=5m' -H 'Content-Type: application/json' \
+    -d "{\"processes\": {\"other\": 1, \"$process\": 1}}"
+http_is 422
+expect_text "$out" "the count of $process mounts or unmounts a volume"
 dash POST '/v1/apps/store/scale?wait=5m' -H 'Content-Type: application/json' -d '{"copies": 1}'
 http_is 200
 says store 'cat /data/orders' order
