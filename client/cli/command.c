@@ -219,8 +219,10 @@ void command_end_json_elements(size_t count)
 void command_limit(struct command *command)
 {
     if (command->session.limits.time_ms == 0) {
+        const int64_t usual_ms =
+            command->timeout_ms > ANSWERS_MS ? command->timeout_ms : ANSWERS_MS;
         session_limit(&command->session,
-                      command->timeout_given_ms != 0 ? command->timeout_given_ms : ANSWERS_MS,
+                      command->timeout_given_ms != 0 ? command->timeout_given_ms : usual_ms,
                       ANSWERS_BYTES);
     }
 }

@@ -85,6 +85,17 @@ static void take_setting(char *to, size_t max, const char *flag, const char *val
     }
 }
 
+static int64_t parse_timeout(const char *source, const char *text)
+{
+    int64_t ms = 0;
+
+    if (!fly_duration_parse(text, &ms) || ms > TIMEOUT_MAX_MS) {
+        command_usage("%s: invalid duration '%.40s': must be at most 1h, such as 500ms, 5s or 2m",
+                      source, text);
+    }
+    return ms;
+}
+
 static error_t parse_edge(int key, char *arg, struct argp_state *state)
 {
     struct command *command = state->input;
@@ -106,12 +117,7 @@ static error_t parse_edge(int key, char *arg, struct argp_state *state)
                      arg);
         return 0;
     case KEY_TIMEOUT:
-        if (!fly_duration_parse(arg, &command->timeout_given_ms) ||
-            command->timeout_given_ms > TIMEOUT_MAX_MS) {
-            command_usage(
-                "--timeout: invalid duration '%.40s': must be at most 1h, such as 500ms, 5s or 2m",
-                arg);
-        }
+        command->timeout_given_ms = parse_timeout("--timeout", arg);
         command->timeout_ms = command->timeout_given_ms;
         return 0;
     case KEY_TRACE:
@@ -365,6 +371,10 @@ void command_begin(struct command *command, const struct command_spec *spec, int
     usage_json = command->json;
     if (spec->local) {
         return;
+    }
+    const char *timeout = getenv("FLYRPC_TIMEOUT");
+    if (command->timeout_given_ms == 0 && timeout != NULL && timeout[0] != '\0') {
+        command->timeout_ms = parse_timeout("FLYRPC_TIMEOUT", timeout);
     }
     if (settings_resolve(&command->flags, &command->settings, &error) != FLY_OK) {
         command_usage("%s", error.text);

@@ -126,6 +126,13 @@ class Cluster:
         self.start_agent() if name == "agent" else self.start(name)
         self.restarted, self.restarted_at = True, time.monotonic()
 
+    def has_outage(self):
+        """Whether a process has ended or is frozen. flyrpc retries such a node for its whole timeout."""
+        def state(process):
+            with open(f"/proc/{process.pid}/stat") as stat:
+                return stat.read().rpartition(") ")[2][0]
+        return any(process.poll() is not None or state(process) in "TZ" for process in self.processes.values())
+
     def check(self):
         for name, process in self.processes.items():
             bug = re.search(r"(?s)(check failed:|ERROR: \w+Sanitizer|runtime error:).*", self.log(name))

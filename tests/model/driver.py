@@ -43,7 +43,8 @@ class Driver:
         self.cluster = cluster
 
     def spawn(self, user, words, **options):
-        environment = {**os.environ, "FLYRPC_TOKEN": self.cluster.tokens[user], "RESTIC_PASSWORD": "hush-restic"}
+        environment = {**os.environ, "FLYRPC_TOKEN": self.cluster.tokens[user], "RESTIC_PASSWORD": "hush-restic",
+                       "FLYRPC_TIMEOUT": "" if self.cluster.has_outage() else "30s"}
         return subprocess.Popen(["flyrpc", *map(str, words)], env=environment, cwd=self.cluster.directory,
                                 stdin=subprocess.DEVNULL, **options)
 

@@ -68,6 +68,7 @@ at() {
     local i=$1
     shift
     env -i PATH="$PATH" HOME="$tmp/home$i" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
+        ${FLYRPC_TIMEOUT:+"FLYRPC_TIMEOUT=$FLYRPC_TIMEOUT"} \
         nsenter --net="/run/netns/$(space "$i")" unshare --uts "$tmp/named" "host$i" timeout -k 5 "$call_s" "$@"
 }
 
@@ -84,5 +85,5 @@ service() {
 # serves I [TIMES] - the node there has begun to serve, so many times
 serves() { [ "$(cat "$tmp/h$1/log" 2>/dev/null | grep -c node.serving)" -ge "${2:-1}" ]; }
 
-cut() { ip -n "$(space lan)" link set "p$1" down; }
-mend() { ip -n "$(space lan)" link set "p$1" up; }
+cut() { ip -n "$(space lan)" link set "p$1" down && cut_off[$1]=1; }
+mend() { ip -n "$(space lan)" link set "p$1" up && unset "cut_off[$1]"; }

@@ -28,7 +28,7 @@ export SHELL=$BASH # for script(1): like a user's shell, bash gives the command 
 # a sanitizer's report must not look like an answer; nothing of the caller's may leak in
 export ASAN_OPTIONS=${ASAN_OPTIONS:-exitcode=99}
 export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$root/tests/lsan.supp:print_suppressions=0}
-unset FLYRPC_ADDR FLYRPC_EDGE FLYRPC_CA FLYRPC_TOKEN FLYNODE_FAILPOINTS
+unset FLYRPC_ADDR FLYRPC_EDGE FLYRPC_CA FLYRPC_TOKEN FLYRPC_TIMEOUT FLYNODE_FAILPOINTS
 # a door of its own, and HAProxy, would take a port that another script chose
 tmp=$(mktemp -d "${TMPDIR:-/tmp}/e2e.XXXX")
 # Scripts start these thousands of times. jq 1.6 takes ten times as long to start as gojq, and so does a python3
@@ -47,7 +47,7 @@ err=$tmp/err
 : >"$err"
 last=
 now_at=
-declare -A node_pid=() node_port=() node_gossip=() node_pub=() serving_seen=()
+declare -A node_pid=() node_port=() node_gossip=() node_pub=() serving_seen=() cut_off=()
 founder=
 join_token=
 cpu_count=$(nproc)
@@ -160,10 +160,23 @@ run() {
     [ "$code" -ne 143 ] && [ "$code" -ne 137 ] || fail "it took more than $call_s s"
 }
 
-# expect_exit CODE COMMAND...
+# Whether a node has ended, is frozen, has no known process, or is named in `cut_off`.
+has_outage() {
+    local node stat
+    [ "${#cut_off[@]}" -eq 0 ] || return 0
+    for node in "${!node_port[@]}"; do
+        { read -r stat <"/proc/${node_pid[$node]:-0}/stat"; } 2>/dev/null || return 0
+        [[ ${stat##*) } != [TZ]* ]] || return 0
+    done
+    return 1
+}
+
+# expect_exit CODE COMMAND... - a command that must succeed outlasts a node that stalls under load. During an outage
+# the default timeout stays, because flyrpc also retries an unreachable node for that long.
 expect_exit() {
     local want=$1
     shift
+    [ "$want" -ne 0 ] || has_outage || local -x FLYRPC_TIMEOUT=${FLYRPC_TIMEOUT:-30s}
     run "$@"
     [ "$code" -eq "$want" ] || fail "exit code $code, expected $want"
 }

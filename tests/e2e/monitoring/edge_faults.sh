@@ -48,8 +48,10 @@ wait_for 120 "the app to sleep" app_is nap '.state == "sleeping" and .health == 
 step "a firewall keeps the other edge from the host's node"
 expect_exit 0 at "$edge" nft "add table inet cut; add chain inet cut out { type filter hook output priority 0; };
     add rule inet cut out ip daddr 10.74.0.$home tcp dport 7401 reject"
+cut_off[$edge]=1
 wait_for 90 "the finding" is_degraded "edge host$edge cannot reach the replicas of port $stable on host$home"
 expect_exit 0 at "$edge" nft delete table inet cut
+cut_off=()
 recovers
 
 step "the other edge's proxy hangs"

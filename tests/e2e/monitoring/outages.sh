@@ -16,8 +16,9 @@ is_well() { fly doctor >"$out" 2>"$err" </dev/null; }
 block() {
     expect_exit 0 at "$1" nft "add table inet $2; add chain inet $2 $2 { type filter hook $2 priority 0; };
         add rule inet $2 $2 tcp dport $3 reject"
+    cut_off[$1]=1
 }
-unblock() { expect_exit 0 at "$1" nft "delete table inet $2"; }
+unblock() { expect_exit 0 at "$1" nft "delete table inet $2" && unset "cut_off[$1]"; }
 
 step "two hosts, a webhook, and an app that sleeps"
 app_hosts_up 2

@@ -7,6 +7,9 @@
 #include "tests/unit/support/flyrpc_fixture.h"
 
 #include <jansson.h>
+#include <stdlib.h>
+
+#include "client/cli/command.h"
 
 /* Silent once, then OK: 75 and a command; the command, pasted: 0 and the same key. */
 static void test_unknown_then_settled(void **state)
@@ -70,11 +73,47 @@ static void test_json_says_it_too(void **state)
     edge_stop(&edge);
 }
 
+static void expect_timeouts(const char *variable, char *option, int64_t call_ms, int64_t given_ms,
+                            int64_t total_ms)
+{
+    static const struct command_spec spec = {.name = "flyrpc test"};
+    static struct command command;
+    char words[][32] = {"test", "--addr=127.0.0.1:1", "--token=t"}; /* nothing connects */
+    char *argv[] = {words[0], words[1], words[2], option, NULL};
+
+    assert_int_equal(setenv("FLYRPC_TIMEOUT", variable, 1), 0);
+    command_begin(&command, &spec, option != NULL ? 4 : 3, argv);
+    assert_int_equal(unsetenv("FLYRPC_TIMEOUT"), 0);
+    command_limit(&command);
+    assert_int_equal(command.timeout_ms, call_ms);
+    assert_int_equal(command.timeout_given_ms, given_ms);
+    assert_int_equal(command.session.limits.time_ms, total_ms);
+    session_fini(&command.session);
+}
+
+static void test_timeout_variable(void **state)
+{
+    static struct edge edge;
+    char option[] = "--timeout=2s";
+    char output[OUTPUT_SIZE];
+
+    (void)state;
+    expect_timeouts("", NULL, 5000, 0, 60000);
+    expect_timeouts("30s", NULL, 30000, 0, 60000);
+    expect_timeouts("2m", NULL, 120000, 0, 120000);
+    expect_timeouts("30s", option, 2000, 2000, 2000);
+    edge_start(&edge, NULL, 0);
+    assert_int_equal(flyrpc(edge.url, "FLYRPC_TIMEOUT=2h flyrpc regions", output), 64);
+    assert_non_null(strstr(output, "FLYRPC_TIMEOUT: invalid duration '2h': must be at most 1h"));
+    edge_stop(&edge);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_unknown_then_settled),
         cmocka_unit_test(test_json_says_it_too),
+        cmocka_unit_test(test_timeout_variable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
