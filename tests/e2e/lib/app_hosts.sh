@@ -23,6 +23,7 @@ app_hosts_end() {
 
 launch_host() {
     env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
+        ${FLYNODE_OUTBOUND:+FLYNODE_OUTBOUND="$FLYNODE_OUTBOUND"} \
         setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \
         flynode run </dev/null >>"$tmp/h$1/log" 2>&1 &
     node_pid[h$1]=$!
