@@ -65,7 +65,6 @@ static bool describe(const struct owners *before, const struct tunnel_view *view
     if (p != NULL) {
         (void)fly_copy_string(out->process, sizeof out->process, p->name);
         out->service = p->service != NULL;
-        out->internal = p->service != NULL && p->service->internal;
     }
     return p == NULL || p->subnet != 0;
 }

@@ -19,7 +19,6 @@ struct address_owner {
     /* As a record last had it, because a replica outlives its release; "": unknown. */
     char process[FLY_NAME_SIZE];
     bool service;    /* likewise */
-    bool internal;   /* likewise: it may not leave its networks */
     int64_t gone_ms; /* since when it lingers; 0: it does not */
 };
 

@@ -74,7 +74,6 @@ static void add_caller(struct planner *p, const struct address_owner *owner)
         plan->callers = (Fly__V1__NetworkCallers **)grow((void *)plan->callers, at, sizeof(void *));
         p->callers[at] = owner;
         plan->callers[plan->n_callers++] = make(&fly__v1__network_callers__descriptor);
-        plan->callers[at]->outbound = owner->process[0] != '\0' && !owner->internal;
     }
     append(&plan->callers[at]->addresses, &plan->callers[at]->n_addresses, owner->address);
     /* As under Docker, a service that restarts refuses its callers. */

@@ -257,15 +257,14 @@ static void write_permissions(FILE *file, const Fly__V1__NetworkPlan *plan)
     finish(&ports, "accept");
 }
 
-/* `outbound`: only the replicas that may reach the LAN. */
-static void write_callers(FILE *file, const Fly__V1__NetworkPlan *plan, bool outbound,
-                          const char *before, const char *after)
+static void write_callers(FILE *file, const Fly__V1__NetworkPlan *plan, const char *before,
+                          const char *after)
 {
     struct rule rule = {file, before, false};
 
     for (size_t i = 0; i < plan->n_callers; i++) {
         const Fly__V1__NetworkCallers *c = plan->callers[i];
-        add_all(&rule, c->addresses, !outbound || c->outbound ? c->n_addresses : 0);
+        add_all(&rule, c->addresses, c->n_addresses);
     }
     finish(&rule, after);
 }
@@ -308,11 +307,10 @@ static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
                 "ct state invalid drop\n"
                 "iifname \"" ROUTER_UPLINK "\" drop\n",
                 file);
-    write_callers(file, plan, false, "iifname " HOSTS " ip daddr", "accept");
+    write_callers(file, plan, "iifname " HOSTS " ip daddr", "accept");
     (void)fputs("iifname " HOSTS " drop\n", file);
     (void)fprintf(file, "oifname \"" ROUTER_UPLINK "\" iifgroup %d accept\n",
                   ROUTER_OUTBOUND_GROUP);
-    write_callers(file, plan, true, "oifname \"" ROUTER_UPLINK "\" ip saddr", "accept");
     for (size_t i = 0; i < plan->n_groups; i++) {
         const Fly__V1__NetworkGroup *g = plan->groups[i];
         for (size_t k = 0; k < backend_count(g); k++) {
@@ -321,7 +319,7 @@ static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
     }
     finish(&flows, "");
     write_permissions(file, plan);
-    write_callers(file, plan, false, "meta mark != 0 ip saddr", "goto refuse");
+    write_callers(file, plan, "meta mark != 0 ip saddr", "goto refuse");
     (void)fputs("}\n", file);
 }
 

@@ -99,12 +99,11 @@ static void test_a_replica_outlives_its_release_and_lingers(void **state)
     reset();
     struct process *db = join(add_process(add_app("ann", "shop"), CURRENT, "db"), "back");
     const uint64_t vm = run(db, 1);
-    db->service.internal = true;
     assert_int_equal(owner_at(vm, NOW_MS)->gone_ms, 0);
 
     db->pb.release++;
     assert_string_equal(owner_at(vm, NOW_MS)->process, "db");
-    assert_true(owner_at(vm, NOW_MS)->internal);
+    assert_true(owner_at(vm, NOW_MS)->service);
 
     names_drop(names, 1);
     assert_int_equal(owner_at(vm, NOW_MS)->gone_ms, NOW_MS);

@@ -312,13 +312,10 @@ static void test_a_retiring_replica_calls_but_is_not_called(void **state)
     make_plan();
     assert_true(router_allows(old, private_address(server), 5432, false));
     assert_false(router_allows(server, private_address(old), 80, false));
-    assert_true(callers_of(old)->outbound);
-    assert_false(callers_of(server)->outbound);
 
     owners_fini(&world.owners); /* a node that has restarted cannot tell what the replica was */
     make_plan();
     assert_false(router_allows(old, private_address(server), 5432, false));
-    assert_false(callers_of(old)->outbound);
 }
 
 static void test_a_replica_with_the_address_of_another_gets_nothing(void **state)
