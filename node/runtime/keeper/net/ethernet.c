@@ -18,6 +18,7 @@ void ethernet_init(struct ethernet *e, const struct vm *vm, struct inside *insid
 {
     *e = (struct ethernet){
         .vm = vm, .inside = inside, .router.fd = -1, .claim = -1, .wake.loop = loop};
+    arrivals_init(&e->arrivals, loop, inside);
     inside->address = vm->address;
     inside->private_localhost = vm->private_localhost;
 }
@@ -93,6 +94,7 @@ static bool attach_outside(struct ethernet *e, int netlink)
 static bool attach_inside(struct ethernet *e, int netlink)
 {
     (void)devices_set("ipv6/conf/" ETHERNET_DEVICE "/disable_ipv6", "1");
+    (void)devices_set("netfilter/nf_conntrack_tcp_be_liberal", "1"); /* for localhost.h */
     if (e->inside->ipv6) {
         e->inside->ipv6 =
             devices_set("ipv6/fwmark_reflect", "1") && routes_keep_marked(netlink, AF_INET6);
@@ -137,7 +139,11 @@ static bool add_route(struct ethernet *e, int netlink)
 
 bool ethernet_connect(struct ethernet *e)
 {
-    return e->vm->address == 0 || run_in(e, e->router.fd, add_route);
+    if (e->vm->address == 0) {
+        return true;
+    }
+    arrivals_open(&e->arrivals);
+    return run_in(e, e->router.fd, add_route);
 }
 
 bool ethernet_has_received(const struct inside *inside)
@@ -146,6 +152,11 @@ bool ethernet_has_received(const struct inside *inside)
 
     return inside->address != 0 && inside->vm >= 0 &&
            (!inside_counter(inside, "dev", ETHERNET_DEVICE ":", 1, &packets) || packets > 0);
+}
+
+void ethernet_detach(struct ethernet *e)
+{
+    arrivals_shut(&e->arrivals);
 }
 
 void ethernet_close(struct ethernet *e)

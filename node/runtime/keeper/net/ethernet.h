@@ -5,6 +5,7 @@
 #define FLY_NODE_RUNTIME_KEEPER_NET_ETHERNET_H
 
 #include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/net/arrivals.h"
 #include "node/runtime/keeper/net/inside.h"
 #include "node/runtime/keeper/net/wake.h"
 
@@ -16,6 +17,7 @@ struct ethernet {
     struct host_router router;
     int claim;       /* a socket whose name reserves the address on this host; -1: none yet */
     uint32_t device; /* the index of the other end of eth0 */
+    struct arrivals arrivals;
     struct wake wake;
     bool wakes;
 };
@@ -30,6 +32,8 @@ bool ethernet_attach(struct ethernet *e);
 bool ethernet_connect(struct ethernet *e);
 /* Whether any packet has reached the VM's present namespace through eth0. */
 bool ethernet_has_received(const struct inside *inside);
+/* The VM has ended. */
+void ethernet_detach(struct ethernet *e);
 void ethernet_close(struct ethernet *e);
 
 #endif

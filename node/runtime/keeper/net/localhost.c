@@ -14,7 +14,7 @@
 #include "node/runtime/keeper/net/ethernet.h"
 #include "proto/base/check.h"
 
-#define ADDRESS "127.255.0.1" /* outside the range of steer.h */
+#define ADDRESS "127.255.0.1" /* LOCALHOST_KEEPER */
 #define ARRIVES "iifname \"" ETHERNET_DEVICE "\" "
 
 enum { PORT = 2 }; /* as in the rules. The program cannot bind this port to all addresses. */
@@ -74,7 +74,7 @@ void localhost_init(struct localhost *l, struct loop *loop, struct output *outpu
 static bool listen_inside(struct localhost *l)
 {
     const struct sockaddr_in at = {
-        .sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr.s_addr = inet_addr(ADDRESS)};
+        .sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr.s_addr = htonl(LOCALHOST_KEEPER)};
     const int fd = inside_socket(l->inside, AF_INET, SOCK_STREAM, 0);
 
     if (fd < 0) {

@@ -12,6 +12,9 @@
 #include "node/runtime/keeper/base/child.h"
 #include "node/runtime/keeper/net/relay.h"
 
+#define LOCALHOST_KEEPER                                                                           \
+    UINT32_C(0x7fff0001) /* where the keeper listens; outside the range of steer.h */
+
 struct localhost {
     const struct inside *inside;
     struct fly_list *children;

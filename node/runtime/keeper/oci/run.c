@@ -270,9 +270,7 @@ static void on_first_ended(struct child *child, int status)
     }
     outbound_stop(&run->outbound);
     localhost_shut(&run->localhost);
-    if (ethernet_has_received(&run->inside)) {
-        gate_note_use(run->inside.gate);
-    }
+    ethernet_detach(&run->ethernet);
     if (run->tool.pid == 0) {
         dispose(run, RUN_DELETE);
     } else { /* the runtime ends first; crun waits for ever if it came too late */
