@@ -73,6 +73,7 @@ wait_for 60 "the name" eval '[ -n "$(lookup "$near" late)" ]'
 expect_exit 0 enter "$near" "${tool[@]}" tcp late 7000
 wait "$deploy" || fail "the deploy failed: $(cat "$tmp/late.out")"
 expect_exit 0 fly apps destroy late
+wait_for 60 "the name to go" eval '[ -z "$(lookup "$near" late)" ]'
 
 step "an app's name leads to every replica, also from one of them"
 expect_exit 0 enter "$near" sh -c "for _ in \$(seq 30); do ${tool[*]} tcp shop.internal 7000; done"

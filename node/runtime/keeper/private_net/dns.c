@@ -158,7 +158,7 @@ static void on_resolved(struct dial *dial, int fd, int error)
     (void)error;
     if (index >= 0 && names->list[index].address_count > 0) {
         reply_with_addresses(c, names->list[index].addresses, names->list[index].address_count);
-    } else if (index >= 0) {
+    } else if (index >= 0 && !names->list[index].removed) {
         reply_with_address(c, LINK_FIRST_ADDRESS + (uint32_t)index);
     } else {
         resolve_like_the_host(c);

@@ -80,7 +80,8 @@ static void note_addresses(const struct dial *dial, int index, const json_t *ans
     if (name == NULL || dial->ask.kind != RESOLVE || dial->ask.asker->vm->address == 0) {
         return;
     }
-    name->fresh_until_ms = fly_clock_boot_ms() + FRESH_MS;
+    name->removed = answer != NULL ? json_object_get(answer, "error") != NULL : name->removed;
+    name->fresh_until_ms = name->removed ? 0 : fly_clock_boot_ms() + FRESH_MS;
     if (answer == NULL) {
         return;
     }

@@ -38,6 +38,7 @@ struct link_name {
     uint32_t addresses[LINK_ADDRESSES_MAX];
     size_t address_count;
     int64_t fresh_until_ms;
+    bool removed; /* the node no longer knows the name */
 };
 
 struct link_names {
