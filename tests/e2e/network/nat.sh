@@ -34,8 +34,8 @@ inside() { nsenter --net --target "$(cat "$tmp"/one/state/vms/*/bundle/pid)" "$@
 # ask ADDRESS WRAPPER... - the server's answer is $out
 # shellcheck disable=SC2016
 ask() { "${@:2}" timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/9000" && echo >&3 && head -n 1 <&3' "$1" >"$out" 2>"$err"; }
-leaves_by() { inside ip route get $lan 2>"$err" | grep -q " dev $1 " && ask $lan inside; }
-has_table() { nft list chain ip flylight0 sources 2>/dev/null | grep -q masquerade; }
+leaves_by() { inside ip route get $lan 2>"$err" | grep >/dev/null " dev $1 " && ask $lan inside; }
+has_table() { nft list chain ip flylight0 sources 2>/dev/null | grep >/dev/null masquerade; }
 has_slirp() { inside ip link show tap0 >/dev/null 2>&1; }
 not() { ! "$@"; }
 doctor_says() { flyrpc doctor </dev/null >"$out" 2>"$err"; grep -qF -- "$1" "$out"; }
@@ -58,7 +58,7 @@ expect_no_routing() {
 expect_nothing_passes() {
     nft "table ip watch { chain out { type filter hook postrouting priority 0; $1 counter; }; }"
     ! "${@:2}" || fail "$2 succeeded"
-    nft list table ip watch | grep -q 'packets 0 ' || fail "a packet with $1 left the host"
+    nft list table ip watch | grep >/dev/null 'packets 0 ' || fail "a packet with $1 left the host"
     nft delete table ip watch
 }
 start() { start_member one --host --host-cores 8 "$@" 7>&- 8<&-; }
@@ -85,6 +85,25 @@ step "the segment size follows a route with a small MTU"
 ip route add $far dev far mtu 1280
 wait_for 30 "the other machine" ask $far inside
 [ "$(cut -d' ' -f2 "$out")" -le 1240 ] || fail "the segment size was not lowered"
+
+step "the host does not answer a segment outside a connection's window with a reset"
+cat >"$tmp/stray.py" <<'PY'
+import socket, struct, sys
+source, target, port = sys.argv[1:]
+segment = struct.pack("!HHIIHHHH", 9000, int(port), 1 << 31, 1 << 31, 0x5010, 500, 0, 0)
+pseudo = socket.inet_aton(source) + socket.inet_aton(target) + struct.pack("!HH", 6, len(segment))
+checksum = -sum(struct.unpack("!16H", pseudo + segment)) % 0xffff
+socket.socket(type=socket.SOCK_RAW, proto=6).sendto(segment[:16] + struct.pack("!HH", checksum, 0), (target, 0))
+PY
+survives_stray() {
+    local port
+    port=$(ip netns exec lan ss -Htn state established 'sport = :9000' | sed -n '1s/.*:\([0-9]*\) *$/\1/p')
+    ip netns exec lan python3 "$tmp/stray.py" $lan $host "$port" || fail "cannot send the segment"
+    answers
+}
+hold
+expect_nothing_passes 'oifname lan tcp flags rst' not survives_stray
+release
 
 step "the table returns after a reload"
 nft "flush ruleset; $own_rules"

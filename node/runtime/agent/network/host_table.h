@@ -9,6 +9,9 @@
  * The router sends its packets from 0.0.0.0, which the kernel refuses, and the table restores their
  * source. So nothing leaves without NAT while a firewall reload has removed the table.
  *
+ * The kernel does not translate a TCP segment outside its connection's window, so the host would
+ * answer it with a reset. The table drops such a segment unless the host has a socket for it.
+ *
  * The rules name devices by text only, so a saved copy of the host's rule set also loads at boot.
  */
 #ifndef FLY_NODE_RUNTIME_AGENT_NETWORK_HOST_TABLE_H
@@ -16,7 +19,7 @@
 
 #include "node/runtime/agent/network/uplink.h"
 
-enum { HOST_TABLE_TEXT_SIZE = 1536 };
+enum { HOST_TABLE_TEXT_SIZE = 2048 };
 
 /* An argument for nft(8), which replaces the table at once. */
 void host_table_text(const struct uplink *u, char out[static HOST_TABLE_TEXT_SIZE]);

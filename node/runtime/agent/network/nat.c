@@ -159,7 +159,7 @@ static void on_loaded(struct child_run *child, int status)
             (void)fclose(file);
         }
         give_up(nat, "nft failed: ", line,
-                "use a kernel with the modules nft_masq, nft_ct and nft_dup_ipv4");
+                "use a kernel with the modules nft_masq, nft_ct, nft_socket and nft_dup_ipv4");
     }
 }
 
