@@ -1,6 +1,7 @@
 /* node_stop - a node's end: calls drain, logs close, connections let go, memory is freed. */
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "node/auth/shared_gate.h"
 #include "node/loop/node_gateways.h"
@@ -51,6 +52,18 @@ static void on_last_closed(uv_handle_t *wake)
     uv_stop(wake->loop);
 }
 
+/* Everything is on the disk by now, so a call that never ends must not keep the node from exiting.
+ */
+static void give_up_waiting(const struct node *n)
+{
+    const char *what = n->server != NULL && !rpc_server_idle(n->server) ? "incoming calls"
+                       : !router_idle(n->router)                        ? "placement calls"
+                                                                        : "outgoing calls";
+
+    fly_log_warn("node.calls_left", F_STR("waited_for", what));
+    _exit(n->keys.restart ? 1 : (int)n->exit_code);
+}
+
 /* The log is closed; the connections may not be: the pollers let go of them one by one. */
 void node_let_go(struct node *n)
 {
@@ -58,6 +71,9 @@ void node_let_go(struct node *n)
     if ((n->server != NULL && !rpc_server_idle(n->server)) ||
         (n->links != NULL && !links_idle(n->links)) || !router_idle(n->router) ||
         (!grpc_listener_idle(n->grpc) && fly_clock_boot_ms() < n->drain_until_ms)) {
+        if (fly_clock_boot_ms() >= n->close_until_ms) {
+            give_up_waiting(n);
+        }
         node_turn_in(n, LET_GO_MS);
         return;
     }
@@ -87,6 +103,7 @@ static void on_member_closed(void *user)
     struct node *n = user;
 
     n->phase = CLOSED;
+    n->close_until_ms = fly_clock_boot_ms() + CLOSE_MS;
     node_turn_in(n, 0);
 }
 
