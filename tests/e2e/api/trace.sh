@@ -22,7 +22,7 @@ expect_exit 0 flyrpc trace "$trace"
 expect_text "$out" "Edge/Launch"
 
 step "the owner's line has the same trace"
-grep " request .*method=fly.v1.Slice/Call .*trace=$(cut -d- -f2 <<<"$trace")" "$tmp/a/log" | grep -q 'status=OK .*by=b ' ||
+grep " request .*method=fly.v1.Slice/Call .*trace=$(cut -d- -f2 <<<"$trace")" "$tmp/a/log" | grep >/dev/null 'status=OK .*by=b ' ||
     fail "no such line: $(grep ' request ' "$tmp/a/log" | tail -n 3)"
 ! grep -q ' request ' "$tmp/b/log" || fail "b was not told to write requests down"
 

@@ -254,7 +254,7 @@ for name in e1 e2 "${owners[@]}"; do
     stop_node "$name"
 done
 for edge in e1 e2; do
-    grep -E ' feed\.refused .*unsealed=[1-9]' "$tmp/$edge/log" | grep -qE 'disbelieved=[1-9]' ||
+    grep -E ' feed\.refused .*unsealed=[1-9]' "$tmp/$edge/log" | grep >/dev/null -E 'disbelieved=[1-9]' ||
         fail "$edge did not count the lies"
     grep ' feed\.refused ' "$tmp/$edge/log" | tail -n 1 | sed "s/^/$script: $edge: /"
 done

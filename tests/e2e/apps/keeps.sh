@@ -22,7 +22,7 @@ inside 0 'echo kept >/a/file'
 plan '.port == 81 and .dropped_variables == ["COLOR"] and any(.kept[]; . == "--volume a:/a")'
 deploy --volume b:/b:10MB --link cache:6379
 expect_text "$err" "drops the environment variable COLOR"
-inside 0 'grep kept /a/file && touch /b/file && grep -w db /etc/hosts && grep -w cache /etc/hosts'
+inside 0 'grep kept /a/file && touch /b/file && getent hosts db && getent hosts cache'
 deploy
 expect_json '.started == 0'
 
@@ -39,7 +39,7 @@ expect_exit 64 flyrpc deploy "$app"
 expect_text "$err" "--unmount a"
 rm "$app/flylight.toml"
 deploy --unmount b --unlink db --unset command,port --unset health
-inside 1 'test -e /b/file || grep -w db /etc/hosts'
+inside 1 'test -e /b/file || getent hosts db'
 sed -i 's/8080/8081/' "$app/Procfile"
 plan '.start == "python3 -m http.server 8081" and .health == "any" and .volumes == 1'
 

@@ -6,7 +6,7 @@
 
 with_etcd
 laptop=5
-tolerates_loss() { fly store 2>/dev/null | grep -q 'Any one node may die'; }
+tolerates_loss() { fly store 2>/dev/null | grep >/dev/null 'Any one node may die'; }
 is_dead() { fly members --json 2>/dev/null | jq -e "any(.name == \"$1\" and .state == \"dead\")" >/dev/null; }
 serves_site() { [ "$(at "$laptop" curl -sS -m 30 -H 'Host: site.local' "http://10.74.0.$1/" 2>"$err")" = hello ]; }
 # signs_in NAME - with a new invite, on a computer of its own

@@ -36,7 +36,7 @@ kill9_node e
 kill9_node p2
 peer launch_member 2
 start_member e --roles edge
-waits() { flyrpc replicas --addr "tcp://127.0.0.1:${node_port[p2]}" 2>"$err" </dev/null | grep -q "Slices are unavailable"; }
+waits() { flyrpc replicas --addr "tcp://127.0.0.1:${node_port[p2]}" 2>"$err" </dev/null | grep >/dev/null "Slices are unavailable"; }
 wait_for 20 "it to say that slices wait" waits
 expect_exit 64 flyrpc replicas rescue --addr "tcp://127.0.0.1:${node_port[p2]}"
 expect_exit 0 flyrpc replicas rescue --yes --addr "tcp://127.0.0.1:${node_port[p2]}"

@@ -22,7 +22,7 @@ write_word() {
     in_exporter "echo 'word{text=\"$1\"} 1' >/textfiles/word.prom" && wait_for 60 "a scrape" has_word "$1" &&
         in_exporter 'rm /textfiles/word.prom' && fly exec prometheus/prometheus -- sync </dev/null
 }
-has_edition() { stack_get prometheus /api/v1/status/config 2>"$err" | grep -q "edition: $1"; }
+has_edition() { stack_get prometheus /api/v1/status/config 2>"$err" | grep >/dev/null "edition: $1"; }
 edit_project() { sed -i 's/edition: .*/edition: second/' "$tmp/prometheus/prometheus.yml"; }
 
 step "Prometheus scrapes the exporter by its name"

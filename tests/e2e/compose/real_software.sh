@@ -63,7 +63,7 @@ converged() {
     app_is "$1" '.app.current.number as $live | .state == "running" and .settled and .app.rollout == null and
         (.unreachable // []) == [] and (.replicas | length) == .desired and all(.replicas[]; .release == $live)'
 }
-seen_dead() { grep "member node=host$2 " "$tmp/h$1/log" | tail -n 1 | grep -q state=dead; }
+seen_dead() { grep "member node=host$2 " "$tmp/h$1/log" | tail -n 1 | grep >/dev/null state=dead; }
 # deploy_and_die VERSION PHASE - kills the client once its rollout is in that phase. Sets `number` to its release.
 deploy_and_die() {
     echo "$1" >"$tmp/shop/version"
@@ -147,7 +147,7 @@ refuse_text "$out" "was interrupted"
 step "Redis switches to a log that survives a crash"
 find_port cache
 expect_exit 0 at "$laptop" redis-cli "${address[@]}" config set appendonly yes
-log_written() { at "$laptop" redis-cli "${address[@]}" info persistence | grep -q '^aof_base_size:[1-9]'; }
+log_written() { at "$laptop" redis-cli "${address[@]}" info persistence | grep >/dev/null '^aof_base_size:[1-9]'; }
 wait_for 30 "Redis to write its log" log_written
 expect_exit 0 fly deploy "$tmp/redis.tar" --name cache -- redis-server --protected-mode no --appendonly yes \
     --appendfsync always

@@ -8,7 +8,7 @@ export FLY_BIN DEMO_PAUSE=0 TERM=xterm SHELL=$BASH # script and tmux would use t
 dir="$tmp/a cluster"
 port=$((10000 + RANDOM % 180 * 50)) # as in deploy/deploy.sh
 pane() { tmux -S "$dir/demo.tmux" capture-pane -J -p -t "$1" 2>/dev/null; }
-ended() { pane 0 | grep -q 'Enter to end the demo'; }
+ended() { pane 0 | grep >/dev/null 'Enter to end the demo'; }
 gone() { ! tmux -S "$dir/demo.tmux" has-session 2>/dev/null; }
 
 step "the story goes to its end"

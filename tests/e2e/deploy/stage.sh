@@ -20,7 +20,7 @@ stage() {
 is_staged() { stage "$@" && [ "$code" -eq 0 ] && jq -e '.fetching | not' "$out" >/dev/null; }
 staged() { wait_for 60 "the workload on $1" is_staged "$@"; }
 # refused WORDS HOST TEXT [JSON FIELDS]
-is_refused() { stage "${@:2}" && [ "$code" -ne 0 ] && cat "$out" "$err" | grep -qF -- "$1"; }
+is_refused() { stage "${@:2}" && [ "$code" -ne 0 ] && cat "$out" "$err" | grep >/dev/null -F -- "$1"; }
 refused() { wait_for 20 "the refusal '$1'" is_refused "$@"; }
 
 # upload HOST FILE DIGEST [JSON FIELDS]

@@ -332,7 +332,7 @@ saw_all() {
     jq -s --slurpfile slices "$tmp/slices" 'map(select(.seq != null)) | . as $seen |
         $slices[0] | all(.[]; . as $s |
             ([$seen[] | select(.slice == $s.slice) | .seq] | max) >= $s.seq)' "$tmp/watched" \
-        2>/dev/null | grep -q true
+        2>/dev/null | grep >/dev/null true
 }
 wait_for 30 "the watcher to see the last changes" saw_all
 kill -INT "$watcher" 2>/dev/null

@@ -139,7 +139,7 @@ step "years later a node that was off says what to type, and is itself again"
 later=$((1000 * day))
 slice=$(jq -r '.tokens[].bearers[]' "$tmp/a/state/join-tokens.json" | tail -n 1 | cut -d: -f2)
 expect_exit 1 at "$later" flynode run --state "$tmp/d/state" --rpc "127.0.0.1:${node_port[d]}"
-grep -h 'node.refused' "$out" "$err" | grep -q "flynode join --state $tmp/d/state TOKEN" || fail "no word of it"
+grep -h 'node.refused' "$out" "$err" | grep >/dev/null "flynode join --state $tmp/d/state TOKEN" || fail "no word of it"
 peer "$later" a
 wait_for "$ready_s" "a to serve" member_serves a
 FLYRPC_TOKEN=$(at "$later" token_of a launch,read,admin)

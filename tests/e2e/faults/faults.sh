@@ -44,7 +44,7 @@ client() {
                 alive=("${alive[@]:1}")
                 ;;
             75)
-                if [ -z "$key" ] && cat "$tmp/reply.$n" "$tmp/words.$n" | grep -q OUTCOME_UNKNOWN; then
+                if [ -z "$key" ] && cat "$tmp/reply.$n" "$tmp/words.$n" | grep >/dev/null OUTCOME_UNKNOWN; then
                     minted=$(cat "$tmp/reply.$n" "$tmp/words.$n" |
                         sed -n 's/.*--key[ =]\([0-9a-f]\{32\}\).*/\1/p' | head -n 1)
                     [ -n "$minted" ] || { surprise "$n" "UNKNOWN without its key"; return 1; }

@@ -11,7 +11,7 @@ use_floating_address() {
     start_host "$1"
 }
 
-holds_floating() { ip -n "$(space "$1")" -4 address show eth0 | grep -qF "inet $floating/"; }
+holds_floating() { ip -n "$(space "$1")" -4 address show eth0 | grep >/dev/null -F "inet $floating/"; }
 floating_holders() { for i; do ! holds_floating "$i" || echo "$i"; done | paste -sd ' '; }
 # floating_page NAME SECONDS
 floating_page() { at "$laptop" curl -sS -m "$2" -H "Host: $1.local" "http://$floating/" 2>"$err"; }

@@ -49,7 +49,7 @@ expect_audience() {
     done
 }
 deploy() { flyrpc deploy "$tmp/site" "$@"; }
-has_host() { flyrpc machines --json | grep -q '"host":{'; }
+has_host() { flyrpc machines --json | grep >/dev/null '"host":{'; }
 
 mkdir "$tmp/one" "$tmp/site"
 echo one >"$tmp/site/index.html"

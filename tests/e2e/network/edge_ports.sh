@@ -8,7 +8,7 @@
 needs /usr/bin/node curl
 
 client() { timeout 20 python3 "$root/tests/e2e/lib/ports_client.py" "$@"; }
-sees() { client "$1" 127.0.0.1 "$published" 2>"$err" | grep -q v1; }
+sees() { client "$1" 127.0.0.1 "$published" 2>"$err" | grep >/dev/null v1; }
 app_is() { flyrpc apps show shop --json >"$out" 2>"$err" </dev/null && jq -e "$1" "$out" >/dev/null; }
 
 mkdir "$tmp/shop"

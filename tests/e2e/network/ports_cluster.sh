@@ -12,8 +12,8 @@ mqtt=${program%/bin/*}
 
 client() { at "$laptop" python3 "$root/tests/e2e/lib/ports_client.py" "$@"; }
 mqtt() { at "$laptop" env LD_LIBRARY_PATH="${LD_LIBRARY_PATH:-}" "$mqtt/bin/mosquitto_$1" -t test "${@:2}"; }
-page_has() { at "$laptop" curl -sSf -m 30 "${@:2}" 2>"$err" | grep -q "$1"; }
-sees() { client "${@:2}" 2>"$err" | grep -q "$1"; }
+page_has() { at "$laptop" curl -sSf -m 30 "${@:2}" 2>"$err" | grep >/dev/null "$1"; }
+sees() { client "${@:2}" 2>"$err" | grep >/dev/null "$1"; }
 # occupy HOST ADDRESS PORT PROTOCOL - sets `occupier`
 occupy() {
     : >"$tmp/occupied"
@@ -150,4 +150,4 @@ take_port_80() {
 }
 restart_node 1 take_port_80
 wait_for 60 "the fallback port" page_has v2 -H "Host: shop.local" http://10.74.0.1:7480/
-wait_for 60 "the warning" eval 'at 1 flyrpc apps show shop | grep -q "port 7480, because another program is using port 80"'
+wait_for 60 "the warning" eval 'at 1 flyrpc apps show shop | grep >/dev/null "port 7480, because another program is using port 80"'

@@ -38,7 +38,7 @@ sleeps() {
 ask_later() {
     curl -sS -m 100 "http://127.0.0.1:$port/" >"$tmp/late" 2>&1 &
     asker=$!
-    wait_for 30 "the keeper to accept" eval "ss -Htnp 'sport = :$port' | grep -q flykeeper"
+    wait_for 30 "the keeper to accept" eval "ss -Htnp 'sport = :$port' | grep >/dev/null flykeeper"
 }
 answered() {
     wait "$asker" || fail "the held request failed: $(cat "$tmp/late")"

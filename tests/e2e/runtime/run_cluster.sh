@@ -36,7 +36,7 @@ step "a reader that follows its log hears of its end"
 flyrpc rpc call --json --timeout 1m fly.v1.Edge/Logs "{\"vm\":\"$vm\",\"follow\":true}" \
     >"$tmp/follow" 2>/dev/null </dev/null &
 follower=$!
-follows() { jq -j '.text | @base64d' "$tmp/follow" 2>/dev/null | grep -qF "$1"; }
+follows() { jq -j '.text | @base64d' "$tmp/follow" 2>/dev/null | grep >/dev/null -F "$1"; }
 wait_for 30 "the follower" follows " out hello"
 edge Want "{\"vm\":\"$vm\",\"want\":\"VM_WANT_STOP\"}"
 wait_for 30 "the follower to hear of it" follows " fly stopped"
