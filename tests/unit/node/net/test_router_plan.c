@@ -336,7 +336,7 @@ static void test_a_replica_with_the_address_of_another_gets_nothing(void **state
     assert_int_equal(plan->n_groups, 2);
 
     char *rules = rules_text(plan);
-    (void)snprintf(rule, sizeof rule, "oifname != \"hosts\" ip daddr { %s } drop\n",
+    (void)snprintf(rule, sizeof rule, "oifname != \"hosts*\" ip daddr { %s } drop\n",
                    private_format(private_address(db), text));
     const char *found = strstr(rules, rule);
     assert_true(found != NULL && found < strstr(rules, "ct state established"));
