@@ -9,6 +9,7 @@
 #include "client/workload/vm_sleep.h"
 #include "client/workload/vm_stop.h"
 #include "proto/base/check.h"
+#include "proto/base/shell_word.h"
 #include "proto/base/time.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/env.h"

@@ -10,6 +10,7 @@
 #include "client/lib/input/envfile.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
+#include "proto/base/shell_word.h"
 #include "proto/base/text.h"
 #include "proto/model/container/env_names.h"
 #include "proto/model/env.h"

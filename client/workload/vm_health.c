@@ -7,6 +7,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/lib/output/text.h"
+#include "proto/base/shell_word.h"
 #include "proto/base/time.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/software.h"

@@ -5,6 +5,7 @@
 
 #include "client/cli/command.h"
 #include "client/lib/output/text.h"
+#include "proto/base/shell_word.h"
 #include "proto/base/time.h"
 #include "proto/model/mounts.h"
 

@@ -268,6 +268,9 @@ enum fly_status bring_less_reserve(struct bring_size *host, const struct config_
     return FLY_OK;
 }
 
+/* For a host whose owner named no region. It claims no location. */
+static const char default_region[] = "LAN";
+
 enum fly_status bring_host(struct inventory *out, const struct config_run *run,
                            struct fly_error *error)
 {
@@ -275,15 +278,12 @@ enum fly_status bring_host(struct inventory *out, const struct config_run *run,
     struct bring_size host;
     char name[256] = "";
 
-    if (run->region[0] == '\0') {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "host needs --region: the region that this machine is in");
-    }
-    if (inventory_find_region(out, run->region) == NULL) {
+    const char *region = run->region[0] != '\0' ? run->region : default_region;
+    if (strcmp(region, default_region) != 0 && inventory_find_region(out, region) == NULL) {
         inventory_warn(out,
                        "region %s is not in the regions file: treated as a custom region (`flyrpc "
                        "region add`)",
-                       run->region);
+                       region);
     }
     enum fly_status status = bring_measure("/proc", "/sys/fs/cgroup", &host, error);
     if (status == FLY_OK) {
@@ -294,7 +294,7 @@ enum fly_status bring_host(struct inventory *out, const struct config_run *run,
     }
     (void)gethostname(name, sizeof name - 1);
     bring_host_name(name, run->name, m.name);
-    (void)fly_copy_string(m.region, sizeof m.region, run->region);
+    (void)fly_copy_string(m.region, sizeof m.region, region);
     (void)fly_copy_string(m.address, sizeof m.address, run->advertise);
     m.cores = host.cores > run->host_cores ? host.cores : run->host_cores;
     m.memory_bytes = host.memory_bytes;

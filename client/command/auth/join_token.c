@@ -119,7 +119,10 @@ static void put_created(struct command *command, const struct create_input *inpu
     (void)puts(clean);
     command_say(command, "id %s, roles %s, %u use%s, valid until %s", message->id, roles,
                 input->uses, input->uses == 1 ? "" : "s", expires);
-    command_say(command, "on the new machine: flynode join --state DIR TOKEN");
+    command_say(
+        command,
+        "on the new machine: sudo flynode join%s TOKEN (without the package, add --state DIR)",
+        strstr(roles, "peer") != NULL ? " --host" : "");
 }
 
 static int create(int argc, char **argv)

@@ -20,6 +20,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
+#include "proto/base/shell_word.h"
 #include "proto/base/time.h"
 
 static const char doc[] =

@@ -6,6 +6,7 @@
 
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
+#include "proto/base/shell_word.h"
 #include "proto/model/word_list.h"
 
 bool record_keeps(const char *option)

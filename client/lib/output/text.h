@@ -32,8 +32,6 @@ size_t text_width(const char *text);
 size_t text_distance(const char *a, const char *b);
 /* The nearest of `count` words to `text`, if it is near enough to be meant; else NULL. */
 const char *text_nearest(const char *text, const char *const *words, size_t count);
-/* Writes a word so that a POSIX shell reads back the same: quoted only if it must be. */
-void text_put_shell_word(FILE *out, const char *word);
 
 struct table_column {
     const char *title;

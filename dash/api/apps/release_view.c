@@ -9,6 +9,7 @@
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/reservation.h"
+#include "proto/base/shell_word.h"
 #include "proto/base/start_script.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/container/env_names.h"

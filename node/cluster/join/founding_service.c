@@ -9,7 +9,9 @@
 
 #include "node/cluster/join/founding_parts.h"
 #include "node/config/config.h"
+#include "proto/base/check.h"
 #include "proto/base/process.h"
+#include "proto/base/shell_word.h"
 
 #define SERVICE_STATE "/var/lib/flylight"
 
@@ -66,8 +68,12 @@ void founding_next(const struct founding_service *service, const char *dir, bool
                    char out[static FOUNDING_NEXT_SIZE])
 {
     if (!service->owned) {
-        (void)snprintf(out, FOUNDING_NEXT_SIZE, "flynode run --state %s%s", dir,
-                       peer ? " --host" : "");
+        FILE *step = fmemopen(out, FOUNDING_NEXT_SIZE, "w");
+        FLY_CHECK(step != NULL);
+        (void)fputs("flynode run --state ", step);
+        text_put_shell_word(step, dir);
+        (void)fputs(peer ? " --host" : "", step);
+        (void)fclose(step);
     } else if (!service->systemd) {
         (void)snprintf(out, FOUNDING_NEXT_SIZE, "runuser -u flylight -- flynode run");
     } else {

@@ -17,6 +17,7 @@
 #include "proto/base/help.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"
+#include "proto/base/shell_word.h"
 
 enum { USES_DEFAULT = 16 };
 
@@ -49,7 +50,7 @@ struct init_args {
 static const struct argp_option options[] = {
     {"state", 's', "DIR", 0, "state directory to create [as for flynode run]", 0},
     {"name", 'n', "NAME", 0, "node name: a-z, 0-9, - [the hostname]", 0},
-    {"region", 'r', "CODE", 0, "region of this node, such as SIN", 0},
+    {"region", 'r', "CODE", 0, "region of this node, such as SIN [LAN]", 0},
     {"advertise", OPTION_ADVERTISE, "ADDR", 0,
      "address at which other machines reach this node [127.0.0.1: only this machine]", 0},
     {"rpc", OPTION_RPC, "ADDR:PORT", 0, "RPC listen address [the advertised address, 7401]", 0},
@@ -221,40 +222,55 @@ static enum fly_status make_token(const struct identity *identity, const struct 
     return status;
 }
 
+static void print_local_steps(const struct init_args *args)
+{
+    char next[FOUNDING_NEXT_SIZE];
+
+    founding_next(&args->service, args->node.state, true, next);
+    (void)printf("Next, here:\n  %s\nthen, in another shell:\n", next);
+    if (!args->service.owned) {
+        char *state = realpath(args->node.state, NULL);
+        (void)printf("  export FLYNODE_STATE=");
+        text_put_shell_word(stdout, state != NULL ? state : args->node.state);
+        (void)printf("\n");
+        free(state);
+    }
+    (void)printf("  %sflyrpc members\n", args->service.owned ? "sudo " : "");
+}
+
+/* The other machines become hosts in this node's region, if the token allows it. */
+static void print_join_steps(const struct init_args *args)
+{
+    const char *host = (args->join_roles & NODE_ROLE_PEER) != 0 ? " --host" : "";
+    const char *region = args->node.settings.region;
+
+    (void)printf("and on each other machine:\n  %s%s%s%s TOKEN\n",
+                 args->service.owned ? "sudo flynode join" : "flynode join --state DIR", host,
+                 region[0] != '\0' ? " --region " : "", region);
+    if (!args->service.owned) {
+        (void)printf("  flynode run --state DIR%s\n", host);
+    }
+}
+
 static void print_text(const struct identity *identity, const struct init_args *args,
                        const struct join_token *token, const char *text, const char *invite)
 {
     char roles[NODE_ROLES_TEXT_SIZE];
     char until[FLY_TIME_TEXT_SIZE];
-    char next[FOUNDING_NEXT_SIZE];
 
     node_roles_format(token->roles, ',', roles);
     fly_time_format(token->expires_ms, until);
-    founding_next(&args->service, args->node.state, true, next);
-    char *state = realpath(args->node.state, NULL);
-    (void)printf(
-        "Cluster %s was created; this node is %s, its keys are in %s.\n\n"
-        "Join token (roles %s, for %u nodes, until %s):\n\n"
-        "%s\n\n"
-        "Next, here:\n"
-        "  %s\n"
-        "then, in another shell:\n"
-        "%s%s%s  %sflyrpc members\n"
-        "and on each other machine:\n"
-        "%sTo sign in from another computer, use this one-time invite code by tomorrow:\n\n"
-        "flyrpc login %s\n\n"
-        "To create an invite code for another user, run 'flyrpc invite NAME'.\n",
-        identity->record.id, identity->settings.name, args->node.state, roles, (unsigned)args->uses,
-        until, text, next, args->service.owned ? "" : "  export FLYNODE_STATE='",
-        args->service.owned ? ""
-        : state != NULL     ? state
-                            : args->node.state,
-        args->service.owned ? "" : "'\n", args->service.owned ? "sudo " : "",
-        args->service.owned ? "  sudo flynode join TOKEN\n"
-                            : "  flynode join --state DIR TOKEN\n"
-                              "  flynode run --state DIR --host\n",
-        invite);
-    free(state);
+    (void)printf("Cluster %s was created; this node is %s, its keys are in %s.\n\n"
+                 "Join token (roles %s, for %u nodes, until %s):\n\n"
+                 "%s\n\n",
+                 identity->record.id, identity->settings.name, args->node.state, roles,
+                 (unsigned)args->uses, until, text);
+    print_local_steps(args);
+    print_join_steps(args);
+    (void)printf("To sign in from another computer, use this one-time invite code by tomorrow:\n\n"
+                 "flyrpc login %s\n\n"
+                 "To create an invite code for another user, run 'flyrpc invite NAME'.\n",
+                 invite);
     if (!args->address.tls) {
         (void)printf(
             "\n"
@@ -307,7 +323,7 @@ int init_run(int argc, char **argv)
 
     FLY_CHECK(node_roles_parse(roles_default, &args.join_roles));
     (void)fly_help_parse(&argp,
-                         (struct fly_help){.example = "--host --region SIN --advertise 10.0.0.1",
+                         (struct fly_help){.example = "--host --advertise 10.0.0.1",
                                            .usual = " host region advertise name state "},
                          argc, argv, &args);
     enum fly_status status = found(&args, now_ms, &identity, &error);

@@ -32,7 +32,7 @@ struct join_args {
 static const struct argp_option options[] = {
     {"state", 's', "DIR", 0, "state directory to create [as for flynode run]", 0},
     {"name", 'n', "NAME", 0, "node name: a-z, 0-9, - [the hostname]", 0},
-    {"region", 'r', "CODE", 0, "region of this node, such as SIN", 0},
+    {"region", 'r', "CODE", 0, "region of this node, such as SIN [LAN]", 0},
     {"roles", OPTION_ROLES, "LIST", 0, "any of peer, edge, dash, admit [all that the token grants]",
      0},
     {"via", OPTION_VIA, "ADDR[:PORT]", 0,
@@ -216,8 +216,8 @@ int join_run(int argc, char **argv)
     struct fly_error error = {.text = ""};
     char next[FOUNDING_NEXT_SIZE];
 
-    (void)fly_help_parse(&argp, (struct fly_help){.example = "--host --region SIN fly-join-1.…"},
-                         argc, argv, &args);
+    (void)fly_help_parse(&argp, (struct fly_help){.example = "--host fly-join-1.…"}, argc, argv,
+                         &args);
     if (args.node.settings.name[0] == '\0') {
         settings_default_name(args.node.settings.name);
     }

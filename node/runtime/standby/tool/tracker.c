@@ -39,7 +39,7 @@ void tracker_check(void)
     int status = -1;
 
     if (pid < 0 || waitpid(pid, &status, 0) != pid || status != 0) {
-        fail(SUPERVISOR_DAEMON " is not installed: apt install qemu-system-common");
+        fail(SUPERVISOR_DAEMON " is not installed: apt install qemu-system-common qemu-utils");
     }
     const int fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC);
     require(fuse >= 0, "open /dev/fuse (modprobe fuse)");

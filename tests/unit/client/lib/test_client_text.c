@@ -13,6 +13,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
+#include "proto/base/shell_word.h"
 
 static void test_clean(void **state)
 {

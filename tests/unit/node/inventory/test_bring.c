@@ -259,9 +259,9 @@ static void test_who_brings(void **state)
 
     r.host = true; /* this very host, whatever it has */
     r.reserve_told = true;
-    i = (struct inventory){0};
-    assert_int_equal(bring_load(&i, &c, &r, &error), FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(error.text, "--region"));
+    load(&i, &c, &r);
+    assert_string_equal(i.machines[0].region, "LAN");
+    assert_int_equal(i.warning_count, 0);
     inventory_fini(&i);
     (void)snprintf(r.region, sizeof r.region, "XYZ");
     load(&i, &c, &r);
