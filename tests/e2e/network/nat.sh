@@ -81,6 +81,26 @@ expect_equal "$(ip -o address show flylight0)" "" "the addresses of the uplink"
 wait_for 30 "the other machine" ask $far inside
 expect_no_routing
 
+step "a replica reaches a port that another table translates"
+cat >"$tmp/datagram.py" <<'PY'
+import socket, sys
+s = socket.socket(type=socket.SOCK_DGRAM)
+if len(sys.argv) > 1:
+    s.settimeout(2)
+    s.connect((sys.argv[1], 9000))
+    s.send(b"hello")
+    sys.exit(s.recv(9) != b"hello")
+s.bind(("", 9001))
+while True:
+    s.sendto(*s.recvfrom(9))
+PY
+ip netns exec far python3 "$tmp/datagram.py" &
+nft "table ip ports { chain in { type nat hook prerouting priority -100;
+    ip daddr ${far%.2}.1 tcp dport 9000 dnat to $lan; ip daddr $host udp dport 9000 dnat to $far:9001; }; }"
+wait_for 30 "an answer by TCP" ask ${far%.2}.1 inside
+wait_for 30 "an answer by UDP" inside python3 "$tmp/datagram.py" $host
+nft delete table ip ports
+
 step "the segment size follows a route with a small MTU"
 ip route add $far dev far mtu 1280
 wait_for 30 "the other machine" ask $far inside
@@ -108,6 +128,8 @@ release
 step "the table returns after a reload"
 nft "flush ruleset; $own_rules"
 wait_for 30 "the table" has_table
+nft list table ip flylight0 >"$tmp/saved"
+expect_exit 0 unshare --net nft -f "$tmp/saved"
 nft flush table ip flylight0
 wait_for 30 "the table's rules" has_table
 wait_for 30 "NAT" leaves_by eth0

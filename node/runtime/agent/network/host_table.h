@@ -4,7 +4,8 @@
  * Forwarding is on only for packets from the uplink. The table copies the replies to the router
  * before the kernel routes them, so no other device needs forwarding. The host therefore cannot
  * route for other machines because of us, even without the table, and the table need not drop what
- * the user, Docker or a VPN forwards.
+ * the user, Docker or a VPN forwards. A copy bypasses the kernel's NAT, so the table itself undoes
+ * another table's destination NAT, such as that of a port that Docker publishes.
  *
  * The router sends its packets from 0.0.0.0, which the kernel refuses, and the table restores their
  * source. So nothing leaves without NAT while a firewall reload has removed the table.
