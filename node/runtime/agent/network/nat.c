@@ -24,6 +24,10 @@ enum {
     SOON_MS = 300,
     /* A switch to slirp4netns ends connections, so the moment of a reload must not cause one. */
     FAILURES_MAX = 4,
+    /* ufw reloads in many steps, and passes or drops everything between them. A switch therefore
+     * waits until the rules are quiet, but not for ever. */
+    QUIET_MS = 3000,
+    POSTPONE_MAX_MS = 15000,
 };
 
 enum wish { WISH_UNKNOWN, WISH_SLIRP, WISH_NAT };
@@ -42,6 +46,8 @@ struct nat {
     struct loop_timer check;
     bool stale;        /* the host has changed since the check began */
     uint32_t failures; /* in a row */
+    int64_t quiet_ms;  /* when the last change of the host's rules is old enough */
+    int64_t switch_ms; /* the latest time for a postponed switch; 0: there is none */
     struct host_network report;
 };
 
@@ -61,6 +67,23 @@ static void decide(struct nat *nat, bool works)
     nat->report = (struct host_network){.nat = works && noted};
 }
 
+/* True: the result would cause a switch too early, and another check follows. */
+static bool postpone_switch(struct nat *nat, bool works)
+{
+    const int64_t now = fly_clock_boot_ms();
+
+    if (nat->switch_ms == 0) {
+        nat->switch_ms = now + POSTPONE_MAX_MS;
+    }
+    if (now < nat->quiet_ms && now < nat->switch_ms &&
+        host_router_has_note(nat->router, works ? ROUTER_NOTE_SLIRP : ROUTER_NOTE_NAT)) {
+        loop_set(nat->loop, &nat->check, SOON_MS);
+        return true;
+    }
+    nat->switch_ms = 0;
+    return false;
+}
+
 /* A device's name may have any bytes, and clients refuse a reply that is not UTF-8. */
 static void keep_ascii(char *text)
 {
@@ -74,6 +97,9 @@ static void give_up(struct nat *nat, const char *obstacle, const char *detail, c
     nat->failures += nat->failures < FAILURES_MAX ? 1 : 0;
     if (nat->failures < FAILURES_MAX && !host_router_has_note(nat->router, ROUTER_NOTE_SLIRP)) {
         loop_set(nat->loop, &nat->check, nat->failures * SOON_MS / 2);
+        return;
+    }
+    if (postpone_switch(nat, false)) {
         return;
     }
     decide(nat, false);
@@ -98,13 +124,17 @@ static void blame_firewall(struct nat *nat, enum nat_leg leg)
     };
     const char *name = nat->uplink.name;
     char fix[sizeof nat->report.nat_fix];
+    char input[48] = "";
 
+    if (leg == NAT_LEG_FORWARD) { /* by default, ufw also drops the last leg */
+        (void)snprintf(input, sizeof input, " && sudo ufw allow in on %s", name);
+    }
     (void)snprintf(fix, sizeof fix,
-                   "with ufw, `sudo ufw %s on %s`; with Docker or iptables, `sudo iptables -I %s "
+                   "with ufw, `sudo ufw %s on %s%s`; with Docker or iptables, `sudo iptables -I %s "
                    "-%s %s -j ACCEPT` at each boot; with firewalld, `sudo firewall-cmd --permanent "
                    "--zone=trusted --add-interface=%s` and a reload; with nftables, add `%sifname "
                    "%s accept` to the chain",
-                   legs[leg].ufw, name, legs[leg].chain, legs[leg].direction, name, name,
+                   legs[leg].ufw, name, input, legs[leg].chain, legs[leg].direction, name, name,
                    legs[leg].direction, name);
     give_up(nat, legs[leg].obstacle, name, fix);
 }
@@ -120,6 +150,9 @@ static void on_probed(struct nat_probe *probe, enum nat_leg reached)
         return;
     }
     nat->failures = 0;
+    if (postpone_switch(nat, true)) {
+        return;
+    }
     decide(nat, true);
     loop_set(nat->loop, &nat->check, nat->stale ? SOON_MS : WORKING_MS);
 }
@@ -224,6 +257,7 @@ static void on_rules_changed(struct loop_watch *watch, uint32_t events)
     const bool was_intact = nat->intact;
 
     (void)events;
+    nat->quiet_ms = fly_clock_boot_ms() + QUIET_MS;
     nat->intact = host_table_read_events(&nat->uplink, watch->fd, was_intact);
     if (was_intact && !nat->intact && nat->nft.watch.fd < 0) {
         nat_probe_stop(&nat->probe);
