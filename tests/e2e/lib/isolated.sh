@@ -6,7 +6,7 @@
 # shellcheck shell=bash
 
 # run_isolated SECTIONS CONDA-PACKAGE ARGUMENT... - downloads these sections of deploy/packages and a package of
-# conda-forge, and starts the script again without a network. The script itself reports what is missing.
+# conda-forge ("" for none), and starts the script again without a network. The script itself reports what is missing.
 run_isolated() {
     local root
     if [ -z "${FLY_ISOLATED+known}" ] && [ "$EUID" -eq 0 ]; then
@@ -14,7 +14,7 @@ run_isolated() {
         . "$root/deploy/lib.sh"
         # shellcheck disable=SC2046,SC2086 # sections and packages have no blanks
         "$root/tests/runner/fetch" debs $(packages_of $1) >&2
-        "$root/tests/runner/fetch" conda "$2" >&2
+        [ -z "$2" ] || "$root/tests/runner/fetch" conda "$2" >&2
         exec "$root/tests/runner/isolate" bash "$0" "${@:3}"
     fi
     if [ -z "${FLY_ISOLATED:-}" ]; then
