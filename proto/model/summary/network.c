@@ -1,4 +1,6 @@
-/* network - reports a switch between the routed and the relayed network, with its consequence. */
+/* network - reports the changes that give an app's name another address, with their consequence. */
+#include <string.h>
+
 #include "proto/model/ports/subnet.h"
 #include "proto/model/summary/parts.h"
 
@@ -27,6 +29,26 @@ static enum network network_of_app(const struct summary_app *app)
     return (enum network)all;
 }
 
+static bool is_service(const struct summary_process *p)
+{
+    return (p->workload != NULL ? p->workload->service : p->record->service) != NULL;
+}
+
+/* The app's name has the address of its main process. */
+static void compare_main(const struct comparison *c)
+{
+    const struct summary_process *was = c->before->count > 0 ? &c->before->processes[0] : NULL;
+    const struct summary_process *is = c->after->count > 0 ? &c->after->processes[0] : NULL;
+
+    if (was != NULL && is != NULL && network_of(was) == NETWORK_ROUTED &&
+        network_of(is) == NETWORK_ROUTED && !is_service(was) && strcmp(was->name, is->name) != 0) {
+        summary_report(c, SUMMARY_ENTRY(SUMMARY_CHANGED, "setting", "private_address"),
+                       "the app's name gets another private address, because %s becomes the main "
+                       "process: other running apps that have cached the address must restart",
+                       is->name);
+    }
+}
+
 static void compare(const struct comparison *c, enum network was, enum network is)
 {
     const struct summary_process *first = &c->after->processes[0];
@@ -45,12 +67,10 @@ static void compare(const struct comparison *c, enum network was, enum network i
                        subject);
         return;
     }
-    const bool project =
-        (first->workload != NULL ? first->workload->service : first->record->service) != NULL;
     summary_report(c, entry,
                    "%s switches to the routed network: callers appear with their own addresses "
                    "in " PRIVATE_SUBNET_TEXT " instead of 10.0.3.2%s",
-                   subject, project ? ", and a service's localhost becomes private" : "");
+                   subject, is_service(first) ? ", and a service's localhost becomes private" : "");
 }
 
 void summary_compare_network(const struct comparison *c)
@@ -59,6 +79,7 @@ void summary_compare_network(const struct comparison *c)
     const enum network is = network_of_app(c->after);
     struct comparison one = *c;
 
+    compare_main(c);
     if (was != NETWORK_MIXED && is != NETWORK_MIXED) {
         compare(c, was, is);
         return;

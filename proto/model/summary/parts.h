@@ -33,7 +33,7 @@ bool summary_has_name(char *const *names, size_t count, const char *name);
 void summary_compare_mounts(const struct comparison *c);
 /* settings.c: the size, the code and all other settings of a process that both sides have. */
 void summary_compare_settings(const struct comparison *c);
-/* network.c: a switch between the routed and the relayed network. */
+/* network.c: a switch of the network, or of the private address of the app's name. */
 void summary_compare_network(const struct comparison *c);
 /* record.c: access, protection and whatever else is not part of a process. */
 void summary_compare_records(const struct comparison *c);

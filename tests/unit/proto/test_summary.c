@@ -270,6 +270,45 @@ static void test_records_show_a_switch_with_its_consequence(void **state)
     assert_non_null(strstr(text, "localhost becomes private"));
 }
 
+static void note_address(void *count, const struct summary_entry *e)
+{
+    *(int *)count += strcmp(e->name, "private_address") == 0;
+}
+
+static void test_another_main_process_has_another_address(void **state)
+{
+    static const struct {
+        const char *what;
+        char *name;
+        uint32_t subnet;
+        int entries;
+    } rows[] = {
+        {"the same process", "web", PRIVATE_SUBNET, 0},
+        {"a renamed process", "server", PRIVATE_SUBNET, 1},
+        {"a relayed app", "server", 0, 0},
+    };
+    static struct summary_app apps[2];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        Fly__V1__AppProcess processes[2] = {FLY__V1__APP_PROCESS__INIT, FLY__V1__APP_PROCESS__INIT};
+        Fly__V1__AppProcess *list[] = {&processes[0], &processes[1]};
+        Fly__V1__AppRelease releases[2] = {FLY__V1__APP_RELEASE__INIT, FLY__V1__APP_RELEASE__INIT};
+        int entries = 0;
+        for (size_t k = 0; k < 2; k++) {
+            processes[k].name = k == 0 ? "web" : rows[i].name;
+            processes[k].subnet = rows[i].subnet;
+            releases[k].processes = &list[k];
+            releases[k].n_processes = 1;
+            summary_describe(&apps[k], NULL, &releases[k]);
+        }
+        summary_compare(&apps[0], &apps[1], note_address, &entries);
+        if (entries != rows[i].entries) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +321,7 @@ int main(void)
         cmocka_unit_test(test_the_history_counts_what_does_not_fit),
         cmocka_unit_test(test_a_switch_of_the_network_is_named_once),
         cmocka_unit_test(test_records_show_a_switch_with_its_consequence),
+        cmocka_unit_test(test_another_main_process_has_another_address),
     };
 
     return cmocka_run_group_tests(tests, set_up, NULL);
