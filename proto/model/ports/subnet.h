@@ -14,4 +14,19 @@ uint32_t private_address(uint64_t vm);
 /* Returns `out`. */
 const char *private_format(uint32_t address, char out[static PRIVATE_TEXT_SIZE]);
 
+/* A set of addresses in the subnet. Initially all zero. */
+struct private_set {
+    uint8_t bits[(UINT16_MAX + 1) / 8];
+};
+
+static inline bool private_set_has(const struct private_set *set, uint32_t address)
+{
+    return (set->bits[(uint16_t)address / 8] & 1U << address % 8) != 0;
+}
+
+static inline void private_set_add(struct private_set *set, uint32_t address)
+{
+    set->bits[(uint16_t)address / 8] |= (uint8_t)(1U << address % 8);
+}
+
 #endif

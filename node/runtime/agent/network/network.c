@@ -22,6 +22,7 @@
 #include "node/runtime/keeper/net/host_router.h"
 #include "node/runtime/keeper/net/netlink.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/subnet.h"
 
 #define COMPLETE "complete" /* a note: the router has had a plan that was not partial */
 
@@ -77,22 +78,76 @@ static void end_flows_to(const struct network *n, uint32_t backend)
     }
 }
 
-static void end_stale_flows(const struct network *n)
+static void note_backends(const Fly__V1__NetworkPlan *plan, struct private_set *out)
 {
-    uint8_t stays[(UINT16_MAX + 1) / 8] = {0};
-
-    for (size_t i = 0; i < n->next->n_groups; i++) {
-        for (size_t k = 0; k < n->next->groups[i]->n_backends; k++) {
-            const uint16_t offset = (uint16_t)n->next->groups[i]->backends[k];
-            stays[offset / 8] |= (uint8_t)(1U << offset % 8);
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        for (size_t k = 0; k < plan->groups[i]->n_backends; k++) {
+            private_set_add(out, plan->groups[i]->backends[k]);
         }
     }
-    for (size_t i = 0; n->plan != NULL && i < n->plan->n_groups; i++) {
-        for (size_t k = 0; k < n->plan->groups[i]->n_backends; k++) {
-            const uint32_t backend = n->plan->groups[i]->backends[k];
-            if ((stays[(uint16_t)backend / 8] & 1U << backend % 8) == 0) {
-                end_flows_to(n, backend);
+}
+
+static void note_mark(const struct nlmsghdr *flow, struct private_set *out)
+{
+    const uint8_t *bytes = (const uint8_t *)flow;
+    struct nlattr attribute;
+    uint32_t mark = 0;
+
+    for (size_t at = NLMSG_SPACE(sizeof(struct nfgenmsg));
+         at + sizeof attribute + sizeof mark <= flow->nlmsg_len;
+         at += (attribute.nla_len + 3U) & ~3U) {
+        memcpy(&attribute, bytes + at, sizeof attribute);
+        memcpy(&mark, bytes + at + sizeof attribute, sizeof mark);
+        if (attribute.nla_len < sizeof attribute) {
+            return;
+        }
+        if (attribute.nla_type == CTA_MARK && private_contains(ntohl(mark))) {
+            private_set_add(out, ntohl(mark));
+        }
+    }
+}
+
+/* The backends to which the kernel has flows. It writes each part of the list during recv(). */
+static void note_flows(const struct network *n, struct private_set *out)
+{
+    const struct nfgenmsg body = {.nfgen_family = AF_INET};
+    struct netlink_request r = netlink_begin(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,
+                                             NLM_F_DUMP, &body, sizeof body);
+    const int netlink = host_router_socket(&n->router, AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER);
+    struct nlmsghdr part[32768 / sizeof(struct nlmsghdr)];
+    ssize_t size = 0;
+
+    if (netlink < 0) {
+        return;
+    }
+    netlink_put_number(&r, CTA_MARK, htonl(PRIVATE_SUBNET));
+    netlink_put_number(&r, CTA_MARK_MASK, htonl(UINT32_MAX << (32 - PRIVATE_SUBNET_BITS)));
+    (void)send(netlink, &r, r.head.nlmsg_len, 0);
+    while ((size = recv(netlink, part, sizeof part, 0)) > 0) {
+        for (struct nlmsghdr *m = part; NLMSG_OK(m, size); m = NLMSG_NEXT(m, size)) {
+            if (m->nlmsg_type >= NLMSG_MIN_TYPE) {
+                note_mark(m, out);
             }
+        }
+    }
+    (void)close(netlink);
+}
+
+/* A new agent does not know its predecessor's plan, whose backends may have left since. */
+static void end_stale_flows(const struct network *n)
+{
+    struct private_set before = {0};
+    struct private_set after = {0};
+
+    if (n->plan != NULL) {
+        note_backends(n->plan, &before);
+    } else {
+        note_flows(n, &before);
+    }
+    note_backends(n->next, &after);
+    for (uint32_t address = PRIVATE_SUBNET; private_contains(address); address++) {
+        if (private_set_has(&before, address) && !private_set_has(&after, address)) {
+            end_flows_to(n, address);
         }
     }
 }
@@ -119,7 +174,7 @@ static void read_error(const struct network *n, struct fly_error *error)
         line[fgets(line, sizeof line, file) != NULL ? strcspn(line, "\n") : 0] = '\0';
         (void)fclose(file);
     }
-    (void)fly_error_set(error, FLY_UNAVAILABLE, "nft failed: %s", line);
+    (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "nft failed: %s", line);
 }
 
 static void on_loaded(struct child_run *child, int status)
@@ -132,8 +187,8 @@ static void on_loaded(struct child_run *child, int status)
     if (status != 0) {
         read_error(n, &error);
     } else if (!start_forwarding(n)) {
-        (void)fly_error_set(&error, FLY_UNAVAILABLE, "cannot turn on the router's forwarding: %s",
-                            strerror(errno));
+        (void)fly_error_set(&error, FLY_FAILED_PRECONDITION,
+                            "cannot turn on the router's forwarding: %s", strerror(errno));
     } else {
         end_stale_flows(n);
         free_plan(&n->plan, &n->rules);
@@ -216,7 +271,7 @@ static bool follow(struct network *n, Fly__V1__NetworkPlan *plan, struct fly_err
         if (load(n)) {
             return true;
         }
-        (void)fly_error_set(error, FLY_UNAVAILABLE, "cannot run nft: %s%s", strerror(errno),
+        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "cannot run nft: %s%s", strerror(errno),
                             errno == ENOENT ? ": apt install nftables" : "");
     }
     free_plan(&n->next, &n->next_rules);

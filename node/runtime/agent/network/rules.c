@@ -17,43 +17,30 @@ enum { FIRST_MARK = ROUTER_WAKE_MARK + 1 };
 
 /* --- validation --- */
 
-struct address_set {
-    uint8_t bits[(UINT16_MAX + 1) / 8];
-};
-
-static bool has(const struct address_set *set, uint32_t address)
-{
-    return (set->bits[(uint16_t)address / 8] & 1U << address % 8) != 0;
-}
-
-static void insert(struct address_set *set, uint32_t address)
-{
-    set->bits[(uint16_t)address / 8] |= (uint8_t)(1U << address % 8);
-}
-
 /* Adds the addresses to `once`, which must not have them yet. */
-static bool replicas_valid(const uint32_t *addresses, size_t count, struct address_set *once)
+static bool replicas_valid(const uint32_t *addresses, size_t count, struct private_set *once)
 {
     for (size_t i = 0; i < count; i++) {
         if (!private_contains(addresses[i]) || (uint16_t)addresses[i] < PRIVATE_REPLICAS_FIRST ||
-            has(once, addresses[i])) {
+            private_set_has(once, addresses[i])) {
             return false;
         }
-        insert(once, addresses[i]);
+        private_set_add(once, addresses[i]);
     }
     return true;
 }
 
-static bool name_valid(uint32_t address, struct address_set *once)
+static bool name_valid(uint32_t address, struct private_set *once)
 {
     const bool valid = address >= PRIVATE_SUBNET + PRIVATE_NAMES_FIRST &&
-                       address < PRIVATE_SUBNET + PRIVATE_REPLICAS_FIRST && !has(once, address);
+                       address < PRIVATE_SUBNET + PRIVATE_REPLICAS_FIRST &&
+                       !private_set_has(once, address);
 
-    insert(once, address);
+    private_set_add(once, address);
     return valid;
 }
 
-static bool callers_valid(const Fly__V1__NetworkCallers *c, size_t groups, struct address_set *once)
+static bool callers_valid(const Fly__V1__NetworkCallers *c, size_t groups, struct private_set *once)
 {
     bool valid = replicas_valid(c->addresses, c->n_addresses, once);
 
@@ -68,10 +55,10 @@ static bool callers_valid(const Fly__V1__NetworkCallers *c, size_t groups, struc
 
 bool rules_plan_valid(const Fly__V1__NetworkPlan *plan)
 {
-    struct address_set targets = {0};
-    struct address_set backends = {0};
-    struct address_set located = {0};
-    struct address_set starting = {0};
+    struct private_set targets = {0};
+    struct private_set backends = {0};
+    struct private_set located = {0};
+    struct private_set starting = {0};
     uint64_t permissions = 0;
     bool valid = replicas_valid(plan->remote, plan->n_remote, &located) &&
                  replicas_valid(plan->starting, plan->n_starting, &starting);
@@ -274,17 +261,17 @@ static void write_callers(FILE *file, const Fly__V1__NetworkPlan *plan, const ch
 static void write_conflicts(FILE *file, const Fly__V1__NetworkPlan *plan)
 {
     struct rule elsewhere = {file, "oifname != " ANY_HOSTS " ip daddr", false};
-    struct address_set here = {0};
+    struct private_set here = {0};
 
     for (size_t i = 0; i < plan->n_callers; i++) {
         for (size_t k = 0; k < plan->callers[i]->n_addresses; k++) {
-            insert(&here, plan->callers[i]->addresses[k]);
+            private_set_add(&here, plan->callers[i]->addresses[k]);
         }
     }
     for (size_t i = 0; i < plan->n_groups; i++) {
         const Fly__V1__NetworkGroup *g = plan->groups[i];
         for (size_t k = 0; k < g->n_members; k++) {
-            add_all(&elsewhere, &g->members[k], !has(&here, g->members[k]));
+            add_all(&elsewhere, &g->members[k], !private_set_has(&here, g->members[k]));
         }
     }
     finish(&elsewhere, "drop");
