@@ -157,6 +157,8 @@ struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                               .stock = stock_of,
                               .lacks_address = lacks_address,
                               .network = r->f->config.network,
+                              .cannot_route =
+                                  private_network_obstacle(r->f->config.network) != NULL,
                               .user = entry};
 
     if (entry->progress != NULL) {

@@ -1,5 +1,6 @@
 #include "node/apps/report.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "node/apps/progress.h"
 #include "node/apps/schedule_runs.h"
 #include "node/apps/schedules.h"
+#include "node/net/private/private_network.h"
 #include "proto/base/clock.h"
 
 enum { OWNERS_MAX = 16 /* of one name */, ATTENTION_MAX = 256, STARTING_MS = 5000 };
@@ -48,6 +50,34 @@ static void add_replicas(const struct builder *b, Fly__V1__AppReport *report)
     }
 }
 
+/* A replica that the router does not know is not healthy, because no other replica reaches it.
+ * Returns why the host cannot run the process; NULL: the router is no obstacle. */
+static const char *check_routing(const struct builder *b, const Fly__V1__App *app,
+                                 const Fly__V1__AppProcess *p, Fly__V1__AppReport *report)
+{
+    const struct front_config *config = &b->r->f->config;
+    const char *obstacle = p->subnet != 0 ? private_network_obstacle(config->network) : NULL;
+    bool affected = app_release_of(app, p) != app->current;
+    char cause[APP_TEXT_SIZE];
+    uint64_t vm = 0;
+
+    for (size_t i = 0; p->subnet != 0 && i < report->n_replicas; i++) {
+        Fly__V1__AppReplica *replica = report->replicas[i];
+        if (replica->slice == config->tag && app_process_is(p, replica->release, replica->digest) &&
+            vmid_parse(replica->vm->id, &vm) && private_network_omits(config->network, vm)) {
+            replica->vm->healthy = false;
+            affected = true;
+        }
+    }
+    if (obstacle == NULL || !affected) {
+        return NULL;
+    }
+    (void)snprintf(cause, sizeof cause,
+                   "cannot connect replicas to the private network (see `flyrpc doctor`): %.150s",
+                   obstacle);
+    return pool_text(b->pool, cause);
+}
+
 static void add_stocks(const struct builder *b, const struct app_entry *entry,
                        Fly__V1__AppReport *report)
 {
@@ -59,19 +89,22 @@ static void add_stocks(const struct builder *b, const struct app_entry *entry,
     report->refusals = pool_take(b->pool, count, sizeof(void *));
     for (size_t i = 0; i < count; i++) {
         const struct stock *stock = progress_find(entry, all[i]->release, all[i]->digest);
+        const char *unrouted = check_routing(b, entry->app, all[i], report);
         const bool needs =
             all[i]->slice == slice || app_slots(entry->app, all[i], slice, SLOTS_RUNNING) > 0;
         if (needs && app_release_of(entry->app, all[i]) == app_target(entry->app)) {
-            stored = stored && stock != NULL && stock->state == APP_STOCK_STORED;
+            stored =
+                stored && stock != NULL && stock->state == APP_STOCK_STORED &&
+                (unrouted == NULL || app_release_of(entry->app, all[i]) == entry->app->current);
             report->fetching =
                 report->fetching || (stock != NULL && stock->state == APP_STOCK_FETCHING);
         }
-        if (stock != NULL && progress_reports(stock, b->now_ms)) {
+        if (unrouted != NULL || (stock != NULL && progress_reports(stock, b->now_ms))) {
             Fly__V1__AppRefusal *refusal = pool_message(b->pool, &fly__v1__app_refusal__descriptor);
             refusal->release = all[i]->release;
             refusal->digest = all[i]->digest;
-            refusal->cause = pool_text(b->pool, stock->cause);
-            refusal->transient = stock->transient;
+            refusal->cause = pool_text(b->pool, unrouted != NULL ? unrouted : stock->cause);
+            refusal->transient = unrouted == NULL && stock->transient;
             report->refusals[report->n_refusals++] = refusal;
         }
     }

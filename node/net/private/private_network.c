@@ -12,12 +12,14 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/model/ports/subnet.h"
 #include "proto/model/vmid.h"
 
 enum {
     REFRESH_MS = 10000,
     BUSY_MS = 50,
     FAILED_MS = 1000,
+    REFUSALS_MAX = 3, /* of plans in a row, before deploys fail */
     VMS_PER_MS = 200, /* a large table is examined less often */
     /* After its start, a node waits this long for the VMs of hosts that may be down, and for the
      * lists of those that are up. */
@@ -41,10 +43,15 @@ struct private_network {
     bool unsent;
     int64_t send_ms; /* not before, while `unsent`; otherwise the next refresh */
     bool asking;
-    uint8_t *plan; /* as it was sent last; NULL: the agent may not have it */
+    bool device_is_old; /* it carries packets until the next agent, whose router may be another */
+    uint8_t *plan;      /* as it was sent last; NULL: the agent may not have it */
     size_t plan_size;
     struct fly_error fault;
     uint32_t failures;
+    uint32_t refusals;         /* the failures that were not just the agent's absence */
+    bool obstacle_changed;     /* since the last tick */
+    struct private_set sent;   /* this host's replicas in `plan` */
+    struct private_set routed; /* those in the last plan that the agent accepted */
 
     struct host_network facts; /* without the fault */
     int64_t overlap_ms;        /* when to look again */
@@ -120,7 +127,21 @@ static void fail(struct private_network *p, const struct fly_error *error)
     }
     p->fault = *error;
     p->failures++;
+    if (error->status == FLY_FAILED_PRECONDITION || error->status == FLY_INVALID_ARGUMENT) {
+        p->refusals++;
+        p->obstacle_changed = p->obstacle_changed || p->refusals == REFUSALS_MAX;
+    }
     forget_plan(p, p->failures > 1 ? FAILED_MS : BUSY_MS);
+}
+
+static void note_callers(const Fly__V1__NetworkPlan *plan, struct private_set *out)
+{
+    memset(out, 0, sizeof *out);
+    for (size_t i = 0; i < plan->n_callers; i++) {
+        for (size_t k = 0; k < plan->callers[i]->n_addresses; k++) {
+            private_set_add(out, plan->callers[i]->addresses[k]);
+        }
+    }
 }
 
 static void send_plan(struct private_network *p, const struct tunnel_view *view, int64_t now_ms)
@@ -142,13 +163,14 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
     p->send_ms = now_ms + (plan->partial        ? 2 * BUSY_MS
                            : plan->wants_device ? FAILED_MS
                                                 : REFRESH_MS);
+    note_callers(plan, &p->sent);
     fly__v1__network_plan__free_unpacked(plan, NULL);
     const bool same = p->plan != NULL && size == p->plan_size && memcmp(packed, p->plan, size) == 0;
     free(p->plan);
     p->plan = packed;
     p->plan_size = size;
     if (size > AGENT_BYTES_MAX) {
-        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED,
+        (void)fly_error_set(&error, FLY_FAILED_PRECONDITION,
                             "this host's users have too many routed replicas");
         fail(p, &error);
     } else if (refresh || !same) {
@@ -187,8 +209,15 @@ void private_network_told(struct private_network *p, const struct agent_told *to
     if (told->error.status == FLY_OK) {
         p->fault = told->error;
         p->fault.text[0] = '\0';
-        p->failures = 0;
+        p->obstacle_changed = p->obstacle_changed || p->refusals >= REFUSALS_MAX;
+        p->failures = p->refusals = 0;
+        p->routed = p->sent;
         take_report(&p->facts, told->bytes);
+        if (p->device_is_old) {
+            p->device_is_old = false;
+            carrier_take_device(p->carrier, -1);
+            forget_plan(p, 0);
+        }
     } else if (!p->stopped) {
         fail(p, &told->error);
     }
@@ -234,7 +263,9 @@ bool private_network_tick(struct private_network *p, int64_t now_ms)
     if (p->active && !p->stale && !p->asking && now_ms >= p->send_ms) {
         send_plan(p, &view, now_ms);
     }
-    return outranked;
+    const bool changed = outranked || p->obstacle_changed;
+    p->obstacle_changed = false;
+    return changed;
 }
 
 int64_t private_network_deadline(const struct private_network *p)
@@ -260,7 +291,7 @@ void private_network_move(struct private_network *p)
 void private_network_again(struct private_network *p)
 {
     if (p != NULL) {
-        carrier_take_device(p->carrier, -1);
+        p->device_is_old = true;
         forget_plan(p, 0);
         p->facts.nat = false;
     }
@@ -287,6 +318,16 @@ void private_network_serve(struct private_network *p, struct rpc_call *call)
 bool private_network_outranks(const struct private_network *p, uint64_t vm)
 {
     return p != NULL && owners_outrank(&p->owners, registry_names(p->config.node.registry), vm);
+}
+
+bool private_network_omits(const struct private_network *p, uint64_t vm)
+{
+    return p != NULL && p->refusals > 0 && !private_set_has(&p->routed, private_address(vm));
+}
+
+const char *private_network_obstacle(const struct private_network *p)
+{
+    return p != NULL && p->refusals >= REFUSALS_MAX ? p->fault.text : NULL;
 }
 
 const char *private_network_fault(const struct private_network *p)

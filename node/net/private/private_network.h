@@ -27,13 +27,14 @@ void private_network_stop(struct private_network *p);
 /* After those turns. */
 void private_network_destroy(struct private_network *p);
 
-/* Returns whether private_network_outranks has become true for a replica of this host. */
+/* Returns whether private_network_outranks has become true for a replica of this host, or
+ * private_network_obstacle has changed. */
 bool private_network_tick(struct private_network *p, int64_t now_ms);
 int64_t private_network_deadline(const struct private_network *p);
 void private_network_move(struct private_network *p);
 
 void private_network_told(struct private_network *p, const struct agent_told *told);
-/* The node has a new agent, and perhaps a new router. */
+/* The node has lost its agent. The next one may have a new router. */
 void private_network_again(struct private_network *p);
 /* Takes over the descriptor of AGENT_PACKETS. */
 void private_network_take_device(struct private_network *p, int fd);
@@ -42,6 +43,10 @@ void private_network_serve(struct private_network *p, struct rpc_call *call);
 
 /* Whether an older replica has the VM's address. */
 bool private_network_outranks(const struct private_network *p, uint64_t vm);
+/* Whether the rules for this routed replica of this host have failed to load. */
+bool private_network_omits(const struct private_network *p, uint64_t vm);
+/* Why the router keeps failing to load rules for new replicas; NULL: it does not. */
+const char *private_network_obstacle(const struct private_network *p);
 /* Why the router does not follow the plan; NULL: nothing is known to be wrong. */
 const char *private_network_fault(const struct private_network *p);
 /* For `flyrpc doctor`. */

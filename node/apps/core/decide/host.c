@@ -254,6 +254,10 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     if (present >= slots || p->waiting || p->completed || failed) {
         return;
     }
+    if (s->cannot_route && p->subnet != 0 && app_release_of(s->app, p) != s->app->current) {
+        out->attention = true;
+        return;
+    }
     out->attention = out->attention || stock == APP_STOCK_REFUSED;
     out->busy = out->busy || stock != APP_STOCK_REFUSED;
     if (awaits_snapshot(s, p)) {

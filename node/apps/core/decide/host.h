@@ -30,6 +30,7 @@ struct app_share {
     /* Whether an older VM has the replica's private address. NULL: none has. */
     bool (*lacks_address)(const void *network, const Fly__V1__AppReplica *replica);
     const void *network;
+    bool cannot_route; /* its router takes no new rules, so it starts no new routed release */
     /* The latest answers of the host's agent about the rollout's snapshots. */
     Fly__V1__AppSnapshotReport *const *snapshots;
     size_t snapshot_count;

@@ -61,6 +61,11 @@ static enum app_replica_state explain_replicas(const Fly__V1__App *app, const st
             first = r;
         }
     }
+    if (first != NULL && view_state(v, first) == APP_REPLICA_UNHEALTHY &&
+        host_refusal(view_host(v, first->slice), p) != NULL) {
+        (void)explain_host(app, v, view_host(v, first->slice), p, cause);
+        return APP_REPLICA_UNHEALTHY;
+    }
     if (first != NULL) {
         app_vm_describe(first->vm, how);
         const bool restarts = view_state(v, first) == APP_REPLICA_STARTING &&
