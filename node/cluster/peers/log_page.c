@@ -175,7 +175,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 static void dial(struct page *page)
 {
     if (!page->all->config.open(page->all->config.user, page->want.vm, page->ticket)) {
-        finish_unavailable(page, "too many concurrent log reads on this host: try again");
+        finish_unavailable(page, "this host's agent is restarting or busy: try again");
     }
 }
 

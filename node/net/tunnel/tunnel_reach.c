@@ -120,8 +120,7 @@ static void reach_here(struct tunnel *t, const char *subject)
     if (where_is(config, t->vm, subject, &t->stranger, &error) != FLY_OK) {
         tunnel_fail(t, &error);
     } else if (!config->open(config->user, t->vm, t->id)) {
-        tunnel_fail_with(t, FLY_UNAVAILABLE,
-                         "too many concurrent requests to VMs on the target host");
+        tunnel_fail_with(t, FLY_UNAVAILABLE, "the target host's agent is restarting or busy");
     }
 }
 

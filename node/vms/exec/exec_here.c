@@ -274,6 +274,6 @@ void execs_begin_here(struct execs *e, struct rpc_call *call, uint64_t vm, struc
         exec_fail(&h->x, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, "%s", error.text);
     } else if (!exec_config(&h->x)->open(exec_config(&h->x)->user, vm, h->x.id)) {
         exec_fail(&h->x, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED,
-                  "too many concurrent requests to VMs on this host: try again");
+                  "this host's agent is restarting or busy: try again");
     }
 }
