@@ -10,6 +10,9 @@ static void deliver_call(struct node *n, struct rpc_call *call, struct owner_now
     if (rpc_call_cancelled(call)) {
         rpc_call_turn_away(call, FLY_CANCELLED, "the call was abandoned before it started",
                            (struct fly_bytes){.size = 0});
+    } else if (n->phase >= CLOSING) { /* no timer or turn would ever answer it */
+        rpc_call_turn_away(call, FLY_UNAVAILABLE, "the node is stopping",
+                           (struct fly_bytes){.size = 0});
     } else {
         rpc_call_hold(call); /* the request stays readable after a handler has refused it */
         front_call(n->front, call, now);
