@@ -39,7 +39,7 @@ expect_exit 64 flyrpc deploy "$app"
 expect_text "$err" "--unmount a"
 rm "$app/flylight.toml"
 deploy --unmount b --unlink db --unset command,port --unset health
-inside 1 'test -e /b/file || getent hosts db'
+inside 0 'test ! -e /b/file && getent hosts cache && ! getent hosts db'
 sed -i 's/8080/8081/' "$app/Procfile"
 plan '.start == "python3 -m http.server 8081" and .health == "any" and .volumes == 1'
 

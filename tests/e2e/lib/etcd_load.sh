@@ -12,8 +12,9 @@ start_store() {
     peer_arguments=(--roles "peer,edge,dash" --http "127.0.0.1:$http_port")
     peer start_member 1
     wait_for 180 "the logs to move to etcd" shared 3
-    expect_exit 0 flyrpc work set load --results 1s
+    wait_for 60 "the moved slices to answer" sets_queue
 }
+sets_queue() { flyrpc work set load --results 1s >"$out" 2>"$err" </dev/null; }
 
 # load put|drain COUNT BYTES - only jobs of up to 16 KiB are stored in etcd
 load() { python3 "$root/tests/e2e/lib/etcd_load.py" "$1" "$http_port" "$2" "$3" || fail "could not $1 the jobs"; }
