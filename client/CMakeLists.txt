@@ -1,9 +1,56 @@
 # client/: libflyrpc (connect, call, mint, watch), the subcommands in rooms of their own, the program.
 
+# The Compose files of `flyrpc add` are embedded.
+set(templates ${CMAKE_CURRENT_SOURCE_DIR}/command/database/templates)
+file(GLOB template_files ${templates}/*.yaml)
+set_property(SOURCE command/database/kinds.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_TEMPLATES_DIR="${templates}")
+embeds(command/database/kinds.c ${template_files})
+
+set(builder_script ${CMAKE_CURRENT_SOURCE_DIR}/deploy/builder/builder.sh)
+set_property(SOURCE deploy/deploy_host_build.c APPEND PROPERTY
+    COMPILE_DEFINITIONS FLY_BUILDER_SCRIPT="${builder_script}")
+embeds(deploy/deploy_host_build.c ${builder_script})
+
 fly_library(fly_client GLOB lib/*.c lib/*/*.c source/compose/*.c source/detect/*.c source/toml/*.c
     LINK fly_rpc fly_feed PkgConfig::JANSSON PkgConfig::UTF8PROC PkgConfig::YAML m)
 fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ "/client/source/(compose|detect|toml)/"
-    LINK fly_client PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
+    LINK fly_client fly_exec PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
 add_executable(flyrpc flyrpc.c)
 target_link_libraries(flyrpc PRIVATE fly_commands fly_options fly_sanitize)
 install(TARGETS flyrpc RUNTIME COMPONENT programs)
+
+# link_statically(TARGET LIBRARY...): links these libraries and all that they use, each as an archive
+function(link_statically target)
+    set(pending ${ARGN})
+    set(seen "")
+    set(archives "")
+    while(pending)
+        list(POP_FRONT pending library)
+        if(library IN_LIST seen OR library MATCHES "^(\\$<|::@)")
+            continue()
+        endif()
+        list(APPEND seen ${library})
+        if(NOT TARGET ${library})
+            string(REGEX REPLACE "\\.so$" ".a" library ${library})
+            list(APPEND archives ${library})
+            continue()
+        endif()
+        get_target_property(type ${library} TYPE)
+        if(type STREQUAL "STATIC_LIBRARY")
+            list(APPEND archives $<TARGET_FILE:${library}>)
+            add_dependencies(${target} ${library})
+        endif()
+        get_property(used TARGET ${library} PROPERTY INTERFACE_LINK_LIBRARIES)
+        list(APPEND pending ${used})
+    endwhile()
+    target_link_libraries(${target} PRIVATE -Wl,--start-group ${archives} -Wl,--end-group)
+    target_link_options(${target} PRIVATE -static-pie)
+endfunction()
+
+# The same program for any Linux system. The libraries after libarchive are those that it and nng use.
+add_executable(flyrpc-static EXCLUDE_FROM_ALL flyrpc.c flyrpc_static.c)
+target_include_directories(flyrpc-static SYSTEM PRIVATE $<TARGET_PROPERTY:fly_commands,INCLUDE_DIRECTORIES>)
+target_link_libraries(flyrpc-static PRIVATE fly_options)
+link_statically(flyrpc-static fly_commands PkgConfig::ARCHIVE lzma zstd z mbedtls mbedx509 mbedcrypto)
+target_link_options(flyrpc-static PRIVATE LINKER:--wrap=dlopen,--wrap=__libc_dlopen_mode
+    LINKER:-Map=${CMAKE_BINARY_DIR}/flyrpc-static.map)

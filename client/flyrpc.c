@@ -13,7 +13,10 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/redact.h"
 #include "client/command/cluster/doctor.h"
+#include "client/deploy/deploy_side.h"
+#include "client/source/credentials/stored.h"
 #include "client/worker/arguments.h"
+#include "client/worker/credential.h"
 #include "client/worker/curl.h"
 #include "client/worker/order.h"
 #include "client/worker/worker.h"
@@ -80,8 +83,9 @@ static int run_command(int argc, char **argv)
         argv[argc - named] = NULL;
         return command_launch(argc - named, argv);
     }
-    return command_dispatch("flyrpc", "The command-line client for a Flylight cluster.", commands,
-                            FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch(
+        "flyrpc", "The client for a Flylight cluster. In an app's directory, you can omit the app.",
+        commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }
 
 /* Frees the order. A job for an app runs as a command in the sandbox. */
@@ -90,19 +94,24 @@ static int run_order(Fly__Worker__Order *order, int argc, char **argv)
     static struct deploy_arguments arguments;
     const Fly__Worker__Order__JobCase job = order->job_case;
 
+    stored_take_pass(order->pass);
     if (job == FLY__WORKER__ORDER__JOB_DEPLOY || job == FLY__WORKER__ORDER__JOB_FOLLOW ||
         job == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {
         deploy_arguments_of(order, argv[0], &arguments);
         fly__worker__order__free_unpacked(order, NULL);
         variables_take_secrets_literally();
-        worker_enter();
+        worker_enter(arguments.pushed_branch);
         return run_command(arguments.count, arguments.list);
     }
+    if (job == FLY__WORKER__ORDER__JOB_CREDENTIAL) {
+        worker_enter("");
+    }
     begin(argc, argv);
-    const int code = job == FLY__WORKER__ORDER__JOB_BACKUP
-                         ? backup_worker_main(argv[0], order->backup)
-                     : job == FLY__WORKER__ORDER__JOB_CHECK ? doctor_worker_main()
-                                                            : worker_curl(order);
+    const int code =
+        job == FLY__WORKER__ORDER__JOB_CREDENTIAL ? worker_set_credential(order->credential)
+        : job == FLY__WORKER__ORDER__JOB_BACKUP   ? backup_worker_main(argv[0], order->backup)
+        : job == FLY__WORKER__ORDER__JOB_CHECK    ? doctor_worker_main()
+                                                  : worker_curl(order);
     fly__worker__order__free_unpacked(order, NULL);
     return code;
 }
@@ -110,6 +119,9 @@ static int run_order(Fly__Worker__Order *order, int argc, char **argv)
 int main(int argc, char **argv)
 {
     fly_program_begin("flyrpc");
+    if (argc == 3 && strcmp(argv[1], DEPLOY_SIDE_UNPACK_WORD) == 0) {
+        _exit(deploy_side_unpack_stdin(argv[2])); /* a leak check fails after a change of user */
+    }
     Fly__Worker__Order *order = argc == 2 ? worker_order_read(argv[1]) : NULL;
     return order != NULL ? run_order(order, argc, argv) : run_command(argc, argv);
 }

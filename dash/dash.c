@@ -40,10 +40,12 @@ static void config_copy(struct dash *d, const struct dash_config *config)
     d->config.host = text_keep(d, config->host);
     d->config.cert_pem = text_keep(d, config->cert_pem);
     d->config.key_pem = text_keep(d, config->key_pem);
+    d->config.cert_ca_pem = text_keep(d, config->cert_ca_pem);
     d->config.node = text_keep(d, config->node == NULL ? "" : config->node);
     d->config.region = text_keep(d, config->region == NULL ? "" : config->region);
     d->config.cluster = text_keep(d, config->cluster == NULL ? "" : config->cluster);
     d->config.ui_dir = text_keep(d, config->ui_dir);
+    d->config.release_dir = text_keep(d, config->release_dir);
     d->config.edges = text_keep(d, config->edges == NULL ? "" : config->edges);
     d->config.ca_pem = text_keep(d, config->ca_pem);
     d->config.autospawn = text_keep(d, config->autospawn);

@@ -1,6 +1,9 @@
 #include "dash/server.h"
 
+#include <dlfcn.h>
 #include <errno.h>
+#include <libgen.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sodium.h>
@@ -14,6 +17,7 @@
 #include "dash/http/server_internal.h"
 #include "dash/http/server_socket.h"
 #include "dash/http/tls.h"
+#include "dash/http/websocket.h"
 #include "dash/live/live.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -83,9 +87,10 @@ static void on_accept(uv_poll_t *poll, int status, int events)
             close(fd);
             continue;
         }
+        const bool local = server_socket_is_local(fd, remote);
         fd = server->tls == NULL ? fd : tls_open(server->tls, fd);
         if (fd >= 0) {
-            intake_open(server, fd, remote);
+            intake_open(server, fd, remote, local);
         }
     }
 }
@@ -127,6 +132,7 @@ static void on_second(uv_timer_t *timer)
     struct server *server = timer->data;
     int64_t wall_ms = fly_clock_wall_ms();
     server_http_tick(server, server_now_ms(server));
+    websockets_tick(server, wall_ms);
     intake_tick(server, server_now_ms(server));
     if (server->tls != NULL) {
         tls_tick(server->tls);
@@ -153,6 +159,27 @@ static void loop_init(struct server *server)
     server->stop.data = server;
     server->listen.data = server;
 }
+
+#ifdef LWS_WITH_EVLIB_PLUGINS
+/* Replaces the function with which libwebsockets finds its libuv plugin, so that it looks beside
+ * the library that is loaded. The Debian package has private copies of both, and the system's
+ * plugin may be missing or belong to another version. */
+int lws_plugins_init(struct lws_plugin **pplugin, const char *const *d, const char *_class,
+                     const char *filter, each_plugin_cb_t each, void *each_user)
+{
+    void *function = dlsym(RTLD_NEXT, "lws_plugins_init");
+    __typeof__(lws_plugins_init) *original = NULL;
+    char path[PATH_MAX];
+    Dl_info library;
+
+    (void)d;
+    FLY_CHECK(function != NULL && dladdr(function, &library) != 0);
+    memcpy(&original, &function, sizeof function);
+    (void)snprintf(path, sizeof path, "%s", library.dli_fname);
+    const char *const directories[] = {dirname(path), NULL};
+    return original(pplugin, directories, _class, filter, each, each_user);
+}
+#endif
 
 static enum fly_status context_create(struct server *server, struct fly_error *error)
 {
@@ -226,6 +253,7 @@ enum fly_status server_create(struct server **out, const struct dash_config *con
             : DASH_CONNECTIONS_MAX;
     fly_list_init(&server->jobs);
     fly_list_init(&server->calls);
+    fly_list_init(&server->websockets);
     fly_list_init(&server->arrivals);
     FLY_CHECK(pthread_mutex_init(&server->jobs_lock, NULL) == 0);
     enum fly_status status =
@@ -302,7 +330,7 @@ void server_destroy(struct server *server)
     uv_run(&server->loop, UV_RUN_DEFAULT);
     FLY_CHECK(uv_loop_close(&server->loop) == 0);
     close(server->listen_fd);
-    FLY_CHECK(fly_list_empty(&server->calls));
+    FLY_CHECK(fly_list_empty(&server->calls) && fly_list_empty(&server->websockets));
     live_destroy(server->live);
     server_bytes_drop(server->fleet);
     server_bytes_drop(server->fleet_gzip);

@@ -8,6 +8,7 @@
 #include "dash/api/api.h"
 #include "dash/http/server_internal.h"
 #include "dash/http/upload.h"
+#include "dash/http/websocket.h"
 #include "dash/live/live.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
@@ -69,7 +70,8 @@ static void serve_page(struct http_call *call)
 static bool is_api(const char *path)
 {
     return strncmp(path, "/v1/", 4) == 0 || strcmp(path, "/v1") == 0 ||
-           strncmp(path, "/api/v1/", 8) == 0;
+           strncmp(path, "/api/v1/", 8) == 0 ||
+           strncmp(path, HTTP_GIT_PATH, strlen(HTTP_GIT_PATH)) == 0;
 }
 
 /* Who asks, and whether a page of somebody else makes their browser ask it. False: it was
@@ -81,7 +83,16 @@ static bool admit(struct http_call *call, bool changes)
     }
     if (call->identity == NULL) {
         http_error(call, 401, "UNAUTHENTICATED", "not signed in",
-                   "POST /v1/session with a token, or send Authorization: Bearer", false);
+                   http_is_git(call)
+                       ? SERVER_GIT_TOKEN_HINT
+                       : "POST /v1/session with a token, or send Authorization: Bearer",
+                   false);
+        return false;
+    }
+    /* A browser that has a Basic password would send it for any site's request. */
+    if (http_is_git(call) && http_call_has_origin(call)) {
+        http_error(call, 403, "PERMISSION_DENIED", "this path is for git, not for browsers", "",
+                   false);
         return false;
     }
     if (changes && call->identity->by_cookie && !http_call_same_origin(call)) {
@@ -131,9 +142,7 @@ static bool serve_own(struct http_call *call)
     if (http_method(call) != HTTP_GET) {
         server_refuse_method(call, "GET, HEAD");
     } else if (!fleet) {
-        http_error_with(call, 426, "FAILED_PRECONDITION",
-                        "this path requires a WebSocket connection",
-                        "send the header Upgrade: websocket", false, "Upgrade: websocket\r\n");
+        (void)websocket_require(call);
     } else if (may_read(call)) {
         server_fleet(call);
     }
@@ -155,6 +164,17 @@ static void login(struct http_call *call)
     }
 }
 
+static void deliver_hook(struct http_call *call)
+{
+    if (http_method(call) != HTTP_POST) {
+        server_refuse_method(call, "POST");
+    } else if (call->server->api == NULL) {
+        http_error(call, 503, "UNAVAILABLE", "the dashboard is shutting down", "", true);
+    } else {
+        api_deliver_hook(call->server->api, call, http_path(call) + strlen(HTTP_HOOKS_PATH));
+    }
+}
+
 static void dispatch(struct http_call *call)
 {
     struct server *server = call->server;
@@ -167,6 +187,8 @@ static void dispatch(struct http_call *call)
         server_session(call);
     } else if (strcmp(path, "/v1/login") == 0) {
         login(call);
+    } else if (strncmp(path, HTTP_HOOKS_PATH, strlen(HTTP_HOOKS_PATH)) == 0) {
+        deliver_hook(call);
     } else if (admit(call, http_method(call) != HTTP_GET) && !serve_own(call)) {
         if (server->api != NULL) {
             api_call(server->api, call);
@@ -200,7 +222,7 @@ static int on_writable(struct lws *wsi, struct server_peer *peer)
     }
     int done = call->sent ? 1 : server_reply_write(call);
     call->sent = done > 0;
-    if (call->answered && !call->stream) {
+    if (call->answered && (!call->stream || call->download)) {
         call->deadline_ms = server_now_ms(call->server) + ANSWER_MS;
     }
     if (done == 0) {
@@ -286,7 +308,9 @@ void server_http_tick(struct server *server, int64_t now_ms)
 
 static bool admit_upgrade(struct http_call *call)
 {
-    if (strcmp(http_path(call), "/v1/live") != 0) {
+    const bool live = strcmp(http_path(call), "/v1/live") == 0;
+
+    if (!live && !api_is_websocket(http_path(call))) {
         http_error(call, 404, "NOT_FOUND", "no such WebSocket endpoint", "", false);
         return false;
     }
@@ -294,7 +318,7 @@ static bool admit_upgrade(struct http_call *call)
         http_error(call, 503, "UNAVAILABLE", "the dashboard is shutting down", "", true);
         return false;
     }
-    if (!admit(call, true) || !may_read(call)) {
+    if (!admit(call, true) || (live && !may_read(call))) {
         return false;
     }
     if (http_call_field(call, REQUEST_SOCKET_KEY)[0] == '\0') { /* else nobody would answer */
@@ -302,7 +326,11 @@ static bool admit_upgrade(struct http_call *call)
                    "a WebSocket request requires a Sec-WebSocket-Key header", "", false);
         return false;
     }
-    return true;
+    if (!live) {
+        call->handshake = true;
+        api_call(call->server->api, call);
+    }
+    return !call->answered;
 }
 
 /* Between an upgrade's permission and its beginning, the connection holds the caller's identity. */
@@ -340,10 +368,16 @@ static int on_upgrade(struct lws *wsi)
 static int on_established(struct lws *wsi, struct server_peer *peer)
 {
     const struct server_identity *identity = lws_get_opaque_user_data(wsi);
-    if (identity == NULL || peer == NULL) {
+    struct websocket *accepted = websocket_find(server_of(wsi), wsi);
+    if ((identity == NULL && accepted == NULL) || peer == NULL) {
         return -1;
     }
     peer->call = NULL;
+    peer->websocket = accepted;
+    if (accepted != NULL) {
+        websocket_established(accepted);
+        return 0;
+    }
     peer->browser = live_open(server_of(wsi)->live, wsi, &identity->who, identity->token,
                               identity->by_cookie ? identity->session : NULL);
     forget_upgrade(wsi);
@@ -353,15 +387,48 @@ static int on_established(struct lws *wsi, struct server_peer *peer)
 static void on_destroy(struct lws *wsi)
 {
     server_of(wsi)->connections--;
+    websocket_free(websocket_find(server_of(wsi), wsi)); /* its handshake has failed */
     forget_upgrade(wsi);
 }
 
 static int on_message(struct lws *wsi, struct server_peer *peer, const void *data, size_t size)
 {
+    if (peer->websocket != NULL) {
+        return websocket_receive(peer->websocket, data, size);
+    }
     if (peer->browser == NULL || lws_frame_is_binary(wsi)) {
         return live_refuse(wsi);
     }
     return live_receive(server_of(wsi)->live, peer->browser, data, size);
+}
+
+static int on_close_frame(const struct server_peer *peer)
+{
+    if (peer->websocket != NULL) {
+        return websocket_closed(peer->websocket);
+    }
+    return peer->browser == NULL ? -1 : live_closed(peer->browser);
+}
+
+static int on_socket_writable(struct lws *wsi, struct server_peer *peer)
+{
+    if (peer->websocket != NULL) {
+        return websocket_writable(peer->websocket);
+    }
+    return peer->browser == NULL ? -1 : live_writable(server_of(wsi)->live, peer->browser);
+}
+
+static void on_closed(struct lws *wsi, struct server_peer *peer)
+{
+    if (peer == NULL) {
+        return;
+    }
+    if (peer->browser != NULL) {
+        live_close(server_of(wsi)->live, peer->browser);
+        peer->browser = NULL;
+    }
+    websocket_free(peer->websocket);
+    peer->websocket = NULL;
 }
 
 int server_callback(struct lws *wsi, enum lws_callback_reasons reason, void *user, void *in,
@@ -390,15 +457,17 @@ int server_callback(struct lws *wsi, enum lws_callback_reasons reason, void *use
         return on_established(wsi, peer);
     case LWS_CALLBACK_RECEIVE:
         return on_message(wsi, peer, in, size);
-    case LWS_CALLBACK_WS_PEER_INITIATED_CLOSE:
-        return peer->browser == NULL ? -1 : live_closed(peer->browser);
-    case LWS_CALLBACK_SERVER_WRITEABLE:
-        return peer->browser == NULL ? -1 : live_writable(server_of(wsi)->live, peer->browser);
-    case LWS_CALLBACK_CLOSED:
-        if (peer != NULL && peer->browser != NULL) {
-            live_close(server_of(wsi)->live, peer->browser);
-            peer->browser = NULL;
+    case LWS_CALLBACK_RECEIVE_PONG:
+        if (peer->websocket != NULL) {
+            websocket_pong(peer->websocket);
         }
+        return 0;
+    case LWS_CALLBACK_WS_PEER_INITIATED_CLOSE:
+        return on_close_frame(peer);
+    case LWS_CALLBACK_SERVER_WRITEABLE:
+        return on_socket_writable(wsi, peer);
+    case LWS_CALLBACK_CLOSED:
+        on_closed(wsi, peer);
         return 0;
     default:
         return 0;

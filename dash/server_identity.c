@@ -5,6 +5,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "dash/http/server_internal.h"
 #include "dash/http/server_socket.h"
@@ -56,7 +57,9 @@ static void refuse_token(struct http_call *call, enum fly_status status,
         refuse_later(call, error->text, 1000);
     } else {
         http_error(call, 401, "UNAUTHENTICATED", error->text,
-                   "create a token with flyrpc token create", false);
+                   http_is_git(call) ? SERVER_GIT_TOKEN_HINT
+                                     : "create a token with flyrpc token create",
+                   false);
     }
 }
 
@@ -123,11 +126,33 @@ static bool identify_cookie(struct http_call *call)
     return good;
 }
 
+/* The token is the password, or else the user name, as in https://TOKEN@host/. */
+static bool identify_basic(struct http_call *call, const char *value)
+{
+    char pair[2 * TOKEN_TEXT_MAX] = "";
+    size_t size = 0;
+
+    if (sodium_base642bin((uint8_t *)pair, sizeof pair - 1, value, strlen(value), " ", &size, NULL,
+                          sodium_base64_VARIANT_ORIGINAL) != 0) {
+        size = 0;
+    }
+    pair[size] = '\0';
+    char *password = pair;
+    const char *user = strsep(&password, ":");
+    const bool good =
+        identify_bearer(call, password != NULL && password[0] != '\0' ? password : user);
+    explicit_bzero(pair, sizeof pair);
+    return good;
+}
+
 bool server_identify(struct http_call *call)
 {
     const char *value = http_call_field(call, REQUEST_AUTHORIZATION);
     if (value[0] == '\0') {
-        return identify_cookie(call);
+        return http_is_git(call) || identify_cookie(call);
+    }
+    if (strncasecmp(value, "Basic ", strlen("Basic ")) == 0) {
+        return identify_basic(call, value + strlen("Basic "));
     }
     value += strlen("Bearer ");
     return identify_bearer(call, value + strspn(value, " "));
@@ -216,9 +241,11 @@ static void sign_in(struct http_call *call)
         http_call_cookie_name(call, name);
         randombytes_buf(random, sizeof random);
         signin_begin(call->server->signin, token, size, fly_clock_wall_ms(), random, cookie);
+        const bool secure = call->server->tls != NULL || /* or a proxy has ended TLS */
+                            strncmp(http_call_field(call, REQUEST_ORIGIN), "https://", 8) == 0;
         snprintf(header, sizeof header,
                  "Set-Cookie: %s=%s; HttpOnly; SameSite=Strict; Path=/%s\r\n", name, cookie,
-                 call->server->tls != NULL ? "; Secure" : "");
+                 secure ? "; Secure" : "");
         reply_who(call, &who, header);
         explicit_bzero(header, sizeof header);
         explicit_bzero(cookie, sizeof cookie);

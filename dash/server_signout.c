@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "dash/http/server_internal.h"
+#include "dash/http/websocket.h"
 #include "dash/live/live.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -94,6 +95,7 @@ static void end_session(struct server *server, const struct server_identity *who
 {
     signin_end(server->signin, who->session, who->who.expires_ms, fly_clock_wall_ms());
     live_sign_out(server->live, who->session);
+    websockets_sign_out(server, who->session);
     for (struct fly_list *at = server->calls.next; at != &server->calls; at = at->next) {
         struct server_identity *identity = FLY_CONTAINER(at, struct http_call, link)->identity;
         if (identity != NULL && identity->by_cookie &&

@@ -8,36 +8,79 @@ die() {
     exit 1
 }
 
-# packages_of SECTION... - the names that deploy/packages lists there
-packages_of() {
+# packages_listed SECTION... - the lines of deploy/packages there, each as one word: NAME or NAME|ALTERNATIVE...
+packages_listed() {
     awk -v sections=" $* " '
-        { sub(/#.*/, "") }
+        { sub(/#.*/, ""); gsub(/[ \t]/, "") }
         /^[a-z]+:/ { section = substr($1, 1, length($1) - 1); next }
         NF && index(sections, " " section " ") { print $1 }' "$root/deploy/packages"
 }
 
-# packages_missing SECTION... - those that are not installed now
+# packages_offered NAME... - those that apt can install, according to the lists of the last `apt-get update`
+packages_offered() {
+    [ $# -eq 0 ] || LC_ALL=C apt-cache policy "$@" 2>/dev/null |
+        awk '/^[^ ]/ { name = substr($1, 1, length($1) - 1) } $1 == "Candidate:" && $2 != "(none)" { print name }'
+}
+
+# package_choose NAME|ALTERNATIVE... - the first one that apt offers, or NAME
+package_choose() {
+    local name offered=
+    [[ $1 != *'|'* ]] || offered=$(packages_offered ${1//|/ }) || true
+    for name in ${1//|/ }; do
+        ! grep -qxF "$name" <<<"$offered" || { printf '%s\n' "$name"; return; }
+    done
+    printf '%s\n' "${1%%|*}"
+}
+
+# packages_of SECTION... - one name for each line of deploy/packages there
+packages_of() {
+    local line
+    for line in $(packages_listed "$@"); do package_choose "$line"; done
+}
+
+# packages_missing SECTION... - the same, for the lines of which no package is installed. An installed package may
+# provide the name, as some builds of nodejs do for npm. Packages of other architectures do not count.
 packages_missing() {
-    local native
-    native=$(dpkg --print-architecture)
-    packages_of "$@" | while read -r name; do
-        # one of another architecture may be there too, or alone
-        dpkg-query -W -f '${Architecture} ${db:Status-Status}\n' "$name" 2>/dev/null |
-            grep -qxE "(all|$native) installed" || is_provided "$name" || printf '%s\n' "$name"
+    local installed line
+    installed=$(dpkg-query -W -f '${db:Status-Status} ${Architecture} ${Package} ${Provides}\n' |
+        awk -v native="$(dpkg --print-architecture)" '$1 == "installed" && ($2 == "all" || $2 == native) {
+            gsub(/\([^)]*\)|,/, ""); for (i = 3; i <= NF; i++) print $i }')
+    for line in $(packages_listed "$@"); do
+        grep -qxF "${line//|/$'\n'}" <<<"$installed" || package_choose "$line"
     done
 }
 
-# is_provided NAME - an installed package stands in for it, as some builds of nodejs do for npm
-is_provided() {
-    dpkg-query -W -f '${db:Status-Status} ${Provides},\n' | grep -E "^installed (.*, )?$1[, ]" >/dev/null
+# packages_refresh - updates apt's lists, once. Which names the distribution offers is unknown before that.
+packages_refresh() {
+    [ -n "${packages_fresh:-}" ] || apt-get update -q </dev/null >&2 || die "apt-get update failed"
+    packages_fresh=1
 }
 
-# packages_install SECTION... - installs what is missing; needs root only then
+# packages_keep_offered NAME... - those that apt offers, with a warning for each other one
+packages_keep_offered() {
+    local name offered
+    offered=$(packages_offered "$@")
+    for name; do
+        # apt offers nothing at all before its first update
+        if grep -qxF "$name" <<<"$offered" || [ -z "$(apt-get indextargets 'Created-By: Packages')" ]; then
+            printf '%s\n' "$name"
+        else
+            say "warning: skipping $name, which this system's package sources do not offer"
+        fi
+    done
+}
+
+# packages_install [--offered] SECTION... - installs what is missing; needs root only then. --offered skips the
+# packages that the distribution lacks.
 packages_install() {
-    local missing
+    local missing only_offered=
+    [ "$1" != --offered ] || { only_offered=1 && shift; }
     command -v dpkg-query >/dev/null || die "not a Debian system: install the equivalents of the packages in deploy/packages"
+    [ -n "$(packages_missing "$@")" ] || return 0
+    [ "$(id -u)" -ne 0 ] || packages_refresh
     mapfile -t missing < <(packages_missing "$@")
-    [ "${#missing[@]}" -eq 0 ] && return 0
+    [ -z "$only_offered" ] || mapfile -t missing < <(packages_keep_offered "${missing[@]}")
+    [ "${#missing[@]}" -gt 0 ] || return 0
     if [ "$(id -u)" -ne 0 ]; then
         say "${0##*/}: these packages are missing, and installing them requires root. Please run:"
         say ""
@@ -52,14 +95,14 @@ packages_install() {
 packages_add() {
     say "installing $# packages: $*"
     export DEBIAN_FRONTEND=noninteractive
-    apt-get update -q </dev/null >&2 || die "apt-get update failed"
-    apt-get install -q -y --no-install-recommends "$@" </dev/null >&2 ||
+    packages_refresh
+    apt-get install -q -y --no-install-recommends -o Dpkg::Options::=--force-confold "$@" </dev/null >&2 ||
         die "apt-get install failed: see above"
 }
 
 # packages_try SECTION... - the same, for what can be done without
 packages_try() {
-    (packages_install "$@") || say "${0##*/}: continuing without: $(packages_missing "$@" | tr '\n' ' ')"
+    (packages_install --offered "$@") || say "${0##*/}: continuing without: $(packages_missing "$@" | tr '\n' ' ')"
 }
 
 # process_mark PID - a text that no later process with the same number has; fails when it is gone
@@ -112,4 +155,20 @@ shown() {
     "$PWD"/*) printf '%q\n' "${1#"$PWD"/}" ;;
     *) printf '%q\n' "$1" ;;
     esac
+}
+
+# private_apt STATE-DIRECTORY ARCH ARGUMENT... - apt-get for a system on which nothing is installed. Needs no root.
+private_apt() {
+    mkdir -p "$1"/{lists,cache/archives}/partial
+    : >>"$1/status"
+    LC_ALL=C apt-get -q -o "APT::Architecture=$2" -o "APT::Architectures=$2" -o Acquire::Languages=none \
+        -o "Dir::State=$1" -o "Dir::State::status=$1/status" -o "Dir::Cache=$1/cache" \
+        -o APT::Get::List-Cleanup=false -o Debug::NoLocking=true -o "APT::Sandbox::User=$(id -un)" "${@:3}" </dev/null
+}
+
+# The address of this machine's first source of Debian's main archive, or nothing
+debian_mirror() {
+    # shellcheck disable=SC2016
+    apt-get indextargets --format '$(REPO_URI) $(LABEL) $(COMPONENT)' 'Created-By: Packages' |
+        awk '$2 == "Debian" && $3 == "main" && !found++ { print $1 }'
 }

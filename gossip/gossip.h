@@ -98,6 +98,7 @@ struct gossip_meta {
     bool member_learns; /* or is not known to have its vote yet */
     bool log_at_home;   /* though it says that it shares: the log will move, or it only stands in */
     bool suspends;      /* failover is to be suspended: the root slice's leader decides */
+    bool etcd_too_old;  /* the other members have refused its etcd's version */
     struct gossip_keys keys;
     uint16_t store_choice; /* the latest `flyrpc store local` or `together`; 0: none */
 };

@@ -44,7 +44,7 @@ list(TRANSFORM elsewhere APPEND $)
 fly_library(fly_node GLOB *.c */*.c */*/*.c
     EXCEPT ${elsewhere} "/node/[a-z]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/
     LINK fly_trust fly_floating fly_apps fly_domains fly_schedules fly_slice fly_catalog fly_council fly_edge fly_images
-        fly_names fly_private_core fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
+        fly_names fly_private_core fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door fly_exec
         fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
@@ -61,7 +61,8 @@ fly_library(fly_keeper GLOB runtime/keeper/*.c runtime/keeper/*/*.c runtime/gues
 add_executable(flykeeper runtime/keeper/main.c)
 target_link_libraries(flykeeper PRIVATE fly_keeper fly_options fly_sanitize)
 add_executable(flyinit runtime/guest/init.c runtime/guest/env.c runtime/guest/guard.c
-    runtime/guest/options.c runtime/guest/session.c runtime/guest/told.c runtime/guest/user.c)
+    runtime/guest/options.c runtime/guest/session.c runtime/guest/told.c runtime/guest/user.c
+    runtime/guest/helper.c ../proto/exec/copy.c ../proto/exec/copy_receive.c ../proto/exec/copy_send.c)
 target_link_libraries(flyinit PRIVATE fly_options)
 target_link_options(flyinit PRIVATE -static-pie)
 
@@ -111,14 +112,6 @@ install(TARGETS flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume
 install(FILES ${data}/regions.csv ${data}/machines.csv
     DESTINATION ${CMAKE_INSTALL_DATADIR}/flylight COMPONENT programs)
 
-# ccache does not see the files behind .incbin, so their checksums go on the command line.
-function(embeds source)
-    foreach(file ${ARGN})
-        file(MD5 ${file} sum)
-        set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -DFLY_EMBEDS_${sum})
-        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-    endforeach()
-endfunction()
 file(GLOB volume_scripts runtime/agent/volume/*.sh)
 embeds(runtime/agent/volume/script.c ${volume_scripts})
 embeds(inventory/inventory_shipped.c ${data}/regions.csv ${data}/machines.csv)

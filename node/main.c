@@ -8,6 +8,7 @@
 
 #include "node/cluster/join/founding.h"
 #include "node/config/config.h"
+#include "node/net/ports/holder.h"
 #include "node/node.h"
 #include "node/slice/accept_loss.h"
 #include "node/slice/check.h"
@@ -50,6 +51,8 @@ struct settings_args {
     SETTING("runtime", OPTION_FIRST + 23, "PATH", "OCI runtime for VM containers [crun], or off"), \
         SETTING("host-access", OPTION_FIRST + 92, "FILE",                                          \
                 "what VMs may use of this host [/etc/flylight/host-access.json]"),                 \
+        SETTING("builder", OPTION_FIRST + 170, "auto|buildah|off|IMAGE",                           \
+                "what builds Dockerfiles on this host [auto]"),                                    \
         SETTING("outbound", OPTION_FIRST + 120, "nat|slirp",                                       \
                 "outbound IPv4 of replicas: the kernel's NAT, or slirp4netns [slirp]"),            \
         SETTING("vm-ports", OPTION_FIRST + 24, "FROM-TO", "host port range for VMs [20000-29999]")
@@ -113,6 +116,8 @@ struct settings_args {
         SETTING("http-insecure", OPTION_FIRST + 43, NULL,                                          \
                 "allow a plain HTTP dashboard outside loopback"),                                  \
         SETTING("ui-dir", OPTION_FIRST + 44, "DIR", "dashboard static files [built in]"),          \
+        SETTING("release-dir", OPTION_FIRST + 131, "DIR",                                          \
+                "release that the dashboard offers, or off [/var/cache/flylight/release]"),        \
         SETTING("launches-per-minute", OPTION_FIRST + 45, "N",                                     \
                 "dashboard launches per client address [30]"),                                     \
         SETTING("vms-max", OPTION_FIRST + 46, "N",                                                 \
@@ -217,6 +222,26 @@ static int run_dev(int argc, char **argv)
     return node_run_dev(&config, &http);
 }
 
+static int check_and_run(struct node_config *config)
+{
+    static struct config_run run;
+    struct fly_error error;
+
+    if (config_check_log(config, &error) != FLY_OK) {
+        die(&error);
+    }
+    fly_log_setup(config_log_level(config), strcmp(config->log_format, "json") == 0);
+    const enum fly_status status = node_check_run(config, &run, &error);
+    if (status == FLY_UNAVAILABLE) { /* not a usage error, so that systemd tries again */
+        fly_log_error("node.refused", F_STR("error", error.text));
+        return 1;
+    }
+    if (status != FLY_OK || failpoint_setup(&error) != FLY_OK) {
+        die(&error);
+    }
+    return node_run(config, &run);
+}
+
 static int run_run(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -233,7 +258,7 @@ static int run_run(int argc, char **argv)
         SETTING_NAMES,
         SETTING_DOMAINS,
         SETTING("advertise", OPTION_FIRST + 15, "ADDR",
-                "address at which other nodes reach this node"),
+                "IP address or host name at which other nodes reach this node"),
         SETTING("join", OPTION_FIRST + 16, "ADDR", "gossip address of a member; may be repeated"),
         SETTING("machines", 'm', "FILE", "machines that this peer owns, CSV"),
         SETTING("share", OPTION_FIRST + 17, "K/N",
@@ -266,7 +291,6 @@ static int run_run(int argc, char **argv)
         SETTING_LOG,
         {0},
     };
-    static struct config_run run;
     struct node_config config;
     struct fly_error error;
 
@@ -277,14 +301,7 @@ static int run_run(int argc, char **argv)
         argc, argv, &config, options,
         (struct fly_help){"--state /var/lib/flylight --host", " state host machines "},
         "Runs a cluster node that was set up with `flynode init` or `flynode join`.\v" PRECEDENCE);
-    if (node_check_run(&config, &run, &error) != FLY_OK) {
-        die(&error);
-    }
-    if (failpoint_setup(&error) != FLY_OK) {
-        die(&error);
-    }
-    fly_log_setup(config_log_level(&config), strcmp(config.log_format, "json") == 0);
-    return node_run(&config, &run);
+    return check_and_run(&config);
 }
 
 /* --- check --- */
@@ -360,6 +377,9 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0) {
         return run_version(argc, argv);
+    }
+    if (strcmp(argv[1], HOLDER_COMMAND) == 0) {
+        return holder_main();
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
         if (strcmp(argv[1], commands[i].name) == 0) {

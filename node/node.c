@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/cluster/peers/own_address.h"
+#include "node/cluster/peers/own_name.h"
 #include "node/loop/node_parts.h"
 #include "node/loop/node_restart.h"
 #include "node/slice/ticket.h"
@@ -136,6 +137,9 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
     enum fly_status status = node_open_feed(n, error);
 
     directory_init(&n->directory);
+    if (n->run != NULL) {
+        directory_set_nat(&n->directory, n->run->advertise, n->run->local);
+    }
     node_pass_time(n, host_now()); /* before anybody shows a token */
     if (status == FLY_OK) {
         status = accept_loss_read(&n->identity.folder, &n->loss_word, error);
@@ -151,7 +155,7 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
     if (status == FLY_OK) {
         status = node_open_lan(n, error);
     }
-    node_make_ingress(n);
+    node_make_ingress(n, node_dash_port(n));
     node_make_front(n, node_standby_lead);
     if (status == FLY_OK && n->run != NULL) {
         status = node_open_peers(n, error);
@@ -326,16 +330,24 @@ static bool is_reachable(const char *host)
     return config_host_parse(host, &address) && !address.loopback;
 }
 
+/* The advertised host name, as node_check_run resolved it. */
+static struct settings_found advertised;
+
 enum fly_status node_check_run(struct node_config *config, struct config_run *run,
                                struct fly_error *error)
 {
-    struct node_settings stored;
+    struct node_settings stored = {.host = false};
     struct config_address rpc;
-    const enum fly_status status = config_check_run(config, run, error);
+    const bool has_stored = read_stored_settings(config->state, &stored);
 
-    if (status == FLY_OK || !read_stored_settings(config->state, &stored)) {
+    if (own_name_resolve_settings(config, &stored, &advertised, error) != FLY_OK) {
+        return error->status;
+    }
+    const enum fly_status status = config_check_run(config, run, error);
+    if (status == FLY_OK || !has_stored) {
         return status;
     }
+    own_name_follow(&stored, &advertised);
     if (stored.host && config->host[0] == '\0' &&
         (config->host_cores[0] != '\0' || config->host_reserve[0] != '\0')) {
         (void)fly_copy_string(config->host, sizeof config->host, "on");
@@ -350,6 +362,42 @@ enum fly_status node_check_run(struct node_config *config, struct config_run *ru
     return config_check_run(config, run, error);
 }
 
+/* The next start needs this if DNS or an interface is late, but this start does not. */
+static void store_found(struct identity *identity, const struct settings_found *found)
+{
+    const struct settings_found *last = &identity->settings.found;
+    char text[SETTINGS_FILE_MAX];
+    struct fly_error error;
+
+    if (strcmp(found->name, last->name) == 0 && strcmp(found->address, last->address) == 0 &&
+        found->nat == last->nat && found->guessed == last->guessed) {
+        return;
+    }
+    identity->settings.found = *found;
+    const size_t size = settings_encode(&identity->settings, text);
+    if (folder_write(&identity->folder, SETTINGS_FILE, text, size, &error) != FLY_OK) {
+        fly_log_warn("node.address_unsaved", F_STR("error", error.text));
+    }
+}
+
+static enum fly_status find_address(struct node *n, struct config_run *run, struct fly_error *error)
+{
+    const enum fly_status status =
+        own_address_wait(run, &n->identity.settings.found, &advertised, ADDRESS_MS, error);
+
+    if (status != FLY_OK || run->loopback) {
+        return status;
+    }
+    if (advertised.nat || advertised.name[0] != '\0') {
+        fly_log_info("node.address", F_STR("advertised", run->advertise),
+                     F_STR("name", advertised.name), F_STR("local", run->local));
+    }
+    if (advertised.nat || own_address_is_local(run->advertise)) {
+        store_found(&n->identity, &advertised);
+    }
+    return FLY_OK;
+}
+
 int node_run(const struct node_config *config, struct config_run *run)
 {
     struct node *n = node_begin(config);
@@ -360,9 +408,9 @@ int node_run(const struct node_config *config, struct config_run *run)
     if (identity_open_made(config->state, fly_clock_wall_ms(), &n->identity, &error) != FLY_OK) {
         return refused(n, &error);
     }
+    own_name_follow(&n->identity.settings, &advertised);
     if (take_kept_addresses(&n->identity.settings, config, run, &error) != FLY_OK ||
-        who_we_are(n, config, run, &error) != FLY_OK ||
-        own_address_wait(run, ADDRESS_MS, &error) != FLY_OK ||
+        who_we_are(n, config, run, &error) != FLY_OK || find_address(n, run, &error) != FLY_OK ||
         node_keys_open(n, &error) != FLY_OK ||
         who_we_are(n, config, run, &error) != FLY_OK) { /* a promotion adds roles */
         node_keys_close(n);

@@ -13,9 +13,9 @@
 
 /* Runs `flynode dev` until SIGTERM or SIGINT. The process's exit code. */
 int node_run_dev(const struct node_config *config, const struct config_http *http);
-/* Like config_check_run, but also accepts settings that depend on what `init` or `join` stored,
- * such as
- * --host-cores after `init --host`. In that case it adds the stored settings to *config. */
+/* Like config_check_run, but first replaces the host names in *config with addresses. It also
+ * accepts settings that depend on what `init` or `join` stored, such as --host-cores after `init
+ * --host`, and then adds the stored settings to *config. UNAVAILABLE: a name does not resolve. */
 enum fly_status node_check_run(struct node_config *config, struct config_run *run,
                                struct fly_error *error);
 /* Runs `flynode run`: a node among others. `run` is node_check_run's; addresses that were not

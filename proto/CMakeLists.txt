@@ -1,7 +1,7 @@
 # proto/: what both sides of a wire agree on. base and wire are pure; log, rpc and feed are shells.
 
 set(base_shells base/clock.c base/descriptors.c base/help.c base/log.c base/process.c base/program.c
-    base/shell_word.c base/small_file.c)
+    base/shell_word.c base/sibling.c base/small_file.c)
 fly_library(fly_base GLOB base/*.c EXCEPT ${base_shells})
 fly_library(fly_log GLOB ${base_shells} LINK fly_base)
 
@@ -42,6 +42,7 @@ fly_proto_services(services ${generated} ROOT ${CMAKE_CURRENT_SOURCE_DIR} PREFIX
 target_sources(fly_rpc PRIVATE ${services})
 add_library(flylight::rpc ALIAS fly_rpc)
 fly_library(fly_nng GLOB nng/*.c LINK fly_rpc ${NNG_LIBRARY})
+fly_library(fly_exec GLOB exec/*.c)
 fly_library(fly_door GLOB gateway/*.c LINK fly_rpc fly_feed)
 
 # For programs of others: find_package(flylight) or pkg-config (proto/README.md).

@@ -51,7 +51,7 @@ add_dependencies(test_agent flykeeper flyinit flyuseless)
 add_dependencies(test_agent_layers flylayer)
 add_dependencies(test_volumes flylayer)
 target_link_libraries(test_round_file PRIVATE fly_round_file)
-foreach(name test_client_image test_client_image_run) # which write images
+foreach(name test_client_image test_client_image_run test_client_unpack) # which write archives
     target_link_libraries(${name} PRIVATE PkgConfig::ARCHIVE)
 endforeach()
 

@@ -15,6 +15,14 @@ need_debs() {
     said=$("$root/tests/runner/fetch" debs "$@") || skip "${said##*skipped: }"
 }
 
+# find_postgres - sets `postgres_version` and `postgres_bin` for the distribution's PostgreSQL
+find_postgres() {
+    postgres_version=$(dpkg-deb -f "$debs/postgresql-15.deb" Package 2>/dev/null ||
+        printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
+    postgres_version=${postgres_version##*[-/]}
+    postgres_bin=/usr/lib/postgresql/$postgres_version/bin
+}
+
 # unpack_into DIRECTORY PACKAGE... - without their dependencies and documentation
 unpack_into() {
     local package

@@ -135,6 +135,9 @@ const char *app_address_lack(const Fly__V1__AppStatus *status)
 {
     const Fly__V1__AppRelease *release = shape_app_release(status->app);
 
+    if (status->address != NULL && status->address->n_routes > 0) {
+        return "use one of its domains, which flyrpc domains list shows";
+    }
     if (app_service_is_project(release) && !release->processes[0]->web) {
         return "no service lists a public web port in ports";
     }

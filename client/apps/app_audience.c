@@ -50,10 +50,45 @@ bool app_is_exposed(const Fly__V1__AppStatus *status)
            audience_of(shape_audience_stable(status)) == AUDIENCE_EVERYONE;
 }
 
+/* Whether other machines reach the route's port without a domain. */
+static bool has_other_way(const Fly__V1__AppRelease *release, const Fly__V1__AppRoute *route)
+{
+    bool found = false;
+
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (route->service[0] != '\0' ? strcmp(route->service, p->name) != 0 : i > 0) {
+            continue;
+        }
+        found = p->host_network ||
+                (p->web && !p->unpublished && (route->port == 0 || route->port == p->port));
+        for (size_t k = 0; k < p->n_publish; k++) {
+            const Fly__V1__PublishedPort *port = p->publish[k];
+            found = found || (!port->udp && !port->loopback && port->target == route->port);
+        }
+    }
+    return found;
+}
+
+/* A release may have opened such a way since the password was set. */
+static void say_passwords(const struct command *command, const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; status->address != NULL && i < status->address->n_routes; i++) {
+        const Fly__V1__AppRoute *route = status->address->routes[i];
+        if (route->user[0] != '\0' && has_other_way(status->app->current, route)) {
+            command_say(command,
+                        "warning: the password of %s%s does not protect the app's other "
+                        "addresses: see `flyrpc domains show %s`",
+                        route->domain, route->path, route->domain);
+        }
+    }
+}
+
 void app_say_audience(const struct command *command, const Fly__V1__AppStatus *status)
 {
     const char *name = status->app->name;
 
+    say_passwords(command, status);
     if (app_is_exposed(status)) {
         command_say(command,
                     "warning: the automatic ports of %s accept everyone at the public address %s; "

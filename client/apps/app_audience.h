@@ -13,7 +13,8 @@ void app_put_audiences(const json_t *list);
 /* Whether an automatic port accepts everyone at a public address, although the app is not public.
  */
 bool app_is_exposed(const Fly__V1__AppStatus *status);
-/* After a deploy: warns of such a port, or says that the automatic ports accept only the LAN. */
+/* After a deploy: warns of such a port, or says that the automatic ports accept only the LAN.
+ * Also warns of a password that the app's other addresses avoid. */
 void app_say_audience(const struct command *command, const Fly__V1__AppStatus *status);
 
 /* These two return an exit code, and have shown any failure. */

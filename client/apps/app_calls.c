@@ -6,6 +6,7 @@
 
 #include "client/apps/app_departures.h"
 #include "client/cli/cluster_version.h"
+#include "client/cli/near_app.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
@@ -208,13 +209,14 @@ int app_fail(struct command *command, struct failure *failure)
     return command_fail(command, failure);
 }
 
-int app_fail_missing(const struct command *command, const char *name)
+int app_fail_missing(struct command *command, const char *name)
 {
     struct failure failure = {
         .status = FLY_NOT_FOUND, .reason = FLY__V1__REASON__REASON_NOT_FOUND, .connected = true};
 
     (void)snprintf(failure.message, sizeof failure.message,
                    "there is no app with this name (%.63s): see 'flyrpc apps'", name);
+    near_app_hint(command, name, &failure);
     return command_fail(command, &failure);
 }
 

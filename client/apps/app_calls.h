@@ -47,8 +47,8 @@ bool app_is_busy(const struct failure *failure);
 bool app_needs_upgrade(struct command *command, const struct failure *failure);
 /* Shows the failure of an Apps call. The code is 75 if a node needs an upgrade. */
 int app_fail(struct command *command, struct failure *failure);
-/* Says that there is no such app. */
-int app_fail_missing(const struct command *command, const char *name);
+/* Says that there is no such app, and suggests a similar name. */
+int app_fail_missing(struct command *command, const char *name);
 /* The same for an app without a record, unless a node is too old for records: then it says that. */
 int app_fail_without_record(struct command *command, const char *name);
 /* Says that the caller is neither the owner, a collaborator nor an admin. */

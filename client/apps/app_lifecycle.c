@@ -82,10 +82,11 @@ static bool start_has_ended(void *user, const Fly__V1__AppStatus *whole)
 }
 
 /* Scripts read the fields of the VM where an app has one replica. */
-static void put_result(struct command *command, const Fly__V1__AppStatus *status)
+static void put_result(struct command *command, const Fly__V1__AppStatus *status,
+                       const char *service)
 {
     if (!command->json) {
-        app_put_summary(status);
+        app_put_service_summary(status, service);
         return;
     }
     json_t *object = status->n_replicas == 1 && status->replicas[0]->vm != NULL
@@ -136,7 +137,7 @@ static int report(struct command *command, const Fly__V1__App *app, const char *
                      : app_get(command, app->owner, app->name, &view);
     if (view.status != NULL && (code == EXIT_DONE || code == EXIT_DEADLINE)) {
         const Fly__V1__AppStatus own = app_service_status(view.status, service);
-        put_result(command, &own);
+        put_result(command, &own, service);
         for (size_t i = 0; !runs && i < view.status->n_unreachable; i++) {
             command_say(command,
                         "host %s is unreachable: its replicas may run until the host is back",

@@ -183,3 +183,33 @@ void app_list_fini(struct app_list *list)
     app_groups_fini(&list->groups);
     *list = (struct app_list){0};
 }
+
+bool app_links_to(const Fly__V1__App *app, const char *name)
+{
+    for (size_t i = 0;
+         app_has_release(app) && app->current != NULL && i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        for (size_t k = 0; k < p->n_links; k++) {
+            if (strcmp(p->links[k], name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool app_link_is_dangling(struct command *command, char *name)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.name_prefix = name;
+    bool unknown = command_try(command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK;
+    const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
+    unknown = unknown && page->n_unreachable == 0 && page->next == 0;
+    for (size_t i = 0; unknown && i < page->n_vms; i++) {
+        unknown = strcmp(page->vms[i]->name, name) != 0;
+    }
+    rpc_reply_fini(&reply);
+    return unknown;
+}

@@ -27,4 +27,9 @@ enum fly_status app_list_named(struct command *command, const char *name, struct
                                struct failure *failure);
 void app_list_fini(struct app_list *list);
 
+/* Whether a process of the app's live release links to the name. */
+bool app_links_to(const Fly__V1__App *app, const char *name);
+/* Whether no VM has the name. False also if the list of VMs is incomplete. */
+bool app_link_is_dangling(struct command *command, char *name);
+
 #endif

@@ -50,12 +50,16 @@ json_t *app_json_with_url(struct command *command, const Fly__V1__AppStatus *sta
     return object;
 }
 
-void app_put_summary(const Fly__V1__AppStatus *status)
+void app_put_service_summary(const Fly__V1__AppStatus *status, const char *service)
 {
     const Fly__V1__AppRelease *release = shape_app_release(status->app);
     char line[RPC_TEXT_SIZE];
 
-    command_put_line("app", status->app->name);
+    if (service != NULL) {
+        (void)snprintf(line, sizeof line, "%s/%s", status->app->name, service);
+    }
+    command_put_line(service != NULL ? "service" : "app",
+                     service != NULL ? line : status->app->name);
     if (release != NULL) {
         (void)snprintf(line, sizeof line, "%u%s%s", release->number, separator(release->source),
                        release->source);
@@ -65,6 +69,11 @@ void app_put_summary(const Fly__V1__AppStatus *status)
     command_put_line("state", line);
     (void)snprintf(line, sizeof line, "%u of %u healthy", status->healthy, status->desired);
     command_put_line("replicas", line);
+}
+
+void app_put_summary(const Fly__V1__AppStatus *status)
+{
+    app_put_service_summary(status, NULL);
 }
 
 static bool is_unreported(const Fly__V1__AppStatus *status, const Fly__V1__AppSlot *slot)
@@ -312,6 +321,8 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
     app_address(command, status, address);
     if (address[0] != '\0') {
         command_put_line("address", address);
+    } else if (status->address != NULL && status->address->n_routes > 0) {
+        command_put_line("address", "none: use one of its domains");
     } else if (shape_app_release(app) != NULL &&
                shape_app_release(app)->processes[0]->unpublished) {
         command_put_line("address", "none: the app is private");

@@ -15,6 +15,8 @@ json_t *app_json_with_url(struct command *command, const Fly__V1__AppStatus *sta
 
 /* The name, release, state and replica count as "key  value" lines. */
 void app_put_summary(const Fly__V1__AppStatus *status);
+/* The same for the status of one service (app_service_status); `service` NULL: of the app. */
+void app_put_service_summary(const Fly__V1__AppStatus *status, const char *service);
 void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count);
 /* The summary, settings, processes, replicas and recent events. */
 void app_put_details(struct command *command, const Fly__V1__AppStatus *status);

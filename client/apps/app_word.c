@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/apps/app_service.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/input/nametext.h"
 
@@ -26,4 +27,17 @@ int app_word(struct command *command, struct app_view *view)
     }
     failure_fini(&failure);
     return code;
+}
+
+int app_word_existing(struct command *command, struct app_view *view, const char **service)
+{
+    *service = app_service_take(command, NULL);
+    const int code = app_word(command, view);
+
+    if (view->app != NULL && !app_has_release(view->app)) {
+        app_view_fini(view);
+    }
+    return code == EXIT_DONE && *service != NULL && view->app == NULL
+               ? app_fail_missing(command, command->words[0])
+               : code;
 }

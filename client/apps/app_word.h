@@ -8,5 +8,8 @@
  * NULL for a VM's id, for vm/NAME, and where no record can be read because the cluster is too old
  * or the token may not. Returns an exit code. */
 int app_word(struct command *command, struct app_view *view);
+/* The same for an argument APP[/SERVICE], but only for an app that exists. Fails if the argument
+ * has a service, and there is no such app. *service is NULL without one. */
+int app_word_existing(struct command *command, struct app_view *view, const char **service);
 
 #endif

@@ -212,6 +212,21 @@ repository_backup(struct backup_job *job, const struct backup_catalog *catalog, 
 
 /* --- reading --- */
 
+/* Only the stored manifest keeps the two lists apart. */
+static void join_domains(struct backup_job *job, Fly__V1__BackupManifest *m)
+{
+    const size_t count = m->n_domains + m->n_routed_domains;
+    Fly__V1__DomainRecord **all =
+        (Fly__V1__DomainRecord **)backup_alloc(job, (count + 1) * sizeof(void *));
+
+    for (size_t i = 0; i < count; i++) {
+        all[i] = i < m->n_domains ? m->domains[i] : m->routed_domains[i - m->n_domains];
+    }
+    m->domains = all;
+    m->n_domains = count;
+    m->n_routed_domains = 0;
+}
+
 Fly__V1__BackupManifest *repository_read_manifest(struct backup_job *job, const char *id)
 {
     const char *const arguments[] = {"dump", "--no-lock",         "--quiet", "--",
@@ -232,6 +247,9 @@ Fly__V1__BackupManifest *repository_read_manifest(struct backup_job *job, const 
     }
     for (size_t i = 0; valid && i < m->n_queues; i++) {
         valid = m->queues[i]->queue != NULL;
+    }
+    if (valid) {
+        join_domains(job, m);
     }
     if (m != NULL && m->format > BACKUP_FORMAT) {
         (void)backup_fail(job, FLY_UNIMPLEMENTED, "backup %s needs a newer Flylight", id);

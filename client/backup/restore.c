@@ -4,6 +4,7 @@
 
 #include "client/lib/output/shape.h"
 #include "fly/v1/backup_nodes.rpc.h"
+#include "fly/v1/credential_nodes.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
 
@@ -191,6 +192,29 @@ static void restore_domains(struct restoring *r)
     }
 }
 
+/* Even with --yes, a credential that the cluster has replaced or removed does not return. */
+static void restore_credentials(struct restoring *r)
+{
+    for (size_t i = 0; i < r->manifest->n_credentials && !session_interrupted(); i++) {
+        const Fly__V1__CredentialEntry *entry = r->manifest->credentials[i];
+        const Fly__V1__Credential *c = entry->credential;
+        const char *owner = r->job->request->owner;
+        if (c == NULL || (owner[0] != '\0' && strcmp(owner, c->owner) != 0)) {
+            continue;
+        }
+        const Fly__V1__RestoreCredentialReply *reply =
+            backup_call(r->job, &rpc_credential_nodes_restore, &entry->base);
+        if (reply == NULL) {
+            (void)restore_problem(r, "credential", c->target, c->owner);
+        } else if (reply->removed) {
+            restore_note(
+                r, backup_text(r->job, "credential %s of %s stays removed", c->target, c->owner));
+        } else if (reply->copies > 0) {
+            restore_done(r, "credential", c->target, c->owner);
+        }
+    }
+}
+
 /* --- the restore --- */
 
 static bool has_volumes(const Fly__V1__App *app)
@@ -226,6 +250,7 @@ static void apply_plan(struct restoring *r)
 
     if (whole) {
         restore_regions(r);
+        restore_credentials(r); /* before an app follows its branch again */
     }
     for (size_t i = 0; i < r->plan.n_queues && !session_interrupted(); i++) {
         restore_queue(r, r->plan.queues[i]);

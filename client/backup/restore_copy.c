@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
-#include "proto/model/app_cron.h"
-#include "proto/model/container/host_access.h"
+#include "client/deploy/kept/isolation.h"
+#include "client/deploy/kept/record.h"
 #include "proto/model/copy_names.h"
 
 struct renamed {
@@ -69,95 +69,42 @@ static char *rename_volume(struct copying *c, const char *volume, const char *pr
 /* Services of one owner reach each other if their networks have the same name. */
 static void isolate_service(struct copying *c, Fly__V1__Service *service)
 {
-    const size_t size = strlen(c->app->name);
-
     service->app = c->name;
     for (size_t i = 0; i < service->n_networks; i++) {
         const char *old = service->networks[i]->name;
-        const bool own = strncmp(old, c->app->name, size) == 0 && old[size] == '_';
-        if (!own) {
+        if (!isolation_owns_network(c->app->name, old)) {
             leave_out(c, backup_text(c->r->job, "the other apps in the network %s", old));
         }
-        service->networks[i]->name = own ? backup_text(c->r->job, "%s%s", c->name, old + size)
-                                         : backup_text(c->r->job, "%s.%s", c->name, old);
+        service->networks[i]->name = isolation_network_name(c->app->name, c->name, old);
     }
-}
-
-/* Even a read-only path can have a socket, through which the copy could write. */
-static void isolate_container(struct copying *c, Fly__V1__Container *container)
-{
-    struct backup_job *job = c->r->job;
-    size_t paths = 0;
-    size_t names = 0;
-
-    for (size_t i = 0; i < container->n_host_paths; i++) {
-        Fly__V1__HostPath *p = container->host_paths[i];
-        if (host_access_is_harmless(p)) {
-            container->host_paths[paths++] = p;
-        } else {
-            leave_out(c, backup_text(job, "the host path %s", p->source));
-        }
-    }
-    for (size_t i = 0; i < container->n_devices; i++) {
-        leave_out(c, backup_text(job, "the device %s", container->devices[i]->source));
-    }
-    for (size_t i = 0; i < container->n_extra_hosts; i++) {
-        char *entry = container->extra_hosts[i];
-        if (strstr(entry, "=host-gateway") == NULL) {
-            container->extra_hosts[names++] = entry;
-        } else {
-            leave_out(c, backup_text(job, "the host name %s", entry));
-        }
-    }
-    if (container->privileged) {
-        leave_out(c, "the privileged mode");
-    }
-    if (container->host_network) {
-        leave_out(c, "the host's network");
-    }
-    container->n_host_paths = paths;
-    container->n_extra_hosts = names;
-    container->n_devices = 0;
-    container->privileged = container->host_network = false;
-}
-
-/* Each later release of the copy would get its schedules from these variables. */
-static void drop_schedule_variables(Fly__V1__Workload *w)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < w->n_env; i++) {
-        if (strncmp(w->env[i]->name, APP_CRON_VARIABLE, strlen(APP_CRON_VARIABLE)) != 0) {
-            w->env[kept++] = w->env[i];
-        }
-    }
-    w->n_env = kept;
 }
 
 static void isolate_workload(struct copying *c, Fly__V1__Workload *w)
 {
     struct backup_job *job = c->r->job;
     const char *process = w->service != NULL ? w->service->process : w->release->process;
+    json_t *closed = json_array();
 
     w->release->app = c->name;
     for (size_t i = 0; i < w->n_volumes; i++) {
         w->volumes[i]->name = rename_volume(c, w->volumes[i]->name, process, w->volumes[i]->path);
     }
-    for (size_t i = 0; i < w->n_publish; i++) {
-        leave_out(c, backup_text(job, "the published port %u%s", w->publish[i]->port,
-                                 w->publish[i]->udp ? "/udp" : ""));
+    isolation_close(w, closed);
+    for (size_t i = 0; i < json_array_size(closed); i++) {
+        leave_out(c, json_string_value(json_array_get(closed, i)));
     }
+    json_decref(closed);
     for (size_t i = 0; i < w->n_links; i++) {
         leave_out(c, backup_text(job, "the link to %s", w->links[i]->name));
     }
-    w->n_publish = w->n_links = 0;
-    w->open = false;
-    drop_schedule_variables(w);
+    w->n_links = 0;
     if (w->service != NULL) {
         isolate_service(c, w->service);
     }
-    if (w->container != NULL) {
-        isolate_container(c, w->container);
+    for (size_t i = 0; i < w->n_env; i++) {
+        if (strcmp(w->env[i]->name, RECORD_VARIABLE) == 0) {
+            w->env[i]->value = isolation_mark_record(w->env[i]->value, c->app->name);
+        }
     }
 }
 

@@ -81,6 +81,22 @@ static bool save_keys(struct saving *s)
     return true;
 }
 
+static void take_domains(struct backup_job *job, Fly__V1__BackupManifest *m)
+{
+    const size_t size = (job->order->n_domains + 1) * sizeof(void *);
+
+    m->domains = (Fly__V1__DomainRecord **)backup_alloc(job, size);
+    m->routed_domains = (Fly__V1__DomainRecord **)backup_alloc(job, size);
+    for (size_t i = 0; i < job->order->n_domains; i++) {
+        Fly__V1__DomainRecord *r = job->order->domains[i];
+        if (r->n_routes > 0) {
+            m->routed_domains[m->n_routed_domains++] = r;
+        } else {
+            m->domains[m->n_domains++] = r;
+        }
+    }
+}
+
 static bool save_settings(struct saving *s)
 {
     const Fly__V1__QuotasRequest ask_quotas = FLY__V1__QUOTAS_REQUEST__INIT;
@@ -97,8 +113,9 @@ static bool save_settings(struct saving *s)
     m->n_quotas = quotas->n_quotas;
     m->regions = regions->regions;
     m->n_regions = regions->n_regions;
-    m->domains = s->job->order->domains;
-    m->n_domains = s->job->order->n_domains;
+    take_domains(s->job, m);
+    m->credentials = s->job->order->credentials;
+    m->n_credentials = s->job->order->n_credentials;
     m->cluster = s->job->order->cluster;
     return save_keys(s);
 }

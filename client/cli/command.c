@@ -7,6 +7,7 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/hint.h"
+#include "client/cli/near_app.h"
 #include "client/cli/print.h"
 #include "client/cli/redact.h"
 #include "client/cli/source_failure.h"
@@ -21,6 +22,7 @@
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 #include "proto/base/time.h"
+#include "proto/model/env.h"
 #include "proto/model/key.h"
 #include "proto/model/vmid.h"
 
@@ -113,9 +115,26 @@ static void add_hint(const struct settings *settings, struct failure *failure)
             "on a key holder: export FLYRPC_TOKEN=$(flyrpc token create --state DIR --scope "
             "regions,launch,run,read,destroy,watch)");
     } else if (failure->status == FLY_UNAVAILABLE && !failure->connected) {
+        (void)fly_copy_string(
+            failure->hint, sizeof failure->hint,
+            settings->context[0] != '\0'
+                ? "check that the cluster is running, or choose another one: see 'flyrpc context "
+                  "list'"
+                : "sign in to a cluster with 'flyrpc login INVITE', or start a local one with "
+                  "'flynode dev', or give an edge with --addr HOST:PORT");
+    }
+}
+
+/* An edge before 0.14.0 names its lower limit for variables, and does not know of the new one. */
+static void explain_old_limit(struct failure *failure)
+{
+    static const char words[] = "variables are too large (";
+    const char *size = strstr(failure->message, words);
+
+    if (failure->status == FLY_INVALID_ARGUMENT && size != NULL &&
+        strtoul(size + strlen(words), NULL, 10) <= ENV_BYTES_MAX) {
         (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                              "start a local cluster with 'flynode dev', or connect to another "
-                              "cluster with --addr HOST:PORT");
+                              "upgrade all nodes to 0.14.0, which allows this size");
     }
 }
 
@@ -124,6 +143,7 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     struct failure hinted = *told;
     const struct failure *failure = &hinted;
 
+    explain_old_limit(&hinted);
     add_hint(&command->settings, &hinted);
     hint_fit(hinted.hint);
     redact(hinted.message, sizeof hinted.message);
@@ -144,7 +164,10 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     if (command->json) {
         command_put_json(shape_error(failure));
     }
-    return code;
+    return (code == EXIT_ERROR || code == EXIT_USAGE) &&
+                   refusal_needs_upgrade(hinted.status, hinted.message, hinted.hint)
+               ? EXIT_TRY_AGAIN
+               : code;
 }
 
 int command_fail(const struct command *command, const struct failure *failure)
@@ -421,6 +444,20 @@ void command_explain_old(const struct command *command, struct failure *failure)
     }
 }
 
+void command_explain_no_app(struct command *command, struct failure *failure)
+{
+    const char *word = command->words[0];
+
+    if (command->takes_app && !command->nameless && strncmp(word, "vm/", 3) != 0) {
+        (void)snprintf(failure->message, sizeof failure->message, "no app%s has the name '%.63s'",
+                       command->names_app ? "" : " or VM", word);
+        (void)fly_copy_string(failure->hint, sizeof failure->hint,
+                              command->names_app ? "see 'flyrpc apps'"
+                                                 : "see 'flyrpc apps' and 'flyrpc list'");
+        near_app_hint(command, word, failure);
+    }
+}
+
 int command_fail_vm(struct command *command, struct failure *failure, bool doubtful)
 {
     command_explain_old(command, failure);
@@ -431,6 +468,9 @@ int command_fail_vm(struct command *command, struct failure *failure, bool doubt
         if (command->nameless) {
             (void)fly_copy_string(failure->hint, sizeof failure->hint,
                                   "finding a VM by name requires a token with scope read");
+        }
+        if (!command->found_vm) {
+            command_explain_no_app(command, failure);
         }
     }
     return doubtful && !session_interrupted()

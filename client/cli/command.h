@@ -21,6 +21,16 @@
 
 enum { COMMAND_WORDS_MAX = 64, COMMAND_VARIABLE_WORDS_MAX = 1 + 1024 /* an app and variables */ };
 
+struct command;
+struct command_spec;
+
+/* How a command gets an app that is not its first argument: see client/apps/app_argument.h. */
+struct command_app {
+    const char *help; /* of -a */
+    /* Returns the app of the current directory, or NULL if the arguments stay as they are. */
+    const char *(*find)(struct command *command, const struct command_spec *spec);
+};
+
 struct command_spec {
     const char *name;     /* "flyrpc launch" */
     const char *args_doc; /* "VM", NULL: no arguments */
@@ -35,6 +45,12 @@ struct command_spec {
     /* Takes one of `options` into `user`. May call command_usage. */
     void (*take)(int key, const char *value, void *user);
     void *user;
+    /* Not NULL: the first argument is an app, and the command takes -a. command_begin puts the app
+     * into words[0] wherever it comes from, so `words_min` and `words_max` count it. */
+    const struct command_app *app;
+    /* Whether a first argument looks like one that follows the app, as 3 does for `scale`. NULL:
+     * the app is omitted only if there are fewer than `words_min` arguments. */
+    bool (*follows_app)(const char *word);
 };
 
 struct command {
@@ -50,11 +66,14 @@ struct command {
     bool trace_given;
     const char *words[COMMAND_VARIABLE_WORDS_MAX];
     int word_count;
+    bool takes_app; /* words[0] may name an app */
+    bool names_app; /* words[0] is from -a or the directory, so it never means a plain VM */
     /* Set by who can do with several VMs, if they are copies of one app: command_vm_word finds them
      * all, and tells one that is well if there is one. */
     bool takes_copies;
     char (*copies)[VMID_TEXT_SIZE]; /* NULL: there are not several */
     size_t copy_count;
+    bool found_vm;  /* words[0] was a whole id, or the name of a VM */
     bool nameless;  /* the token may not list VMs: words were taken for ids alone */
     char **program; /* what stood behind --, if it is taken; ends with NULL */
     size_t program_count;

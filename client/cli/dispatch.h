@@ -23,5 +23,10 @@ struct command_entry {
 };
 int command_dispatch(const char *name, const char *doc, const struct command_entry *entries,
                      size_t count, int argc, char **argv);
+/* The example of the entry that led to this command; NULL: it has none. */
+const char *command_dispatched_example(void);
+/* Refuses `word`, which is none of the subcommands `names` of the command `name`. */
+_Noreturn void command_refuse_unknown(const char *name, const char *word, const char *const *names,
+                                      size_t count);
 
 #endif

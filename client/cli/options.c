@@ -1,10 +1,4 @@
-/*
- * options - the command line of a subcommand: its own options beside the shared ones, by argp.
- *
- * argp reports a bad option in its own words and only on stderr; so options are looked over here
- * first, which gives one form of error, a near miss, and the JSON that a program asked for.
- */
-#include <stdarg.h>
+/* options - the command line of a subcommand: its own options beside the shared ones, by argp. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,11 +6,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
-#include "client/cli/hint.h"
-#include "client/cli/print.h"
-#include "client/cli/redact.h"
-#include "client/lib/output/shape.h"
-#include "client/lib/output/text.h"
+#include "client/cli/usage.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/help.h"
@@ -24,7 +14,7 @@
 #include "proto/base/time.h"
 #include "proto/wire/trace.h"
 
-enum { TIMEOUT_DEFAULT_MS = 5000, TIMEOUT_MAX_MS = 3600000, OPTIONS_MAX = HINT_OPTIONS_MAX };
+enum { TIMEOUT_DEFAULT_MS = 5000, TIMEOUT_MAX_MS = 3600000 };
 enum { KEY_ADDR = 0x1000, KEY_CA, KEY_TOKEN, KEY_TOKEN_FILE, KEY_TIMEOUT, KEY_TRACE, KEY_JSON };
 
 static const struct argp_option edge_options[] = {
@@ -37,7 +27,9 @@ static const struct argp_option edge_options[] = {
      "Access token (visible to other users in ps; prefer FLYRPC_TOKEN)", 90},
     {"token-file", KEY_TOKEN_FILE, "FILE", 0, "Read the access token from this file", 90},
     {"timeout", KEY_TIMEOUT, "TIME", 0,
-     "Timeout, such as 500ms, 5s or 2m (default 5s; 1m for paginated lists)", 90},
+     "Time limit, such as 500ms, 5s or 2m (default: 5s for a call, 1m for a paginated list or for "
+     "new replicas to become healthy)",
+     90},
     {"trace", KEY_TRACE, "TRACEPARENT", OPTION_ARG_OPTIONAL,
      "Join this W3C trace; without a value, start a trace and print its id", 90},
     {0},
@@ -47,36 +39,13 @@ static const struct argp_option print_options[] = {
     {NULL, 'j', NULL, OPTION_HIDDEN, NULL, 91},
     {0},
 };
-
-/* What command_usage needs when something is wrong before a struct command is whole. */
-static const char *usage_name = "flyrpc";
-static bool usage_json;
-static const char *usage_example; /* of the entry that led here */
+static struct argp_option app_options[] = {{"app", 'a', "APP", 0, NULL, 89}, {0}};
 
 struct parse {
     const struct command_spec *spec;
     struct command *command;
+    const char *app; /* -a */
 };
-
-_Noreturn void command_usage(const char *format, ...)
-{
-    struct failure failure = {.status = FLY_INVALID_ARGUMENT};
-    char text[RPC_TEXT_SIZE];
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    redact(text, sizeof text);
-    text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);
-    (void)fprintf(stderr, "%s: %s\nTry '%s --help'.\n", usage_name, failure.message, usage_name);
-    if (usage_json) {
-        json_t *object = shape_error(&failure);
-        (void)json_object_set_new(json_object_get(object, "error"), "reason", json_string("USAGE"));
-        command_put_json(object);
-    }
-    exit(EXIT_USAGE);
-}
 
 static void take_setting(char *to, size_t max, const char *flag, const char *value)
 {
@@ -149,12 +118,18 @@ static error_t parse_print(int key, char *arg, struct argp_state *state)
     }
 }
 
-static _Noreturn void refuse_word(const struct command_spec *spec, const char *word)
+static error_t parse_app(int key, char *arg, struct argp_state *state)
 {
-    if (spec->words_max >= COMMAND_WORDS_MAX) {
-        command_usage("too many arguments: the limit is %d", spec->words_max);
+    struct parse *parse = state->input;
+
+    if (key != 'a') {
+        return ARGP_ERR_UNKNOWN;
     }
-    command_usage("unexpected argument '%.80s'", word);
+    if (arg[0] == '\0' || parse->app != NULL) {
+        command_usage("--app takes the name of one app");
+    }
+    parse->app = arg;
+    return 0;
 }
 
 static error_t parse_own(int key, char *arg, struct argp_state *state)
@@ -168,17 +143,15 @@ static error_t parse_own(int key, char *arg, struct argp_state *state)
         if (!parse->spec->local) {
             state->child_inputs[1] = parse->command;
         }
+        if (parse->spec->app != NULL) {
+            state->child_inputs[2] = parse;
+        }
         return 0;
     case ARGP_KEY_ARG:
         if (parse->command->word_count == parse->spec->words_max) {
-            refuse_word(parse->spec, arg);
+            usage_refuse_word(parse->spec, arg);
         }
         parse->command->words[parse->command->word_count++] = arg;
-        return 0;
-    case ARGP_KEY_END:
-        if (parse->command->word_count < parse->spec->words_min) {
-            command_usage("%s is missing", parse->spec->args_doc);
-        }
         return 0;
     default:
         for (; own != NULL && (own->name != NULL || own->key != 0); own++) {
@@ -191,126 +164,18 @@ static error_t parse_own(int key, char *arg, struct argp_state *state)
     }
 }
 
-struct known {
-    const char *names[OPTIONS_MAX];
-    bool valued[OPTIONS_MAX];
-    bool optional[OPTIONS_MAX]; /* its value only behind = */
-    char letters[OPTIONS_MAX];
-    size_t count;
-};
-
-static void know(struct known *known, const struct argp_option *options)
-{
-    bool valued = false;
-    bool optional = false;
-
-    for (; options != NULL && (options->name != NULL || options->key != 0); options++) {
-        /* an alias has its original's value */
-        valued = (options->flags & OPTION_ALIAS) != 0 ? valued : options->arg != NULL;
-        optional = (options->flags & OPTION_ARG_OPTIONAL) != 0;
-        if (options->key > ' ' && options->key < 0x7f) {
-            size_t letters = strlen(known->letters);
-            FLY_CHECK(letters + 1 < sizeof known->letters);
-            known->letters[letters] = (char)options->key;
-        }
-        if (options->name != NULL) {
-            FLY_CHECK(known->count < OPTIONS_MAX);
-            known->valued[known->count] = valued;
-            known->optional[known->count] = optional;
-            known->names[known->count++] = options->name;
-        }
-    }
-}
-
-/* The option that `name` of `size` bytes means, as getopt_long has it: exactly, or as the only one
- * that begins so. -1: none; -2: several. */
-static int find_option(const struct known *known, const char *name, size_t size)
-{
-    int found = -1;
-
-    for (size_t i = 0; i < known->count; i++) {
-        if (strncmp(known->names[i], name, size) != 0) {
-            continue;
-        }
-        if (strlen(known->names[i]) == size) {
-            return (int)i;
-        }
-        found = found == -1 ? (int)i : -2;
-    }
-    return found;
-}
-
-/* Refuses one "--name[=value]"; says whether the next word is its value. */
-static bool check_long(const struct known *known, const char *word)
-{
-    const char *name = word + 2;
-    size_t size = strcspn(name, "=");
-    int at = find_option(known, name, size);
-    char typed[64];
-
-    if (at == -2) {
-        command_usage("option '--%.*s' is ambiguous", (int)size, name);
-    }
-    if (at == -1) {
-        (void)snprintf(typed, sizeof typed, "%.*s", (int)size, name);
-        const char *near = text_nearest(typed, known->names, known->count);
-        if (near != NULL) {
-            command_usage("unknown option '--%s'; did you mean '--%s'?", typed, near);
-        }
-        command_usage("unknown option '--%s'", typed);
-    }
-    if (name[size] == '=' && !known->valued[at]) {
-        command_usage("option '--%s' takes no value", known->names[at]);
-    }
-    return known->valued[at] && !known->optional[at] && name[size] != '=';
-}
-
-/* Returns where the options end: at --, or at argc. */
-static int check_options(const struct command_spec *spec, int argc, char **argv)
-{
-    static const struct argp_option builtin[] = {
-        {.name = "help", .arg = "all", .flags = OPTION_ARG_OPTIONAL},
-        {.name = "usage"},
-        {.name = "version"},
-        {0}};
-    struct known known = {.letters = "jh?V"};
-    int i = 1;
-
-    know(&known, spec->options);
-    know(&known, spec->local ? NULL : edge_options);
-    know(&known, print_options);
-    know(&known, builtin);
-    hint_set_options(known.names, known.count);
-    for (int k = 1; k < argc && !(spec->program && strcmp(argv[k], "--") == 0); k++) {
-        usage_json = usage_json || strcmp(argv[k], "--json") == 0 || strcmp(argv[k], "-j") == 0;
-    }
-    for (; i < argc && strcmp(argv[i], "--") != 0; i++) {
-        if (strncmp(argv[i], "--", 2) == 0) {
-            if (check_long(&known, argv[i])) {
-                if (i + 1 == argc) {
-                    command_usage("option '%s' needs a value", argv[i]);
-                }
-                i++;
-            }
-        } else if (argv[i][0] == '-' && argv[i][1] != '\0' &&
-                   strspn(argv[i] + 1, known.letters) != strlen(argv[i] + 1)) {
-            command_usage("unknown option '%.40s'", argv[i]);
-        } else if (argv[i][0] != '-' && spec->program && spec->words_max == 0) {
-            command_usage("unexpected argument '%.80s': give the program after --, as in -- %.80s",
-                          argv[i], argv[i]);
-        }
-    }
-    return i;
-}
-
-static void parse_line(struct command *command, const struct command_spec *spec, int argc,
-                       char **argv)
+/* Returns the value of -a, or NULL. */
+static const char *parse_line(struct command *command, const struct command_spec *spec, int argc,
+                              char **argv)
 {
     struct parse parse = {.spec = spec, .command = command};
     const struct argp print_argp = {.options = print_options, .parser = parse_print};
     const struct argp edge_argp = {.options = edge_options, .parser = parse_edge};
-    const struct argp_child children[] = {
-        {&print_argp, 0, NULL, 0}, {spec->local ? NULL : &edge_argp, 0, NULL, 0}, {0}};
+    const struct argp app_argp = {.options = app_options, .parser = parse_app};
+    const struct argp_child children[] = {{&print_argp, 0, NULL, 0},
+                                          {spec->local ? NULL : &edge_argp, 0, NULL, 0},
+                                          {spec->app != NULL ? &app_argp : NULL, 0, NULL, 0},
+                                          {0}};
     const struct argp argp = {
         .options = spec->options,
         .parser = parse_own,
@@ -318,13 +183,37 @@ static void parse_line(struct command *command, const struct command_spec *spec,
         .doc = spec->doc,
         .children = children,
     };
-    const struct fly_help help = {spec->example != NULL ? spec->example : usage_example,
-                                  spec->usual};
+    const struct fly_help help = {
+        spec->example != NULL ? spec->example : command_dispatched_example(), spec->usual};
 
+    FLY_CHECK(spec->app == NULL || !spec->local);
+    app_options[0].doc = spec->app != NULL ? spec->app->help : NULL;
     argv[0] = (char *)(uintptr_t)spec->name;
     argp_err_exit_status = EXIT_USAGE;
     if (fly_help_parse(&argp, help, argc, argv, &parse) != 0) {
         command_usage("invalid command line");
+    }
+    return parse.app;
+}
+
+/* Puts the app, unless it is NULL, before the other arguments, and checks their number. */
+static void complete_words(struct command *command, const struct command_spec *spec,
+                           const char *app)
+{
+    if (app != NULL && command->word_count == spec->words_max) {
+        if (spec->program) {
+            usage_refuse_word(spec, command->words[0]);
+        }
+        command_usage("too many arguments: the app is already %.80s", app);
+    }
+    if (app != NULL) {
+        memmove((void *)(command->words + 1), (const void *)command->words,
+                (size_t)command->word_count++ * sizeof command->words[0]);
+        command->words[0] = app;
+        command->names_app = true;
+    }
+    if (command->word_count < spec->words_min) {
+        command_usage("%s is missing", spec->args_doc);
     }
 }
 
@@ -356,19 +245,26 @@ static void begin_trace(struct command *command)
 
 void command_begin(struct command *command, const struct command_spec *spec, int argc, char **argv)
 {
+    const struct argp_option *const tables[] = {spec->options,
+                                                spec->app != NULL ? app_options : NULL,
+                                                spec->local ? NULL : edge_options, print_options};
     struct fly_error error = {0};
 
     *command = (struct command){.name = spec->name, .timeout_ms = TIMEOUT_DEFAULT_MS};
-    usage_name = spec->name;
-    int end = check_options(spec, argc, argv);
+    int end = usage_check(spec, tables, FLY_ARRAY_COUNT(tables), argc, argv);
     if (spec->program && end < argc) {
         command->program = argv + end + 1;
         command->program_count = (size_t)(argc - end - 1);
         argv[end] = NULL;
         argc = end;
     }
-    parse_line(command, spec, argc, argv);
-    usage_json = command->json;
+    const char *app = parse_line(command, spec, argc, argv);
+    usage_set(spec->name, command->json);
+    command->takes_app = spec->app != NULL;
+    const bool finds_app = app == NULL && spec->app != NULL && spec->app->find != NULL;
+    if (!finds_app) {
+        complete_words(command, spec, app);
+    }
     if (spec->local) {
         return;
     }
@@ -387,98 +283,13 @@ void command_begin(struct command *command, const struct command_spec *spec, int
     session_init(&command->session, command->settings.addr, command->settings.token);
     command->session.ca_pem = command->ca_pem[0] != '\0' ? command->ca_pem : NULL;
     begin_trace(command);
+    if (finds_app) {
+        complete_words(command, spec, spec->app->find(command, spec));
+    }
 }
 
 const char *command_plain(const char *value)
 {
     fly_text_plain((char *)(uintptr_t)value);
     return value;
-}
-
-/* Does `word` ask for help in any of its spellings? */
-static bool wants_help(const char *word)
-{
-    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "-?") == 0 ||
-           strcmp(word, "help") == 0 || strcmp(word, "--help=all") == 0;
-}
-
-/* Under headings there is room only for names. */
-static void put_help(const char *name, const char *doc, const struct command_entry *entries,
-                     size_t count, bool all)
-{
-    const bool headed = entries[0].run == NULL;
-    char first[64];
-
-    (void)snprintf(first, sizeof first, "%s %s", name, entries[headed].name);
-    if (!all) {
-        fly_help_example(first, entries[headed].example, false);
-    }
-    (void)printf("Usage: %s COMMAND [OPTION...]\n%s\n%s", name, doc, headed ? "" : "\nCommands:\n");
-    for (const struct command_entry *e = entries; e < entries + count; e++) {
-        if (e->run == NULL) {
-            (void)printf(all ? "\n%s\n" : "\n  %-13s", e->name);
-        } else if (e->help != NULL && headed && !all) {
-            (void)printf(" %s", e->name);
-        } else if (e->help != NULL) {
-            (void)printf("  %-11s %s\n", e->name, e->help);
-        }
-    }
-    (void)printf("%s\nRun '%s COMMAND --help' for details.\n",
-                 headed && !all ? "\n\nUse --help=all for a summary of each command." : "", name);
-}
-
-/* The command that is meant by what other tools call it, or by a typo; NULL: none. */
-static const char *likeliest(const char *word, const char *const *names, size_t count)
-{
-    static const char *const others[][2] = {
-        {"create", "launch"}, {"show", "status"}, {"delete", "destroy"}, {"rm", "destroy"},
-        {"shell", "exec"},    {"ssh", "exec"},    {"nodes", "members"},  {"events", "watch"},
-    };
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
-        for (size_t k = 0; k < count && strcmp(word, others[i][0]) == 0; k++) {
-            if (strcmp(names[k], others[i][1]) == 0) {
-                return names[k];
-            }
-        }
-    }
-    return text_nearest(word, names, count);
-}
-
-int command_dispatch(const char *name, const char *doc, const struct command_entry *entries,
-                     size_t count, int argc, char **argv)
-{
-    static char help[] = "--help";
-    const char *names[128];
-    size_t known = 0;
-
-    usage_name = name;
-    FLY_CHECK(count <= FLY_ARRAY_COUNT(names));
-    for (int i = 1; i < argc; i++) {
-        usage_json = usage_json || strcmp(argv[i], "--json") == 0;
-    }
-    if (argc > 2 && strcmp(argv[1], "help") == 0) {
-        memmove(argv + 1, argv + 2, (size_t)(argc - 2) * sizeof *argv);
-        argv[argc - 1] = help;
-    }
-    if (argc >= 2 && wants_help(argv[1])) {
-        put_help(name, doc, entries, count, strcmp(argv[1], "--help=all") == 0);
-        return EXIT_DONE;
-    }
-    if (argc < 2) {
-        command_usage("missing command; '%s --help' lists the commands", name);
-    }
-    for (size_t i = 0; i < count; i++) {
-        names[known] = entries[i].name;
-        known += entries[i].run != NULL;
-        if (entries[i].run != NULL && strcmp(argv[1], entries[i].name) == 0) {
-            usage_example = entries[i].example;
-            return entries[i].run(argc - 1, argv + 1);
-        }
-    }
-    const char *near = likeliest(argv[1], names, known);
-    if (near != NULL) {
-        command_usage("unknown command '%.40s'; did you mean '%s'?", argv[1], near);
-    }
-    command_usage("unknown command '%.40s'", argv[1]);
 }

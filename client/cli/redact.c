@@ -134,7 +134,8 @@ void redact_learn(int argc, char *const *argv)
         const char *option = joined ? argv[i] : argv[i - 1];
         const char *word = joined ? sign + 1 : argv[i];
         const size_t size = strcspn(option, "=");
-        const bool variable = (size == 5 && strncmp(option, "--env", size) == 0) ||
+        const bool variable = strcmp(option, "-e") == 0 ||
+                              (size == 5 && strncmp(option, "--env", size) == 0) ||
                               (size == 8 && strncmp(option, "--secret", size) == 0);
         learn_word(word, variable && (joined || option[size] == '\0'));
         if (variable && i + 1 < argc && strchr(word, '=') == NULL && lacks_value(word) &&

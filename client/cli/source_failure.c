@@ -19,6 +19,11 @@ bool source_failure_take(json_t *output)
     return json_object_del(json_object_get(output, "error"), MEMBER) == 0;
 }
 
+bool source_failure_is_asked(void)
+{
+    return getenv(VARIABLE) != NULL;
+}
+
 void source_failure_note(void)
 {
     noted = true;
@@ -26,7 +31,7 @@ void source_failure_note(void)
 
 void source_failure_mark(json_t *output)
 {
-    if (noted && getenv(VARIABLE) != NULL) {
+    if (noted && source_failure_is_asked()) {
         (void)json_object_set_new(json_object_get(output, "error"), MEMBER, json_true());
     }
 }

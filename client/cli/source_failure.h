@@ -16,6 +16,8 @@ void source_failure_ask(bool asks);
 /* In the follower: removes the mark from the output, which may be NULL. True: it had one. */
 bool source_failure_take(json_t *output);
 
+/* In the deploy: whether a follower has started it. */
+bool source_failure_is_asked(void);
 /* In the deploy: a clone or a download has failed. */
 void source_failure_note(void);
 /* In the deploy: marks the output if it is an error and follows such a failure. */

@@ -30,6 +30,7 @@ struct search {
     const char *name;
     const char *id;                 /* or its beginning; "": the word is none */
     bool no_app;                    /* copies of apps do not fit */
+    bool only_app;                  /* nothing else does */
     bool name_wins;                 /* over the beginning of an id */
     uint32_t count;                 /* of VMs that fit */
     bool whole;                     /* every VM was looked at */
@@ -74,13 +75,6 @@ static bool is_whole_id(struct command *command, char *id)
     return known || is_there(command, id);
 }
 
-bool command_word_is_id(struct command *command, int index)
-{
-    char id[VMID_TEXT_SIZE];
-
-    return keytext_vm(command->words[index], id) && is_whole_id(command, id);
-}
-
 static void add_copy(struct search *search, const Fly__V1__Vm *vm)
 {
     if (app_groups_release(vm) != 0) {
@@ -101,7 +95,8 @@ static void look_at(struct search *search, const Fly__V1__Vm *vm)
     bool again =
         search->names_known && strncasecmp(vm->name, search->name, strlen(search->name)) == 0;
 
-    if (again || (!begins && !exact) || (search->no_app && app_groups_release(vm) != 0)) {
+    if (again || (!begins && !exact) ||
+        (app_groups_release(vm) != 0 ? search->no_app : search->only_app)) {
         return;
     }
     if (search->name_wins && !exact && search->found[0] != '\0') {
@@ -201,6 +196,7 @@ static _Noreturn void refuse(struct command *command, struct search *search)
         (void)snprintf(failure->message, sizeof failure->message, "no VM has the name '%.63s'",
                        search->name);
         (void)snprintf(failure->hint, sizeof failure->hint, "run 'flyrpc list' to see the VMs");
+        command_explain_no_app(command, failure);
     }
     exit(command_end(command, command_fail(command, failure)));
 }
@@ -220,19 +216,32 @@ static void take_time(struct command *command, int64_t begun_ms)
     session_limit(&command->session, 0, 0); /* who follows a log has no limit */
 }
 
+bool command_word_is_id(struct command *command, int index)
+{
+    const int64_t begun_ms = fly_clock_boot_ms();
+    char id[VMID_TEXT_SIZE];
+
+    if (command->names_app || !keytext_vm(command->words[index], id) || !is_whole_id(command, id)) {
+        return false;
+    }
+    take_time(command, begun_ms);
+    return true;
+}
+
 static const char *resolve(struct command *command, int index, bool name_wins,
                            char out[static VMID_TEXT_SIZE])
 {
     const int64_t begun_ms = fly_clock_boot_ms();
     const bool no_app = strncmp(command->words[index], "vm/", 3) == 0;
     const char *word = command->words[index] + (no_app ? 3 : 0);
-    struct search search = {.id = out, .no_app = no_app, .name_wins = name_wins};
+    struct search search = {
+        .id = out, .no_app = no_app, .only_app = command->names_app, .name_wins = name_wins};
     struct failure failure = {0};
     struct fly_error error = {0};
     struct keytext text;
     char name[FLY_NAME_SIZE];
 
-    if (!keytext_vm(word, out)) {
+    if (command->names_app || !keytext_vm(word, out)) {
         out[0] = '\0';
     }
     const bool named = nametext_read(word, name, &error) == FLY_OK;
@@ -241,6 +250,7 @@ static const char *resolve(struct command *command, int index, bool name_wins,
     }
     search.name = named ? name : text.text;
     if (is_whole_id(command, out)) {
+        command->found_vm = true;
         take_time(command, begun_ms);
         return out;
     }
@@ -270,6 +280,7 @@ static const char *resolve(struct command *command, int index, bool name_wins,
         refuse(command, &search);
     }
     if (search.found[0] != '\0') {
+        command->found_vm = true;
         (void)memcpy(out, search.found, sizeof search.found);
     }
     /* else the beginning of an id: the edge counts those of destroyed VMs too */

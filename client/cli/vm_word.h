@@ -27,6 +27,8 @@ struct command_about {
 };
 int command_about_vm(int argc, char **argv, const struct command_about *about);
 
+/* If the first argument may name an app, rewords the failure to find it, with a suggestion. */
+void command_explain_no_app(struct command *command, struct failure *failure);
 /* Shows the failure of a call about a VM. `doubtful`: as of command_call. */
 int command_fail_vm(struct command *command, struct failure *failure, bool doubtful);
 

@@ -11,18 +11,23 @@
 #include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/cli/summary_print.h"
+#include "client/deploy/build/first_test.h"
+#include "client/deploy/deploy_again.h"
+#include "client/deploy/deploy_app_image.h"
+#include "client/deploy/deploy_links.h"
 #include "client/deploy/deploy_network.h"
 #include "client/deploy/deploy_options.h"
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_processes.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_volumes.h"
+#include "client/deploy/deploy_write.h"
+#include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/source/compose/compose.h"
 #include "fly/v1/council.rpc.h"
-#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
 /* Where the files want the app, if the cluster has that; else anywhere. */
@@ -105,44 +110,28 @@ void deploy_choose_protection(struct deploy *d, bool wanted, bool declined)
     }
 }
 
-/* False also if the list of VMs is incomplete. */
-static bool is_unknown_name(struct command *command, char *name)
+static _Noreturn void ask_for_compose_file(const struct deploy *d)
 {
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    struct rpc_reply reply = {0};
+    const char *directory = d->plan.source.path;
+    const char *name = d->plan.source.kind == DEPLOY_FOLDER ? compose_find(directory) : NULL;
 
-    request.name_prefix = name;
-    bool unknown = command_try(command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK;
-    const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
-    unknown = unknown && page->n_unreachable == 0 && page->next == 0;
-    for (size_t i = 0; unknown && i < page->n_vms; i++) {
-        unknown = strcmp(page->vms[i]->name, name) != 0;
-    }
-    rpc_reply_fini(&reply);
-    return unknown;
-}
-
-/* Only a warning, because the target may be deployed later. */
-static void warn_about_links(struct deploy *d)
-{
-    const struct vm_links *links = &d->plan.input.program.links;
-
-    for (size_t i = 0; i < links->count && d->command.session.hello != NULL; i++) {
-        const Fly__V1__Link *link = links->list[i];
-        char text[VM_LINK_TEXT_SIZE];
-        if (strcmp(link->name, d->plan.input.name) != 0 &&
-            is_unknown_name(&d->command, link->name)) {
-            command_say(&d->command, "warning: no VM is named %s, so the link %s does not work yet",
-                        link->name, vm_link_text(link, text));
-        }
-    }
+    command_usage("--profile, --force-recreate, and --pull without a registry image or a "
+                  "Dockerfile, need a Compose file: choose it with %s",
+                  name != NULL
+                      ? json_string_value(persistent_hold(compose_file_options(directory, name)))
+                      : "--file");
 }
 
 /* Completes the plan with what the app keeps. */
 static int inherit(struct deploy *d)
 {
     struct deploy_target *t = &d->target;
+    const int same_source = redeploy_check_version(d);
 
+    if (same_source != EXIT_DONE) {
+        return same_source;
+    }
+    redeploy_repeat_variables(d);
     if (t->live != NULL && t->current == NULL) {
         command_say(&d->command,
                     "warning: no host stores release %u any more, so its secrets, environment "
@@ -150,10 +139,17 @@ static int inherit(struct deploy *d)
                     t->live->number);
     }
     deploy_inherit_settings(&d->inherit);
-    deploy_plan_finish(&d->plan, &d->command, t->current == NULL && t->live == NULL);
+    const bool first = t->current == NULL && t->live == NULL;
+    d->plan.runtime.previous = first ? NULL : t->previous;
+    d->plan.runtime.earlier = first ? NULL : json_object_get(d->inherit.record, "runtime");
+    deploy_plan_finish(&d->plan, &d->command, first);
+    if (d->pull != NULL && d->plan.app.kind != APP_BUILD &&
+        !deploy_processes_name_registry_image(&d->plan)) {
+        ask_for_compose_file(d);
+    }
     prefer_region(d);
     const int code = deploy_processes_plan(t, &d->plan);
-    warn_about_links(d);
+    deploy_links_warn(d);
     return code;
 }
 
@@ -194,13 +190,8 @@ static bool is_project(const struct deploy *d)
         json_object_get(d->inherit.unset, RECORD_COMPOSE) == NULL) {
         return true;
     }
-    if (json_object_get(d->compose, "profile") != NULL || d->target.recreates || d->pull != NULL) {
-        const char *directory = d->plan.source.path;
-        const char *name = d->plan.source.kind == DEPLOY_FOLDER ? compose_find(directory) : NULL;
-        command_usage(
-            "--profile, --pull and --force-recreate need a Compose file: choose it with %s",
-            name != NULL ? json_string_value(persistent_hold(compose_file_options(directory, name)))
-                         : "--file");
+    if (json_object_get(d->compose, "profile") != NULL || d->target.recreates) {
+        ask_for_compose_file(d);
     }
     return false;
 }
@@ -257,10 +248,14 @@ static int show_plan(struct deploy *d)
     if (code != EXIT_DONE) {
         return code;
     }
+    if (d->plan.runtime.writes) {
+        return write_dockerfile(&d->plan.source, &d->command);
+    }
+    app_image_plan(&d->plan, &d->command);
     deploy_volumes_say_plan(&d->target);
     json_t *summary = found ? summarise_plan(d) : deploy_summary_unknown();
     if ((d->plan.app.kind == APP_IMAGE || d->plan.app.kind == APP_BUILD) &&
-        d->target.live == NULL) {
+        !d->plan.app.generated && d->target.live == NULL) {
         command_say(&d->command, "a plan does not read the image: any VOLUME path of it %s",
                     d->plan.input.count > 1 ? "is temporary, because of the several replicas"
                                             : "gets a volume");
@@ -303,6 +298,9 @@ static void identify(struct deploy *d)
     }
     mix_text(&t->of, options);
     mix_text(&t->of, plan->app.release);
+    if (plan->source.generated != NULL) { /* a site is built later */
+        mix_text(&t->of, plan->source.generated);
+    }
     /* a new origin needs a new release only if the name depends on the origin */
     mix_text(&t->of, plan->renamed || plan->app.name[0] != '\0' ? "" : origin);
     free(options);
@@ -317,7 +315,10 @@ void deploy_describe_source(struct deploy *d)
     if (!fly_copy_string(of->region, sizeof of->region, d->plan.input.region)) {
         command_usage("--region: the list is limited to %zu bytes", sizeof of->region - 1);
     }
-    if (d->command.word_count > 0 && deploy_source_is_open(d->command.words[0])) {
+    /* an SSH address is kept only if the cluster has cloned it, and can therefore redeploy it */
+    const bool cluster_cloned = d->plan.isolated && d->plan.source_kind == NULL;
+    if (d->command.word_count > 0 &&
+        (cluster_cloned || deploy_source_is_open(d->command.words[0]))) {
         const char *branch = d->plan.branch != NULL ? d->plan.branch : "";
         (void)fly_copy_string(of->address, sizeof of->address, d->command.words[0]);
         (void)fly_copy_string(of->branch, sizeof of->branch, branch);
@@ -333,7 +334,10 @@ static void write_record(struct deploy *d)
         FLY_CHECK(json_array_append_new(names, json_string(d->target.processes[i].name)) == 0);
     }
     record_write(&plan->input.program.variables, plan->options, plan->source.origin,
-                 plan->source.repository, names);
+                 plan->source.repository, names, runtime_record(&plan->runtime));
+    redeploy_note_options(d, &plan->input.program.variables);
+    d->target.record_changes = isolation_keep(&plan->input.program.variables,
+                                              &d->target.previous->variables, d->inherit.unset);
     json_decref(names);
 }
 
@@ -370,6 +374,9 @@ static void make_release(struct deploy *d, bool migrates)
     t->build = deploy_packages_may(plan, &d->command) ? build : NULL;
     t->user = d;
     t->installs = app_has_steps(&plan->app) && t->build == NULL;
+    t->first_answer = t->live == NULL
+                          ? first_test_choose(&plan->app, &program->workload, &d->command)
+                          : FIRST_ANSWER_UNTESTED;
     t->worker_after_ms = plan->worker_after_ms;
     if (t->worker_after_ms != 0) {
         command_say(&d->command, "waiting to see whether the program listens on a port; use "

@@ -1,4 +1,5 @@
 #include "client/deploy/deploy_follow.h"
+#include "client/source/files/tool.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,6 +52,10 @@ static const char *needs_client(const struct deploy *d)
     if (d->plan.input.program.variables.count > 0 ||
         json_object_get(d->compose, "env-file") != NULL) {
         return "the cluster does not repeat --env and --env-file; use 'flyrpc env set' instead";
+    }
+    if (d->plan.builder.place == BUILDER_LOCAL || d->plan.builder.timeout_ms != 0 ||
+        d->plan.build_args != NULL) {
+        return "the cluster does not repeat --builder local, --build-timeout and --build-arg";
     }
     if (d->command.json && !d->detaches) {
         return "--json prints the result of each deploy; add --detach to let the cluster follow";
@@ -120,6 +125,10 @@ int deploy_follow(struct deploy *d, int argc, char **argv)
     int64_t retry_ms = POLL_MS;
     bool asked = false; /* whether the cluster can follow, after the first good deploy */
 
+    tool_ask_line((const char *const[]){"git", "--version", NULL}, now, sizeof now);
+    if (now[0] == '\0') {
+        command_usage("cannot follow a branch, because git is not installed: apt install git");
+    }
     while (!session_interrupted()) {
         int64_t pause_ms = POLL_MS;
         if (!branch_head(&branch, now)) {

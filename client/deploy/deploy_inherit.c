@@ -3,12 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_directory.h"
 #include "client/deploy/deploy_files.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/filled.h"
+#include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
+#include "client/worker/push.h"
 #include "proto/base/check.h"
 
 /* --- whose name it is --- */
@@ -28,6 +31,46 @@ static void infer_origin(const struct deploy_inherit *in, char out[static ORIGIN
         (void)fly_copy_string(out, ORIGIN_SIZE, was_image ? "an image" : "a directory");
     } else if (plan->source.kind == DEPLOY_IMAGE && plan->source.origin[0] != '/') {
         origin_of_image(current->source, out);
+    }
+}
+
+/* A deploy that fails later counts too: the user's next command is likely to be for its app. */
+static void mark_directory(const struct deploy_inherit *in)
+{
+    const struct deploy_source *source = &in->plan->source;
+    const Fly__V1__HelloReply *hello = in->target->command->session.hello;
+
+    if (!in->only_plan && hello != NULL && in->target->view.app != NULL) {
+        app_directory_mark(hello->cluster, in->target->view.app,
+                           source->kind == DEPLOY_FOLDER && !source->is_copy ? source->path : NULL);
+    }
+}
+
+/* The change names the revision that this check has seen, so no other push can come in between. */
+static void check_push(struct deploy_target *t, json_t *notes)
+{
+    const char *live = t->live->source;
+    const Fly__V1__AppFollow *follow = t->view.app->follow;
+    const enum push_history history = push_compare(live);
+
+    if (history != PUSH_CONTINUES && !push_is_forced()) {
+        command_usage("non-fast-forward: the %s history does not contain the live commit (%s): %s, "
+                      "or replace it with 'git push -o force' (--force does not reach the cluster)",
+                      history == PUSH_DIVERGES ? "pushed" : "shallow", live,
+                      history == PUSH_DIVERGES ? "merge that commit"
+                                               : "run 'git fetch --unshallow'");
+    }
+    t->replaces_commit = history == PUSH_DIVERGES;
+    if (t->replaces_commit) {
+        (void)json_array_append_new(
+            notes, json_sprintf("warning: the pushed history does not contain the live commit, "
+                                "which this deploy replaces: %s",
+                                live));
+    }
+    if (follow != NULL) {
+        (void)json_array_append_new(
+            notes, json_sprintf("%s follows the branch %s, whose next commit replaces this push",
+                                t->name, follow->branch));
     }
 }
 
@@ -59,6 +102,10 @@ bool deploy_inherit_check_name(const struct deploy_inherit *in, const json_t *re
             (void)json_array_append_new(notes,
                                         json_sprintf("%s was last deployed from %s", name, origin));
         }
+        if (in->target->live != NULL && push_commit() != NULL) {
+            check_push(in->target, notes);
+        }
+        mark_directory(in);
         return true;
     }
     if (!in->only_plan) {
@@ -210,6 +257,10 @@ void deploy_inherit_settings(struct deploy_inherit *in)
     if (r->current != NULL) {
         keep_options(in, in->record, in->notes);
         keep_region(in);
+    }
+    plan->of_copy = r->current != NULL && isolation_originals(in->record, in->unset) != NULL;
+    if (plan->of_copy) {
+        isolation_close_files(&plan->app, &r->previous->workload);
     }
     deploy_plan_mount(plan);
     attached_keep(&attached, &plan->input.program,

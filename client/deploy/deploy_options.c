@@ -37,19 +37,28 @@ enum {
     KEY_DOWNTIME,
     KEY_BUILD_ARG,
     KEY_BUILD_TARGET,
+    KEY_BUILDER,
+    KEY_BUILD_TIMEOUT,
     KEY_PROFILE,
     KEY_RECREATE,
     KEY_PULL,
     KEY_NETWORK,
+    KEY_RUNTIME,
+    KEY_WRITE_DOCKERFILE,
+    KEY_ONLY_NEW,
+    KEY_NO_REPLICAS,
+    KEY_SOURCE_VERSION,
+    KEY_EDIT_PATH,
+    KEY_EDIT_TEXT,
 };
 
-#define UNSET_OPTIONS RECORD_OPTIONS ", public, compose, file, env-file, profile"
+#define UNSET_OPTIONS RECORD_OPTIONS ", public, copy, compose, file, env-file, profile"
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
-    "A command after -- overrides the detected one. A failed deploy is rolled back. Ctrl-C "
-    "cancels the rollout; if flyrpc is killed, the cluster finishes it. Later deploys keep all "
-    "settings except --env, --build-arg and a program's --env-file.";
+    "A command after -- overrides the detected one. A failure or Ctrl-C rolls the deploy back; if "
+    "flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env, "
+    "--build-arg and a program's --env-file.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",
@@ -101,6 +110,14 @@ static void take_failover(struct deploy *d, const char *value)
     d->failover_s = (uint32_t)(ms / 1000);
 }
 
+static void take_runtime(const struct deploy *d, const char *value)
+{
+    if (strcmp(value, "host") != 0 && strcmp(value, "image") != 0) {
+        command_usage("--runtime: '%.40s' is not one of host, image", value);
+    }
+    record_set(d->plan.options, "runtime", value);
+}
+
 static void take_unset(struct deploy *d, const char *value)
 {
     char word[WORD_LIST_WORD_SIZE] = "";
@@ -109,7 +126,7 @@ static void take_unset(struct deploy *d, const char *value)
     do {
         const bool for_compose = strcmp(word, "file") == 0 || strcmp(word, "env-file") == 0 ||
                                  strcmp(word, "profile") == 0 || strcmp(word, "command") == 0 ||
-                                 strcmp(word, "public") == 0;
+                                 strcmp(word, "public") == 0 || strcmp(word, "copy") == 0;
         if (!for_compose && d->single_program_option == NULL) {
             d->single_program_option = "this --unset";
         }
@@ -133,6 +150,30 @@ static void take_for_compose(const struct deploy *d, const char *option, const c
     }
 }
 
+/* False: the option is not one that only an edge or `flyrpc add` gives. */
+static bool take_hidden(struct deploy *d, int key, const char *value)
+{
+    struct redeploy *r = &d->redeploy;
+
+    if (key == KEY_ONLY_NEW) {
+        d->target.only_new = true;
+    } else if (key == KEY_NO_REPLICAS) {
+        d->without_replicas = true;
+    } else if (key == KEY_SOURCE_VERSION) {
+        r->version = value;
+    } else if (key == KEY_EDIT_PATH) {
+        r->edit_path = value;
+    } else if (key == KEY_EDIT_TEXT) {
+        r->edits = r->edits != NULL ? r->edits : json_object();
+        if (json_object_set_new(r->edits, r->edit_path, json_string(value)) != 0) {
+            command_usage("an edit needs a path and UTF-8 text");
+        }
+    } else {
+        return false;
+    }
+    return true;
+}
+
 static void take_option(struct deploy *d, int key, const char *value)
 {
     if (key == 'f' || key == KEY_PROFILE || key == PROGRAM_ENV_FILE) {
@@ -148,10 +189,15 @@ static void take_option(struct deploy *d, int key, const char *value)
             command_usage("--pull: '%.40s' is not one of always, missing", value);
         }
         d->pull = value;
+        d->plan.input.program.live.pull =
+            strcmp(value, "always") == 0 ? IMAGE_PULL_ALWAYS : IMAGE_PULL_MISSING;
     } else if (key == KEY_NETWORK) {
         d->target.network = deploy_network_parse(value);
-    } else if (key == KEY_PLAN) {
+    } else if (key == KEY_PLAN || key == KEY_WRITE_DOCKERFILE) {
         d->inherit.only_plan = true;
+        d->plan.runtime.writes = d->plan.runtime.writes || key == KEY_WRITE_DOCKERFILE;
+    } else if (key == KEY_RUNTIME) {
+        take_runtime(d, value);
     } else if (key == KEY_WORKER) {
         record_set(d->plan.options, "worker", NULL);
     } else if (key == KEY_PUBLISH || key == KEY_UNPUBLISH) {
@@ -204,7 +250,7 @@ static const struct argp_option *options(void)
         {"profile", KEY_PROFILE, "NAME", 0, "Activate a profile of the Compose file; repeatable",
          0},
         {"force-recreate", KEY_RECREATE, NULL, 0, "Restart unchanged Compose services too", 0},
-        {"pull", KEY_PULL, "always|missing", 0, "When to look up the tags of Compose services", 0},
+        {"pull", KEY_PULL, "always|missing", 0, "When to look up the tags of images", 0},
         {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "Set a secret, which later releases keep", 0},
         {"worker", KEY_WORKER, NULL, 0, "Deploy a worker, which listens on no port", 0},
         {"unset", KEY_UNSET, "SETTING", 0,
@@ -224,6 +270,14 @@ static const struct argp_option *options(void)
         {"build-arg", KEY_BUILD_ARG, "NAME[=VALUE]", 0,
          "Set an ARG of the Dockerfile for this deploy; repeatable", 0},
         {"build-target", KEY_BUILD_TARGET, "STAGE", 0, "Build this stage of the Dockerfile", 0},
+        {"builder", KEY_BUILDER, "host|local", 0,
+         "Where this deploy builds Dockerfiles [local, if this computer can]", 0},
+        {"build-timeout", KEY_BUILD_TIMEOUT, "TIME", 0,
+         "Time limit of a Dockerfile build on a host", 0},
+        {"runtime", KEY_RUNTIME, "host|image", 0,
+         "Use the hosts' Node.js, Python or Go, or the official image", 0},
+        {"write-dockerfile", KEY_WRITE_DOCKERFILE, NULL, 0,
+         "Save the generated Dockerfile in the directory, without deploying", 0},
         DEPLOY_NETWORK_OPTION(KEY_NETWORK),
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
@@ -236,11 +290,21 @@ static const struct argp_option *options(void)
         {"isolated", KEY_ISOLATED, NULL, 0,
          "Clone in a VM and build nothing locally; use for untrusted URLs", 0},
         {"untrusted-source", KEY_ISOLATED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0},
+        {"only-new", KEY_ONLY_NEW, NULL, OPTION_HIDDEN, NULL, 0},
+        {"no-replicas", KEY_NO_REPLICAS, NULL, OPTION_HIDDEN, NULL, 0},
+        {"source-version", KEY_SOURCE_VERSION, "VERSION", OPTION_HIDDEN, NULL, 0},
+        {"source-path", KEY_EDIT_PATH, "PATH", OPTION_HIDDEN, NULL, 0},
+        {"source-text", KEY_EDIT_TEXT, "TEXT", OPTION_HIDDEN, NULL, 0},
         {0},
     };
     static struct argp_option list[FLY_ARRAY_COUNT(taken) + FLY_ARRAY_COUNT(own)];
 
     launch_options_take(taken, FLY_ARRAY_COUNT(taken), list);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(taken); i++) {
+        if (strcmp(list[i].name, "count") == 0) {
+            list[i].doc = "Number of replicas (at most 1000)";
+        }
+    }
     memcpy(list + FLY_ARRAY_COUNT(taken), own, sizeof own);
     return list;
 }
@@ -250,7 +314,8 @@ static void take(int key, const char *value, void *user)
     static const char for_projects[] =
         " plan file profile env-file force-recreate name region arch secret unset build-arg branch "
         "pull follow isolated untrusted-source detach failover allow-downtime allow-single-host "
-        "public network ";
+        "public network link unlink only-new builder build-timeout no-replicas source-version "
+        "source-path source-text ";
     static char refused[64];
     const struct argp_option *option = options();
     struct deploy *d = user;
@@ -265,7 +330,13 @@ static void take(int key, const char *value, void *user)
         d->single_program_option = refused;
     }
     d->names_app = d->names_app || strcmp(option->name, "name") == 0;
-    take_option(d, key, value);
+    if (key == KEY_BUILDER) {
+        builder_take_place(&d->plan.builder, value);
+    } else if (key == KEY_BUILD_TIMEOUT) {
+        builder_take_timeout(&d->plan.builder, value);
+    } else if (!take_hidden(d, key, value)) {
+        take_option(d, key, value);
+    }
 }
 
 static void refuse_conflicts(const struct deploy *d)
@@ -290,6 +361,12 @@ static void refuse_conflicts(const struct deploy *d)
     }
     if (d->follows && d->target.allow_downtime) {
         command_usage("--follow cannot be combined with --allow-downtime");
+    }
+    if (d->plan.runtime.writes && (d->follows || json_object_get(given, "runtime") != NULL)) {
+        command_usage("--write-dockerfile cannot be combined with --follow or --runtime");
+    }
+    if (d->plan.isolated && d->plan.builder.place == BUILDER_LOCAL) {
+        command_usage("--isolated cannot be combined with --builder local");
     }
     if (d->follows && d->pull != NULL) {
         command_usage("--follow cannot be combined with --pull: set pull_policy in the project");

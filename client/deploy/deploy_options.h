@@ -6,6 +6,16 @@
 
 #include "client/deploy/deploy_inherit.h"
 
+/* See client/deploy/deploy_again.h. */
+struct redeploy {
+    const char *version;   /* of the source; NULL: this is no redeploy */
+    json_t *edits;         /* texts by path; NULL: none */
+    const char *edit_path; /* whose text the next option gives */
+    /* redeploy_restore_files sets these. */
+    json_t *record;        /* the kept files, with the edits */
+    json_t *private_files; /* [mode, uid, gid] by real path */
+};
+
 struct deploy {
     struct deploy_plan plan;
     struct deploy_inherit inherit;
@@ -15,6 +25,8 @@ struct deploy {
     bool names_app;                    /* --name was given */
     bool follows;
     bool detaches;
+    bool without_replicas; /* of a Compose project, until a user scales it */
+    struct redeploy redeploy;
     Fly__V1__AppPublic public_ports; /* --public or --unset public */
     bool failover_given;
     Fly__V1__AppFailover failover;

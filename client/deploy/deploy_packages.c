@@ -10,8 +10,11 @@
 #include "client/cli/arguments.h"
 #include "client/deploy/build/cache.h"
 #include "client/deploy/build/registry.h"
+#include "client/deploy/deploy_app_image.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
+#include "client/deploy/deploy_site.h"
+#include "client/source/image/image.h"
 #include "client/workload/site_secrets.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"
@@ -28,7 +31,15 @@
 /* The app is built at the path where it will run, because some tools record absolute paths. */
 static const char enter[] = "export HOME=/data d=" START_SCRIPT_HOME "; " REGISTRY_SCRIPT
                             "mkdir $d && cp -R /app $d/app && chmod -R u+w $d/app && cd $d/app && "
-                            "rm -rf " APP_TOOLS " && touch $d/began";
+                            "rm -rf " APP_TOOLS;
+
+/* Archive tools restore owners if they run as root, which fails for IDs that the VM does not have.
+ * Hosts before 0.14.0 allow no other user. $3 has the steps. */
+static const char run_steps[] =
+    " && as='setpriv --reuid=65534 --regid=65534 --clear-groups' && "
+    "if $as true 2>/dev/null; then chown -hR 65534:65534 /data; else as=; fi && "
+    "touch $d/began && "
+    "$as sh -c \"true$3\"";
 
 #define SEND_TREE "rm -f .npmrc; tar -c -f - ."
 /* Sends only the directories in $1. A dependency's postinstall script may read or write the app's
@@ -37,21 +48,6 @@ static const char send_packages[] =
     "if grep -rqsE --include=package.json '\"(pre|post)install\" *:' ${1#" APP_TOOLS
     "} /dev/null; then " SEND_TREE "; else touch " ONLY_PACKAGES
     "; ls -d $1 2>/dev/null | tar -c -f - -T -; fi";
-
-/* Finds the topmost directory in which the build wrote an index.html, or else takes $1. */
-static const char send_site[] =
-    "out=$(find . \\( -name node_modules -o -name '.?*' ! -name .vitepress \\) -prune -o -name "
-    "index.html "
-    "-cnewer $d/began -printf '%d %h\\n' | sort -n | head -n 1 | cut -d' ' -f2-); out=${out:-$1}; "
-    "[ -n \"$out\" ] && [ -f \"$out/index.html\" ] || { echo 'the build wrote no index.html: if "
-    "the app is a server, add a start script to package.json' >&2; exit 1; }; "
-    "cd \"$out\" && echo \"serving $out\" >&2 && "
-    "for f in $(sed -n 's,.*<script[^>]* src=\"\\(/[^/\"][^\"?]*\\.js\\)\".*,\\1,p' index.html); "
-    "do "
-    "[ -f \".$f\" ] || [ ! -f \"./${f#/*/}\" ] || { echo \"index.html loads $f, but the site is "
-    "served at /: set the base path of the build to /\" >&2; exit 1; }; done; "
-    "[ -z \"$2\" ] || [ -e 200.html ] || cp index.html 200.html; "
-    "tar -c -f - --exclude=./node_modules --exclude=./.npmrc --exclude=./" APP_TOOLS " .";
 
 struct packages {
     struct deploy_plan *plan;
@@ -65,6 +61,9 @@ bool deploy_packages_may(const struct deploy_plan *plan, const struct command *c
     const struct app *app = &plan->app;
     const bool may_exec = (deploy_claims(command).scopes & TOKEN_SCOPE_EXEC) != 0;
 
+    if (app->kind == APP_SITE && app_has_dockerfile(app)) {
+        return true;
+    }
     if (app->kind == APP_SITE && app_has_steps(app) && !may_exec) {
         command_usage("building this site requires a token with the scope exec: use such a token, "
                       "or build the site yourself and deploy its output directory");
@@ -113,18 +112,21 @@ static void say_failure(const struct packages *p, const struct launch_input *inp
                     (uintmax_t)(input->memory_bytes / 1000000));
     } else {
         command_say(p->command, "the build failed with exit code %d; nothing was deployed", ended);
+        command_say(p->command, "the build used the host's programs; if they are too old, deploy "
+                                "with --runtime image");
     }
 }
 
 /* Runs the app's steps in a temporary VM, and unpacks the result into cache.fresh. */
 static int build(struct packages *p)
 {
-    static char script[2 * APP_SCRIPT_SIZE];
+    static char script[APP_SCRIPT_SIZE];
     static char steps[APP_SCRIPT_SIZE];
     const struct app *app = &p->plan->app;
     const bool whole = app->installs_own || app->build_npm[0] != '\0';
     char argument[APP_WORD_SIZE + 2] = "";
-    char *words[] = {"sh", "-c", script, "sh", argument, app->single_page ? "yes" : "", NULL};
+    char *words[] = {"sh",  "-c", script, "sh", argument, app->single_page ? "yes" : "",
+                     steps, NULL};
     struct launch_input input = p->plan->input;
     char machine[FLY_NAME_SIZE] = "";
     int ended = 0;
@@ -137,19 +139,18 @@ static int build(struct packages *p)
         (void)snprintf(argument, sizeof argument, "%s %s %s", APP_TOOLS,
                        app->npm[0] != '\0' ? "node_modules" : "",
                        app->pip[0] != '\0' ? APP_PYTHON_PACKAGES : "");
-    } else if (strncmp(app->why, "package.json", strlen("package.json")) != 0) {
-        /* a framework's index.html is source code, but that of a plain site can be served */
-        (void)snprintf(argument, sizeof argument, "./%s", app->site);
+    } else {
+        app_site_directory(app, argument);
     }
     app_script_install(app, steps);
-    (void)snprintf(script, sizeof script, "{ %s%s || exit; } >&2; %s", enter, steps,
-                   app->kind == APP_SITE ? send_site
+    (void)snprintf(script, sizeof script, "{ %s%s || exit; } >&2; %s", enter, run_steps,
+                   app->kind == APP_SITE ? app_site_script
                    : whole               ? SEND_TREE
                                          : send_packages);
     input.program.variables = p->variables;
     set_build_size(&input, app);
     command_say(p->command, "building in a temporary VM");
-    int code = deploy_side_unpack(p->command, &input, words, p->cache.fresh, &ended, machine);
+    int code = deploy_side_build(p->command, &input, words, p->cache.fresh, &ended, machine);
     if (code == EXIT_DONE && ended != 0) {
         say_failure(p, &input, ended);
         code = EXIT_ERROR;
@@ -158,6 +159,23 @@ static int build(struct packages *p)
         keep_arch(p, machine);
     }
     return code;
+}
+
+static int build_site_image(const struct packages *p)
+{
+    const struct deploy_plan *plan = p->plan;
+    struct fly_error error = {0};
+    const char *archive = app_image_build(plan, p->command);
+
+    if (mkdir(p->cache.fresh, 0700) != 0) {
+        command_say(p->command, "%s: %s", p->cache.fresh, strerror(errno));
+        return EXIT_ERROR;
+    }
+    if (site_image_unpack(archive, p->cache.fresh, &error) != FLY_OK) {
+        command_say(p->command, "the built site %s; nothing was deployed", error.text);
+        return EXIT_ERROR;
+    }
+    return EXIT_DONE;
 }
 
 /* Makes `dir` the files of the release. */
@@ -275,7 +293,9 @@ int deploy_packages(struct deploy_plan *plan, struct command *command, bool *ins
         command_say(command, "cannot store packages: %s", strerror(errno));
         return EXIT_ERROR;
     }
-    if (p.cache.hit) {
+    if (app_has_dockerfile(&plan->app)) {
+        code = build_site_image(&p);
+    } else if (p.cache.hit) {
         say_cached(&p);
     } else {
         code = build(&p);

@@ -6,7 +6,10 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
+#include "client/deploy/build/data_note.h"
+#include "client/deploy/build/local_files.h"
 #include "client/deploy/build/plan_lines.h"
+#include "client/deploy/deploy_app_image.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/kept/file_settings.h"
@@ -15,6 +18,7 @@
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/lib/scratch.h"
+#include "client/source/files/placeholders.h"
 #include "client/worker/foreign_source.h"
 #include "client/workload/vm_sleep.h"
 #include "proto/base/check.h"
@@ -31,6 +35,7 @@ static void take_words(struct deploy_plan *plan)
                       sizeof app->start - 1);
     }
     app->kind = APP_PROGRAM;
+    app->build[0] = '\0';
     (void)fly_copy_string(app->why, sizeof app->why, "the command line");
 }
 
@@ -100,7 +105,7 @@ static void fill(struct deploy_plan *plan)
     plan->any_count = input->count == 0 && app->count == 0;
     input->count = input->count != 0 ? input->count : app->count != 0 ? app->count : 1;
     const bool told = workload->port != 0 || app->port != 0;
-    const bool image = app->kind == APP_IMAGE || app->kind == APP_BUILD;
+    const bool image = (app->kind == APP_IMAGE || app->kind == APP_BUILD) && !app->generated;
     if (!app->worker) {
         workload->port = workload->port != 0 ? workload->port
                          : app->port != 0    ? app->port
@@ -186,6 +191,7 @@ static void put_plan_json(const struct deploy_plan *plan, json_t *summary)
     (void)json_object_set_new(all, "file_settings", file_settings_describe(app));
     (void)shape_reservation(all, VM_SIZE_RESERVATION(input));
     deploy_source_put_plan(&plan->source, all);
+    runtime_put_plan(&plan->runtime, &plan->source, all);
     command_put_json(shape_summary_into(all, summary));
 }
 
@@ -251,6 +257,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     if (app->kind != APP_PROGRAM && (app->command != NULL || app->start[0] != '\0')) {
         command_put_line("starts", app->command != NULL ? app->command : app->start);
     }
+    runtime_put_plan(&plan->runtime, &plan->source, NULL);
     plan_lines_put_steps(app);
     if (plan->input.program.workload.port != 0) {
         (void)snprintf(text, sizeof text, "%u", plan->input.program.workload.port);
@@ -294,31 +301,6 @@ static void say_notes(const struct deploy_plan *plan, const struct command *comm
     }
 }
 
-/* Folders with packages of this machine, which the VM gets for itself. .npmrc may contain a token,
- * and a site without a build does not need it. */
-static const char *const *stays(const struct app *app)
-{
-    static const char *names[7];
-    size_t count = 0;
-
-    if (app->kind == APP_SITE && !app_has_steps(app)) {
-        names[count++] = ".npmrc";
-    }
-    if (app->npm[0] != '\0') {
-        names[count++] = "node_modules";
-    } else {
-        names[count++] = ".npmrc"; /* it may contain a token, and no build needs it */
-    }
-    if (app->pip[0] != '\0') {
-        names[count++] = ".venv";
-        names[count++] = "venv";
-        names[count++] = "__pycache__";
-        names[count++] = APP_PYTHON_PACKAGES;
-    }
-    names[count] = NULL;
-    return names;
-}
-
 size_t deploy_plan_split(const char *start, char **words)
 {
     char *copy = memcpy(deploy_allocate(strlen(start) + 1), start, strlen(start));
@@ -340,6 +322,18 @@ size_t deploy_plan_split(const char *start, char **words)
         *end = '\0';
     }
     return count;
+}
+
+size_t deploy_plan_image_words(const struct app *app, const char *start, char **words)
+{
+    if (!app->generated) {
+        return deploy_plan_split(start, words);
+    }
+    words[0] = (char *)(uintptr_t)APP_IMAGE_SHELL;
+    words[1] = (char *)(uintptr_t) "-c";
+    words[2] = deploy_allocate(APP_SCRIPT_SIZE);
+    app_image_script(app, start, words[2]);
+    return 3;
 }
 
 /* A user's apps may all call theirs "data": each has its own. */
@@ -372,17 +366,20 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
     struct app *app = &plan->app;
 
     if (app->kind == APP_BUILD) {
-        program->image_from =
-            deploy_source_build(&plan->source, command, plan->input.name, plan->input.arch);
+        program->image_from = app_image_build(plan, command);
     } else if (app->kind == APP_IMAGE) {
         program->image_from = app->image;
     } else {
         (void)snprintf(site, sizeof site, "%s/%s", plan->source.path, app->site);
         program->dir.path = app->kind == APP_SITE && !app_has_steps(app) ? site : plan->source.path;
-        program->dir.without = stays(app);
+        program->dir.without = local_files_list(app, plan->source.path);
         program->dir.context = &plan->source.context;
     }
-    if (program->image_from != NULL && app->start[0] != '\0' && command->program_count == 0) {
+    if (app->kind == APP_BUILD && app->generated) {
+        command->program = image_words;
+        command->program_count = deploy_plan_image_words(app, app->start, image_words);
+    } else if (program->image_from != NULL && app->start[0] != '\0' &&
+               command->program_count == 0) {
         command->program = image_words;
         command->program_count = deploy_plan_split(app->start, image_words);
     }
@@ -412,13 +409,17 @@ void deploy_plan_find_source(struct deploy_plan *plan, struct command *command)
     } else {
         deploy_source_find(&plan->source, word, plan->branch);
     }
+    if (plan->source.kind == DEPLOY_FOLDER) {
+        plan->source.lacks =
+            placeholders_warn(plan->source.path, plan->source.is_copy && plan->source_kind == NULL);
+    }
 }
 
 void deploy_plan_make(struct deploy_plan *plan)
 {
     deploy_plan_detect(plan);
     if (plan->isolated) {
-        foreign_source_check_isolated(&plan->app);
+        foreign_source_check_isolated(&plan->app, plan->source.path);
     } else if (plan->source.is_copy) {
         foreign_source_check_clone(&plan->app, plan->source.path);
     }
@@ -469,6 +470,9 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     if (plan->source.kind != DEPLOY_IMAGE) {
         app_note_other_files(app, plan->source.path);
     }
+    if (first && (app->kind == APP_PROGRAM || app->kind == APP_BUILD)) {
+        python_note_django_hosts(app, plan->source.path);
+    }
     file_settings_note_overrides(app, plan->options, &plan->input);
     file_settings_take_stop(app, &plan->input.program.workload);
     if (json_object_get(plan->options, "sleep") == NULL &&
@@ -479,8 +483,18 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         json_object_get(plan->options, "worker") != NULL) {
         command_usage("--sleep needs a port: no connection would wake a worker");
     }
+    const struct runtime_inputs inputs = {
+        app,
+        &plan->source,
+        &plan->input,
+        json_string_value(json_object_get(plan->options, "runtime")),
+        plan->isolated,
+        &plan->builder};
+    runtime_choose(&plan->runtime, &inputs, command);
     fill(plan);
-    deploy_source_survey(&plan->source, app, plan->options, plan->build_args, stays(app),
-                         &plan->input.program.variables);
+    deploy_source_survey(&plan->source, app, plan->options, plan->build_args,
+                         local_files_list(app, plan->source.path), &plan->input.program.variables);
+    runtime_generate(&plan->runtime, &inputs);
+    data_note_add(app, plan->source.path, &plan->input, plan->runtime.previous);
     say_notes(plan, command);
 }

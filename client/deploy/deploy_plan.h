@@ -5,6 +5,7 @@
 #ifndef FLY_CLIENT_DEPLOY_PLAN_H
 #define FLY_CLIENT_DEPLOY_PLAN_H
 
+#include "client/deploy/deploy_runtime.h"
 #include "client/deploy/deploy_source.h"
 #include "client/source/detect/app.h"
 #include "client/workload/launch_options.h"
@@ -13,17 +14,20 @@ struct deploy_plan {
     struct launch_input input; /* begins with what the command line says */
     const char *branch;        /* of the repository; NULL: not told */
     bool isolated;             /* somebody else wrote what it is made of */
+    bool of_copy;              /* the app is a copy: see client/deploy/kept/isolation.h */
     const char *source_kind;   /* if isolated: "directory" or "image"; NULL: a git URL */
-    json_t *options;           /* given explicitly, now or earlier (client/deploy/kept/record.h) */
-    json_t *build_args;        /* of --build-arg; NULL: none */
-    json_t *kept;              /* array: what the previous release contributes, for people */
-    json_t *processes;         /* array: the other processes, as --plan --json shows them */
-    bool named;                /* by --name or by a file, and not after its source */
-    bool renamed;              /* --name differs from the name that it would have had */
+    struct builder_options builder;
+    json_t *options;    /* given explicitly, now or earlier (client/deploy/kept/record.h) */
+    json_t *build_args; /* of --build-arg; NULL: none */
+    json_t *kept;       /* array: what the previous release contributes, for people */
+    json_t *processes;  /* array: the other processes, as --plan --json shows them */
+    bool named;         /* by --name or by a file, and not after its source */
+    bool renamed;       /* --name differs from the name that it would have had */
     struct fly_error undetected; /* why the files give no way to start it */
     int64_t worker_after_ms;     /* as in deploy_target.h */
     struct deploy_source source;
     struct app app;
+    struct runtime_choice runtime;
     char script[APP_SCRIPT_SIZE];
     /* what nobody said: it stays as it was at the deploy before, if there was one */
     bool any_count;
@@ -51,6 +55,8 @@ void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *
 /* A command as the arguments of an image's entry point. `words` has room for WORKLOAD_WORDS_MAX.
  * Returns their number. */
 size_t deploy_plan_split(const char *start, char **words);
+/* The same for the app's own image. A generated one runs the command as a host would. */
+size_t deploy_plan_image_words(const struct app *app, const char *start, char **words);
 /* The program as `launch` has it, for good: builds what is to be built. */
 struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *command);
 

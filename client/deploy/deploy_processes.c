@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/outline.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/lib/output/shape_size.h"
@@ -71,6 +72,13 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
     app_init(&tables);
     tables.wanted = name;
     (void)app_find(&tables, plan->source.path, &ignored);
+    if (plan->of_copy) {
+        if (tables.published.count > 0) {
+            command_say(t->command, "%s: " ISOLATION_NOTE, name,
+                        "the published ports of its files");
+        }
+        isolation_close_files(&tables, deploy_target_find_workload(t, name));
+    }
     *p = (struct deploy_process){.count = count != NULL  ? (uint32_t)json_integer_value(count)
                                           : live != NULL ? live->count
                                                          : !one_off};
@@ -137,6 +145,20 @@ int deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan)
     return code;
 }
 
+bool deploy_processes_name_registry_image(const struct deploy_plan *plan)
+{
+    bool found = plan->app.kind == APP_IMAGE && !image_is_file(plan->app.image);
+    const char *name = NULL;
+    json_t *declared = NULL;
+
+    json_object_foreach(plan->app.processes, name, declared)
+    {
+        const char *image = string_of(declared, "image");
+        found = found || (image != NULL && !image_is_file(image));
+    }
+    return found;
+}
+
 /* --- programs --- */
 
 /* Everything of the main process but its command, port, health check and volumes. */
@@ -178,9 +200,10 @@ static char *write_script(const struct deploy_plan *plan, const char *start, boo
     return script;
 }
 
-static void set_image_command(Fly__V1__Workload *w, const struct program *main_program,
+static void set_image_command(Fly__V1__Workload *w, const struct deploy_plan *plan,
                               const char *start)
 {
+    const struct program *main_program = &plan->input.program;
     const struct image_words *own = &main_program->image.entrypoint;
     const char *given = main_program->entrypoint;
 
@@ -190,7 +213,7 @@ static void set_image_command(Fly__V1__Workload *w, const struct program *main_p
     if (given != NULL && given[0] != '\0') {
         w->command[w->n_command++] = text(given);
     }
-    w->n_command += deploy_plan_split(start, w->command + w->n_command);
+    w->n_command += deploy_plan_image_words(&plan->app, start, w->command + w->n_command);
 }
 
 /* As on fly.io, the release command of a fly.toml runs through the image's entry point. */
@@ -212,18 +235,24 @@ static void write_release_command(struct deploy_target *t, const struct deploy_p
 
     if (release_uses_entrypoint(plan)) {
         program->workload.n_command = 0;
-        set_image_command(&program->workload, &plan->input.program, plan->app.release);
+        set_image_command(&program->workload, plan, plan->app.release);
         (void)variables_take_image(&program->variables, "RELEASE_COMMAND=1", &ignored);
         return;
     }
     const bool wrapped = plan->app.kind == APP_PROGRAM;
     char *script =
         wrapped ? write_script(plan, before, installs) : deploy_allocate(APP_SCRIPT_SIZE);
+    if (plan->app.generated) {
+        app_image_script(&plan->app, before, script);
+    }
     const size_t size = strlen(script);
 
-    (void)snprintf(script + size, APP_SCRIPT_SIZE - size, "%s%s", wrapped ? "" : before,
+    (void)snprintf(script + size, APP_SCRIPT_SIZE - size, "%s%s", size > 0 ? "" : before,
                    plan->app.release);
-    set_shell(&t->release_command.program->workload, script);
+    set_shell(&program->workload, script);
+    if (plan->app.generated) {
+        program->workload.command[0] = text(APP_IMAGE_SHELL);
+    }
 }
 
 /* `variables` has none of the main process's image. */
@@ -242,6 +271,8 @@ static void pack_image(struct deploy_target *t, const struct deploy_plan *plan,
     program->given = program->is_app = true;
     program->image_from = string_of(declared, "image");
     program->arch = plan->input.arch;
+    program->live = (struct image_live){deploy_target_find_workload(t, string_of(declared, "name")),
+                                        from->live.pull};
     program->links = from->links;
     program->health.ignore_image = start != NULL;
     w->disk_bytes = from->workload.disk_bytes;
@@ -294,6 +325,7 @@ void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan)
     struct variables *without_image = deploy_allocate(sizeof *without_image);
 
     main_program->is_app = true;
+    main_program->live.workload = &t->previous->workload;
     deploy_plan_take_variables(plan, t->command);
     variables_copy(without_image, &main_program->variables);
     (void)deploy_plan_pack(plan, t->command);
@@ -311,7 +343,7 @@ void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan)
         p->files = main_program;
         mount(t, p, json_object_get(declared, "mounts"), p->program);
         if (main_program->workload.image != NULL) {
-            set_image_command(&p->program->workload, main_program, string_of(declared, "start"));
+            set_image_command(&p->program->workload, plan, string_of(declared, "start"));
         }
     }
     for (size_t i = 1; i < t->process_count && !main_program->workload.unpublished; i++) {

@@ -29,4 +29,7 @@ void deploy_processes_write_scripts(struct deploy_target *t, const struct deploy
 void deploy_size_other(struct deploy_process *p, const json_t *declared, const struct app *tables,
                        const Fly__V1__AppProcess *live, const struct deploy_process *first);
 
+/* Whether a process has an image that --pull applies to. */
+bool deploy_processes_name_registry_image(const struct deploy_plan *plan);
+
 #endif

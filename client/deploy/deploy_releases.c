@@ -221,8 +221,40 @@ bool deploy_release_open(struct program *program, const struct deploy_keys *keys
     return true;
 }
 
+/* It holds the host's answer, because callers change the programs that they get. */
+struct deploy_fetched {
+    struct deploy_fetched *next;
+    uint32_t number;
+    char digest[WORKLOAD_DIGEST_MAX + 1];
+    struct deploy_keys keys;
+    ProtobufCBinaryData workload;
+    ProtobufCBinaryData env;
+};
+
+static ProtobufCBinaryData copy_bytes(ProtobufCBinaryData from)
+{
+    uint8_t *data = deploy_allocate(from.len);
+
+    return (ProtobufCBinaryData){from.len, from.len > 0 ? memcpy(data, from.data, from.len) : data};
+}
+
+static void remember(struct deploy_fetched **list, const Fly__V1__ReleasesRequest *request,
+                     const struct deploy_keys *keys, const Fly__V1__HostRelease *answer)
+{
+    struct deploy_fetched *one = deploy_allocate(sizeof *one);
+
+    *one = (struct deploy_fetched){.next = *list,
+                                   .number = request->number,
+                                   .keys = *keys,
+                                   .workload = copy_bytes(answer->workload),
+                                   .env = copy_bytes(answer->env)};
+    (void)fly_copy_string(one->digest, sizeof one->digest, request->digest);
+    *list = one;
+}
+
 int deploy_release_read(struct program *program, struct command *command, const char *owner,
-                        const char *app, uint32_t number, const char *digest)
+                        const char *app, uint32_t number, const char *digest,
+                        struct deploy_fetched **fetched)
 {
     Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -230,6 +262,12 @@ int deploy_release_read(struct program *program, struct command *command, const 
     bool found = false;
     int code = EXIT_DONE;
 
+    for (const struct deploy_fetched *one = *fetched; one != NULL; one = one->next) {
+        if (one->number == number && strcmp(one->digest, digest) == 0) {
+            FLY_CHECK(deploy_release_open(program, &one->keys, one->workload, one->env));
+            return EXIT_DONE;
+        }
+    }
     FLY_CHECK(crypto_box_keypair(keys.own, keys.secret) == 0);
     request.app = (char *)(uintptr_t)app;
     request.number = number;
@@ -242,6 +280,9 @@ int deploy_release_read(struct program *program, struct command *command, const 
         for (size_t i = 0; i < told->n_releases && !found; i++) {
             found = deploy_release_open(program, &keys, told->releases[i]->workload,
                                         told->releases[i]->env);
+            if (found) {
+                remember(fetched, &request, &keys, told->releases[i]);
+            }
         }
         if (!found) {
             command_say(command, "release %u of %s cannot be read: %s%s", number, app,

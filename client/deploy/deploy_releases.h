@@ -58,10 +58,13 @@ void deploy_release_mark_code(uint8_t made_of[static FLY_WORKLOAD_SIZE],
                               const Fly__V1__Workload *w);
 /* Adds data to `made_of`, so that a change of the data makes a new release. */
 void deploy_release_mix(struct deploy_release *release, const void *data, size_t size);
+/* A list of the processes that were read from one app, so that none is fetched twice. */
+struct deploy_fetched;
 /* Fills an empty `program` with a stored process and its variables. The exit code; EXIT_TRY_AGAIN:
  * a host that may have it does not answer. */
 int deploy_release_read(struct program *program, struct command *command, const char *owner,
-                        const char *app, uint32_t number, const char *digest);
+                        const char *app, uint32_t number, const char *digest,
+                        struct deploy_fetched **fetched);
 /* What a host seals the variables of a stored process for. */
 struct deploy_keys {
     uint8_t own[crypto_box_PUBLICKEYBYTES];

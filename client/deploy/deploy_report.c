@@ -9,9 +9,9 @@
 #include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
+#include "client/deploy/deploy_failure.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_app.h"
-#include "client/workload/launch_wait.h"
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
 
@@ -232,6 +232,9 @@ static void put_json(const struct deploy_target *t, const Fly__V1__AppStatus *no
     if (t->detaches) {
         (void)json_object_set_new(result, "detached", json_true());
     }
+    if (t->result != NULL) {
+        (void)json_object_update(result, t->result);
+    }
     json_t *summary = whole_summary(t);
     command_put_json(shape_summary_into(result, summary));
     json_decref(summary);
@@ -253,6 +256,10 @@ static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus
         command_put_line(project ? "service" : "process", text);
     }
     (void)snprintf(text, sizeof text, "flyrpc ps %.63s", t->name);
+    if (now != NULL) {
+        (void)snprintf(text, sizeof text, "%u of %u healthy; see flyrpc ps %.63s", now->healthy,
+                       now->desired, t->name);
+    }
     command_put_line("replicas", text);
 }
 
@@ -282,7 +289,7 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                     "host %s is unreachable: its old replicas may run until the host is back",
                     t->view.status->unreachable[i]);
     }
-    if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL) {
+    if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL && !t->only_new) {
         command_say(t->command, "%s has no replicas: `flyrpc scale %s 1` starts one", t->name,
                     t->name);
     }
@@ -302,8 +309,10 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
         return;
     }
     const bool changed = started + ended > 0 || t->live == NULL || t->live->number != number;
-    (void)snprintf(text, sizeof text, "%u, %s after %lld ms", number,
-                   changed ? "live" : "unchanged", (long long)(fly_clock_boot_ms() - t->since_ms));
+    const bool says_what = t->what[0] != '\0' && (t->live == NULL || t->live->number != number);
+    (void)snprintf(text, sizeof text, "%u, %s after %lld ms%s%.63s", number,
+                   changed ? "live" : "unchanged", (long long)(fly_clock_boot_ms() - t->since_ms),
+                   says_what ? ": " : "", says_what ? t->what : "");
     command_put_line("name", t->name);
     command_put_line("release", number != 0 ? text : "none: nothing was deployed");
     (void)snprintf(text, sizeof text, "none: %s", app_address_lack(named));
@@ -329,47 +338,6 @@ void deploy_report_detached(struct deploy_target *t, uint32_t number)
 }
 
 /* --- failure --- */
-
-static void put_log(struct command *command, const char *vm)
-{
-    command_say(command, "last log lines of replica %s:", vm);
-    launch_wait_put_log(command, vm);
-}
-
-int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *failed,
-                          bool command_output_shown)
-{
-    struct failure failure = {.status = FLY_INTERNAL, .connected = true};
-    const char *hint = "";
-
-    switch ((int)failed->failure) {
-    case FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT:
-        failure.status = FLY_RESOURCE_EXHAUSTED;
-        failure.reason = FLY__V1__REASON__REASON_REGION_FULL;
-        break;
-    case FLY__V1__APP_FAILURE__APP_FAILURE_HOST:
-        failure.status = FLY_UNAVAILABLE;
-        failure.reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
-        break;
-    case FLY__V1__APP_FAILURE__APP_FAILURE_HTTP:
-        hint = "`flyrpc deploy --health tcp` skips this test";
-        break;
-    case FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT:
-        hint = "check the port and the health check, or allow more time with --timeout";
-        break;
-    default:
-        break;
-    }
-    if (failed->vm[0] != '\0' &&
-        !(command_output_shown && failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_COMMAND)) {
-        put_log(t->command, failed->vm);
-        command_say(t->command, "the whole log: flyrpc logs %s --release %u", t->name,
-                    failed->release);
-    }
-    (void)snprintf(failure.message, sizeof failure.message, "%s", failed->text);
-    (void)fly_copy_string(failure.hint, sizeof failure.hint, hint);
-    return command_fail(t->command, &failure);
-}
 
 /* Each clause gets its own line. */
 static void say_clauses(const struct deploy_target *t, const char *prefix, const char *text)
@@ -422,7 +390,7 @@ int deploy_report_extended(struct deploy_target *t, const Fly__V1__AppRollout *r
         failed.release = rollout->release->number;
         failed.failure = rollout->failure;
         failed.vm = rollout->failed_vm;
-        const int code = deploy_report_failure(t, &failed, false);
+        const int code = deploy_failure_report(t, &failed, false);
         command_say(
             t->command,
             "%s is still writing to its volume, so the cluster gives it up to an hour before "
@@ -448,7 +416,7 @@ int deploy_report_shortfall(struct deploy_target *t, const Fly__V1__AppStatus *n
     for (size_t i = 0; i < now->n_replicas; i++) {
         const Fly__V1__Vm *vm = now->replicas[i]->vm;
         if (is_observed(vm) && !is_healthy(vm) && vm->want != FLY__V1__VM_WANT__VM_WANT_STOP) {
-            put_log(t->command, vm->id);
+            deploy_failure_put_log(t->command, vm->id);
             break;
         }
     }
@@ -472,6 +440,7 @@ void deploy_report_state(const struct deploy_target *t, const Fly__V1__AppStatus
 
     if (live == NULL) {
         command_say(t->command, "nothing was deployed");
+        deploy_failure_say_volumes(t);
         return;
     }
     for (size_t i = 0; i < now->n_replicas; i++) {

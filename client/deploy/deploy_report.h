@@ -19,9 +19,7 @@ void deploy_report_files(struct deploy_target *t);
  */
 void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number);
 void deploy_report_detached(struct deploy_target *t, uint32_t number);
-/* These two show the cause with the end of a replica's log, and return the exit code. */
-int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *failed,
-                          bool command_output_shown);
+/* Shows the cause with the end of a replica's log, and returns the exit code. */
 int deploy_report_shortfall(struct deploy_target *t, const Fly__V1__AppStatus *now);
 /* The rollout has outlasted its timeout, because a start is writing. Returns the exit code. */
 int deploy_report_extended(struct deploy_target *t, const Fly__V1__AppRollout *rollout);

@@ -324,6 +324,11 @@ static bool same_dependencies(const Fly__V1__Service *a, const Fly__V1__Service 
     return same;
 }
 
+static bool differs(const char *before, const char *now)
+{
+    return before[0] != '\0' && now[0] != '\0' && strcmp(before, now) != 0;
+}
+
 /* Whether the app needs no new release. */
 static bool is_live(struct deploy_target *t)
 {
@@ -339,11 +344,19 @@ static bool is_live(struct deploy_target *t)
                (!p->from_compose || p->one_off == (live->one_off != 0)) &&
                same_dependencies(live->service, p->program->workload.service);
     }
-    return same && !t->recreates && !t->record_changes && !deploy_volumes_need_release(t);
+    /* A redeploy clones the release's repository and branch. */
+    same = same && !differs(t->current->address, t->of.address) &&
+           !differs(t->current->branch, t->of.branch);
+    return same && !t->recreates && !t->record_changes && !t->replaces_commit &&
+           !deploy_volumes_need_release(t);
 }
 
 int deploy_rollout_run(struct deploy_target *t)
 {
+    if (t->only_new && t->live != NULL) {
+        return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                             "another command has just created %s: try again", t->name);
+    }
     const bool opens = deploy_target_is_public(t) && !t->view.app->public_ports;
     const int known = opens ? app_audience_require(t->command, "--public") : EXIT_DONE;
     const int fitted = known == EXIT_DONE ? deploy_volumes_fit(t) : known;

@@ -1,6 +1,7 @@
 #include "client/deploy/deploy_source.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,21 +12,22 @@
 #include "client/cli/command.h"
 #include "client/cli/print.h"
 #include "client/cli/source_failure.h"
+#include "client/deploy/deploy_builder.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_name.h"
 #include "client/deploy/deploy_side.h"
+#include "client/deploy/private_clone.h"
 #include "client/lib/scratch.h"
 #include "client/source/detect/app.h"
-#include "client/source/dockerfile/build.h"
 #include "client/source/files/tool.h"
 #include "client/source/image/image.h"
-#include "client/workload/host_arch.h"
+#include "client/worker/push.h"
 #include "client/workload/site_secrets.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/base/program.h"
 #include "proto/base/text.h"
+#include "proto/model/git_source.h"
 
 enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64, CLONE_MEMORY = 512000000 };
 
@@ -89,6 +91,24 @@ static bool is_repository(const char *word, const struct stat *info)
 /* Other ways than these may run a program that the address names. */
 static const char protocols[] = "file:git:http:https:ssh";
 
+/* git saves the URL in .git/config, which a Dockerfile's COPY would put into the image. */
+static void forget_password(const char *clone, const char *url)
+{
+    const char *host = strncmp(url, "http", strlen("http")) == 0 ? strstr(url, "://") : NULL;
+    const char *at = host != NULL ? memrchr(host, '@', 3 + strcspn(host + 3, "/")) : NULL;
+    char open[SCRATCH_PATH_SIZE];
+    const char *const argv[] = {"git", "-C", clone, "remote", "set-url", "origin", open, NULL};
+
+    if (at == NULL) {
+        return;
+    }
+    (void)snprintf(open, sizeof open, "%.*s://%s", (int)(host - url), url, at + 1);
+    if (tool_run(argv) != 0) {
+        command_usage("git cannot remove the password from its clone of %.200s", open);
+    }
+}
+
+/* It fetches no submodule, which may name any repository that the user can read. */
 const char *deploy_source_clone(const char *word, bool here, const char *branch)
 {
     static unsigned clones;
@@ -100,8 +120,8 @@ const char *deploy_source_clone(const char *word, bool here, const char *branch)
     char *real = here ? realpath(word, NULL) : NULL;
     char from[SCRATCH_PATH_SIZE];
     char at[SCRATCH_PATH_SIZE];
-    const char *const argv[] = {"git", "clone", "--quiet", "--depth", "1",
-                                at,    "--",    from,      to,        NULL};
+    const char *const argv[] = {"git", "clone", "--quiet", "--depth=1", "--origin=origin",
+                                at,    "--",    from,      to,          NULL};
 
     (void)snprintf(at, sizeof at, "--%s%s", branch != NULL ? "branch=" : "single-branch",
                    branch != NULL ? branch : "");
@@ -119,10 +139,26 @@ const char *deploy_source_clone(const char *word, bool here, const char *branch)
         source_failure_note();
         command_usage("git cannot clone %.200s", word);
     }
-    if (app_has(to, ".gitmodules")) { /* they may name any repository that the user can read */
-        fly_program_say("git submodules are skipped: to include them, deploy from a local clone");
-    }
+    forget_password(to, from);
     return to;
+}
+
+/* False saves starting git. */
+static bool may_be_checkout(const char *directory)
+{
+    char path[PATH_MAX + sizeof "/.git"];
+
+    if (getenv("GIT_DIR") != NULL || realpath(directory, path) == NULL) {
+        return true;
+    }
+    for (char *end = path + strlen(path); end != NULL; end = strrchr(path, '/')) {
+        memcpy(end, "/.git", sizeof "/.git");
+        if (access(path, F_OK) == 0) {
+            return true;
+        }
+        *end = '\0';
+    }
+    return false;
 }
 
 /* All checkouts of a repository are one source: a CI job gets a new path for each run. */
@@ -134,6 +170,9 @@ static void find_repository(struct deploy_source *source)
     char answer[SCRATCH_PATH_SIZE];
     char text[ORIGIN_SIZE + SCRATCH_PATH_SIZE];
 
+    if (!may_be_checkout(source->path)) {
+        return;
+    }
     tool_ask_line(remote, answer, sizeof answer);
     if (answer[0] == '\0' || answer[0] == '.') { /* a relative path identifies nothing */
         return;
@@ -210,6 +249,9 @@ void deploy_source_given(struct deploy_source *source, const char *word, enum de
     if (kind == DEPLOY_IMAGE) {
         origin_of_image(word, source->origin);
         deploy_name_of_image(word, source->name);
+    } else if (push_commit() != NULL) {
+        (void)fly_copy_string(source->origin, sizeof source->origin, "a git push");
+        fly_text_copy(push_commit(), source->commit, sizeof source->commit, FLY_TEXT_LINE);
     } else { /* with a commit, git never runs in the directory */
         (void)fly_copy_string(source->origin, sizeof source->origin, "an archive");
         (void)fly_copy_string(source->commit, sizeof source->commit, "archive");
@@ -236,12 +278,10 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
                            NULL};
     char any[] = "any";
     char *to = scratch_path("clone");
-    char *commit = malloc(APP_FILE_MAX);
     struct fly_error ignored;
 
-    FLY_CHECK(commit != NULL);
     distrust();
-    if (!deploy_source_is_open(word)) {
+    if (!git_url_is_allowed(word)) {
         command_usage("'%.200s' must be an https URL without a password: deploy other repositories "
                       "from a machine that can clone them",
                       word);
@@ -259,15 +299,19 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     if (mkdir(to, 0700) != 0) {
         command_usage("cannot create a temporary directory: %s", strerror(errno));
     }
+    if (private_clone(word, branch, to, source->commit, sizeof source->commit)) {
+        return;
+    }
     int ended = 0;
     const int code = deploy_side_unpack(command, &input, words, to, &ended, NULL);
     if (code != EXIT_DONE || ended != 0) {
         if (code == EXIT_DONE && ended != EXIT_INTERRUPTED) {
-            source_failure_note();
-            command_usage("git cannot clone %.200s", word);
+            private_clone_refuse(word);
         }
         exit(command_end(command, code != EXIT_DONE ? code : ended));
     }
+    char *commit = malloc(APP_FILE_MAX);
+    FLY_CHECK(commit != NULL);
     /* told there: git here would obey what stands in the folder */
     (void)fly_copy_string(source->commit, sizeof source->commit, source->name);
     if (app_read(to, "commit", commit, &ignored) == FLY_OK) {
@@ -299,8 +343,15 @@ void deploy_source_tell(const struct deploy_source *source,
 
     if (source->commit[0] != '\0') {
         (void)fly_copy_string(text, sizeof text, source->commit);
-    } else if (source->kind == DEPLOY_FOLDER) {
+    } else if (source->kind == DEPLOY_FOLDER && may_be_checkout(source->path)) {
         describe_commit(source->path, text, sizeof text);
+    }
+    const int id_size = (int)strcspn(text, " ");
+    if (source->lacks != NULL && text[id_size] == ' ') { /* nobody sees a follower's warning */
+        char plain[sizeof text];
+        memcpy(plain, text, sizeof plain);
+        (void)snprintf(text, sizeof text, "%.*s (without %s)%.*s", id_size, plain, source->lacks,
+                       2 * WORKLOAD_SOURCE_MAX, plain + id_size);
     }
     fly_text_copy(text[0] != '\0'                 ? text
                   : source->kind == DEPLOY_FOLDER ? source->name
@@ -345,7 +396,7 @@ static json_t *file_setting(struct app *app, const char *key, bool applies)
 static void choose_build_settings(struct deploy_source *source, struct app *app,
                                   const json_t *options, json_t *given_args)
 {
-    const bool builds = app->kind == APP_BUILD;
+    const bool builds = app_has_dockerfile(app) && !app->generated;
     const json_t *given_target = json_object_get(options, "build-target");
     const json_t *target = file_setting(app, "build-target", builds);
 
@@ -388,8 +439,8 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
                           const struct variables *variables)
 {
     static char dockerfile[PATH_SIZE + APP_WORD_SIZE];
-    const bool builds = app->kind == APP_BUILD;
-    const bool only_site = app->kind == APP_SITE && app->build_npm[0] == '\0';
+    const bool builds = app_has_dockerfile(app) && !app->generated;
+    const bool only_site = app->kind == APP_SITE && !app_has_steps(app);
     const json_t *ignorefile = file_setting(app, "ignorefile", app->kind != APP_IMAGE);
 
     choose_build_settings(source, app, options, build_args);
@@ -406,9 +457,11 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
     load_context(source, app);
     if (only_site) {
         site_secrets_withhold(&source->context, &source->context, variables, app->notes);
+    } else if (app->generated && app->kind != APP_SITE) {
+        site_secrets_withhold_from_image(&source->context, variables, app->notes);
     }
     source->survey = context_survey(&source->context);
-    json_t *warning = context_survey_warning(source->survey, builds);
+    json_t *warning = context_survey_warning(source->survey, app_has_dockerfile(app));
     if (warning != NULL) {
         (void)json_array_append_new(app->notes, warning);
     }
@@ -420,11 +473,13 @@ void deploy_source_put_plan(const struct deploy_source *source, json_t *plan)
     json_t *value = NULL;
 
     if (plan != NULL) {
-        (void)json_object_update_new(plan, json_pack("{s:O?,s:O,s:s?}", "upload", source->survey,
-                                                     "build_args", source->build_args,
-                                                     "build_target", source->build_target));
+        (void)json_object_update_new(plan,
+                                     json_pack("{s:O?,s:O,s:s?,s:O?}", "upload", source->survey,
+                                               "build_args", source->build_args, "build_target",
+                                               source->build_target, "builder", source->builder));
         return;
     }
+    builder_put_line(source->builder);
     if (source->build_target != NULL) {
         command_put_line("target", source->build_target);
     }
@@ -432,29 +487,6 @@ void deploy_source_put_plan(const struct deploy_source *source, json_t *plan)
     {
         command_put_line("build-arg", name);
     }
-    context_survey_put(source->survey, source->context.dockerfile != NULL);
-}
-
-const char *deploy_source_build(const struct deploy_source *source, struct command *command,
-                                const char *name, const char *arch)
-{
-    struct fly_error error = {0};
-
-    if (untrusted) {
-        command_usage("the app's Dockerfile must be built locally: run flyrpc deploy on your own "
-                      "machine");
-    }
-    const struct dockerfile_build build = {.context = source->path,
-                                           .file = source->context.dockerfile,
-                                           .ignorefile = source->context.ignorefile,
-                                           .target = source->build_target,
-                                           .args = source->build_args,
-                                           .arch = arch != NULL ? arch : host_arch_find(command),
-                                           .name = name,
-                                           .cloned = source->is_copy};
-    const char *image = dockerfile_build(&build, &error);
-    if (image == NULL) {
-        command_usage("%s", error.text);
-    }
-    return image;
+    context_survey_put(source->survey,
+                       source->context.dockerfile != NULL || source->generated != NULL);
 }

@@ -23,12 +23,20 @@ struct deploy_source {
     char origin[ORIGIN_SIZE];
     char repository[ORIGIN_SIZE]; /* of a git checkout: its remote and the path in it; else "" */
     char commit[WORKLOAD_SOURCE_MAX + 1]; /* the last one, as people call it; "": to be asked */
+    const char *lacks;                    /* as placeholders_warn returns it */
 
     /* deploy_source_survey fills these. */
     struct context context;
     json_t *survey; /* see context_survey; NULL: the app is an image */
     json_t *build_args;
     const char *build_target; /* NULL: the last stage */
+
+    /* runtime_generate fills these. */
+    const char *generated;  /* the text of a Dockerfile; NULL: none was generated */
+    json_t *generated_args; /* as in struct dockerfile_build */
+    const char *runtime;    /* its images, and why the app needs them */
+
+    json_t *builder; /* for --plan, as builder_describe returns it; NULL: nothing is built */
 };
 
 /* What a word of the command line means. A repository is cloned into a folder that goes with the
@@ -59,9 +67,5 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
                           const struct variables *variables);
 /* Adds that result to the JSON of --plan, or prints it if `plan` is NULL. */
 void deploy_source_put_plan(const struct deploy_source *source, json_t *plan);
-/* Builds the app's Dockerfile for `arch`, or for the hosts if that is NULL. Returns the image's
- * file, which exists until the process ends. Calls command_usage if the build fails. */
-const char *deploy_source_build(const struct deploy_source *source, struct command *command,
-                                const char *name, const char *arch);
 
 #endif

@@ -7,6 +7,7 @@
 #include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
+#include "client/cli/near_app.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/app_snapshot.h"
@@ -33,6 +34,7 @@ void deploy_target_init(struct deploy_target *t, struct command *command, const 
 {
     t->command = command;
     t->name = name;
+    t->fetched = NULL;
     t->since_ms = t->since_ms != 0 ? t->since_ms : fly_clock_boot_ms();
     t->previous = new_program();
     /* No limit on all calls together: a graceful stop may take many hours. */
@@ -177,6 +179,9 @@ int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
                   ? app->current
                   : NULL;
     t->releases.count = 0;
+    const uint64_t revision = app != NULL ? app->revision : 0;
+    t->fetched = revision != 0 && revision == t->fetched_revision ? t->fetched : NULL;
+    t->fetched_revision = revision;
     if (permitted) {
         code = deploy_releases_find(&t->releases, t->command, t->owner, t->name, app);
     }
@@ -198,9 +203,10 @@ int deploy_target_read_previous(struct deploy_target *t)
                              "%s may have the app's settings and secrets, and does not answer",
                              t->releases.missing);
     }
-    return t->current == NULL ? EXIT_DONE
-                              : deploy_release_read(t->previous, t->command, t->owner, t->name,
-                                                    t->current->number, t->current->digest);
+    return t->current == NULL
+               ? EXIT_DONE
+               : deploy_release_read(t->previous, t->command, t->owner, t->name, t->current->number,
+                                     t->current->digest, &t->fetched);
 }
 
 bool deploy_target_name_taken(const struct deploy_target *t, char why[static RPC_TEXT_SIZE])
@@ -236,15 +242,22 @@ int deploy_target_require(const struct deploy_target *t)
         return deploy_refuse(t->command, UNREACHABLE,
                              "no such app was found, but %s does not answer", t->releases.missing);
     }
-    return command_fail_text(t->command, "no such app is running: list apps with `flyrpc apps`, or "
-                                         "start one with `flyrpc deploy`");
+    struct failure failure = {.status = FLY_INTERNAL, .connected = true, .sent = true};
+    (void)snprintf(
+        failure.message, sizeof failure.message,
+        "no such app is running (%.63s): list apps with `flyrpc apps`, or start one with "
+        "`flyrpc deploy`",
+        t->name);
+    near_app_hint(t->command, t->name, &failure);
+    return command_fail(t->command, &failure);
 }
 
 int deploy_target_load_process(struct deploy_target *t, struct deploy_process *process,
                                uint32_t number, const char *digest)
 {
     process->program = process->files = new_program();
-    return deploy_release_read(process->program, t->command, t->owner, t->name, number, digest);
+    return deploy_release_read(process->program, t->command, t->owner, t->name, number, digest,
+                               &t->fetched);
 }
 
 int deploy_target_load_live(struct deploy_target *t, struct deploy_process *process,
@@ -253,6 +266,18 @@ int deploy_target_load_live(struct deploy_target *t, struct deploy_process *proc
     /* The number of an unchanged service is only that of its replicas. */
     return deploy_target_load_process(
         t, process, live->service != NULL ? t->live->number : live->release, live->digest);
+}
+
+const Fly__V1__Workload *deploy_target_find_workload(struct deploy_target *t, const char *name)
+{
+    const Fly__V1__AppProcess *live = t->current != NULL ? deploy_target_live(t, name) : NULL;
+    const bool json = t->command->json;
+    struct deploy_process process = {.count = 0};
+
+    t->command->json = false; /* a failure is not the result */
+    const bool found = live != NULL && deploy_target_load_live(t, &process, live) == EXIT_DONE;
+    t->command->json = json;
+    return found ? &process.program->workload : NULL;
 }
 
 int deploy_target_load(struct deploy_target *t)

@@ -12,6 +12,7 @@
 #include "client/deploy/deploy_releases.h"
 #include "client/deploy/kept/image_volumes.h"
 #include "client/deploy/kept/service_secrets.h"
+#include "proto/model/first_answer.h"
 #include "proto/model/summary/summary.h"
 
 enum {
@@ -58,6 +59,7 @@ struct deploy_target {
     bool detaches;          /* the command returns once the cluster has accepted the change */
     bool allow_single_host; /* waives the rule that two hosts store changed secrets */
     bool allow_downtime;    /* see AppRollout */
+    bool only_new;          /* --only-new: the command refuses an app that exists */
 
     enum deploy_network network; /* --network */
 
@@ -68,6 +70,8 @@ struct deploy_target {
     char namesake[VMID_TEXT_SIZE];     /* the owner's VM with the name of a new app; "": none */
     char unlisted_host[FLY_NAME_SIZE]; /* its volumes were unknown when names were chosen */
     struct deploy_releases releases;
+    struct deploy_fetched *fetched;
+    uint64_t fetched_revision;            /* of the record; another revision empties `fetched` */
     const struct deploy_release *current; /* the release to replace; NULL: no host stores one */
     struct program *previous;             /* its main process; empty without `current` */
 
@@ -81,11 +85,12 @@ struct deploy_target {
     /* Turned on after the deploy, unless the app has it; NULL: it stays as it is. */
     const Fly__V1__AppProtection *protection;
     Fly__V1__AppPublic public_ports;
-    char what[64];       /* for the history: "secrets changed" */
-    bool record_changes; /* the kept options need a release, even if no service changes */
-    bool secrets_change; /* two hosts must store the release before it starts */
-    bool installs;       /* each replica installs packages, and needs more time to start */
-    uint64_t *restores;  /* as in AppRollout */
+    char what[64];        /* for the history: "secrets changed" */
+    bool record_changes;  /* the kept options need a release, even if no service changes */
+    bool replaces_commit; /* a forced push needs a release, which later pushes are compared with */
+    bool secrets_change;  /* two hosts must store the release before it starts */
+    bool installs;        /* each replica installs packages, and needs more time to start */
+    uint64_t *restores;   /* as in AppRollout */
     size_t restore_count;
     /* Completes the files of a new release, and returns the exit code. May be NULL. */
     int (*build)(void *user);
@@ -94,12 +99,14 @@ struct deploy_target {
      * rollout sets `is_worker` and shows no failure. */
     int64_t worker_after_ms;
     bool is_worker;
+    enum first_answer first_answer; /* applies if the app has no live release */
 
     /* Summaries, as in client/lib/output/shape_summary.h. Each may be NULL. */
     json_t *ignored; /* entries that the command mentions itself, such as edits without effect */
     json_t *summary; /* of the change that the cluster was given */
     json_t *merges;  /* from merges_before, until the rollout's files are reported */
     size_t sent_entries; /* of `summary`, when the rollout began */
+    json_t *result;      /* further members of the JSON result; may be NULL */
 };
 
 #define DEPLOY_SINGLE_HOST_OPTION(key)                                                             \
@@ -148,6 +155,8 @@ int deploy_target_load_process(struct deploy_target *t, struct deploy_process *p
 /* The same for a process of the live release. */
 int deploy_target_load_live(struct deploy_target *t, struct deploy_process *process,
                             const Fly__V1__AppProcess *live);
+/* The workload of a live process. NULL: there is none, or it cannot be read. */
+const Fly__V1__Workload *deploy_target_find_workload(struct deploy_target *t, const char *name);
 /* Reads who has which secrets, after deploy_target_read_previous. `live` receives the main process,
  * or all services of a project in the record's order. After a failure, `secrets` is empty. */
 int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *secrets,

@@ -8,6 +8,7 @@
 
 #include "client/apps/app_outage.h"
 #include "client/cli/print.h"
+#include "client/deploy/deploy_failure.h"
 #include "client/deploy/deploy_report.h"
 #include "client/deploy/follow/branch.h"
 #include "client/lib/logs.h"
@@ -29,8 +30,7 @@ struct watch {
     uint32_t number; /* of the release that is rolled out */
     struct app_view view;
     int64_t since_ms;
-    int64_t progress_ms; /* when to print progress next */
-
+    int64_t progress_ms;             /* when to print progress next */
     char command_vm[VMID_TEXT_SIZE]; /* runs the release command; "": it has not been seen */
     uint64_t log_offset;
     int64_t log_ms; /* when to read its log next */
@@ -249,15 +249,15 @@ static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
         deploy_report_awaited(w->t, rollout);
         w->said_writer = true;
     }
+    deploy_failure_say_crashes(w->t, status);
     show_progress(w, status->cause);
     return false;
 }
 
 static int wait_for_end(struct watch *w)
 {
-    const struct app_wait wait = {.done = rollout_has_ended, .user = w};
-
-    return app_wait(w->t->command, w->t->owner, w->t->name, &wait, &w->view);
+    return app_wait(w->t->command, w->t->owner, w->t->name,
+                    &(struct app_wait){.done = rollout_has_ended, .user = w}, &w->view);
 }
 
 /* The rollout may end before the change arrives, so the caller reads the outcome. */
@@ -370,7 +370,7 @@ static int finish_failed(struct watch *w, const Fly__V1__AppEvent *event, bool i
     if (interrupted) {
         command_say(t->command, "the rollout of release %u was cancelled", w->number);
     } else {
-        code = t->is_worker ? EXIT_ERROR : deploy_report_failure(t, event, w->log_offset > 0);
+        code = t->is_worker ? EXIT_ERROR : deploy_failure_report(t, event, w->log_offset > 0);
     }
     deploy_report_warning(t, event);
     if (w->command_vm[0] != '\0' && !w->command_ended &&

@@ -5,6 +5,7 @@
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,18 +13,35 @@
 
 enum { FOLDERS_OPEN = 8 };
 
+static const char *chosen_directory(void)
+{
+    const char *directory = getenv("TMPDIR");
+
+    return directory != NULL && directory[0] != '\0' ? directory : NULL;
+}
+
+static bool is_writable(const char *directory)
+{
+    return access(directory, W_OK) == 0;
+}
+
 static void name_path(char path[static SCRATCH_PATH_SIZE])
 {
-    const char *folder = getenv("TMPDIR");
+    const char *directory = chosen_directory();
 
-    (void)snprintf(path, SCRATCH_PATH_SIZE, "%s/flyrpc-XXXXXX",
-                   folder != NULL && folder[0] != '\0' ? folder : "/var/tmp");
+    if (directory == NULL) {
+        directory = is_writable("/var/tmp") || !is_writable("/tmp") ? "/var/tmp" : "/tmp";
+    }
+    (void)snprintf(path, SCRATCH_PATH_SIZE, "%s/flyrpc-XXXXXX", directory);
 }
 
 int scratch_file(void)
 {
     char path[SCRATCH_PATH_SIZE];
 
+    if (chosen_directory() == NULL && !is_writable("/var/tmp") && !is_writable("/tmp")) {
+        return memfd_create("flyrpc", MFD_CLOEXEC);
+    }
     name_path(path);
     int fd = mkostemp(path, O_CLOEXEC);
     if (fd >= 0) {

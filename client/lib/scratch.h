@@ -1,6 +1,7 @@
 /*
  * scratch - room on this machine's disk for what a command needs while it runs: in $TMPDIR, or in
- * /var/tmp, which is larger than /tmp may be.
+ * /var/tmp, which is larger than /tmp may be. Minimal containers lack /var/tmp. There, scratch
+ * space is in /tmp, and without that directory a scratch file is in memory.
  */
 #ifndef FLY_CLIENT_SCRATCH_H
 #define FLY_CLIENT_SCRATCH_H

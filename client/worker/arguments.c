@@ -28,6 +28,8 @@ static const struct action {
     [ACTION(RESTART)] = {"restart", NULL},
     [ACTION(CONFIGURE)] = {"apps", "set"},
     [ACTION(RESTORE_TRASH)] = {"trash", "restore"},
+    [ACTION(CHECK_IMAGES)] = {"apps", "outdated"},
+    [ACTION(ADD_DATABASE)] = {"add", NULL},
 };
 
 static _Noreturn void refuse(const char *reason)
@@ -110,14 +112,24 @@ static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     if (q->git_url[0] != '\0') {
         deploy_arguments_add(a, "--isolated");
         add_word(a, q->git_url);
-    } else {
+    } else if (q->archive_size != 0 || q->image[0] != '\0' || q->source_version[0] == '\0') {
         add_text(a, "untrusted-source", q->archive_size != 0 ? "directory" : "image");
         add_word(a, q->archive_size != 0 ? EDGE_WORKER_SOURCE : q->image);
     }
+    add_text(a, "source-version", q->source_version);
+    for (size_t i = 0; i < q->n_edits; i++) {
+        deploy_arguments_add(a, "--source-path=%s", q->edits[i]->path);
+        deploy_arguments_add(a, "--source-text=%s", q->edits[i]->text);
+    }
     add_text(a, "name", q->app);
-    add_text(a, "branch", q->branch);
+    if (q->git_push) {
+        (void)snprintf(a->pushed_branch, sizeof a->pushed_branch, "%s", q->branch);
+    } else {
+        add_text(a, "branch", q->branch);
+    }
     add_text(a, "health", q->health);
     add_text(a, "failover", q->failover);
+    add_text(a, "pull", q->pull);
     add_number(a, "count", q->n_count > 0 ? q->count[0] : 0, "");
     add_number(a, "port", q->port, "");
     add_variables(a, "env", q->env, q->n_env);
@@ -172,6 +184,15 @@ static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     }
 }
 
+static void add_database(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
+{
+    add_word(a, q->database->kind);
+    deploy_arguments_add(a, "--to=%s%s%s", q->app, q->process[0] != '\0' ? "/" : "", q->process);
+    add_text(a, "name", q->database->name);
+    add_text(a, "variable", q->database->variable);
+    add_text(a, "image", q->image);
+}
+
 static void add_request(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
 {
     char cores[CORES_TEXT_SIZE];
@@ -201,6 +222,8 @@ static void add_request(struct deploy_arguments *a, const Fly__V1__StartDeployRe
     add_number(a, "memory", q->memory_bytes, "B");
     if (q->action == ACTION(DEPLOY) || q->action == ACTION(PLAN)) {
         add_deploy(a, q);
+    } else if (q->database != NULL) {
+        add_database(a, q);
     } else if (q->trash_id[0] != '\0') {
         add_text(a, "name", q->trash_name);
         add_word(a, q->trash_id);
@@ -241,6 +264,7 @@ void deploy_arguments_of(const Fly__Worker__Order *order, char *program, struct 
 {
     a->size = 0;
     a->count = 0;
+    a->pushed_branch[0] = '\0';
     a->list[a->count++] = program;
     if (order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY) {
         add_request(a, order->deploy);

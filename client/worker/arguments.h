@@ -11,6 +11,7 @@ struct deploy_arguments {
     size_t size;
     char *list[EDGE_WORKER_ARGUMENTS_MAX + 2]; /* as main gets it */
     int count;
+    char pushed_branch[256]; /* "": the archive is not a git push */
 };
 
 /* For a deploy, a followed branch or a command line. Exits if the order exceeds a limit, or if the

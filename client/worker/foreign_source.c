@@ -7,13 +7,16 @@
 #include "client/source/detect/app.h"
 #include "client/source/image/image.h"
 
-void foreign_source_check_isolated(const struct app *app)
+static void check_dockerfile(const struct app *app, const char *directory)
 {
-    if (app->kind == APP_BUILD) {
-        command_usage(
-            "the app's %.64s must be built locally: run flyrpc deploy on your own machine",
-            app->build);
+    if (app_has_dockerfile(app) && app_leaves(directory, app->build)) {
+        command_usage("the Dockerfile %.200s is outside the repository", app->build);
     }
+}
+
+void foreign_source_check_isolated(const struct app *app, const char *directory)
+{
+    check_dockerfile(app, directory);
     if (app->kind == APP_IMAGE &&
         (strchr("./-", app->image[0]) != NULL || access(app->image, F_OK) == 0)) {
         command_usage("'%.200s' is not a registry image", app->image);
@@ -32,9 +35,7 @@ void foreign_source_check_clone(const struct app *app, const char *clone)
     const char *name = NULL;
     const json_t *process = NULL;
 
-    if (app->kind == APP_BUILD && app_leaves(clone, app->build)) {
-        command_usage("the Dockerfile %.200s is outside the repository", app->build);
-    }
+    check_dockerfile(app, clone);
     check_image(app->kind == APP_IMAGE ? app->image : NULL);
     json_object_foreach(app->processes, name, process)
     {

@@ -7,8 +7,8 @@
 
 #include "client/source/detect/app.h"
 
-/* The app may build nothing here, and read no local image. */
-void foreign_source_check_isolated(const struct app *app);
+/* As below, but any file of this machine counts as a local image. */
+void foreign_source_check_isolated(const struct app *app, const char *directory);
 /* The app may read no Dockerfile outside the clone, and no local image. */
 void foreign_source_check_clone(const struct app *app, const char *clone);
 

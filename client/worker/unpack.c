@@ -17,6 +17,7 @@ struct unpacking {
     const struct libarchive *lib;
     struct archive *archive;
     int root;
+    bool verbatim; /* see unpack_app_files */
     uint64_t bytes;
     uint32_t entries;
     const char *path; /* of the current entry */
@@ -56,6 +57,9 @@ static enum fly_status refuse_damaged(const struct unpacking *u)
 
 static enum fly_status count(struct unpacking *u, uint32_t entries, uint64_t bytes)
 {
+    if (u->verbatim) {
+        return FLY_OK;
+    }
     if (bytes > ARCHIVE_SIZE_MAX - u->bytes || entries > ARCHIVE_ENTRIES_MAX - u->entries) {
         return fly_error_set(u->error, FLY_INVALID_ARGUMENT,
                              "the archive unpacks to more than %d MiB or %d files",
@@ -108,7 +112,7 @@ static enum fly_status find_place(struct unpacking *u, const char *path, struct 
         status = place->name[0] != '\0' ? descend(u, place) : FLY_OK;
         memcpy(place->name, path, size);
         place->name[size] = '\0';
-        omitted = strcmp(place->name, ".git") == 0;
+        omitted = !u->verbatim && strcmp(place->name, ".git") == 0;
     }
     if (place->directory >= 0 && (status != FLY_OK || omitted || place->name[0] == '\0')) {
         (void)close(place->directory);
@@ -172,7 +176,8 @@ static enum fly_status put_hard_link(struct unpacking *u, const char *target,
         return refuse(u, "is a hard link to a file outside the archive");
     }
     enum fly_status status =
-        fstatat(from.directory, from.name, &info, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(info.st_mode)
+        fstatat(from.directory, from.name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+                (u->verbatim || S_ISREG(info.st_mode))
             ? count(u, 0, (uint64_t)info.st_size)
             : refuse(u, "is a hard link, but not to a regular file of the archive");
     if (status == FLY_OK &&
@@ -189,6 +194,12 @@ static enum fly_status put_at(struct unpacking *u, struct archive_entry *entry, 
     const char *target = u->lib->archive_entry_symlink(entry);
     const mode_t type = u->lib->archive_entry_filetype(entry);
 
+    if (u->verbatim && hard_link != NULL && strcmp(hard_link, u->path) == 0) {
+        return FLY_OK; /* tar was given the file twice */
+    }
+    if (u->verbatim) {
+        (void)unlinkat(place->directory, place->name, 0);
+    }
     if (hard_link != NULL) {
         return put_hard_link(u, hard_link, place);
     }
@@ -202,7 +213,7 @@ static enum fly_status put_at(struct unpacking *u, struct archive_entry *entry, 
     if (type != AE_IFLNK || target == NULL) {
         return refuse(u, "is not a regular file, directory or symlink");
     }
-    if (!link_stays_inside(target, place->depth)) {
+    if (!u->verbatim && !link_stays_inside(target, place->depth)) {
         return refuse(u, "is a symlink that may point outside the archive");
     }
     return symlinkat(target, place->directory, place->name) == 0 ? FLY_OK : refuse_errno(u);
@@ -251,6 +262,20 @@ static enum fly_status put_entries(struct unpacking *u, int fd)
     return status;
 }
 
+/* Closes u->root. */
+static enum fly_status unpack(struct unpacking *u, int fd)
+{
+    if (u->root < 0) {
+        return refuse_errno(u);
+    }
+    u->archive = u->lib->archive_read_new();
+    FLY_CHECK(u->archive != NULL);
+    const enum fly_status status = put_entries(u, fd);
+    (void)u->lib->archive_read_free(u->archive);
+    (void)close(u->root);
+    return status;
+}
+
 enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *error)
 {
     struct unpacking u = {.lib = libarchive_load(), .path = directory, .error = error};
@@ -260,13 +285,17 @@ enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *
                              "the edge cannot unpack archives: apt install libarchive13");
     }
     u.root = mkdir(directory, 0755) == 0 ? open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (u.root < 0) {
-        return refuse_errno(&u);
+    return unpack(&u, fd);
+}
+
+enum fly_status unpack_app_files(int fd, struct fly_error *error)
+{
+    struct unpacking u = {.lib = libarchive_load(), .verbatim = true, .path = ".", .error = error};
+
+    if (u.lib == NULL) {
+        return fly_error_set(error, FLY_UNAVAILABLE,
+                             "libarchive is missing: apt install libarchive13");
     }
-    u.archive = u.lib->archive_read_new();
-    FLY_CHECK(u.archive != NULL);
-    const enum fly_status status = put_entries(&u, fd);
-    (void)u.lib->archive_read_free(u.archive);
-    (void)close(u.root);
-    return status;
+    u.root = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return unpack(&u, fd);
 }

@@ -13,4 +13,10 @@
 /* Creates `directory`. INVALID_ARGUMENT: the archive is at fault. UNAVAILABLE: this machine is. */
 enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *error);
 
+/* Unpacks an app's files, which a VM has sent, into the current directory. The code that packs them
+ * again applies the ignore rules and the limits. So this function keeps .git and all symlinks, has
+ * no size limit, and lets a later entry replace an earlier one. It writes through no symlink
+ * either. */
+enum fly_status unpack_app_files(int fd, struct fly_error *error);
+
 #endif

@@ -16,6 +16,7 @@
 #include "client/lib/output/exits.h"
 #include "client/lib/scratch.h"
 #include "client/source/image/image.h"
+#include "client/worker/push.h"
 #include "client/worker/sandbox.h"
 #include "client/worker/unpack.h"
 #include "proto/base/check.h"
@@ -34,13 +35,18 @@ static _Noreturn void fail(const char *action)
 
 /* --- the child --- */
 
-static void unpack_source(void)
+static void unpack_source(const char *pushed_branch)
 {
     struct fly_error error = {0};
+    enum fly_status status = FLY_OK;
     struct stat info;
 
-    if (fstat(EDGE_WORKER_ARCHIVE_FD, &info) == 0 && info.st_size > 0 &&
-        unpack_archive(EDGE_WORKER_ARCHIVE_FD, EDGE_WORKER_SOURCE, &error) != FLY_OK) {
+    if (pushed_branch[0] != '\0') {
+        status = push_unpack(EDGE_WORKER_ARCHIVE_FD, pushed_branch, EDGE_WORKER_SOURCE, &error);
+    } else if (fstat(EDGE_WORKER_ARCHIVE_FD, &info) == 0 && info.st_size > 0) {
+        status = unpack_archive(EDGE_WORKER_ARCHIVE_FD, EDGE_WORKER_SOURCE, &error);
+    }
+    if (status != FLY_OK) {
         fly_program_say("%s", error.text);
         exit(error.status == FLY_INVALID_ARGUMENT ? EXIT_USAGE : EXIT_TRY_AGAIN);
     }
@@ -145,7 +151,7 @@ static int supervise(pid_t child, const char *directory)
     return EXIT_TRY_AGAIN;
 }
 
-void worker_enter(void)
+void worker_enter(const char *pushed_branch)
 {
     static char directory[SCRATCH_PATH_SIZE];
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
@@ -165,7 +171,7 @@ void worker_enter(void)
             fail("start a process");
         }
         isolate(directory);
-        unpack_source();
+        unpack_source(pushed_branch);
         return;
     }
     if (child < 0) {

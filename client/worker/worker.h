@@ -8,7 +8,7 @@
 #ifndef FLY_CLIENT_WORKER_WORKER_H
 #define FLY_CLIENT_WORKER_WORKER_H
 
-/* Returns only in the child. */
-void worker_enter(void);
+/* Returns only in the child. If `pushed_branch` is not empty, the archive is a git push. */
+void worker_enter(const char *pushed_branch);
 
 #endif

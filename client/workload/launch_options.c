@@ -253,6 +253,10 @@ void launch_check(const struct launch_input *input)
                           : input->cores == 0      ? "--cores"
                                                    : NULL;
 
+    if (input->region[0] == '\0' && input->memory == NULL && input->cores == 0) {
+        command_usage("--region is missing: a VM needs a region, memory and cores; to run the app "
+                      "in a directory, or an image, use 'flyrpc deploy'");
+    }
     if (missing != NULL) {
         command_usage("%s is missing", missing);
     }

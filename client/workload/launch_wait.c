@@ -1,11 +1,15 @@
 #include "client/workload/launch_wait.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "client/cli/print.h"
 #include "client/lib/logs.h"
+#include "client/lib/output/log_tail.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 enum {
@@ -139,10 +143,32 @@ void launch_wait(struct launch_wait *wait, struct command *command, int64_t pass
     }
 }
 
-static void put(void *user, const char *line, size_t size)
+struct tail {
+    char *lines[LAST_LINES];
+    size_t count;
+};
+
+static void keep(void *user, const char *line, size_t size)
+{
+    struct tail *tail = user;
+    char *copy = malloc(size + 1);
+
+    FLY_CHECK(copy != NULL);
+    for (size_t i = 0; i < size; i++) {
+        copy[i] = (char)(line[i] != '\0' ? line[i] : '?');
+    }
+    copy[size] = '\0';
+    if (tail->count == LAST_LINES) { /* the program may still be writing */
+        free(tail->lines[0]);
+        memmove((void *)tail->lines, (const void *)(tail->lines + 1), --tail->count * sizeof copy);
+    }
+    tail->lines[tail->count++] = copy;
+}
+
+static void put(void *user, const char *line)
 {
     (void)user;
-    command_put_log_line(stderr, line, size);
+    command_put_log_line(stderr, line, strlen(line));
 }
 
 static bool more(void *user)
@@ -153,15 +179,26 @@ static bool more(void *user)
 
 void launch_wait_put_log(struct command *command, const char *vm)
 {
+    struct tail tail = {.count = 0};
     struct logs logs = {.session = &command->session,
                         .vm = vm,
                         .last_lines = LAST_LINES,
                         .timeout_ms = CALL_MS,
-                        .put = put,
-                        .more = more};
+                        .put = keep,
+                        .more = more,
+                        .user = &tail};
     struct failure failure = {0};
 
-    if (logs_read(&logs, &failure) != FLY_OK) {
+    const enum fly_status status = logs_read(&logs, &failure);
+    const size_t omitted = log_tail_put(tail.lines, tail.count, put, NULL);
+    for (size_t i = 0; i < tail.count; i++) {
+        free(tail.lines[i]);
+    }
+    if (omitted > 0) {
+        command_say(command, "omitted %zu restart%s with the same output", omitted,
+                    omitted == 1 ? "" : "s");
+    }
+    if (status != FLY_OK) {
         command_say(command, "cannot read the VM's log: %s", failure.message);
     }
     failure_fini(&failure);

@@ -56,6 +56,7 @@ struct program {
     struct dir dir;         /* its folder, if dir.path is not NULL */
     const char *image_from; /* as it was written; NULL: it finds the host's /usr */
     const char *entrypoint; /* in place of the image's; NULL: that */
+    struct image_live live; /* what an app's process runs now */
     struct image image;
     Fly__V1__Image image_message; /* workload.image, with its layers */
     Fly__V1__Layer layers[WORKLOAD_LAYERS_MAX];

@@ -216,8 +216,20 @@ void program_take_image(struct program *program, struct command *command)
         command_usage("--useless cannot be combined with --image");
     }
     image_prefer_arch(ask_hosts, command);
-    if (image_read(image, program->image_from, program->arch, &error) != FLY_OK) {
+    const char *from = program->image_from;
+    const enum fly_status status =
+        from[0] == '\0' || image_is_file(from)
+            ? image_read(image, from, program->arch, &error)
+            : image_read_registry(image, from, program->arch, program->live, &error);
+    if (status != FLY_OK) {
         refuse(program, command, &error);
+    }
+    if (image->unchecked) {
+        command_say(command, "%.200s %s", from, error.text);
+        command_say(command,
+                    "warning: the app keeps its version of %.200s, although the tag may have "
+                    "moved; with '--pull always', the deploy fails instead",
+                    from);
     }
     take_command(program, command);
     take_variables(program, command);

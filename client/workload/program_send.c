@@ -40,6 +40,38 @@ struct sending {
     struct failure *failure;
 };
 
+static Fly__V1__UploadRequest new_request(const struct sending *s, const struct parcel *parcel)
+{
+    Fly__V1__UploadRequest request = FLY__V1__UPLOAD_REQUEST__INIT;
+
+    request.slice = s->slice;
+    request.digest = (ProtobufCBinaryData){IMAGE_DIGEST_SIZE, (uint8_t *)(uintptr_t)parcel->digest};
+    request.size = parcel->size;
+    request.layer = parcel->layer != 0;
+    return request;
+}
+
+/* The host has the layers below `missing`. One pull then fetches all others that the host lacks,
+ * because each pull counts towards a registry's rate limit. */
+static void find_layers_on_host(const struct sending *s, size_t missing)
+{
+    struct image *image = &s->program->image;
+
+    for (size_t i = 0; i < image->layer_count; i++) {
+        struct image_layer *layer = &image->layers[i];
+        const struct parcel parcel = {.digest = layer->digest, .size = layer->size, .layer = i + 1};
+        const Fly__V1__UploadRequest request = new_request(s, &parcel);
+        struct rpc_reply reply = {0};
+        layer->on_host = i < missing;
+        if (i > missing && layer->fd < 0 &&
+            command_try(s->command, &rpc_edge_upload, &request.base, &reply, NULL) == FLY_OK) {
+            const Fly__V1__UploadReply *told = (const Fly__V1__UploadReply *)reply.message;
+            layer->on_host = told->comes || told->have >= layer->size;
+        }
+        rpc_reply_fini(&reply);
+    }
+}
+
 static enum fly_status read_part(const struct sending *s, const struct parcel *parcel,
                                  uint64_t offset, Fly__V1__UploadRequest *request)
 {
@@ -55,6 +87,9 @@ static enum fly_status read_part(const struct sending *s, const struct parcel *p
                    ? FLY_OK
                    : failure_set(s->failure, FLY_UNAVAILABLE,
                                  "cannot read the temporary archive of the directory");
+    }
+    if (s->program->image.layers[parcel->layer - 1].fd < 0) {
+        find_layers_on_host(s, parcel->layer - 1);
     }
     enum fly_status status = image_read_layer(&s->program->image, parcel->layer - 1, offset,
                                               request->bytes.data, size, &error);
@@ -81,7 +116,7 @@ static enum fly_status wait_for_host(const struct sending *s, unsigned waits)
 static enum fly_status send_parcel(const struct sending *s, const struct parcel *parcel)
 {
     static uint8_t bytes[ARCHIVE_PIECE_MAX];
-    Fly__V1__UploadRequest request = FLY__V1__UPLOAD_REQUEST__INIT;
+    Fly__V1__UploadRequest request = new_request(s, parcel);
     const int64_t timeout_ms = s->command->timeout_given_ms != 0 ? s->command->timeout_ms : PART_MS;
     unsigned standstills = 0;
     unsigned waits = 0;
@@ -89,10 +124,6 @@ static enum fly_status send_parcel(const struct sending *s, const struct parcel 
     bool first = true;
     bool others = false; /* the host had a part of it before */
 
-    request.slice = s->slice;
-    request.digest = (ProtobufCBinaryData){IMAGE_DIGEST_SIZE, (uint8_t *)(uintptr_t)parcel->digest};
-    request.size = parcel->size;
-    request.layer = parcel->layer != 0;
     request.bytes.data = bytes;
     for (;;) {
         struct rpc_reply reply = {0};

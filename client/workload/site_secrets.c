@@ -67,7 +67,19 @@ static const struct kind {
     {"*.php.save", NULL, SERVER_CODE},
 };
 
+/* A site never serves these, but an image would contain them. */
+static const struct kind hidden_kinds[] = {
+    {".env.@(example|sample|template|dist|defaults)", NULL, NULL},
+    {".@(env.*|envrc|dev.vars)", NULL, ENV_FILE},
+    {".@(netrc|git-credentials|pypirc|pgpass|dockercfg)", NULL, CREDENTIALS},
+    {"auth.json", "\"http-basic\"", CREDENTIALS}, /* Composer's */
+    {"auth.json", "\"github-oauth\"", CREDENTIALS},
+    {"@(production|staging|development).key", NULL, PRIVATE_KEY}, /* Rails' */
+};
+
 struct search {
+    bool image;
+    bool keeps_env; /* Symfony cannot start without its .env, which has only default values */
     const struct ignore *ignore;
     json_t *notes;
     json_t *env_files; /* keys: names without a directory, because a build copies the files */
@@ -107,16 +119,26 @@ static bool begins_with_key(const char *name, const char *path)
            strstr(head, "PRIVATE KEY") != NULL;
 }
 
+static bool is_kind(const struct kind *kind, const char *name, const char *path)
+{
+    return fnmatch(kind->pattern, name, NAME_FLAGS) == 0 &&
+           (kind->content == NULL || contains(path, kind->content));
+}
+
 /* For the regular file at `path`. NULL: it may be public under this name. */
 static const char *find_reason(const struct search *s, const char *name, const char *path)
 {
     if (json_object_get(s->env_files, name) != NULL) {
         return ENV_FILE;
     }
+    for (size_t i = 0; s->image && i < FLY_ARRAY_COUNT(hidden_kinds); i++) {
+        if (is_kind(&hidden_kinds[i], name, path)) {
+            return hidden_kinds[i].reason;
+        }
+    }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(kinds); i++) {
-        if (fnmatch(kinds[i].pattern, name, NAME_FLAGS) == 0 &&
-            (kinds[i].content == NULL || contains(path, kinds[i].content))) {
-            return kinds[i].reason;
+        if (is_kind(&kinds[i], name, path)) { /* a program may need its database */
+            return s->image && strcmp(kinds[i].reason, DATABASE) == 0 ? NULL : kinds[i].reason;
         }
     }
     return begins_with_key(name, path) ? PRIVATE_KEY : NULL;
@@ -182,33 +204,43 @@ static enum fly_status check_entry(void *user, const FTSENT *entry, const char *
     if (entry->fts_level == 0 && realpath(entry->fts_accpath, s->top) == NULL) {
         s->top[0] = '\0';
     }
-    if ((entry->fts_info != FTS_F && entry->fts_info != FTS_SL) || is_never_served(entry) ||
+    const bool harmless =
+        s->image ? entry->fts_info == FTS_SL || (s->keeps_env && strcmp(path, ".env") == 0)
+                 : is_never_served(entry);
+    if ((entry->fts_info != FTS_F && entry->fts_info != FTS_SL) || harmless ||
         is_named_by_user(s->ignore, path)) {
         return FLY_OK;
     }
     const char *reason = entry->fts_info == FTS_SL
                              ? find_link_reason(s, entry)
                              : find_reason(s, entry->fts_name, entry->fts_accpath);
-    if (reason != NULL || strcmp(path, "flylight.toml") == 0 || strcmp(path, "fly.toml") == 0) {
+    if (reason != NULL ||
+        (!s->image && (strcmp(path, "flylight.toml") == 0 || strcmp(path, "fly.toml") == 0))) {
         (void)json_object_set_new_nocheck(s->found, path, json_true());
     }
     if (reason != NULL && s->reported++ < NOTES_MAX) {
         text_clean(path, shown, sizeof shown);
         (void)json_array_append_new(
-            s->notes, json_sprintf("the site leaves out %s, which %s; to publish the file, add "
+            s->notes, json_sprintf("the %s leaves out %s, which %s; %sto %s the file, add "
                                    "'!%s' to .flylightignore",
-                                   shown, reason, shown));
+                                   s->image ? "image" : "site", shown, reason,
+                                   s->image && strcmp(reason, ENV_FILE) == 0
+                                       ? "--env-file passes them to the app; "
+                                       : "",
+                                   s->image ? "include" : "publish", shown));
     }
     return FLY_OK;
 }
 
-void site_secrets_withhold(struct context *site, const struct context *source,
-                           const struct variables *variables, json_t *notes)
+static void withhold(struct context *site, const struct context *source,
+                     const struct variables *variables, bool image, json_t *notes)
 {
-    if (app_has(source->root, "Staticfile")) {
-        return;
-    }
-    struct search s = {&source->ignore, notes, json_object(), json_object(), 0, ""};
+    struct search s = {.image = image,
+                       .keeps_env = app_has(source->root, "symfony.lock"),
+                       .ignore = &source->ignore,
+                       .notes = notes,
+                       .env_files = json_object(),
+                       .found = json_object()};
     struct fly_error ignored = {0}; /* packing walks again, and reports failures */
 
     FLY_CHECK(s.env_files != NULL && s.found != NULL && site->withheld == NULL);
@@ -222,10 +254,24 @@ void site_secrets_withhold(struct context *site, const struct context *source,
     }
     (void)context_walk(site, check_entry, &s, &ignored);
     if (s.reported > NOTES_MAX) {
-        (void)json_array_append_new(notes, json_sprintf("the site leaves out %zu more such file%s",
-                                                        s.reported - NOTES_MAX,
-                                                        s.reported - NOTES_MAX == 1 ? "" : "s"));
+        (void)json_array_append_new(
+            notes, json_sprintf("the %s leaves out %zu more such file%s", image ? "image" : "site",
+                                s.reported - NOTES_MAX, s.reported - NOTES_MAX == 1 ? "" : "s"));
     }
     json_decref(s.env_files);
     site->withheld = s.found;
+}
+
+void site_secrets_withhold(struct context *site, const struct context *source,
+                           const struct variables *variables, json_t *notes)
+{
+    if (!app_has(source->root, "Staticfile")) {
+        withhold(site, source, variables, false, notes);
+    }
+}
+
+void site_secrets_withhold_from_image(struct context *context, const struct variables *variables,
+                                      json_t *notes)
+{
+    withhold(context, context, variables, true, notes);
 }

@@ -13,5 +13,9 @@
  * file's line "!PATH" keeps one. `notes` gets sentences about the excluded files. */
 void site_secrets_withhold(struct context *site, const struct context *source,
                            const struct variables *variables, json_t *notes);
+/* Excludes from the build context of a generated image the files of environment variables, private
+ * keys and credentials, also hidden ones. An ignore file's line "!PATH" keeps one. */
+void site_secrets_withhold_from_image(struct context *context, const struct variables *variables,
+                                      json_t *notes);
 
 #endif

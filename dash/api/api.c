@@ -9,6 +9,7 @@
 #include "dash/api/ask.h"
 #include "dash/api/autospawn_run.h"
 #include "dash/api/sse.h"
+#include "dash/api/terminal.h"
 #include "proto/base/check.h"
 
 /* `rest` is what stands for {id}, "" where the pattern has none. False: another path. */
@@ -103,6 +104,13 @@ static bool may(struct http_call *call, const struct api_route *route)
     return false;
 }
 
+bool api_is_websocket(const char *path)
+{
+    char rest[HTTP_PATH_MAX + 1];
+
+    return match(TERMINAL_PATH, path, rest);
+}
+
 void api_call(struct api *api, struct http_call *call)
 {
     char rest[HTTP_PATH_MAX + 1];
@@ -124,7 +132,9 @@ static void on_tick(void *user)
     struct api *api = user;
 
     sse_tick(api->sse);
+    terminals_tick(api);
     changes_tick(api->changes);
+    pushes_tick(api);
     if (api->spawner != NULL) {
         api_spawner_tick(api->spawner);
     }
@@ -157,6 +167,9 @@ struct api *api_create(const struct dash_config *config, struct dash_state *stat
     api->sse = sse_create(api);
     api->changes = changes_create(api);
     fly_list_init(&api->asks);
+    fly_list_init(&api->terminals);
+    fly_list_init(&api->pushes);
+    api->hook_limits = limits_create(API_HOOKS_PER_MINUTE, seed);
     api->spawner = config->autospawn != NULL ? api_spawner_create(api, seed) : NULL;
     actions_start(api->actions);
     return api;
@@ -168,8 +181,11 @@ void api_destroy(struct api *api)
         return;
     }
     sse_stop(api->sse);
+    terminals_stop(api);
     actions_destroy(api->actions);
     changes_destroy(api->changes);
+    pushes_destroy(api);
+    limits_destroy(api->hook_limits);
     asks_free(api);
     sse_destroy(api->sse);
     api_spawner_destroy(api->spawner);

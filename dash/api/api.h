@@ -32,6 +32,10 @@ void api_destroy(struct api *api);
 void api_set_edges(struct api *api, const char *edges);
 /* POST /v1/login, where nobody is signed in yet. */
 void api_login(struct api *api, struct http_call *call);
+/* Whether the route of this path accepts a WebSocket or refuses at once (dash/http/websocket.h). */
+bool api_is_websocket(const char *path);
+/* POST /v1/hooks/{name}, whose caller has no token. */
+void api_deliver_hook(struct api *api, struct http_call *call, const char *name);
 /* Answers what begins with /v1/ and is not the server's own (/v1/session, /v1/login, /v1/fleet,
  * /v1/live). */
 void api_call(struct api *api, struct http_call *call);

@@ -97,6 +97,9 @@ void api_refuse_failure(struct http_call *call, const struct failure *failure, b
     unsigned status = api_http_status(failure->status, reason);
     bool again = failure->retryable || lost ||
                  (reason == FLY__V1__REASON__REASON_NONE && (status == 503 || status == 504));
+    if (refusal_needs_upgrade(failure->status, failure->message, failure->hint)) {
+        status = 503; /* but not `again`: an upgrade takes longer than a client should wait */
+    }
     const char *code = reason != FLY__V1__REASON__REASON_NONE ? reason_name(reason)
                                                               : fly_status_name(failure->status);
 

@@ -78,6 +78,11 @@ void api_reply(struct http_call *call, unsigned status, const char *headers, jso
 
 void api_refuse(struct http_call *call, const struct api_refusal *refusal)
 {
+    if (http_is_git(call)) {
+        http_error(call, refusal->status, refusal->code, refusal->message, refusal->hint,
+                   refusal->retryable);
+        return;
+    }
     char headers[HEADERS_SIZE] = "";
     size_t at = 0;
     json_t *object = json_pack("{s:{s:s,s:o,s:o,s:b}}", "error", "code", refusal->code, "message",

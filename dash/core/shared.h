@@ -44,13 +44,15 @@ struct dash_config {
     uint16_t port;        /* 0: any */
     const char *cert_pem; /* NULL: http; with key_pem: https */
     const char *key_pem;
-    const char *node;      /* this node's name */
-    const char *region;    /* this node's; "": none */
-    const char *cluster;   /* 32 hex digits */
-    const char *ui_dir;    /* NULL: the embedded pages; else served from here (for development) */
-    const char *edges;     /* where actions go: as FLYRPC_EDGE; see dash_set_edges */
-    const char *ca_pem;    /* of the cluster's TLS; NULL: edges are on loopback */
-    uint32_t machines_max; /* 0: 1 << 17 */
+    const char *cert_ca_pem; /* the cluster's CA, if it has signed cert_pem; else NULL */
+    const char *node;        /* this node's name */
+    const char *region;      /* this node's; "": none */
+    const char *cluster;     /* 32 hex digits */
+    const char *ui_dir;      /* NULL: the embedded pages; else served from here (for development) */
+    const char *release_dir; /* offered for download; NULL: none */
+    const char *edges;       /* where actions go: as FLYRPC_EDGE; see dash_set_edges */
+    const char *ca_pem;      /* of the cluster's TLS; NULL: edges are on loopback */
+    uint32_t machines_max;   /* 0: 1 << 17 */
     uint32_t connections_max;     /* 0: DASH_CONNECTIONS_MAX, and never more */
     uint32_t launches_per_minute; /* of one address; 0: 30 */
     uint32_t vms_max; /* that launches through this dash may bring the cluster to; 0: no limit */

@@ -4,7 +4,7 @@
  * thread".
  *
  * A request is handed over whole: path decoded and without the query, body at most HTTP_BODY_MAX,
- * or HTTP_LARGE_MAX for jobs and app settings. Only an archive is read later (upload.h).
+ * or HTTP_LARGE_MAX for jobs and app settings. Archives and pushes are read later (upload.h).
  * It is answered at once, or later: its id then finds it again, or not, when the browser has gone.
  */
 #ifndef FLY_DASH_HTTP_H
@@ -18,15 +18,22 @@
 #include "proto/base/bytes.h"
 #include "proto/base/list.h"
 
+/* Below this path, callers may use Basic authentication but no cookie, and errors are text. */
+#define HTTP_GIT_PATH "/git/"
+/* Below this path, callers are anonymous. */
+#define HTTP_HOOKS_PATH "/v1/hooks/"
+
 enum {
     HTTP_BODY_MAX = 16 * 1024,
     HTTP_LARGE_MAX = 1000000,
+    HTTP_HOOK_MAX = 512 * 1024,
     HTTP_UPLOAD_MAX = 256 * 1024 * 1024,
     HTTP_PATH_MAX = 256,
     HTTP_QUERY_MAX = 2048, /* cursors are long */
     HTTP_REMOTE_SIZE = 64,
     HTTP_KEY_SIZE = 256, /* Idempotency-Key and Last-Event-ID take a cursor of HTTP_QUERY_MAX */
     HTTP_STREAMS_MAX = 256,
+    HTTP_DOWNLOADS_MAX = 16,            /* of those streams */
     HTTP_STREAM_BYTES_MAX = 256 * 1024, /* of one stream that wait to be sent */
 };
 
@@ -37,16 +44,19 @@ struct server;
 
 enum http_method http_method(const struct http_call *call);
 const char *http_path(const struct http_call *call);
+bool http_is_git(const struct http_call *call);
 /* A parameter of the query, percent-decoded. False: not there, or too long for `size`. */
 bool http_param(const struct http_call *call, const char *name, char *out, size_t size);
 /* The n-th parameter's name; NULL past the end. For telling unknown ones. */
 const char *http_param_name(const struct http_call *call, uint32_t n);
 /* Empty for an upload. */
 struct fly_bytes http_body(const struct http_call *call);
-/* "idempotency-key", "last-event-id", "if-none-match", "accept-encoding"; "" when it did not come.
- */
+/* One of the headers that request.h lists, by its lower-case name; "" when it did not come. */
 const char *http_header(const struct http_call *call, const char *name);
 const char *http_remote(const struct http_call *call); /* address without port */
+/* The same, or the client that a proxy on this machine names. Any local program can claim that, so
+ * it may only separate the budgets of anonymous callers. */
+const char *http_sender(const struct http_call *call);
 /* Who asks, by bearer token or session cookie; NULL: nobody, and the answer is 401. */
 const struct dash_who *http_who(const struct http_call *call);
 const char *http_token(const struct http_call *call); /* of who asks; NULL: nobody */
@@ -76,6 +86,14 @@ struct http_call *http_find(struct server *server, uint64_t id); /* NULL: the ca
  * HTTP_STREAMS_MAX. */
 bool http_stream_begin(struct http_call *call, const char *type, void (*gone)(void *user),
                        void (*writable)(void *user), void *user);
+struct http_download {
+    const char *type;
+    const char *name; /* of the saved file; must need no escaping */
+    uint64_t size;
+};
+/* The same for an attachment of a known size. A reader that stalls loses its connection. */
+bool http_download_begin(struct http_call *call, const struct http_download *what,
+                         void (*gone)(void *user), void (*writable)(void *user), void *user);
 /* False: HTTP_STREAM_BYTES_MAX wait already; nothing was taken. Copies. */
 bool http_stream_write(struct http_call *call, struct fly_bytes bytes);
 void http_stream_end(struct http_call *call);

@@ -225,9 +225,9 @@ static struct arrival *arrive(struct server *server, int fd, const char *remote)
     return a;
 }
 
-void intake_open(struct server *server, int fd, const char *remote)
+void intake_open(struct server *server, int fd, const char *remote, bool local)
 {
-    (void)arrive(server, fd, remote);
+    arrive(server, fd, remote)->whole.local = local;
 }
 
 void intake_discard(struct server *server, int fd)

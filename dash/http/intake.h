@@ -9,12 +9,14 @@
 #ifndef FLY_DASH_INTAKE_H
 #define FLY_DASH_INTAKE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct server;
 
-/* Takes over a connection that has just begun; `remote` is its address. */
-void intake_open(struct server *server, int fd, const char *remote);
+/* Takes over a connection that has just begun; `remote` is its address, and `local` says whether
+ * that address is this machine's. */
+void intake_open(struct server *server, int fd, const char *remote, bool local);
 /* Takes over a connection whose response has been sent, and discards its input for a few seconds.
  * Closing it with unread input would reset it, and the client could lose the response. */
 void intake_discard(struct server *server, int fd);

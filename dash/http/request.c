@@ -27,6 +27,13 @@ static const struct {
     [REQUEST_CONTENT_LENGTH] = {"content-length", 64},
     [REQUEST_TRANSFER_ENCODING] = {"transfer-encoding", 256},
     [REQUEST_EXPECT] = {"expect", 256, true},
+    [REQUEST_CONTENT_TYPE] = {"content-type", REQUEST_HEAD_MAX, true},
+    [REQUEST_CONTENT_ENCODING] = {"content-encoding", 256, true},
+    [REQUEST_HUB_SIGNATURE] = {"x-hub-signature-256", 256},
+    [REQUEST_GITEA_SIGNATURE] = {"x-gitea-signature", 256},
+    [REQUEST_GITLAB_TOKEN] = {"x-gitlab-token", 256},
+    [REQUEST_GITHUB_EVENT] = {"x-github-event", 256},
+    [REQUEST_REAL_IP] = {"x-real-ip", REQUEST_HEAD_MAX, true},
 };
 
 __attribute__((format(printf, 5, 6))) static bool refuse(struct request_fault *fault,
@@ -226,7 +233,8 @@ static bool take_value(struct request *out, enum request_field field, const char
     const char *name = fields[field].name;
     bool again = out->fields[field][0] != '\0';
 
-    if (field == REQUEST_AUTHORIZATION && strncasecmp(value, "Bearer ", 7) != 0) {
+    if (field == REQUEST_AUTHORIZATION && strncasecmp(value, "Bearer ", 7) != 0 &&
+        !(out->git && strncasecmp(value, "Basic ", 6) == 0)) {
         return true;
     }
     if (strlen(value) > fields[field].max) {
@@ -278,7 +286,7 @@ static bool take_length(struct request *out, struct request_fault *fault)
                       "the body must use either Content-Length or Transfer-Encoding: chunked, with "
                       "no other coding");
     }
-    if (coding[0] != '\0' && out->upload) {
+    if (coding[0] != '\0' && out->upload && !out->git) {
         return refuse(fault, 411, "INVALID_ARGUMENT", "upload a file instead of a pipe",
                       "an archive requires a Content-Length header");
     }
@@ -327,6 +335,9 @@ size_t request_head_size(const char *bytes, size_t size)
 
 size_t request_body_max(const char *head)
 {
+    if (strncmp(head, "POST " HTTP_HOOKS_PATH, strlen("POST " HTTP_HOOKS_PATH)) == 0) {
+        return HTTP_HOOK_MAX;
+    }
     return strncmp(head, "POST /v1/work/", 14) == 0 || strncmp(head, "PUT /v1/work/", 13) == 0 ||
                    strncmp(head, "POST /v1/apps", 13) == 0
                ? HTTP_LARGE_MAX
@@ -335,6 +346,9 @@ size_t request_body_max(const char *head)
 
 static bool is_upload(const struct request *r)
 {
+    if (r->git) {
+        return r->method == HTTP_POST && strcmp(strrchr(r->path, '/'), "/git-receive-pack") == 0;
+    }
     return r->method == HTTP_PUT && strcmp(strrchr(r->path, '/'), "/archive") == 0 &&
            (strncmp(r->path, "/v1/apps/", 9) == 0 || strncmp(r->path, "/v1/changes/", 12) == 0);
 }
@@ -361,6 +375,7 @@ bool request_read_large(struct request *out, char *head, size_t size, size_t bod
     if (!take_first(out, line, fault)) {
         return false;
     }
+    out->git = strncmp(out->path, HTTP_GIT_PATH, strlen(HTTP_GIT_PATH)) == 0;
     out->upload = is_upload(out);
     out->body_max = out->upload ? HTTP_UPLOAD_MAX : body_max;
     while (head < end && (line = next_line(&head, end)) != NULL && line[0] != '\0') {

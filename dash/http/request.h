@@ -26,7 +26,7 @@ enum request_field {
     REQUEST_HOST,
     REQUEST_ORIGIN,
     REQUEST_COOKIE,        /* of several lines the one with the session's */
-    REQUEST_AUTHORIZATION, /* "Bearer …" alone: others are for a proxy before us */
+    REQUEST_AUTHORIZATION, /* "Bearer …", and for git "Basic …"; others are for a proxy */
     REQUEST_IF_NONE_MATCH,
     REQUEST_ACCEPT_ENCODING,
     REQUEST_IDEMPOTENCY_KEY, /* " " without a text: it was sent, and is refused */
@@ -38,6 +38,13 @@ enum request_field {
     REQUEST_CONTENT_LENGTH,
     REQUEST_TRANSFER_ENCODING,
     REQUEST_EXPECT,
+    REQUEST_CONTENT_TYPE,
+    REQUEST_CONTENT_ENCODING,
+    REQUEST_HUB_SIGNATURE,
+    REQUEST_GITEA_SIGNATURE,
+    REQUEST_GITLAB_TOKEN,
+    REQUEST_GITHUB_EVENT,
+    REQUEST_REAL_IP,
     REQUEST_FIELDS,
 };
 
@@ -47,7 +54,8 @@ enum request_chunk { CHUNK_NONE, CHUNK_SIZE, CHUNK_END, CHUNK_TRAILER, CHUNK_DON
 struct request {
     enum http_method method;
     bool head;        /* HEAD: as GET, without the body */
-    bool upload;      /* an archive: its handler reads the body (upload.h) */
+    bool upload;      /* an archive or a push: its handler reads the body (upload.h) */
+    bool git;         /* the path is below HTTP_GIT_PATH */
     const char *path; /* decoded, without empty parts, "." and ".." */
     struct target_query query;
     const char *fields[REQUEST_FIELDS]; /* "" when it did not come */

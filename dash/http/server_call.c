@@ -32,6 +32,7 @@ void http_call_free(struct http_call *call)
     fly_list_drop(&call->link);
     if (call->stream) {
         call->server->streams--;
+        call->server->downloads -= call->download;
         if (!call->stream_ended && call->gone != NULL) {
             call->gone(call->user);
         }
@@ -123,6 +124,11 @@ const char *http_path(const struct http_call *call)
     return call->arrival.request.path;
 }
 
+bool http_is_git(const struct http_call *call)
+{
+    return call->arrival.request.git;
+}
+
 bool http_param(const struct http_call *call, const char *name, char *out, size_t size)
 {
     const struct target_query *query = &call->arrival.request.query;
@@ -159,6 +165,13 @@ const char *http_header(const struct http_call *call, const char *name)
 const char *http_remote(const struct http_call *call)
 {
     return call->arrival.remote;
+}
+
+const char *http_sender(const struct http_call *call)
+{
+    const char *named = http_call_field(call, REQUEST_REAL_IP);
+
+    return call->arrival.local && named[0] != '\0' ? named : call->arrival.remote;
 }
 
 const struct dash_who *http_who(const struct http_call *call)

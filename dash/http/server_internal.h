@@ -21,6 +21,7 @@ struct live;
 struct live_browser;
 struct signouts;
 struct tls;
+struct websocket;
 
 enum {
     SERVER_CHUNK_BYTES = 16 * 1024, /* of one write */
@@ -28,6 +29,12 @@ enum {
     SERVER_REQUEST_MS = 10000,
     HTTP_COOKIE_NAME_SIZE = sizeof REQUEST_COOKIE_NAME + 6,
 };
+
+/* libwebsockets has a kind of write for close frames and does not name it: the hole in its enum. */
+#define SERVER_WRITE_CLOSE ((enum lws_write_protocol)4)
+
+#define SERVER_GIT_TOKEN_HINT                                                                      \
+    "the password is a Flylight token: create one under \"Deploy with git\" in the dashboard"
 
 /* Bytes that several answers and browsers send at once; the last one frees them. */
 struct server_bytes {
@@ -62,9 +69,11 @@ struct server {
     atomic_bool woken; /* the wake-up is on its way */
     atomic_bool stopping;
 
-    struct fly_list calls; /* of struct http_call, all that live */
-    uint64_t call_last;    /* the last id given out */
+    struct fly_list calls;      /* of struct http_call, all that live */
+    struct fly_list websockets; /* those that routes have accepted */
+    uint64_t call_last;         /* the last id given out */
     uint32_t streams;
+    uint32_t downloads;
     uint32_t connections;
     uint32_t connections_max;
     bool closing; /* says good-bye to everybody */
@@ -107,6 +116,7 @@ struct server_piece {
 /* A request that is whole. */
 struct server_arrival {
     bool large; /* counted in server->large */
+    bool local; /* the connection comes from this machine */
     struct request request;
     char remote[HTTP_REMOTE_SIZE];
     char *bytes; /* what the request points into, then its body */
@@ -120,6 +130,7 @@ struct http_call {
     struct server *server;
     struct lws *wsi;
     struct server_arrival arrival;
+    bool handshake;      /* of a WebSocket: the call cannot be deferred */
     bool deaf;           /* nothing more is read of the connection */
     bool answered;       /* http_reply or http_stream_begin was called */
     bool sent;           /* all of the answer: the connection ends when the kernel has it */
@@ -138,6 +149,7 @@ struct http_call {
 
     /* or the stream */
     bool stream;
+    bool download;
     bool comments; /* between what it tells */
     bool stream_ended;
     struct fly_list pieces;
@@ -151,6 +163,7 @@ struct http_call {
 struct server_peer {
     struct http_call *call;
     struct live_browser *browser;
+    struct websocket *websocket;
     bool counted;
 };
 

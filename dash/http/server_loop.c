@@ -59,7 +59,7 @@ static bool all_gone(const struct server *server)
             return false;
         }
     }
-    return atomic_load(&server->browsers) == 0;
+    return atomic_load(&server->browsers) == 0 && fly_list_empty(&server->websockets);
 }
 
 void server_gone(struct server *server)

@@ -199,9 +199,27 @@ static char *error_json(const char *code, const char *message, const char *hint,
     return text;
 }
 
+/* git shows the body of an error only if it is plain text, and asks for a password only after a
+ * Basic challenge. */
+static void refuse_git(struct http_call *call, unsigned status, const char *message,
+                       const char *hint, const char *headers)
+{
+    char text[SERVER_HEAD_BYTES_MAX];
+
+    (void)snprintf(text, sizeof text, "%.1500s\n%.1500s%s", message, hint,
+                   hint[0] != '\0' ? "\n" : "");
+    http_reply(call, status, "text/plain; charset=utf-8",
+               status == 401 ? "WWW-Authenticate: Basic realm=\"Flylight\"\r\n" : headers,
+               (struct fly_bytes){(const uint8_t *)text, strlen(text)});
+}
+
 void http_error_with(struct http_call *call, unsigned status, const char *code, const char *message,
                      const char *hint, bool retryable, const char *headers)
 {
+    if (call->arrival.request.git) {
+        refuse_git(call, status, message, hint != NULL ? hint : "", headers);
+        return;
+    }
     char *text = error_json(code, message, hint, retryable);
     http_reply(call, status, "application/json", headers,
                (struct fly_bytes){(const uint8_t *)text, strlen(text)});
@@ -231,15 +249,16 @@ char *server_refusal(const struct request_fault *fault, size_t *size)
     return answer;
 }
 
-bool http_stream_begin(struct http_call *call, const char *type, void (*gone)(void *user),
-                       void (*writable)(void *user), void *user)
+/* `headers` may give the length. */
+static bool begin_stream(struct http_call *call, const char *type, const char *headers,
+                         void (*gone)(void *user), void (*writable)(void *user), void *user)
 {
     if (call->server->streams >= HTTP_STREAMS_MAX) {
         http_error(call, 503, "RESOURCE_EXHAUSTED", "too many streams are open", "try again later",
                    true);
         return false;
     }
-    head_make(call, 200, type, "X-Accel-Buffering: no\r\n", false, 0);
+    head_make(call, 200, type, headers, false, 0);
     if (call->arrival.request.head) {
         return false;
     }
@@ -250,6 +269,30 @@ bool http_stream_begin(struct http_call *call, const char *type, void (*gone)(vo
     call->writable = writable;
     call->user = user;
     return true;
+}
+
+bool http_stream_begin(struct http_call *call, const char *type, void (*gone)(void *user),
+                       void (*writable)(void *user), void *user)
+{
+    return begin_stream(call, type, "X-Accel-Buffering: no\r\n", gone, writable, user);
+}
+
+bool http_download_begin(struct http_call *call, const struct http_download *what,
+                         void (*gone)(void *user), void (*writable)(void *user), void *user)
+{
+    char headers[256];
+
+    if (call->server->downloads >= HTTP_DOWNLOADS_MAX) {
+        http_error(call, 503, "RESOURCE_EXHAUSTED", "too many downloads are in progress",
+                   "try again later", true);
+        return false;
+    }
+    snprintf(headers, sizeof headers,
+             "Content-Length: %llu\r\nContent-Disposition: attachment; filename=\"%.128s\"\r\n",
+             (unsigned long long)what->size, what->name);
+    call->download = begin_stream(call, what->type, headers, gone, writable, user);
+    call->server->downloads += call->download;
+    return call->download;
 }
 
 bool http_stream_write(struct http_call *call, struct fly_bytes bytes)

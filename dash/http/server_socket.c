@@ -69,6 +69,31 @@ enum fly_status server_socket_listen(const char *host, uint16_t port, int *fd, u
     return FLY_OK;
 }
 
+static void format_address(const struct sockaddr_storage *address,
+                           char out[static HTTP_REMOTE_SIZE])
+{
+    struct sockaddr_in6 six;
+    struct sockaddr_in four;
+    memcpy(&six, address, sizeof six);
+    memcpy(&four, address, sizeof four);
+    bool is_six = address->ss_family == AF_INET6;
+    out[0] = '\0';
+    (void)inet_ntop(address->ss_family, is_six ? (void *)&six.sin6_addr : (void *)&four.sin_addr,
+                    out, HTTP_REMOTE_SIZE);
+}
+
+bool server_socket_is_local(int fd, const char *remote)
+{
+    struct sockaddr_storage here = {0};
+    socklen_t size = sizeof here;
+    char text[HTTP_REMOTE_SIZE];
+    if (getsockname(fd, (struct sockaddr *)&here, &size) != 0) {
+        return false;
+    }
+    format_address(&here, text);
+    return strcmp(text, remote) == 0;
+}
+
 int server_socket_accept(int listen_fd, char remote[static HTTP_REMOTE_SIZE])
 {
     struct sockaddr_storage from = {0};
@@ -77,14 +102,7 @@ int server_socket_accept(int listen_fd, char remote[static HTTP_REMOTE_SIZE])
     if (fd < 0) {
         return -1;
     }
-    struct sockaddr_in6 six;
-    struct sockaddr_in four;
-    memcpy(&six, &from, sizeof six);
-    memcpy(&four, &from, sizeof four);
-    bool is_six = from.ss_family == AF_INET6;
-    remote[0] = '\0';
-    (void)inet_ntop(from.ss_family, is_six ? (void *)&six.sin6_addr : (void *)&four.sin_addr,
-                    remote, HTTP_REMOTE_SIZE);
+    format_address(&from, remote);
     int on = 1;
     unsigned waiting = NOT_SENT_BYTES;
     unsigned silence = SILENCE_MS;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,6 +21,10 @@ struct http_upload {
     http_part_handler *handler;
     uint64_t offset;
     void *state;
+    bool begun;
+    struct request chunks;             /* where a chunked body stands */
+    char line[REQUEST_CHUNK_LINE_MAX]; /* an incomplete line between its chunks */
+    size_t line_size;
 };
 
 /* libwebsockets no longer reads the connection but still polls it, and libuv allows one poll per
@@ -56,6 +61,7 @@ void *http_upload_begin(struct http_call *call, size_t state_size)
     upload->poll.data = upload;
     upload->fd = fd;
     upload->call = call;
+    upload->chunks = call->arrival.request;
     call->upload = upload;
     return upload->state;
 }
@@ -65,42 +71,93 @@ void *http_upload_state(const struct http_call *call)
     return call->upload->state;
 }
 
-bool http_upload_complete(const struct http_call *call)
+static bool is_chunked(const struct http_upload *upload)
 {
-    return call->upload != NULL && call->upload->offset == http_upload_size(call);
+    return upload->chunks.chunk != CHUNK_NONE;
 }
 
-static void deliver(struct http_upload *upload, struct fly_bytes part)
+bool http_upload_complete(const struct http_call *call)
+{
+    const struct http_upload *upload = call->upload;
+
+    return upload != NULL && (is_chunked(upload) ? upload->chunks.chunk == CHUNK_DONE
+                                                 : upload->offset == http_upload_size(call));
+}
+
+/* How many more bytes of the connection the next part may take. */
+static size_t part_room(const struct http_upload *upload)
+{
+    const uint64_t left = is_chunked(upload) ? HTTP_PART_MAX - upload->line_size
+                                             : http_upload_size(upload->call) - upload->offset;
+
+    return left < HTTP_PART_MAX ? (size_t)left : HTTP_PART_MAX;
+}
+
+static void stop_waiting(struct http_upload *upload)
+{
+    (void)uv_poll_stop(&upload->poll);
+    upload->call->deadline_ms = 0;
+}
+
+/* Removes the framing from *size bytes of a chunked body. False: the call has its response. */
+static bool decode_chunks(struct http_upload *upload, char *part, size_t *size)
+{
+    struct request *chunks = &upload->chunks;
+    struct request_fault fault;
+    size_t all = upload->line_size + *size;
+
+    memcpy(part, upload->line, upload->line_size);
+    chunks->body_size = 0;
+    if (request_take_body(chunks, part, &all, &fault) == REQUEST_BODY_REFUSED) {
+        stop_waiting(upload);
+        http_error(upload->call, fault.status, fault.code, fault.message, fault.hint, false);
+        return false;
+    }
+    *size = chunks->body_size;
+    upload->line_size = chunks->chunk != CHUNK_DONE ? all - *size : 0;
+    memcpy(upload->line, part + *size, upload->line_size);
+    return true;
+}
+
+/* The new bytes are at `part` + line_size. If they are only framing, the upload keeps waiting. */
+static void deliver(struct http_upload *upload, uint8_t *part, size_t size)
 {
     const uint64_t offset = upload->offset;
 
-    upload->offset += part.size;
-    upload->handler(upload->call, offset, part);
+    if (is_chunked(upload) && !decode_chunks(upload, (char *)part, &size)) {
+        return;
+    }
+    upload->offset += size;
+    if (size > 0 || http_upload_complete(upload->call)) {
+        stop_waiting(upload);
+        upload->handler(upload->call, offset, (struct fly_bytes){part, size});
+    }
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
     struct http_upload *upload = poll->data;
     struct http_call *call = upload->call;
-    const uint64_t left = http_upload_size(call) - upload->offset;
     uint8_t *part = malloc(HTTP_PART_MAX);
 
     (void)events;
     FLY_CHECK(part != NULL);
-    const ssize_t size = recv(upload->fd, part, left < HTTP_PART_MAX ? left : HTTP_PART_MAX, 0);
+    const ssize_t size = recv(upload->fd, part + upload->line_size, part_room(upload), 0);
     if (size < 0 && status == 0 && (errno == EAGAIN || errno == EINTR)) {
         free(part);
         return;
     }
-    (void)uv_poll_stop(poll);
-    call->deadline_ms = 0;
     if (call->server->closing) {
+        stop_waiting(upload);
         http_error(call, 503, "UNAVAILABLE", "the dashboard is shutting down", "", true);
     } else if (size <= 0) {
-        http_error(call, 400, "INVALID_ARGUMENT", "the body is shorter than its Content-Length", "",
-                   false);
+        stop_waiting(upload);
+        http_error(call, 400, "INVALID_ARGUMENT",
+                   is_chunked(upload) ? "the body ends before its last chunk"
+                                      : "the body is shorter than its Content-Length",
+                   "", false);
     } else {
-        deliver(upload, (struct fly_bytes){part, (size_t)size});
+        deliver(upload, part, (size_t)size);
     }
     free(part);
 }
@@ -111,20 +168,21 @@ void http_upload_read(struct http_call *call, http_part_handler *handler)
     struct http_upload *upload = call->upload;
     struct server_arrival *arrival = &call->arrival;
     /* The first bytes of the body may have arrived with the headers. */
-    const size_t early = arrival->size - (size_t)((const char *)arrival->body - arrival->bytes);
-    const size_t size = arrival->request.body_size;
+    const size_t head_size = (size_t)((const char *)arrival->body - arrival->bytes);
+    const size_t early = arrival->size - head_size;
+    const bool first = !upload->begun;
 
     FLY_CHECK(!http_upload_complete(call));
     upload->handler = handler;
-    if (upload->offset == 0 && early > 0) {
-        deliver(upload, (struct fly_bytes){arrival->body, early < size ? early : size});
-        return;
-    }
-    if (upload->offset == 0 && request_lists(&arrival->request, REQUEST_EXPECT, "100-continue")) {
-        (void)send(upload->fd, proceed, sizeof proceed - 1, MSG_NOSIGNAL);
-    }
+    upload->begun = true;
     call->deadline_ms = server_now_ms(call->server) + STALL_MS;
     FLY_CHECK(uv_poll_start(&upload->poll, UV_READABLE, on_readable) == 0);
+    if (first && early > 0) {
+        deliver(upload, (uint8_t *)arrival->bytes + head_size,
+                early < part_room(upload) ? early : part_room(upload));
+    } else if (first && request_lists(&arrival->request, REQUEST_EXPECT, "100-continue")) {
+        (void)send(upload->fd, proceed, sizeof proceed - 1, MSG_NOSIGNAL);
+    }
 }
 
 void upload_discard_rest(struct http_call *call)

@@ -1,7 +1,7 @@
 /*
- * upload - reads an archive from a request body in parts, after the handler has accepted the
- * request. The server reads a part only when the handler asks for one, so it never holds the whole
- * archive. On the dashboard's thread.
+ * upload - reads an archive or a git push from a request body in parts, after the handler has
+ * accepted the request. The server reads a part only when the handler asks for one, so it never
+ * holds the whole archive. On the dashboard's thread.
  */
 #ifndef FLY_DASH_HTTP_UPLOAD_H
 #define FLY_DASH_HTTP_UPLOAD_H
@@ -10,10 +10,10 @@
 
 enum { HTTP_PART_MAX = 256 * 1024 };
 
-/* `part` is not empty, and is valid until the function returns. */
+/* `part` is valid until the function returns. Only the last part of a chunked body may be empty. */
 typedef void http_part_handler(struct http_call *call, uint64_t offset, struct fly_bytes part);
 
-/* The request's Content-Length. */
+/* The request's Content-Length; 0 for a chunked body, which only a push may have. */
 uint64_t http_upload_size(const struct http_call *call);
 /* Returns `state_size` zeroed bytes for the handler, which live as long as the call. NULL: the
  * server has no file descriptor left, and has responded. */

@@ -10,9 +10,6 @@
 
 enum { CLOSING_S = 5 }; /* for one that takes no bytes */
 
-/* libwebsockets has a kind of write for close frames and does not name it: the hole in its enum. */
-#define WRITE_CLOSE ((enum lws_write_protocol)4)
-
 struct live *live_create(struct server *server)
 {
     struct live *live = calloc(1, sizeof *live);
@@ -202,7 +199,7 @@ static int close_now(struct live *live, struct live_browser *browser)
     memcpy(live->message + 2, browser->close_why, size);
     browser->close_sent = true;
     lws_set_timeout(browser->wsi, PENDING_TIMEOUT_CLOSE_ACK, CLOSING_S);
-    return lws_write(browser->wsi, live->message, 2 + size, WRITE_CLOSE) < 0 ? -1 : 0;
+    return lws_write(browser->wsi, live->message, 2 + size, SERVER_WRITE_CLOSE) < 0 ? -1 : 0;
 }
 
 int live_refuse(struct lws *wsi)

@@ -107,6 +107,18 @@ enum fly_status app_access_public(const struct front *f, const struct gate_peer 
                          app->name);
 }
 
+enum fly_status app_access_database(const struct front *f, const struct gate_peer *user,
+                                    const char *name, struct fly_error *error)
+{
+    const Fly__V1__App *app = apps_resolve(f, user, "", name);
+
+    if (app == NULL || app->current == NULL || strcmp(app->owner, user->subject) == 0) {
+        return FLY_OK;
+    }
+    return fly_error_set(error, FLY_PERMISSION_DENIED,
+                         "only %s, who owns %s, can add a database to it", app->owner, app->name);
+}
+
 bool app_access_may_grow(const struct gate_peer *user, const Fly__V1__Workload *w)
 {
     bool sized = false;

@@ -29,5 +29,8 @@ enum fly_status app_access_change(const struct front *f, const struct gate_peer 
 /* PERMISSION_DENIED: the app is not public yet, and the user may not make it so. */
 enum fly_status app_access_public(const struct front *f, const struct gate_peer *user,
                                   const char *name, struct fly_error *error);
+/* PERMISSION_DENIED: the app is another user's, so its links do not lead to this user's apps. */
+enum fly_status app_access_database(const struct front *f, const struct gate_peer *user,
+                                    const char *name, struct fly_error *error);
 
 #endif

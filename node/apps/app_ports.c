@@ -6,6 +6,8 @@
 
 #include "node/admin/front_settings.h"
 #include "node/apps/apps.h"
+#include "node/apps/parts.h"
+#include "node/domains/core/target.h"
 #include "node/net/ports/ports.h"
 #include "node/runtime/keeper/net/lan_clients.h"
 #include "node/server/handler.h"
@@ -166,6 +168,55 @@ static void add_name(void *user, const char *name)
     }
 }
 
+Fly__V1__AppRoute *app_ports_route(const Fly__V1__DomainRecord *r,
+                                   const Fly__V1__StoredRoute *route, struct pool *pool)
+{
+    Fly__V1__AppRoute *out = pool_message(pool, &fly__v1__app_route__descriptor);
+
+    out->domain = pool_text(pool, r->name);
+    out->path = pool_text(pool, route->path);
+    out->service = pool_text(pool, route->service);
+    out->port = route->port;
+    out->redirect = pool_text(pool, route->redirect);
+    out->user = pool_text(pool, route->user);
+    return out;
+}
+
+/* Returns a warning if a route leads nowhere, and otherwise "". Users who may not see the app's
+ * domains read the warning too, so it names none. */
+static const char *add_routes(const struct front *f, const Fly__V1__App *app,
+                              Fly__V1__AppAddress *address, struct pool *pool)
+{
+    const struct domain_set *set = reconciler_of(f)->domains;
+    const char *warning = "";
+    char problem[DOMAIN_TEXT_SIZE];
+    char text[DOMAIN_TEXT_SIZE + 64];
+
+    for (size_t i = 0; set != NULL && i < set->count; i++) {
+        const Fly__V1__DomainRecord *r = set->entries[i].record;
+        const bool is_own = r->n_routes > 0 && domain_in_effect(&set->entries[i]) &&
+                            strcmp(r->app, app->name) == 0 && strcmp(r->owner, app->owner) == 0;
+        if (is_own && address->routes == NULL) {
+            address->routes =
+                (Fly__V1__AppRoute **)pool_take(pool, ROUTES_OF_OWNER_MAX, sizeof(void *));
+        }
+        for (size_t k = 0; is_own && k < r->n_routes; k++) {
+            const Fly__V1__StoredRoute *route = r->routes[k];
+            const bool is_name = strcmp(route->path, "/") == 0 && target_is_address(app, route);
+            if (target_is_missing(app, route, problem)) {
+                (void)snprintf(text, sizeof text,
+                               "a domain leads nowhere, because %s: see `flyrpc domains list`",
+                               problem);
+                warning = pool_text(pool, text);
+            } else if ((!is_name || route_has_password(route)) && route->redirect[0] == '\0' &&
+                       address->n_routes < ROUTES_OF_OWNER_MAX) {
+                address->routes[address->n_routes++] = app_ports_route(r, route, pool);
+            }
+        }
+    }
+    return warning;
+}
+
 /* `host` is as it stands in a URL. */
 static void note_if_public(Fly__V1__AppAddress *address, const char *host, struct pool *pool)
 {
@@ -192,6 +243,7 @@ void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, s
     address->lan_only = front_lan_only(f) && front_older_than(f, SOFTWARE_ACCESS_ENDS) == NULL;
     address->names = (char **)pool_take(pool, NAMES_MAX, sizeof(char *));
     ingress_names(f->config.ingress, app->name, app->owner, add_name, &names);
+    warn(address, add_routes(f, app, address, pool), pool);
     if (!app_is_public(app)) {
         return;
     }
@@ -221,6 +273,7 @@ void app_ports_hide_domains(Fly__V1__AppStatus *status, const struct gate_peer *
         }
     }
     address->n_names = kept;
+    address->n_routes = sees_all ? address->n_routes : 0;
 }
 
 /* --- ports that do not work --- */

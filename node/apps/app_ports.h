@@ -6,6 +6,7 @@
 #define FLY_NODE_APPS_APP_PORTS_H
 
 #include "fly/v1/app_nodes.pb-c.h"
+#include "fly/v1/domain_nodes.pb-c.h"
 #include "node/apps/core/ports_claim.h"
 #include "node/server/pool.h"
 
@@ -39,5 +40,9 @@ void app_ports_hide_domains(Fly__V1__AppStatus *status, const struct gate_peer *
 /* Adds the ports at which this node should serve the app, and cannot. */
 void app_ports_report(const struct front *f, const Fly__V1__App *app, struct pool *pool,
                       Fly__V1__AppReport *report);
+
+/* One route of a domain, for a status or for the trash. */
+Fly__V1__AppRoute *app_ports_route(const Fly__V1__DomainRecord *r,
+                                   const Fly__V1__StoredRoute *route, struct pool *pool);
 
 #endif

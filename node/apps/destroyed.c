@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "fly/v1/trash.pb-c.h"
+#include "node/apps/app_ports.h"
 #include "node/apps/core/record.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
@@ -16,11 +17,18 @@ static void note_domains(const struct domain_set *set, const Fly__V1__App *app,
                          Fly__V1__TrashedApp *out, struct pool *pool)
 {
     out->domains = (char **)pool_take(pool, set->count + 1, sizeof(char *));
+    out->routes = (Fly__V1__AppRoute **)pool_take(pool, ROUTES_OF_OWNER_MAX, sizeof(void *));
     for (size_t i = 0; i < set->count; i++) {
         const Fly__V1__DomainRecord *r = set->entries[i].record;
-        if (r->removed_ms == 0 && r->app_generation == app->generation &&
-            strcmp(r->app, app->name) == 0 && strcmp(r->owner, app->owner) == 0) {
+        if (r->removed_ms != 0 || r->app_generation != app->generation ||
+            strcmp(r->app, app->name) != 0 || strcmp(r->owner, app->owner) != 0) {
+            continue;
+        }
+        if (r->n_routes == 0) {
             out->domains[out->n_domains++] = pool_text(pool, r->name);
+        }
+        for (size_t k = 0; k < r->n_routes && out->n_routes < ROUTES_OF_OWNER_MAX; k++) {
+            out->routes[out->n_routes++] = app_ports_route(r, r->routes[k], pool);
         }
     }
 }
@@ -46,6 +54,9 @@ void destroyed_note(const struct front *f, const struct domain_set *domains,
             note->had_standby = note->had_standby || before->standbys[i]->standby != 0;
         }
         note_domains(domains, before, note, pool);
+    }
+    while (note->n_routes > 0 && fly__v1__trashed_app__get_packed_size(note) > NOTE_BYTES_MAX) {
+        note->n_routes--; /* they are only reminders, and must not keep the app out of the trash */
     }
     after->trashed = fly__v1__trashed_app__get_packed_size(note) <= NOTE_BYTES_MAX ? note : NULL;
 }

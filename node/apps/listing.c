@@ -64,6 +64,36 @@ static void leave_in_pool(void *pool, void *pointer)
     (void)pointer;
 }
 
+/* A link leads to the owner's app of that name, or else to another user's. */
+static const Fly__V1__App *link_target(const struct app_table *t, const char *name,
+                                       const char *owner)
+{
+    const Fly__V1__App *found = NULL;
+
+    for (size_t i = table_seek(t, name, "");
+         i < t->count && strcmp(t->entries[i]->app->name, name) == 0; i++) {
+        const Fly__V1__App *app = t->entries[i]->app;
+        if (app_exists(app) && (found == NULL || strcmp(app->owner, owner) == 0)) {
+            found = app;
+        }
+    }
+    return found;
+}
+
+static void judge_links(const struct app_table *t, const Fly__V1__App *app,
+                        struct app_survival *survival)
+{
+    for (size_t i = 0; i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        for (size_t k = 0; p->count > 0 && k < p->n_links; k++) {
+            const Fly__V1__App *target = link_target(t, p->links[k], app->owner);
+            if (target != NULL) {
+                survival_judge_link(survival, target);
+            }
+        }
+    }
+}
+
 Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const char *name,
                                    const char *owner)
 {
@@ -86,6 +116,9 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
         d->app.n_history = events;
     }
     app_status_fill(&status, &d->app, &view);
+    if (status.pb.survival != NULL) {
+        judge_links(&r->table, &d->app, &status.survival);
+    }
     uint8_t *packed = pool_take(&g->pool, 1, fly__v1__app_status__get_packed_size(&status.pb));
     const size_t size = fly__v1__app_status__pack(&status.pb, packed);
     for (size_t i = 0; i < view.replica_count; i++) { /* the replies must not free this */

@@ -55,6 +55,17 @@ static struct known_host *known(struct reconciler *r, uint32_t slice, int64_t no
     return host;
 }
 
+/* Gossip never lists a host that has been off since before every other node started. */
+static void name_after_machine(const struct front *f, struct known_host *host)
+{
+    struct catalog_machine machine;
+    uint64_t cursor = 0;
+
+    if (catalog_machine_next(f->config.catalog, host->slice, &cursor, &machine)) {
+        (void)fly_copy_string(host->name, sizeof host->name, machine.name);
+    }
+}
+
 static void look_at(struct reconciler *r, struct known_host *host, int64_t now_ms)
 {
     const struct front *f = r->f;
@@ -72,6 +83,8 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
                               dev ? f->config.node_name : m->credential.name);
         (void)fly_copy_string(host->region, sizeof host->region,
                               dev ? f->config.region : m->meta.region);
+    } else if (host->region[0] == '\0') {
+        name_after_machine(f, host);
     }
     r->members_version += host->listed != (m != NULL || dev);
     host->listed = m != NULL || dev;

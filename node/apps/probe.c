@@ -82,15 +82,15 @@ static bool receive(struct probe *probe)
     return true;
 }
 
-int64_t probe_step(struct probe *probe, const Fly__V1__Vm *vm, const char *host, bool repeats,
-                   int64_t now_ms)
+int64_t probe_step(struct probe *probe, const Fly__V1__Vm *vm, const char *host,
+                   enum probe_subject subject, int64_t now_ms)
 {
     if (strcmp(probe->vm, vm->id) != 0) {
         probe_reset(probe);
         (void)snprintf(probe->vm, sizeof probe->vm, "%s", vm->id);
     }
     if (!probe->open) {
-        if (probe->status != 0 && !(repeats && probe->status >= 500)) {
+        if (probe->status != 0 && (subject == PROBE_PREVIOUS || probe->status < 500)) {
             return INT64_MAX;
         }
         if (now_ms < probe->due_ms) {
@@ -100,7 +100,7 @@ int64_t probe_step(struct probe *probe, const Fly__V1__Vm *vm, const char *host,
         probe->open = probe->fd >= 0;
         probe->sent = false;
         probe->size = 0;
-        probe->due_ms = now_ms + TIMEOUT_MS;
+        probe->due_ms = now_ms + (subject == PROBE_FIRST ? VERDICT_FIRST_ANSWER_MS : TIMEOUT_MS);
     }
     if (probe->open && now_ms < probe->due_ms && (probe->sent || send_request(probe, host)) &&
         (!probe->sent || receive(probe))) {

@@ -21,10 +21,15 @@ struct probe {
     char head[sizeof "HTTP/1.1 200"];
 };
 
-/* Begins or continues a request. A 5xx response is requested again after a pause, if `repeats`.
- * Returns when to call again; INT64_MAX: the status is final. */
-int64_t probe_step(struct probe *probe, const Fly__V1__Vm *vm, const char *host, bool repeats,
-                   int64_t now_ms);
+enum probe_subject {
+    PROBE_PREVIOUS, /* its first response is final */
+    PROBE_NEXT,     /* a 5xx response is requested again after a pause */
+    PROBE_FIRST,    /* the same for an app's first release, which may respond more slowly */
+};
+
+/* Begins or continues a request. Returns when to call again; INT64_MAX: the status is final. */
+int64_t probe_step(struct probe *probe, const Fly__V1__Vm *vm, const char *host,
+                   enum probe_subject subject, int64_t now_ms);
 void probe_reset(struct probe *probe);
 
 #endif

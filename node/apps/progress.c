@@ -10,7 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
-enum { PAUSE_MS = 500, PAUSE_MAX_MS = 30000, REPORT_MS = 10000 };
+enum { PAUSE_MS = 500, PAUSE_MAX_MS = 30000, REPORT_MS = 10000, RESTART_PAUSE_MS = 20000 };
 
 struct app_progress *progress_of(struct app_entry *entry)
 {
@@ -123,6 +123,21 @@ void progress_refuse(struct stock *stock, bool transient, const char *cause, int
     (void)fly_copy_string(stock->cause, sizeof stock->cause, cause);
 }
 
+int64_t progress_pace_retries(struct app_entry *entry, bool refused, bool retried, int64_t now_ms)
+{
+    if (!refused) {
+        if (entry->progress != NULL) {
+            entry->progress->restart_ms = 0;
+        }
+        return INT64_MAX;
+    }
+    struct app_progress *progress = progress_of(entry);
+    if (progress->restart_ms == 0 || retried) {
+        progress->restart_ms = now_ms + RESTART_PAUSE_MS;
+    }
+    return progress->restart_ms > now_ms ? progress->restart_ms : now_ms + PAUSE_MS;
+}
+
 bool progress_reports(const struct stock *stock, int64_t now_ms)
 {
     return stock->failures > 0 && now_ms < stock->retry_ms + REPORT_MS;
@@ -162,6 +177,7 @@ struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                               .user = entry};
 
     if (entry->progress != NULL) {
+        share.retries = entry->progress->restart_ms != 0 && entry->progress->restart_ms <= now_ms;
         share.snapshots = entry->progress->snapshots;
         share.snapshot_count = entry->progress->snapshot_count;
     }

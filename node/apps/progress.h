@@ -35,6 +35,8 @@ struct app_progress {
     int64_t retry_ms;
     uint64_t reviving; /* the entry's version for which those calls complete `revives`; 0: none */
     uint64_t revived;  /* the version for which refusals were last forgotten */
+    int64_t
+        restart_ms; /* when the replicas that could not start get another try; 0: there are none */
     bool attention;
     struct probe probes[2];      /* of the previous release and the new one */
     struct start_sample *starts; /* of a rollout's replicas with volumes */
@@ -62,6 +64,8 @@ int64_t progress_tidy(struct app_entry *entry, int64_t now_ms);
 void progress_put_snapshot(struct app_entry *entry, Fly__V1__AppSnapshotReport *report);
 /* `cause` completes "machine M …". The pause before the next attempt grows with each failure. */
 void progress_refuse(struct stock *stock, bool transient, const char *cause, int64_t now_ms);
+/* After a step of the host's own share. Returns when the next retry of refused replicas is due. */
+int64_t progress_pace_retries(struct app_entry *entry, bool refused, bool retried, int64_t now_ms);
 /* Whether the coordinator should still hear of the last failure. */
 bool progress_reports(const struct stock *stock, int64_t now_ms);
 

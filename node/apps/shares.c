@@ -26,13 +26,18 @@ struct pass {
 
 /* --- GET / --- */
 
-static void host_header(const struct reconciler *r, const Fly__V1__AppProcess *p,
-                        const struct vm *vm, struct ingress_place *place)
+static void host_header(const struct reconciler *r, const Fly__V1__App *app,
+                        const Fly__V1__AppProcess *p, const struct vm *vm,
+                        struct ingress_place *place)
 {
+    char local_name[FLY_NAME_SIZE + sizeof ".localhost"];
+
+    (void)snprintf(local_name, sizeof local_name, "%.63s.localhost", app->name);
     ingress_find(r->f->config.ingress, vm, place);
     const char *scheme = strstr(place->url, "://");
     const char *name = p->probe_host[0] != '\0' ? p->probe_host
                        : scheme != NULL         ? scheme + strlen("://")
+                       : app->current == NULL   ? local_name
                                                 : "localhost";
     char copy[sizeof place->url];
     (void)snprintf(copy, sizeof copy, "%.*s", (int)strcspn(name, "/\r\n"), name);
@@ -59,10 +64,14 @@ static void probe(struct pass *pass, const struct led_slice *slice, const struct
         probe_reset(state);
         return;
     }
-    host_header(pass->r, p, &vms[chosen], &place);
+    host_header(pass->r, share->app, p, &vms[chosen], &place);
+    Fly__V1__Vm target = *share->replicas[chosen]->vm;
+    target.address = (char *)directory_dial_host(pass->r->f->config.directory, target.address);
+    const enum probe_subject subject = share->app->current == NULL   ? PROBE_FIRST
+                                       : p == app_probed(share->app) ? PROBE_NEXT
+                                                                     : PROBE_PREVIOUS;
     pass->due_ms =
-        earlier_ms(pass->due_ms, probe_step(state, share->replicas[chosen]->vm, place.url,
-                                            p == app_probed(share->app), pass->now.boot_ms));
+        earlier_ms(pass->due_ms, probe_step(state, &target, place.url, subject, pass->now.boot_ms));
 }
 
 static void probe_both(struct pass *pass, struct app_entry *entry, const struct led_slice *slice,
@@ -136,6 +145,11 @@ static bool step(struct pass *pass, struct app_entry *entry, const struct led_sl
         const bool needs_agent = kind == APP_FETCH || kind == APP_LAUNCH;
         all = (may_call || kind == APP_FETCH) && (pass->host != NULL || !needs_agent) &&
               actions_run(r, entry, &actions.list[i], pass->host, pass->now) && all;
+    }
+    if (own) {
+        const int64_t retry_ms =
+            progress_pace_retries(entry, actions.refused, share.retries && all, pass->now.boot_ms);
+        pass->due_ms = earlier_ms(pass->due_ms, retry_ms);
     }
     if (own && may_call && entry->revives && actions.revived && all) {
         progress_of(entry)->reviving = entry->version;

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/auth/credentials/credentials.h"
 #include "node/backup/parts.h"
 #include "node/domains/domains.h"
 #include "proto/base/check.h"
@@ -198,6 +199,9 @@ static enum fly_status send_order(struct backups *b, struct backup_job *job, con
         return fly_error_set(error, FLY_FAILED_PRECONDITION, "cannot find the state directory");
     }
     if (job->request->action == NOW) {
+        const Fly__V1__CredentialRecord stored = credentials_stored(b->f, &pool);
+        order.credentials = stored.entries;
+        order.n_credentials = stored.n_entries;
         add_domains(b->f, &order, &pool);
     }
     order.request = job->request;

@@ -16,6 +16,7 @@
 #include "proto/base/small_file.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
+#include "proto/model/builder.h"
 #include "proto/model/container/host_access.h"
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
@@ -50,6 +51,8 @@ static const struct setting settings[] = {
     {"http-insecure", "FLYNODE_HTTP_INSECURE", offsetof(struct node_config, http_insecure), "off",
      NULL, SWITCH},
     {"ui-dir", "FLYNODE_UI_DIR", offsetof(struct node_config, ui_dir), "", NULL, TEXT},
+    {"release-dir", "FLYNODE_RELEASE_DIR", offsetof(struct node_config, release_dir),
+     "/var/cache/flylight/release", NULL, TEXT},
     {"grpc", "FLYNODE_GRPC", offsetof(struct node_config, grpc), "", NULL, TEXT},
     {"nng", "FLYNODE_NNG", offsetof(struct node_config, nng), "", NULL, TEXT},
     {"events-pub", "FLYNODE_EVENTS_PUB", offsetof(struct node_config, events_pub), "off", NULL,
@@ -95,6 +98,7 @@ static const struct setting settings[] = {
     {"host", "FLYNODE_HOST", offsetof(struct node_config, host), "", "", SWITCH},
     {"host-access", "FLYNODE_HOST_ACCESS", offsetof(struct node_config, host_access),
      HOST_ACCESS_FILE, NULL, TEXT},
+    {"builder", "FLYNODE_BUILDER", offsetof(struct node_config, builder), BUILDER_AUTO, NULL, TEXT},
     {"runtime", "FLYNODE_RUNTIME", offsetof(struct node_config, runtime), "", NULL, TEXT},
     {"outbound", "FLYNODE_OUTBOUND", offsetof(struct node_config, outbound), "slirp", NULL, TEXT},
     {"vm-ports", "FLYNODE_VM_PORTS", offsetof(struct node_config, vm_ports), "20000-29999", NULL,

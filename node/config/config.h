@@ -50,6 +50,7 @@ struct node_config {
     char http_key[CONFIG_TEXT_SIZE];
     char http_insecure[CONFIG_TEXT_SIZE];
     char ui_dir[CONFIG_TEXT_SIZE];
+    char release_dir[CONFIG_TEXT_SIZE];
     char nng[CONFIG_TEXT_SIZE];
     char events_pub[CONFIG_TEXT_SIZE];
     char placement_transport[CONFIG_TEXT_SIZE];
@@ -74,6 +75,7 @@ struct node_config {
     char host[CONFIG_TEXT_SIZE]; /* "" only in dev: not told */
     char runtime[CONFIG_TEXT_SIZE];
     char host_access[CONFIG_TEXT_SIZE]; /* the file that lists what VMs may use of the host */
+    char builder[CONFIG_TEXT_SIZE];     /* proto/model/builder.h */
     char outbound[CONFIG_TEXT_SIZE];
     char vm_ports[CONFIG_TEXT_SIZE];
     char slice_memory[CONFIG_TEXT_SIZE];
@@ -165,6 +167,7 @@ struct config_run {
     struct config_address gossip;
     struct config_address pub;
     char advertise[CONFIG_HOST_SIZE]; /* others reach all three here; numeric, never any */
+    char local[CONFIG_HOST_SIZE];     /* where that leads: the same, except behind NAT */
     bool loopback;                    /* everything of this node is on loopback */
     struct config_address joins[CONFIG_JOIN_MAX];
     uint32_t join_count;

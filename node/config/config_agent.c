@@ -7,6 +7,7 @@
 
 #include "node/config/config.h"
 #include "proto/base/bytes.h"
+#include "proto/model/builder.h"
 
 /* "20000-29999" */
 static bool take_ports(const char *text, struct config_agent *out)
@@ -27,6 +28,19 @@ static bool take_ports(const char *text, struct config_agent *out)
     return from > 0 && from <= to && to <= UINT16_MAX;
 }
 
+/* An image needs a tag or a digest, so that a misspelled word is not taken for one. */
+static bool is_builder(const char *text)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@";
+    const char *slash = strrchr(text, '/');
+
+    return strcmp(text, BUILDER_AUTO) == 0 || strcmp(text, BUILDER_BUILDAH) == 0 ||
+           strcmp(text, BUILDER_OFF) == 0 ||
+           (strlen(text) < BUILDER_SETTING_SIZE && text[strspn(text, allowed)] == '\0' &&
+            strchr("-./:", text[0]) == NULL && strchr(slash != NULL ? slash : text, ':') != NULL);
+}
+
 enum fly_status config_take_agent(const struct node_config *c, struct config_agent *out,
                                   struct fly_error *error)
 {
@@ -44,6 +58,12 @@ enum fly_status config_take_agent(const struct node_config *c, struct config_age
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "invalid host-access '%.64s': must be the absolute path of a file",
                              c->host_access);
+    }
+    if (!is_builder(c->builder)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid builder '%.64s': must be auto, buildah, off, or a registry "
+                             "image with a tag or a digest",
+                             c->builder);
     }
     out->nat = strcasecmp(c->outbound, "nat") == 0;
     if (!out->nat && strcasecmp(c->outbound, "slirp") != 0) {

@@ -28,10 +28,11 @@ enum {
 
 static enum fly_status bad_address(const char *key, const char *text, struct fly_error *error)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "invalid %s '%.64s': must be ADDR or ADDR:PORT with an IP address that "
-                         "other nodes can reach, such as 10.0.0.5:7401 or [fd00::5]:7401",
-                         key, text);
+    return fly_error_set(
+        error, FLY_INVALID_ARGUMENT,
+        "invalid %s '%.64s': must be ADDR or ADDR:PORT with an IP address or host name that "
+        "other nodes can reach, such as 10.0.0.5:7401 or [fd00::5]:7401",
+        key, text);
 }
 
 /* The address beside rpc's port when none was told. */
@@ -64,10 +65,11 @@ static enum fly_status take_advertise(const struct node_config *c, struct config
         return FLY_OK;
     }
     if (!config_host_parse(c->advertise, out) || out->any) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "invalid advertise '%.64s': must be an IP address that other nodes "
-                             "can reach, without a port, such as 10.0.0.5 or fd00::5",
-                             c->advertise);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid advertise '%.64s': must be an IP address or host name that other "
+            "nodes can reach, without a port, such as 10.0.0.5 or fd00::5",
+            c->advertise);
     }
     return FLY_OK;
 }
@@ -110,6 +112,7 @@ static enum fly_status check_reach(const struct config_address *told, struct con
     }
     (void)fly_copy_string(out->advertise, sizeof out->advertise,
                           told->host[0] != '\0' ? told->host : out->rpc.host);
+    memcpy(out->local, out->advertise, sizeof out->local);
     out->loopback = out->rpc.loopback && out->gossip.loopback && out->pub.loopback;
     return FLY_OK;
 }
@@ -155,10 +158,11 @@ static enum fly_status take_joins(const struct node_config *c, struct config_run
                                  CONFIG_JOIN_MAX);
         }
         if (!fits || !config_address_parse(part, GOSSIP_PORT, a) || a->any || a->port == 0) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "invalid join '%.64s': must be ADDR or ADDR:PORT with the gossip "
-                                 "IP address of another node, such as 10.0.0.5 or [fd00::5]:7400",
-                                 fits ? part : c->join);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "invalid join '%.64s': must be ADDR or ADDR:PORT with the gossip "
+                "IP address or host name of another node, such as 10.0.0.5 or [fd00::5]:7400",
+                fits ? part : c->join);
         }
         out->join_count++;
     }

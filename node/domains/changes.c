@@ -1,5 +1,6 @@
 #include "node/domains/changes.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -88,7 +89,7 @@ static bool is_allowed(struct front *f, struct rpc_call *call, const struct gate
         refuse(call, &why);
         return false;
     }
-    if (q->change != FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD) {
+    if (!domain_change_adds(q)) {
         return true;
     }
     const Fly__V1__App *app = apps_resolve(f, user, q->owner, q->app);
@@ -99,23 +100,37 @@ static bool is_allowed(struct front *f, struct rpc_call *call, const struct gate
            front_hosts_agree(f, call, SOFTWARE_DOMAINS);
 }
 
-static bool suits_app(struct rpc_call *call, const struct gate_peer *user,
-                      const Fly__V1__ChangeDomainRequest *q, const Fly__V1__App *app)
+static bool is_in_region(struct rpc_call *call, const struct gate_peer *user,
+                         const Fly__V1__App *app)
 {
-    const Fly__V1__AppRelease *release = app_target(app);
-    bool has_port = false;
+    return user->region[0] == '\0' ||
+           (app_exists(app) && strcmp(app_target(app)->region, user->region) == 0) ||
+           front_may_be_in(call, user, "");
+}
 
-    if (user->region[0] != '\0' && strcmp(release->region, user->region) != 0) {
-        return front_may_be_in(call, user, "");
-    }
-    for (size_t i = 0; i < release->n_processes; i++) {
-        has_port = has_port || (release->processes[i]->web && !release->processes[i]->unpublished);
-    }
-    if (q->change == FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD && !has_port) {
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
-                        "the app %s is private or has no port, so no domain can serve it",
-                        app->name);
-        return false;
+/* The apps of one name share its cookies and its certificate. */
+static bool may_share_name(struct front *f, struct rpc_call *call, const struct gate_peer *user,
+                           const char *name, const Fly__V1__App *app)
+{
+    const struct domain_set *set = domains_view(domains_of(f));
+
+    for (size_t i = domain_seek(set, name, "", ""); domain_is_at(set, i, name); i++) {
+        const Fly__V1__DomainRecord *r = set->entries[i].record;
+        const Fly__V1__App *other = apps_find(f, r->owner, r->app);
+        if (!domain_in_effect(&set->entries[i]) || strcmp(r->owner, app->owner) != 0 ||
+            strcmp(r->app, app->name) == 0) {
+            continue;
+        }
+        if (other == NULL || !apps_may_change(other, user)) {
+            front_turn_away(call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
+                            "the apps' owner can make this change",
+                            "%s also belongs to the app %s, which you may not change", name,
+                            r->app);
+            return false;
+        }
+        if (!is_in_region(call, user, other)) {
+            return false;
+        }
     }
     return true;
 }
@@ -132,7 +147,7 @@ static void on_pushed(struct domains *d, void *user, const Fly__V1__DomainRecord
 
     free(user);
     if (call != NULL && durable) {
-        reply.domain = domain_describe(record, NULL, &v, &pool);
+        reply.domain = domain_describe(record, record, NULL, &v, &pool);
         rpc_call_reply(call, &reply.base);
     } else if (call != NULL) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
@@ -209,33 +224,92 @@ static bool can_order(const struct front *f, struct rpc_call *call,
     return false;
 }
 
+/* Stands for the app in the records of the dashboard's domains. */
+static const Fly__V1__App dashboard = {.name = DOMAIN_DASHBOARD, .owner = DOMAIN_DASHBOARD};
+
+static const Fly__V1__App *changeable_app(const struct front *f, const struct gate_peer *user,
+                                          const Fly__V1__DomainRecord *r)
+{
+    const Fly__V1__App *app = apps_find(f, r->owner, r->app);
+
+    if (domain_is_dashboard(r)) {
+        return is_admin(user) ? &dashboard : NULL;
+    }
+    return app_exists(app) && apps_may_change(app, user) ? app : NULL;
+}
+
 /* For a request that names no app: the claim that the user most likely means. NULL: refused here.
  */
 static const Fly__V1__App *app_of_domain(struct front *f, struct rpc_call *call,
                                          const struct gate_peer *user, const char *name,
-                                         uint64_t id)
+                                         const Fly__V1__ChangeDomainRequest *q)
 {
     const struct domain_set *set = domains_view(domains_of(f));
+    const bool by_path = q->change == FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_REMOVE_ROUTE;
     const Fly__V1__App *found = NULL;
+    char path[ROUTE_PATH_MAX + 1];
+    size_t in_effect = 0;
 
-    for (size_t i = domain_seek(set, name, "", "");
-         i < set->count && strcmp(set->entries[i].record->name, name) == 0; i++) {
+    (void)route_path_parse(q->path, path);
+    for (size_t i = domain_seek(set, name, "", ""); domain_is_at(set, i, name); i++) {
         const struct domain_entry *entry = &set->entries[i];
-        const Fly__V1__App *app = apps_find(f, entry->record->owner, entry->record->app);
-        if (!app_exists(app) || !apps_may_change(app, user)) {
-            continue;
-        }
-        if (entry->record->change_id == id) {
+        const Fly__V1__App *app = changeable_app(f, user, entry->record);
+        if (app != NULL && entry->record->change_id == q->id) {
             return app;
         }
-        found = entry->live && (found == NULL || domain_in_effect(entry)) ? app : found;
+        if (app != NULL && entry->live && (!by_path || route_find(entry->record, path) != NULL)) {
+            in_effect += domain_in_effect(entry);
+            found = found == NULL || domain_in_effect(entry) ? app : found;
+        }
+    }
+    if (in_effect > 1 && q->change == FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_REMOVE) {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "name the app or the path", "several apps have paths of %s", name);
+        return NULL;
     }
     if (found == NULL) {
         front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                         "list domains with `flyrpc domains list`",
-                        "no app that you may change has the domain %s", name);
+                        "no app that you may change has the domain %s%s", name,
+                        by_path ? path : "");
     }
     return found;
+}
+
+/* NULL: refused here. */
+static const Fly__V1__App *app_of_request(struct front *f, struct rpc_call *call,
+                                          const struct gate_peer *user, const char *name,
+                                          const Fly__V1__ChangeDomainRequest *q)
+{
+    const Fly__V1__App *app = q->dashboard ? &dashboard
+                              : q->app[0] == '\0' && !domain_change_adds(q)
+                                  ? app_of_domain(f, call, user, name, q)
+                                  : domains_find_app(f, call, user, q->owner, q->app);
+
+    return app != NULL && is_in_region(call, user, app) &&
+                   (!domain_change_adds(q) || may_share_name(f, call, user, name, app))
+               ? app
+               : NULL;
+}
+
+/* The proxy computes the same hash for each request (node/net/proxy/domain_proxy_rules.c). */
+static void hash_password(const Fly__V1__ChangeDomainRequest *q, const struct domain_entry *entry,
+                          struct route_draft *draft)
+{
+    crypto_auth_hmacsha256_state state;
+
+    (void)route_path_parse(q->path, draft->path);
+    const Fly__V1__StoredRoute *old =
+        entry != NULL && domain_in_effect(entry) ? route_find(entry->record, draft->path) : NULL;
+    draft->user = q->user[0] != '\0'                       ? q->user
+                  : old != NULL && route_has_password(old) ? old->user
+                                                           : "admin";
+    randombytes_buf(draft->salt, sizeof draft->salt);
+    (void)crypto_auth_hmacsha256_init(&state, draft->salt, sizeof draft->salt);
+    (void)crypto_auth_hmacsha256_update(&state, (const uint8_t *)draft->user, strlen(draft->user));
+    (void)crypto_auth_hmacsha256_update(&state, (const uint8_t *)":", 1);
+    (void)crypto_auth_hmacsha256_update(&state, (const uint8_t *)q->password, strlen(q->password));
+    (void)crypto_auth_hmacsha256_final(&state, draft->password_hash);
 }
 
 static void decide(struct front *f, struct rpc_call *call, const struct gate_peer *user,
@@ -244,30 +318,33 @@ static void decide(struct front *f, struct rpc_call *call, const struct gate_pee
     struct domains *d = domains_of(f);
     const struct order_view v = domains_order_view(d, host_now());
     char name[DOMAIN_NAME_SIZE];
+    struct route_draft draft = {.user = ""};
     struct domain_request request = {
-        .q = q, .name = name, .admin = is_admin(user), .wall_ms = v.wall_ms};
+        .q = q, .name = name, .admin = is_admin(user), .wall_ms = v.wall_ms, .draft = &draft};
     struct domain_refusal why;
     struct certificate c;
     Fly__V1__DomainRecord next;
 
-    if (!is_allowed(f, call, user, q, name)) {
-        return;
-    }
-    request.app = q->app[0] == '\0' && q->change != FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD
-                      ? app_of_domain(f, call, user, name, q->id)
-                      : domains_find_app(f, call, user, q->owner, q->app);
-    if (request.app == NULL || !suits_app(call, user, q, request.app)) {
+    request.app =
+        is_allowed(f, call, user, q, name) ? app_of_request(f, call, user, name, q) : NULL;
+    if (request.app == NULL) {
         return;
     }
     const struct domain_set *set = domains_view(d);
     const struct domain_entry *entry =
         domain_find(set, name, request.app->owner, request.app->name);
-    request.ordering = entry != NULL && order_is_running(entry->record, &v);
+    const Fly__V1__DomainRecord *lead = domain_lead(set, name);
+    request.ordering = lead != NULL && order_is_running(lead, &v);
+    if (q->password[0] != '\0') {
+        hash_password(q, entry, &draft);
+    }
     if (q->method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_CUSTOM ||
         take_certificate(call, &request, &c)) {
         if (!domain_change(set, &request, &next, &why)) {
             refuse(call, &why);
-        } else if (can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
+        } else if ((next.n_routes == 0 || !domain_change_adds(q) ||
+                    front_hosts_agree(f, call, SOFTWARE_ACCESS_ENDS)) &&
+                   can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
             commit(d, call, user, &next);
         }
     }

@@ -29,34 +29,51 @@ static Fly__V1__DomainCertificate *copy_certificate(const Fly__V1__DomainCertifi
     return out;
 }
 
-Fly__V1__Domain *domain_describe(const Fly__V1__DomainRecord *r,
+static void copy_routes(const Fly__V1__DomainRecord *r, Fly__V1__Domain *domain, struct pool *pool)
+{
+    domain->routes = (Fly__V1__DomainRoute **)pool_take(pool, route_count(r) + 1, sizeof(void *));
+    for (; domain->n_routes < route_count(r); domain->n_routes++) {
+        const Fly__V1__StoredRoute *stored = route_at(r, domain->n_routes);
+        Fly__V1__DomainRoute *out = pool_message(pool, &fly__v1__domain_route__descriptor);
+        out->path = pool_text(pool, stored->path);
+        out->service = pool_text(pool, stored->service);
+        out->port = stored->port;
+        out->redirect = pool_text(pool, stored->redirect);
+        out->user = pool_text(pool, stored->user);
+        domain->routes[domain->n_routes] = out;
+    }
+}
+
+Fly__V1__Domain *domain_describe(const Fly__V1__DomainRecord *r, const Fly__V1__DomainRecord *lead,
                                  const Fly__V1__DomainRecord *overruled_by,
                                  const struct order_view *v, struct pool *pool)
 {
     Fly__V1__Domain *out = pool_message(pool, &fly__v1__domain__descriptor);
-    const bool ordering = order_is_running(r, v);
-    const int64_t due_ms = order_due_ms(r);
+    const bool ordering = order_is_running(lead, v);
+    const int64_t due_ms = order_due_ms(lead);
     char conflict[DOMAIN_TEXT_SIZE];
 
     out->name = pool_text(pool, r->name);
-    out->app = pool_text(pool, r->app);
-    out->owner = pool_text(pool, r->owner);
-    out->state = state_of(r, ordering, v->wall_ms);
-    out->method = r->method;
-    out->dns_provider = pool_text(pool, r->dns_provider);
-    out->certificate = r->certificate != NULL ? copy_certificate(r->certificate, pool) : NULL;
+    out->dashboard = domain_is_dashboard(r);
+    out->app = pool_text(pool, out->dashboard ? "" : r->app);
+    out->owner = pool_text(pool, out->dashboard ? "" : r->owner);
+    copy_routes(r, out, pool);
+    out->state = state_of(lead, ordering, v->wall_ms);
+    out->method = lead->method;
+    out->dns_provider = pool_text(pool, lead->dns_provider);
+    out->certificate = lead->certificate != NULL ? copy_certificate(lead->certificate, pool) : NULL;
     out->created_ms = r->claimed_ms;
     out->revision = r->revision;
-    out->attempts = r->attempts;
-    out->order_wanted = r->order_wanted;
-    out->error = pool_text(pool, r->error);
+    out->attempts = lead->attempts;
+    out->order_wanted = lead->order_wanted;
+    out->error = pool_text(pool, lead->error);
     if (overruled_by != NULL) {
         (void)snprintf(conflict, sizeof conflict, "%s was added to %s's app %s first",
                        overruled_by->name, overruled_by->owner, overruled_by->app);
         out->state = "conflict";
         out->error = pool_text(pool, conflict);
     } else if (ordering) {
-        out->ordering_node = pool_text(pool, r->order_node);
+        out->ordering_node = pool_text(pool, lead->order_node);
     } else if (due_ms != INT64_MAX) {
         out->next_order_ms = due_ms > v->wall_ms ? due_ms : v->wall_ms;
     }

@@ -13,6 +13,8 @@
 
 /* This node's records, valid until the next merge. */
 const struct domain_set *domains_known(struct front *f);
+/* Whether a route leads to this port of the app's process that has the process_key. */
+bool domains_lead_to(struct front *f, const Fly__V1__App *app, uint32_t key, uint32_t port);
 /* Serves a backup worker's request to restore one domain. */
 front_handler domains_serve_restore;
 

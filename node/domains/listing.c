@@ -10,12 +10,13 @@
 #include "node/domains/describe.h"
 #include "node/domains/orders.h"
 #include "node/domains/parts.h"
+#include "node/domains/route_status.h"
 #include "node/domains/view.h"
 #include "proto/base/check.h"
 
 enum {
-    PAGE_DOMAINS = 250, /* a page also holds all further claims to its last name */
-    REPORT_MAX = 4 * PAGE_DOMAINS,
+    PAGE_ROUTES = 250, /* a page also holds all further claims to its last name */
+    REPORT_MAX = 4 * PAGE_ROUTES,
     PENDING_EDGES_MAX = 16,
     URL_SIZE = DOMAIN_NAME_SIZE + 16,
 };
@@ -58,6 +59,7 @@ struct listing {
     struct broadcast broadcast;
     uint64_t ticket;
     struct pool pool;
+    size_t route_count;
     Fly__V1__ReportDomainsRequest question;
     Fly__V1__ListDomainsReply reply;
 };
@@ -127,9 +129,10 @@ static bool matches(const struct front *f, const struct filter *filter,
     const Fly__V1__DomainRecord *r = entry->record;
     const Fly__V1__App *app = apps_find(f, r->owner, r->app);
 
-    return entry->live && app != NULL && (filter->app == NULL || filter->app == app) &&
+    return entry->live && (filter->app == NULL || filter->app == app) &&
            (filter->name[0] == '\0' || strcmp(filter->name, r->name) == 0) &&
-           apps_may_change(app, filter->user);
+           (domain_is_dashboard(r) ? (filter->user->scopes & TOKEN_SCOPE_ADMIN) != 0
+                                   : app != NULL && apps_may_change(app, filter->user));
 }
 
 static void add_domain(struct domains *d, struct listing *l, const struct domain_entry *entry,
@@ -138,16 +141,19 @@ static void add_domain(struct domains *d, struct listing *l, const struct domain
     const Fly__V1__DomainRecord *r = entry->record;
     const struct domain_proxy_status status =
         d->proxy != NULL ? domain_proxy_status(d->proxy) : (struct domain_proxy_status){0};
-    Fly__V1__Domain *domain = domain_describe(r, entry->overruled_by, v, &l->pool);
+    Fly__V1__Domain *domain =
+        domain_describe(r, domain_lead_of(entry), entry->overruled_by, v, &l->pool);
     const size_t at = l->reply.n_domains++;
     char url[URL_SIZE];
 
-    domain_proxy_format_url(&status, r->name, r->certificate != NULL, url, sizeof url);
+    domain_proxy_format_url(&status, r->name, domain->certificate != NULL, url, sizeof url);
+    route_status_add(d, r, domain, &l->pool);
+    l->route_count += domain->n_routes;
     domain->url = pool_text(&l->pool, url);
     domain->pending_edges = pool_take(&l->pool, PENDING_EDGES_MAX, sizeof(void *));
     l->reply.domains[at] = domain;
     l->question.names[at] = domain->name;
-    l->question.routes[at] = domains_route_id(r);
+    l->question.routes[at] = domains_route_id(entry);
     l->question.n_names = l->question.n_routes = at + 1;
 }
 
@@ -178,7 +184,7 @@ static struct listing *collect(struct front *f, const struct front_request *in,
             continue;
         }
         if (count == REPORT_MAX ||
-            (count >= PAGE_DOMAINS &&
+            (l->route_count >= PAGE_ROUTES &&
              strcmp(entry->record->name, l->question.names[count - 1]) != 0)) {
             l->reply.next = l->question.names[count - 1];
             break;

@@ -197,7 +197,7 @@ static void poll_job(struct domains *d, struct job *job, struct owner_now now)
     if (job->pushing) {
         return;
     }
-    if (entry == NULL || !order_matters(entry->record, begun)) {
+    if (entry == NULL || entry->follows != NULL || !order_matters(entry->record, begun)) {
         free_job(job);
         return;
     }
@@ -228,6 +228,20 @@ static void remove_orphans(struct domains *d, int64_t wall_ms)
     }
 }
 
+/* Each claim to a name keeps the certificate, so that the lead's removal interrupts nothing. */
+static void update_followers(struct domains *d)
+{
+    size_t updated = 0;
+    Fly__V1__DomainRecord next;
+
+    for (size_t i = 0; i < domains_view(d)->count && updated < REMOVALS_MAX; i++) {
+        if (domain_follow(&d->table.set.entries[i], &next)) {
+            domains_push(d, &next, NULL, NULL);
+            updated++;
+        }
+    }
+}
+
 void domains_orders_turn(struct domains *d, struct owner_now now)
 {
     if (now.boot_ms < d->orders_ms && d->orders_table == d->table.version) {
@@ -242,6 +256,7 @@ void domains_orders_turn(struct domains *d, struct owner_now now)
         domain_table_drop_tombstones(&d->table, v.wall_ms);
         if (domains_coordinates(d)) {
             remove_orphans(d, v.wall_ms);
+            update_followers(d);
             for (const Fly__V1__DomainRecord *r = order_next(domains_view(d), &v); r != NULL;
                  r = order_next(domains_view(d), &v)) {
                 begin(d, r, &v);

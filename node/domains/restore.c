@@ -6,6 +6,7 @@
 #include "node/domains/domains.h"
 #include "node/domains/push.h"
 #include "node/domains/view.h"
+#include "proto/model/software.h"
 
 const struct domain_set *domains_known(struct front *f)
 {
@@ -40,8 +41,9 @@ static Fly__V1__DomainRecord renew_claim(struct front *f, const Fly__V1__DomainR
         domain_find(domains_view(domains_of(f)), saved->name, saved->owner, saved->app);
     Fly__V1__DomainRecord r = *saved;
 
-    r.app_generation = app->generation;
-    r.app_revision = app->revision;
+    r.app_generation = app != NULL ? app->generation : 0;
+    r.app_revision = app != NULL ? app->revision : 0;
+    r.settings_revision = 0; /* a live claim to another path has the newer certificate */
     r.revision = old != NULL && old->record->revision >= (uint64_t)wall_ms
                      ? old->record->revision + 1
                      : (uint64_t)wall_ms;
@@ -50,6 +52,15 @@ static Fly__V1__DomainRecord renew_claim(struct front *f, const Fly__V1__DomainR
     r.retry_ms = r.order_ms = 0;
     r.error = r.order_node = r.thumbprint = (char *)(uintptr_t) "";
     return r;
+}
+
+/* The backup would serve a path without its latest password. */
+static bool has_newer_passwords(const struct domain_set *set, const Fly__V1__DomainRecord *saved)
+{
+    const struct domain_entry *old = domain_find(set, saved->name, saved->owner, saved->app);
+    const uint64_t digest = old != NULL && !old->live ? routes_password_digest(old->record) : 0;
+
+    return digest != 0 && digest != routes_password_digest(saved);
 }
 
 void domains_serve_restore(struct front *f, const struct front_request *in)
@@ -67,20 +78,28 @@ void domains_serve_restore(struct front *f, const struct front_request *in)
     }
     const Fly__V1__App *app = apps_find(f, saved->owner, saved->app);
     const struct domain_set *set = domains_view(domains_of(f));
-    if (app == NULL || app->current == NULL || domains_of(f)->closed) {
+    if ((!domain_is_dashboard(saved) && (app == NULL || app->current == NULL)) ||
+        domains_of(f)->closed) {
         refuse(in->call, FLY_NOT_FOUND, "the domain's app does not exist");
         return;
     }
+    if (has_newer_passwords(set, saved)) {
+        refuse(in->call, FLY_FAILED_PRECONDITION,
+               "the domain had a password that the backup lacks: add it with `flyrpc domains add`");
+        return;
+    }
+    if (saved->n_routes > 0 && !front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) {
+        return;
+    }
     const Fly__V1__DomainRecord record = renew_claim(f, saved, app, front_wall_ms(f, in->now));
+    const struct domain_entry *own = domain_find(set, record.name, record.owner, record.app);
+    if (own != NULL && own->live) {
+        reply.existed = true; /* its certificate is at least as new */
+        rpc_call_reply(in->call, &reply.base);
+        return;
+    }
     for (size_t i = 0; i < set->count; i++) {
-        const Fly__V1__DomainRecord *other = set->entries[i].record;
-        if (set->entries[i].live && strcmp(other->name, record.name) == 0 &&
-            strcmp(other->app, record.app) == 0 && strcmp(other->owner, record.owner) == 0) {
-            reply.existed = true; /* its certificate is at least as new */
-            rpc_call_reply(in->call, &reply.base);
-            return;
-        }
-        if (set->entries[i].live && domain_conflicts(other, &record)) {
+        if (set->entries[i].live && domain_conflicts(set->entries[i].record, &record)) {
             refuse(in->call, FLY_ALREADY_EXISTS, "another app has this domain, or a related one");
             return;
         }

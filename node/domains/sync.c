@@ -38,7 +38,8 @@ static int compare_entries(const void *a, const void *b)
                           &((const struct domain_entry *)b)->hash);
 }
 
-/* The versions that the caller lacks, in the order of their hashes. */
+/* The versions that the caller lacks, in the order of their hashes. A node of 0.13.0 that has
+ * joined late would serve a route without its password. */
 static struct domain_entry *find_missing(const struct domain_set *set,
                                          const Fly__V1__SyncDomainsRequest *q, struct pool *pool,
                                          size_t *count)
@@ -48,7 +49,7 @@ static struct domain_entry *find_missing(const struct domain_set *set,
 
     for (size_t i = 0; q->fetches && i < set->count; i++) {
         const uint64_t hash = set->entries[i].hash;
-        if (hash > q->after &&
+        if (hash > q->after && (q->reads_routes || set->entries[i].record->n_routes == 0) &&
             (q->n_versions == 0 ||
              bsearch(&hash, q->versions, q->n_versions, sizeof hash, compare_hashes) == NULL)) {
             missing[(*count)++] = set->entries[i];
@@ -125,6 +126,7 @@ static void pull(struct domains *d, size_t index, int64_t now_ms)
     struct pool pool = {0};
 
     q.digest = d->table.digest;
+    q.reads_routes = true;
     if (source->fetches) {
         q.fetches = true;
         q.after = source->after;

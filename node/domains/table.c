@@ -1,5 +1,9 @@
 /*
  * The file: "flydoms1", a packed fly.v1.StoreDomainsRequest, and the BLAKE2b-256 of both.
+ *
+ * In the file, a record with routes has METHOD_OFFSET added to its method. A node that was
+ * downgraded to 0.13.0 thus rejects the record, which it would otherwise serve without its
+ * passwords.
  */
 #include "node/domains/table.h"
 
@@ -12,6 +16,8 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+
+enum { METHOD_OFFSET = 64 };
 
 static const struct record_format format = {
     .name = "domains", .magic = "flydoms1", .event = "domains.not_read"};
@@ -107,7 +113,10 @@ static bool take_file(void *table, struct fly_bytes payload)
     bool valid = all != NULL;
 
     for (size_t i = 0; all != NULL && i < all->n_records; i++) {
-        valid = domain_table_merge(t, all->records[i]) && valid;
+        Fly__V1__DomainRecord *r = all->records[i];
+        r->method =
+            (Fly__V1__DomainMethod)((unsigned)r->method - (r->n_routes > 0 ? METHOD_OFFSET : 0U));
+        valid = domain_table_merge(t, r) && valid;
     }
     message_free(all);
     return valid;
@@ -132,13 +141,19 @@ static void hand_over(struct domain_table *t)
         return;
     }
     all.records = calloc(t->set.count + 1, sizeof(void *));
-    FLY_CHECK(all.records != NULL);
+    Fly__V1__DomainRecord *copies = calloc(t->set.count + 1, sizeof *copies);
+    FLY_CHECK(all.records != NULL && copies != NULL);
     for (; all.n_records < t->set.count; all.n_records++) {
-        all.records[all.n_records] = t->set.entries[all.n_records].record;
+        Fly__V1__DomainRecord *r = &copies[all.n_records];
+        *r = *t->set.entries[all.n_records].record;
+        r->method =
+            (Fly__V1__DomainMethod)((unsigned)r->method + (r->n_routes > 0 ? METHOD_OFFSET : 0U));
+        all.records[all.n_records] = r;
     }
     record_file_put_message(t->file, &format, &all.base, t->version);
     t->handed = t->version;
     free(all.records);
+    free(copies);
 }
 
 void domain_table_save(struct domain_table *t)

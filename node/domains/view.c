@@ -1,9 +1,14 @@
 #include "node/domains/view.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/apps/apps.h"
+#include "node/apps/core/ports.h"
+#include "node/domains/core/target.h"
+#include "node/domains/domains.h"
 #include "proto/base/check.h"
 
 enum { ROUTES_MS = 10000 }; /* nodes may have joined */
@@ -20,10 +25,11 @@ static uint64_t certificate_id(const Fly__V1__DomainRecord *r)
     return r->certificate != NULL ? domain_hash(texts, 1, NULL, 0) : 0;
 }
 
-uint64_t domains_route_id(const Fly__V1__DomainRecord *r)
+uint64_t domains_route_id(const struct domain_entry *entry)
 {
-    const char *const texts[] = {r->name, r->owner, r->app,
-                                 r->certificate != NULL ? r->certificate->fingerprint : ""};
+    const Fly__V1__DomainRecord *r = entry->record;
+    const Fly__V1__DomainCertificate *c = domain_lead_of(entry)->certificate;
+    const char *const texts[] = {r->name, r->owner, r->app, c != NULL ? c->fingerprint : ""};
     const uint64_t numbers[] = {r->revision};
 
     return domain_hash(texts, FLY_ARRAY_COUNT(texts), numbers, FLY_ARRAY_COUNT(numbers));
@@ -84,19 +90,87 @@ static bool is_routed(const struct domains *d, const struct domain_entry *entry)
            (r->by_admin || domains_reserved_zone(d, r->name, r->app) == NULL);
 }
 
-static void fill_route(const Fly__V1__DomainRecord *r, struct domain_route *out)
+/* False: the route redirects, or uses the backend of the app's name. */
+static bool find_target(const struct domains *d, const Fly__V1__DomainRecord *r,
+                        const Fly__V1__StoredRoute *route, struct proxy_target *out)
 {
+    const char *const texts[] = {r->owner, r->app, route->service};
+    const uint64_t numbers[] = {route->port};
+
+    if (route->redirect[0] != '\0' ||
+        (!domain_is_dashboard(r) && target_is_address(apps_find(d->f, r->owner, r->app), route))) {
+        return false;
+    }
+    *out =
+        (struct proxy_target){.port = (uint16_t)route->port, .dashboard = domain_is_dashboard(r)};
+    (void)snprintf(out->backend, sizeof out->backend, PROXY_TARGET_PREFIX "%016" PRIx64,
+                   domain_hash(texts, FLY_ARRAY_COUNT(texts), numbers, FLY_ARRAY_COUNT(numbers)));
+    (void)fly_copy_string(out->app, sizeof out->app, r->app);
+    (void)fly_copy_string(out->owner, sizeof out->owner, r->owner);
+    (void)fly_copy_string(out->service, sizeof out->service, route->service);
+    return true;
+}
+
+/* Changes with everything that fill_route reads. */
+static uint64_t hash_route(const struct domains *d, const struct domain_entry *entry)
+{
+    const Fly__V1__DomainRecord *r = entry->record;
+    uint64_t numbers[] = {entry->hash, entry->follows != NULL, 0};
+    struct proxy_target target;
+
+    for (size_t i = 0; i < r->n_routes; i++) {
+        numbers[2] = numbers[2] << 1 | find_target(d, r, r->routes[i], &target);
+    }
+    return r->n_routes == 0 && entry->follows == NULL
+               ? entry->hash
+               : domain_hash(NULL, 0, numbers, FLY_ARRAY_COUNT(numbers));
+}
+
+static void fill_path(const Fly__V1__StoredRoute *route, const char *backend,
+                      struct domain_path *out)
+{
+    (void)fly_copy_string(out->path, sizeof out->path, route->path);
+    (void)fly_copy_string(out->backend, sizeof out->backend,
+                          route->redirect[0] != '\0' ? "" : backend);
+    (void)fly_copy_string(out->redirect, sizeof out->redirect, route->redirect);
+    out->has_password = route_has_password(route);
+    if (out->has_password) {
+        memcpy(out->salt, route->salt.data, sizeof out->salt);
+        memcpy(out->password_hash, route->password_hash.data, sizeof out->password_hash);
+    }
+}
+
+static void fill_route(const struct domains *d, const struct domain_entry *entry,
+                       struct domain_route *out)
+{
+    const Fly__V1__DomainRecord *r = entry->record;
+    const Fly__V1__DomainRecord *lead = domain_lead_of(entry);
+    struct proxy_target target;
+
     (void)fly_copy_string(out->name, sizeof out->name, r->name);
     (void)fly_copy_string(out->app, sizeof out->app, r->app);
     (void)fly_copy_string(out->owner, sizeof out->owner, r->owner);
-    (void)fly_copy_string(out->thumbprint, sizeof out->thumbprint, r->thumbprint);
-    out->wants_https = r->method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE;
+    (void)fly_copy_string(out->thumbprint, sizeof out->thumbprint, lead->thumbprint);
+    out->wants_https = lead->method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE;
+    out->dashboard = domain_is_dashboard(r);
     out->claimed_ms = r->claimed_ms;
-    out->id = domains_route_id(r);
-    out->certificate = certificate_id(r);
+    out->id = domains_route_id(entry);
+    out->certificate = certificate_id(lead);
     if (out->certificate != 0) {
-        out->pem = strdup(r->pem);
+        out->pem = strdup(lead->pem);
         FLY_CHECK(out->pem != NULL);
+    }
+    if (r->n_routes > 0) {
+        out->paths = calloc(r->n_routes, sizeof out->paths[0]);
+        FLY_CHECK(out->paths != NULL);
+    }
+    for (; out->path_count < r->n_routes; out->path_count++) {
+        const Fly__V1__StoredRoute *route = r->routes[out->path_count];
+        const bool has_target = find_target(d, r, route, &target);
+        fill_path(route, has_target ? target.backend : r->app, &out->paths[out->path_count]);
+        if (has_target) {
+            proxy_targets_add(domain_proxy_targets(d->proxy), &target);
+        }
     }
 }
 
@@ -109,7 +183,7 @@ static void update_routes(struct domains *d)
 
     for (size_t i = 0; i < set->count; i++) {
         if (is_routed(d, &set->entries[i])) {
-            hash ^= set->entries[i].hash;
+            hash ^= hash_route(d, &set->entries[i]);
             has_wildcard = has_wildcard || domain_is_wildcard(set->entries[i].record->name);
         }
     }
@@ -130,9 +204,10 @@ static void update_routes(struct domains *d)
     routes->version = ++d->routes_version;
     routes->routes = calloc(set->count + 1, sizeof routes->routes[0]);
     FLY_CHECK(routes->routes != NULL);
+    proxy_targets_clear(domain_proxy_targets(d->proxy));
     for (size_t i = 0; i < set->count; i++) {
         if (is_routed(d, &set->entries[i])) {
-            fill_route(set->entries[i].record, &routes->routes[routes->count++]);
+            fill_route(d, &set->entries[i], &routes->routes[routes->count++]);
         }
     }
     d->routes_hash = hash;
@@ -159,4 +234,24 @@ void domains_view_turn(struct domains *d, int64_t now_ms)
         d->routes_ms = now_ms + ROUTES_MS;
         update_routes(d);
     }
+}
+
+bool domains_lead_to(struct front *f, const Fly__V1__App *app, uint32_t key, uint32_t port)
+{
+    const struct domain_set *set = domains_view(domains_of(f));
+    const Fly__V1__AppProcess *process = app_process_by_key(app, key);
+
+    for (size_t i = 0; process != NULL && port != 0 && i < set->count; i++) {
+        const Fly__V1__DomainRecord *r = set->entries[i].record;
+        const bool is_own = r->n_routes > 0 && domain_in_effect(&set->entries[i]) &&
+                            strcmp(r->app, app->name) == 0 && strcmp(r->owner, app->owner) == 0;
+        for (size_t k = 0; is_own && k < r->n_routes; k++) {
+            const Fly__V1__StoredRoute *route = r->routes[k];
+            if (route->service[0] != '\0' &&
+                target_port(app, process, route->service, route->port) == port) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

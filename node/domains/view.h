@@ -10,7 +10,7 @@
 const struct domain_set *domains_view(struct domains *d);
 void domains_view_turn(struct domains *d, int64_t now_ms);
 /* What a proxy must have to serve this version; see domain_proxy_serves. */
-uint64_t domains_route_id(const Fly__V1__DomainRecord *r);
+uint64_t domains_route_id(const struct domain_entry *entry);
 /* Which of this edge's own domains keeps a user who is not an admin from the name; NULL: none. */
 const char *domains_reserved_zone(const struct domains *d, const char *name, const char *app);
 /* Whether the name begins with the name of a node or machine. Browsers would send the cookies of a

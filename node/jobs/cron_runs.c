@@ -55,7 +55,8 @@ static void on_keeper(struct end *keeper)
     json_t *told = json_loadb(r->line, r->size, JSON_DISABLE_EOF_CHECK, NULL);
     const json_t *code = json_object_get(told, "exit_code");
     const char *fault = json_string_value(json_object_get(told, "error"));
-    finish(r, (uint32_t)json_integer_value(code),
+    const bool refused = fault != NULL && strcmp(fault, "the VM is not running") == 0;
+    finish(r, refused ? CRON_NOT_BEGUN : (uint32_t)json_integer_value(code),
            code != NULL    ? NULL
            : fault != NULL ? fault
                            : "the VM stopped while the command was running");
@@ -85,7 +86,7 @@ void cron_runs_opened(struct cron_runs *all, uint64_t ticket, int fd, const stru
         if (fd >= 0 && ask(r, fd)) {
             end_wait(&r->keeper, UV_READABLE);
         } else {
-            finish(r, 0, fd < 0 ? error->text : "the VM's keeper is not listening");
+            finish(r, CRON_NOT_BEGUN, fd < 0 ? error->text : "the VM's keeper is not listening");
         }
         return;
     }

@@ -30,6 +30,9 @@ struct cron_runs {
     uint64_t next_id;
 };
 
+/* The `code` beside a fault that certainly came before the command began. */
+#define CRON_NOT_BEGUN UINT32_MAX
+
 /* `fault` NULL: the program has ended with `code`. */
 typedef void cron_ended(void *user, uint64_t context, uint32_t code, const char *fault);
 

@@ -57,6 +57,15 @@ static void finish(struct cron_job *j, enum work_command_type type, const char *
     free(j);
 }
 
+/* The command has not begun, so the job may wait for another turn. */
+static void defer(struct cron_job *j)
+{
+    struct front_work *w = j->work;
+
+    finish(j, WORK_GIVE_BACK, "");
+    w->cron_ms = host_now().boot_ms + LINK_PAUSE_MAX_MS;
+}
+
 static void on_ended(void *user, uint64_t context, uint32_t code, const char *fault)
 {
     struct cron_job *j = user;
@@ -64,6 +73,10 @@ static void on_ended(void *user, uint64_t context, uint32_t code, const char *fa
     char vm[VMID_TEXT_SIZE];
 
     (void)context;
+    if (fault != NULL && code == CRON_NOT_BEGUN) {
+        defer(j);
+        return;
+    }
     vmid_format(j->vm, vm);
     if (fault != NULL) {
         (void)snprintf(words, sizeof words, "in replica %s: %.200s", vm, fault);
@@ -81,7 +94,7 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
     } else if (reply->sent) {
         on_ended(user, context, 0, reply->text);
     } else {
-        finish(user, WORK_GIVE_BACK, "");
+        defer(user);
     }
     rpc_reply_fini(reply);
 }
@@ -143,8 +156,7 @@ static void run_or_defer(void *user, uint64_t vm)
                        stuck, j->entry);
         finish(j, WORK_NEVER, text);
     } else if (runs >= ENTRY_RUNS_MAX || vm == 0 || w->front->stopping || !begin(j)) {
-        finish(j, WORK_GIVE_BACK, "");
-        w->cron_ms = host_now().boot_ms + LINK_PAUSE_MAX_MS;
+        defer(j);
     }
 }
 
@@ -241,7 +253,9 @@ static void on_served(void *user, uint64_t ticket, uint32_t code, const char *fa
     Fly__V1__WorkCronReply reply = FLY__V1__WORK_CRON_REPLY__INIT;
 
     reply.exit_code = code;
-    if (call != NULL && fault != NULL) {
+    if (call != NULL && fault != NULL && code == CRON_NOT_BEGUN) {
+        rpc_call_turn_away(call, FLY_UNAVAILABLE, fault, (struct fly_bytes){.size = 0});
+    } else if (call != NULL && fault != NULL) {
         rpc_call_fail(call, FLY_ABORTED, fault, (struct fly_bytes){.size = 0});
     } else if (call != NULL) {
         rpc_call_reply(call, &reply.base);

@@ -19,6 +19,7 @@
     ROW(standby_feature)                                                                           \
     ROW(domains_feature)                                                                           \
     ROW(backup_feature)                                                                            \
+    ROW(credentials_feature) /* after backup_feature, whose turn lists the key holders */          \
     ROW(usage_feature)                                                                             \
     ROW(alerts_feature)                                                                            \
     ROW(monitoring_feature)

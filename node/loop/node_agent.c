@@ -12,6 +12,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/reconcile.h"
+#include "node/domains/domains.h"
 #include "node/loop/node_parts.h"
 #include "node/slice/ticket.h"
 #include "node/storage/storage.h"
@@ -205,6 +206,11 @@ static bool open_tunnel(void *user, uint64_t vm, uint64_t ticket)
     return n->agent.jobs < AGENT_JOBS_MAX / 2 && open_exec(user, vm, ticket);
 }
 
+static bool has_route(void *user, const Fly__V1__App *app, uint32_t key, uint32_t port)
+{
+    return domains_lead_to(((struct node *)user)->front, app, key, port);
+}
+
 static const Fly__V1__App *find_app(void *user, const char *owner, const char *name)
 {
     const struct node *n = user;
@@ -278,6 +284,9 @@ bool node_agent_host(void *user, struct host_facts *out)
     const uint64_t free_bytes = out->disk_free_bytes + trash_gauge_read(&n->agent.trash, n->fetch);
     out->disk_free_bytes = free_bytes < out->disk_bytes ? free_bytes : out->disk_bytes;
     private_network_describe(n->network, &out->network);
+    if (n->facts.child == 0) {
+        (void)fly_copy_string(out->builder, sizeof out->builder, n->config->builder);
+    }
     out->slice = n->tag;
     (void)fly_copy_string(out->machine, sizeof out->machine, n->reconcile.host_name);
     return true;
@@ -313,6 +322,7 @@ void node_agent_open(struct node *n)
                                            .open = open_tunnel,
                                            .app = find_app,
                                            .app_at = app_at,
+                                           .has_route = has_route,
                                            .packets = node_network_serve,
                                            .user = n};
 
@@ -360,7 +370,7 @@ static void begin(struct node *n, const char *machine)
         .dir = n->config->state,
         .runtime = config.runtime[0] != '\0' ? config.runtime : NULL,
         .host_access = n->config->host_access,
-        .bind = directory_vm_host(n->run != NULL ? n->run->advertise : "127.0.0.1"),
+        .bind = directory_vm_host(n->run != NULL ? n->run->local : "127.0.0.1"),
         .region = n->agent.region,
         .machine = machine,
         .port_min = config.port_min,

@@ -11,6 +11,8 @@
 #include "fly/v1/backup_nodes.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/council.rpc.h"
+#include "fly/v1/credential_nodes.rpc.h"
+#include "fly/v1/credentials.rpc.h"
 #include "fly/v1/deploys.rpc.h"
 #include "fly/v1/domain_nodes.rpc.h"
 #include "fly/v1/domains.rpc.h"
@@ -85,6 +87,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_sign_in_codes_serve(NULL, NULL));
     describe(b, rpc_trash_serve(NULL, NULL));
     describe(b, rpc_trash_nodes_serve(NULL, NULL));
+    describe(b, rpc_credentials_serve(NULL, NULL));
+    describe(b, rpc_credential_nodes_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());
     set_all(b, false);

@@ -118,10 +118,14 @@ static enum fly_status listen_with(struct node *n, struct node_dash *d, const st
         .port = http->address.port,
         .cert_pem = http->https ? text_or(files->cert, tls->certificate) : NULL,
         .key_pem = http->https ? text_or(files->key, tls->key) : NULL,
+        .cert_ca_pem = http->https && files->cert[0] == '\0' ? tls->ca : NULL,
         .node = n->name,
         .region = region_of(n),
         .cluster = n->identity.record.id,
         .ui_dir = text_or(n->config->ui_dir, NULL),
+        .release_dir = strcmp(n->config->release_dir, "off") != 0
+                           ? text_or(n->config->release_dir, NULL)
+                           : NULL,
         .edges = d->edges,
         .ca_pem = away ? tls->ca : NULL,
         .machines_max = PICTURED_MACHINES_MAX,
@@ -142,7 +146,8 @@ static enum fly_status listen_with(struct node *n, struct node_dash *d, const st
 static void tell_url(struct node *n, struct node_dash *d)
 {
     const struct config_address *at = &n->http->address;
-    const char *host = !at->any ? at->host : n->run != NULL ? n->run->advertise : "127.0.0.1";
+    const bool advertised = n->run != NULL && (at->any || strcmp(at->host, n->run->local) == 0);
+    const char *host = advertised ? n->run->advertise : !at->any ? at->host : "127.0.0.1";
     char address[CONFIG_ADDRESS_TEXT_SIZE];
 
     config_address_format(host, dash_port(d->dash), address);
@@ -209,6 +214,11 @@ const char *node_dash_url(const struct node *n)
     return n->dash != NULL ? n->dash->url : "";
 }
 
+uint16_t node_dash_port(const struct node *n)
+{
+    return n->dash != NULL ? dash_port(n->dash->dash) : 0;
+}
+
 /* Others know one address of this node. */
 uint16_t node_dash_told_port(const struct node *n)
 {
@@ -216,8 +226,8 @@ uint16_t node_dash_told_port(const struct node *n)
         return 0;
     }
     const struct config_address *at = &n->http->address;
-    bool there = at->any || strcmp(at->host, n->run->advertise) == 0 ||
-                 strcmp(at->host, n->run->rpc.host) == 0;
+    bool there =
+        at->any || strcmp(at->host, n->run->local) == 0 || strcmp(at->host, n->run->rpc.host) == 0;
     return there ? dash_port(n->dash->dash) : 0;
 }
 
@@ -394,7 +404,7 @@ static void set_edges(struct node *n)
     }
     qsort(edges, count, sizeof(void *), by_self_and_name);
     for (uint32_t i = 0; i < count && i < EDGES_MAX; i++) {
-        directory_rpc_url(edges[i], url);
+        directory_dial_url(&n->directory, edges[i], url);
         used = add_edge(list, used, url);
     }
     if (count > 0 && strcmp(list, d->edges) != 0) {

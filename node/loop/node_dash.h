@@ -19,6 +19,8 @@ struct node;
  * names is taken (one that nobody named is gone without, with a warning); FAILED_PRECONDITION,
  * INVALID_ARGUMENT: certificate, folder, token file. */
 enum fly_status node_dash_open(struct node *n, struct fly_error *error);
+/* 0: this node has no dashboard. */
+uint16_t node_dash_port(const struct node *n);
 /* Says good-bye to browsers; waits for its threads, at most 2 s. */
 void node_dash_close(struct node *n);
 /* For streams_config. */

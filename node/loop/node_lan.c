@@ -10,7 +10,7 @@ enum fly_status node_open_lan(struct node *n, struct fly_error *error)
         return FLY_OK;
     }
     const struct lan_config config = {.directory = &n->directory,
-                                      .address = n->run->advertise,
+                                      .address = n->run->local,
                                       .mdns = strcmp(n->config->mdns, "on") == 0,
                                       .floating = n->config->floating_address};
     FLY_CHECK(config_take_names(n->config, &n->run->rpc, &names, error) == FLY_OK);

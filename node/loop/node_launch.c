@@ -32,6 +32,17 @@ void node_launch_stored(void *user, uint64_t ticket, const struct fly_error *err
     (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_AGENT_STORED, run);
 }
 
+static bool is_unwanted_builder(const struct node *n, const struct owner_call *call)
+{
+    static _Alignas(16) uint8_t memory[WORKLOAD_ARENA_SIZE]; /* the loop's thread only */
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+    const Fly__V1__Workload *w = NULL;
+    struct fly_error error;
+
+    return strcmp(n->config->builder, BUILDER_OFF) == 0 &&
+           workload_check(call->description, &arena, &w, NULL, &error) == FLY_OK && w->builder;
+}
+
 static void store(struct node *n, const struct owner_call *call, struct owner_now now)
 {
     struct node_agent *a = &n->agent;
@@ -39,6 +50,15 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
     if (a->agent == NULL || agent_phase(a->agent) == AGENT_COMES) {
         /* the key's home all the same */
         host_call(n->host, call, now);
+        return;
+    }
+    if (is_unwanted_builder(n, call)) {
+        struct owner_call refused = *call;
+        refused.description = refused.env = (struct fly_bytes){.size = 0};
+        refused.lack = (struct host_lack){.kind = HOST_LACKS_ACCESS, .what = "builder is off"};
+        (void)fly_copy_string(refused.lack.machine, sizeof refused.lack.machine,
+                              n->reconcile.host_name);
+        host_call(n->host, &refused, now);
         return;
     }
     struct run *run = calloc(1, sizeof *run);

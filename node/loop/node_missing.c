@@ -85,8 +85,7 @@ void forgotten_drop(struct forgotten_members *f, const struct node_id *id)
 }
 
 /* A machine that was installed again has a new id and its old name. */
-static bool is_listed(const struct directory *d, const struct peers_member *p, char *const *names,
-                      size_t count)
+static bool is_listed(const struct directory *d, const struct peers_member *p)
 {
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct credential *c = &d->members[i].credential;
@@ -94,8 +93,19 @@ static bool is_listed(const struct directory *d, const struct peers_member *p, c
             return true;
         }
     }
+    return false;
+}
+
+bool missing_is(const struct forgotten_members *f, const struct peers_member *p,
+                const struct directory *d, struct key_store *keys)
+{
+    return !is_listed(d, p) && index_of(f, &p->id) == f->count && key_store_accepts(keys, &p->id);
+}
+
+static bool includes(char *const *names, size_t count, const char *name)
+{
     for (size_t i = 0; i < count; i++) {
-        if (strcmp(names[i], p->name) == 0) {
+        if (strcmp(names[i], name) == 0) {
             return true;
         }
     }
@@ -109,8 +119,7 @@ size_t missing_names(const struct forgotten_members *f, const struct peers *peer
 
     for (uint32_t i = 0; i < peers_count(peers); i++) {
         const struct peers_member *p = peers_at(peers, i);
-        if (!is_listed(d, p, out, count) && index_of(f, &p->id) == f->count &&
-            key_store_accepts(keys, &p->id)) {
+        if (missing_is(f, p, d, keys) && !includes(out, count, p->name)) {
             out[count++] = (char *)(uintptr_t)p->name;
         }
     }

@@ -29,6 +29,8 @@ uint32_t forgotten_add(struct forgotten_members *f, const struct peers *peers, c
 /* The node is alive, so its next absence counts again. */
 void forgotten_drop(struct forgotten_members *f, const struct node_id *id);
 
+bool missing_is(const struct forgotten_members *f, const struct peers_member *p,
+                const struct directory *d, struct key_store *keys);
 /* Writes up to peers_count distinct names, which are borrowed from `peers`. Returns how many. */
 size_t missing_names(const struct forgotten_members *f, const struct peers *peers,
                      const struct directory *d, struct key_store *keys, char **out);

@@ -59,7 +59,7 @@ void node_share_descriptors(struct node *n)
  * Whoever wrote machines down gets just those, unless told otherwise. */
 static enum fly_status bring_this(struct node *n, struct fly_error *error)
 {
-    static struct config_run run = {.name = "dev", .advertise = "127.0.0.1"};
+    static struct config_run run = {.name = "dev", .advertise = "127.0.0.1", .local = "127.0.0.1"};
     const struct node_config *c = n->config;
     bool told = c->host[0] != '\0';
     struct config_agent agent;
@@ -104,6 +104,11 @@ enum fly_status node_load_inventory(struct node *n, struct fly_error *error)
         if (status == FLY_OK) {
             status = bring_this(n, error);
         }
+    }
+    /* Other nodes compare the region in gossip with that of the host's volumes. */
+    if (status == FLY_OK && n->run != NULL && n->region[0] == '\0' && n->inventory.host != 0) {
+        (void)fly_copy_string(n->region, sizeof n->region,
+                              n->inventory.machines[n->inventory.host - 1].region);
     }
     log_warnings(&n->inventory);
     return status;
@@ -217,10 +222,10 @@ void node_make_hosts(struct node *n)
     n->hosts = hosts_create(&hosts);
 }
 
-void node_make_ingress(struct node *n)
+void node_make_ingress(struct node *n, uint16_t dashboard_port)
 {
     struct config_address rpc = {.loopback = true};
-    const char *host = n->run != NULL ? n->run->advertise : "127.0.0.1";
+    const char *host = n->run != NULL ? n->run->local : "127.0.0.1";
     struct ingress_config config = {.registry = n->registry,
                                     .directory = &n->directory,
                                     .hosts = n->hosts,
@@ -241,6 +246,9 @@ void node_make_ingress(struct node *n)
               config_take_agent(n->config, &agent, &error) == FLY_OK);
     names->on = names->on && (n->roles & NODE_ROLE_EDGE) != 0;
     names->hosts = names->hosts && !n->agent.none && strchr(host, ':') == NULL;
+    config.haproxy.dashboard = n->http->address;
+    config.haproxy.dashboard.port = dashboard_port;
+    config.haproxy.dashboard_https = n->http->https;
     config.haproxy.vm_port_min = agent.port_min;
     config.haproxy.vm_port_max = agent.port_max;
     (void)fly_copy_string(config.haproxy.vm_host, sizeof config.haproxy.vm_host,

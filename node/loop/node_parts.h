@@ -301,7 +301,7 @@ void node_put_machines(struct node *n, const struct slice_state *s);
 void node_make_gate(struct node *n);
 void node_make_hosts(struct node *n);
 enum fly_status node_open_lan(struct node *n, struct fly_error *error);
-void node_make_ingress(struct node *n);
+void node_make_ingress(struct node *n, uint16_t dashboard_port);
 void node_make_front(struct node *n, front_lead *lead);
 
 /* node_ports.c */

@@ -2,6 +2,7 @@
  */
 #include <stdlib.h>
 
+#include "node/cluster/managed_etcd/council.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 
@@ -10,6 +11,19 @@ static bool leads_root(void *user)
     const struct node *n = user;
 
     return router_owner(n->router, n->identity.record.root_tag) != NULL;
+}
+
+static bool is_missing(void *user, const struct node_id *half)
+{
+    const struct node *n = user;
+
+    for (uint32_t i = 0; n->gossip != NULL && i < peers_count(n->peers); i++) {
+        const struct peers_member *p = peers_at(n->peers, i);
+        if (council_is_node(half, &p->id)) {
+            return missing_is(&n->forgotten_members, p, &n->directory, n->keys.store);
+        }
+    }
+    return false;
 }
 
 static void read_again(void *user)
@@ -57,6 +71,7 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .apps = node_app_source(n),
                                           .seen = n->seen,
                                           .leads_root = leads_root,
+                                          .is_missing = is_missing,
                                           .read_again = read_again,
                                           .all_know = all_know,
                                           .ring = on_ring,

@@ -58,6 +58,7 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
         needs->software = workload->subnet != 0 || container_sets_dns(workload->container)
                               ? SOFTWARE_ADDRESSES
                               : needs->software;
+        needs->software = workload->builder ? SOFTWARE_DATA_SAFETY : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =
@@ -170,6 +171,9 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
            front_workload(call, workload, &spec->workload, needs) &&
            is_relayed(call, needs->workload) &&
            front_scope(f, call, front_user(call), needs->scopes, now) &&
+           /* only those who can build a Dockerfile get a builder's sandbox */
+           (!needs->workload->builder ||
+            front_scope(f, call, front_user(call), TOKEN_SCOPE_EXEC, now)) &&
            front_launch_read(f, call, q->launch != NULL ? q->launch : &nothing, spec) &&
            failover_agrees(f, call, spec, needs->workload) &&
            front_hosts_agree(f, call,
@@ -190,8 +194,8 @@ static const char *name_owner(const struct front *f, const char *name, const cha
     const char *other = ingress_other(f->config.ingress, name, subject);
     const struct named_vm *holder = names_holder(f->config.names, name);
 
-    if (other == NULL && workload->release == NULL && holder != NULL && holder->port != 0 &&
-        holder->subject[0] != '\0' && strcmp(holder->subject, subject) != 0) {
+    if (other == NULL && workload->release == NULL && holder != NULL &&
+        strcmp(holder->subject, subject) != 0) {
         return holder->subject;
     }
     return other;

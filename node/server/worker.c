@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "node/server/handler.h"
+#include "node/server/worker_pass.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/process.h"
@@ -58,7 +59,7 @@ static bool find_edge(const struct front *f, char url[static DIRECTORY_URL_SIZE]
         }
     }
     if (edge != NULL) {
-        directory_rpc_url(edge, url);
+        directory_dial_url(d, edge, url);
     }
     return edge != NULL;
 }
@@ -102,15 +103,26 @@ static int memory_file(const void *text, size_t size)
     return fd;
 }
 
-static int order_file(const Fly__Worker__Order *order)
+static bool acts_for_user(const Fly__Worker__Order *order)
 {
-    const size_t size = fly__worker__order__get_packed_size(order);
-    uint8_t *bytes = malloc(size + 1);
+    return order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY ||
+           order->job_case == FLY__WORKER__ORDER__JOB_FOLLOW ||
+           order->job_case == FLY__WORKER__ORDER__JOB_CREDENTIAL;
+}
 
-    FLY_CHECK(bytes != NULL);
-    const int fd = memory_file(bytes, fly__worker__order__pack(order, bytes));
+static int order_file(const struct front *f, const Fly__Worker__Order *job, const char *token)
+{
+    Fly__Worker__Order order = *job;
+    struct pool pool = {0};
+
+    if (acts_for_user(job)) {
+        order.pass = worker_pass_sign(f, token, DEPLOY_WORKER_LIFE_MS, &pool);
+    }
+    const size_t size = fly__worker__order__get_packed_size(&order);
+    uint8_t *bytes = pool_take(&pool, size + 1, 1);
+    const int fd = memory_file(bytes, fly__worker__order__pack(&order, bytes));
     explicit_bzero(bytes, size); /* an order may contain secrets */
-    free(bytes);
+    pool_free(&pool);
     return fd;
 }
 
@@ -192,15 +204,14 @@ enum fly_status worker_start(struct deploy_worker *w, const struct front *f,
     if (!find_edge(f, url)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "no edge is running");
     }
-    if (order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY ||
-        order->job_case == FLY__WORKER__ORDER__JOB_FOLLOW) {
+    if (acts_for_user(order)) {
         warn_if_unconfined();
     }
     bool opened = open_pipe(&fds[STDIN_FILENO], &w->control, true) &&
                   open_pipe(&fds[STDOUT_FILENO], &w->out, false) &&
                   open_pipe(&fds[STDERR_FILENO], &w->err, false);
     fds[EDGE_WORKER_CA_FD] = memory_file(ca, strlen(ca));
-    fds[EDGE_WORKER_ARGUMENTS_FD] = order_file(order);
+    fds[EDGE_WORKER_ARGUMENTS_FD] = order_file(f, order, token);
     fds[EDGE_WORKER_ARCHIVE_FD] =
         file >= 0 ? fcntl(file, F_DUPFD_CLOEXEC, CHILD_FDS) : memory_file("", 0);
     for (int i = 0; i < CHILD_FDS; i++) {

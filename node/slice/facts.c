@@ -16,14 +16,16 @@
 #include "proto/base/process.h"
 
 /* With the PATH of programs in VMs, which see nothing of the host's but /usr. Java wants more
- * memory for its answer than a service may have, and has written it down. */
+ * memory for its answer than a service may have, and has written it down. Every Debian has
+ * Perl, so a client can tell a host without runtimes from one that has not answered yet. */
 static const char ask_versions[] =
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n"
-    "for name in node python3 ruby php java go; do\n"
+    "for name in buildah node python3 ruby php java go perl npm pip3; do\n"
     "  path=$(readlink -f \"$(command -v $name)\")\n"
     "  case $name:$path in\n"
     "    java:/usr/*) version=$(grep -m 1 ^JAVA_VERSION= \"${path%/bin/java}/release\") ;;\n"
     "    go:/usr/*) version=$(timeout --foreground 5 go version) ;;\n"
+    "    perl:/usr/* | npm:/usr/* | pip3:/usr/*) version= ;;\n"
     "    *:/usr/*) version=$(timeout --foreground 5 $name --version) ;;\n"
     "    *) continue ;;\n"
     "  esac\n"
@@ -121,7 +123,9 @@ void facts_take_versions(const char *text, struct host_facts *out)
         size_t name = strcspn(text, " \n");
         size_t at = name + strcspn(text + name, "0123456789\n");
         size_t version = strspn(text + at, "0123456789.");
-        if (name > 0 && name < sizeof to->name && version < sizeof to->version) {
+        if (strncmp(text, "buildah ", strlen("buildah ")) == 0) { /* it runs no app */
+            (void)snprintf(out->buildah, sizeof out->buildah, "%.*s", (int)version, text + at);
+        } else if (name > 0 && name < sizeof to->name && version < sizeof to->version) {
             (void)snprintf(to->name, sizeof to->name, "%.*s", (int)name, text);
             (void)snprintf(to->version, sizeof to->version, "%.*s", (int)version, text + at);
             out->runtime_count++;

@@ -17,6 +17,15 @@ static void put(json_t *root, const char *name, const char *text)
     }
 }
 
+static void put_found(json_t *root, const struct settings_found *found)
+{
+    if (found->address[0] != '\0') {
+        json_t *object = json_pack("{s:s, s:s, s:b, s:b}", "name", found->name, "address",
+                                   found->address, "nat", found->nat, "guessed", found->guessed);
+        FLY_CHECK(json_object_set_new(root, "found", object) == 0);
+    }
+}
+
 size_t settings_encode(const struct node_settings *settings, char out[static SETTINGS_FILE_MAX])
 {
     json_t *root = json_object();
@@ -26,6 +35,8 @@ size_t settings_encode(const struct node_settings *settings, char out[static SET
     put(root, "name", settings->name);
     put(root, "region", settings->region);
     put(root, "advertise", settings->advertise);
+    put(root, "advertise_name", settings->advertise_name);
+    put_found(root, &settings->found);
     put(root, "rpc", settings->rpc);
     if (settings->host) {
         FLY_CHECK(json_object_set_new(root, "host", json_true()) == 0);
@@ -64,6 +75,15 @@ static bool take_seeds(const json_t *seeds, struct node_settings *out)
     return true;
 }
 
+static bool take_found(const json_t *found, struct settings_found *out)
+{
+    out->nat = json_is_true(json_object_get(found, "nat"));
+    out->guessed = json_is_true(json_object_get(found, "guessed"));
+    return (found == NULL || json_is_object(found)) &&
+           take(json_object_get(found, "name"), out->name, sizeof out->name) &&
+           take(json_object_get(found, "address"), out->address, sizeof out->address);
+}
+
 static enum fly_status bad(struct fly_error *error, const char *member)
 {
     return fly_error_set(error, FLY_INVALID_ARGUMENT, "\"%s\" is invalid", member);
@@ -91,6 +111,13 @@ static enum fly_status take_all(const json_t *root, struct node_settings *out,
     }
     if (!take(json_object_get(root, "advertise"), out->advertise, sizeof out->advertise)) {
         return bad(error, "advertise");
+    }
+    if (!take(json_object_get(root, "advertise_name"), out->advertise_name,
+              sizeof out->advertise_name)) {
+        return bad(error, "advertise_name");
+    }
+    if (!take_found(json_object_get(root, "found"), &out->found)) {
+        return bad(error, "found");
     }
     if (!take(json_object_get(root, "rpc"), out->rpc, sizeof out->rpc)) {
         return bad(error, "rpc");

@@ -3,9 +3,11 @@
  * starts: node.json.
  *
  *   {"format":"flylight-node-1","name":"rack-7","region":"SIN","advertise":"10.0.0.7",
- *    "rpc":"10.0.0.7:7401","host":true,"seeds":["10.0.0.5:7400"]}
+ *    "advertise_name":"rack-7.lan","rpc":"10.0.0.7:7401","host":true,"seeds":["10.0.0.5:7400"],
+ *    "found":{"name":"rack-7.lan","address":"10.0.0.7","nat":false,"guessed":false}}
  *
- * No secret is in it. An empty member is one that was not told. Shell (jansson).
+ * No secret is in it. An empty member is one that was not told. Nodes before 0.14.0 ignore
+ * "advertise_name" and "found". Shell (jansson).
  */
 #ifndef FLY_NODE_STATEDIR_SETTINGS_H
 #define FLY_NODE_STATEDIR_SETTINGS_H
@@ -22,14 +24,25 @@
 enum {
     SETTINGS_REGION_SIZE = 16,
     SETTINGS_ADDRESS_SIZE = 64,
+    SETTINGS_HOST_NAME_SIZE = 254,
     SETTINGS_SEEDS_MAX = 8,
     SETTINGS_FILE_MAX = 4096,
+};
+
+/* What `init`, `join` or the last start observed about the advertised address. */
+struct settings_found {
+    char name[SETTINGS_HOST_NAME_SIZE];  /* "": the address was given as a number */
+    char address[SETTINGS_ADDRESS_SIZE]; /* numeric; "": nothing was observed */
+    bool nat;                            /* it was on no interface */
+    bool guessed; /* the name resolved only to loopback, so this is the machine's main address */
 };
 
 struct node_settings {
     char name[NODE_NAME_SIZE];
     char region[SETTINGS_REGION_SIZE];
-    char advertise[SETTINGS_ADDRESS_SIZE]; /* numeric address, no port */
+    char advertise[SETTINGS_ADDRESS_SIZE];        /* numeric address, no port */
+    char advertise_name[SETTINGS_HOST_NAME_SIZE]; /* `advertise` follows this host name */
+    struct settings_found found;
     char rpc[SETTINGS_ADDRESS_SIZE]; /* where it takes RPC, "10.0.0.7:7401": flag --rpc of run */
     bool host;                       /* it brings the machine that it runs on: flag --host of run */
     uint8_t seed_count;

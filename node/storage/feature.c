@@ -2,7 +2,8 @@
 #include "node/server/handler.h"
 #include "node/storage/feature_state.h"
 
-extern const struct front_method image_methods[], upload_methods[], volume_methods[];
+extern const struct front_method build_cache_methods[], image_methods[], upload_methods[],
+    volume_methods[];
 
 static void create(struct front *f)
 {
@@ -22,7 +23,7 @@ static int64_t deadline(const struct front *f)
 }
 
 const struct feature storage_feature = {
-    .methods = FEATURE_METHODS(image_methods, upload_methods, volume_methods),
+    .methods = FEATURE_METHODS(build_cache_methods, image_methods, upload_methods, volume_methods),
     .state_size = sizeof(struct storage_state),
     .create = create,
     .turn = turn,

@@ -7,6 +7,7 @@ enum {
     RESERVE_PARTS = 20,
     LOW_PARTS = 10,
     LEFT_TO_OTHERS_PARTS = 8,
+    LEAD_BYTES = 64 << 20,
     IDLE_INTERVAL_MS = 1000,
     LATE_MS = 150, /* by which a busy host may delay a check */
 };
@@ -21,6 +22,14 @@ static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
 uint64_t disk_space_reserve(uint64_t total_bytes)
 {
     return clamp(total_bytes / RESERVE_PARTS, DISK_SPACE_RESERVE_MIN, RESERVE_MAX);
+}
+
+uint64_t disk_space_margin(uint64_t total_bytes)
+{
+    /* A large thin disk stops growing while it leaves this much to others. */
+    const uint64_t left = clamp(total_bytes / LEFT_TO_OTHERS_PARTS, 0, LEFT_TO_OTHERS_MAX);
+
+    return clamp(left + LEAD_BYTES, disk_space_reserve(total_bytes), UINT64_MAX);
 }
 
 bool disk_space_is_low(uint64_t total_bytes, uint64_t free_bytes)

@@ -34,6 +34,8 @@ struct disk_allowance {
 
 /* The reserve of a file system of that size: 5%, at least 256 MiB and at most 2 GiB. */
 uint64_t disk_space_reserve(uint64_t total_bytes);
+/* The spare space below which a host deletes build caches and trash entries. */
+uint64_t disk_space_margin(uint64_t total_bytes);
 /* Whether an operator should free space now, before the spare space runs out. */
 bool disk_space_is_low(uint64_t total_bytes, uint64_t free_bytes);
 struct disk_allowance disk_space_allowance(const struct disk_demand *demand);

@@ -16,6 +16,9 @@
 #define START_SCRIPT_HOME_VIEW "/run/flycopy"
 /* A host recognizes a start script, the third word of the command, by this prefix. */
 #define START_SCRIPT_PREFIX "d=" START_SCRIPT_HOME "; "
+/* Begins the script of a VM that builds. Since 0.14.0, its host grants the capabilities with which
+ * the build changes to a user other than root. Any image gets those too. */
+#define START_SCRIPT_BUILD START_SCRIPT_PREFIX "fly_build=1; "
 
 /* The script up to its install steps, each of which begins with " && ". */
 extern const char start_script_copy[];

@@ -140,7 +140,7 @@ enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *l
     if (w == NULL) {
         return error->status;
     }
-    const bool owned = w->n_volumes > 0 || w->release != NULL;
+    const bool owned = w->n_volumes > 0 || w->release != NULL || w->builder;
     if (w->n_env == 0 && w->env_commitment.len == 0 && !owned) {
         return FLY_OK;
     }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/model/credential_target.h"
+
 enum { URL_MAX = 1000, BRANCH_MAX = 255, DELETE = 0x7f };
 
 static bool is_one_word(const char *text)
@@ -24,6 +26,15 @@ bool git_url_is_public(const char *url)
     const char *host = url + sizeof scheme - 1;
     return is_one_word(host) && strlen(url) <= URL_MAX && strchr("-/", host[0]) == NULL &&
            strcspn(host, "@") >= strcspn(host, "/");
+}
+
+bool git_url_is_allowed(const char *url)
+{
+    struct credential_target address;
+
+    return git_url_is_public(url) ||
+           (credential_target_parse(url, &address, NULL) == FLY_OK &&
+            address.kind == CREDENTIAL_DEPLOY_KEY && credential_target_has_path(&address));
 }
 
 bool git_branch_ok(const char *branch)

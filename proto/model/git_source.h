@@ -11,6 +11,8 @@
 
 /* An https URL without credentials, spaces or control characters, of at most 1,000 bytes. */
 bool git_url_is_public(const char *url);
+/* Such a URL, or the SSH address of a repository, which needs a stored deploy key. */
+bool git_url_is_allowed(const char *url);
 /* A name of at most 255 bytes that git reads neither as an option nor as a pattern. */
 bool git_branch_ok(const char *branch);
 

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "fly/v1/edge.pb-c.h"
+#include "proto/model/builder.h"
 #include "proto/model/placement.h"
 
 enum { HOST_FACTS_MAX = 256, HOST_RUNTIMES_MAX = 8 }; /* hosts that a node asks */
@@ -39,6 +40,8 @@ struct host_facts {
     uint64_t disk_bytes; /* 0: unknown */
     uint64_t disk_free_bytes;
     struct host_network network;
+    char builder[BUILDER_SETTING_SIZE];
+    char buildah[24];
     uint32_t runtime_count;
     struct host_runtime runtimes[HOST_RUNTIMES_MAX];
 };
@@ -46,7 +49,8 @@ struct host_facts {
 /* The longest fly.v1.Host of these facts, packed. */
 enum {
     HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 5 * 4 +
-                     sizeof(struct host_network) + HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)),
+                     sizeof(struct host_network) + (4 + BUILDER_SETTING_SIZE) + (3 + 24) +
+                     HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)),
 };
 
 struct host_message {

@@ -64,7 +64,7 @@ enum fly_status service_check(const Fly__V1__Service *s, struct fly_error *error
 {
     const char *invalid = find_invalid_name(s);
     bool too_many = s->n_networks > SERVICE_NETWORKS_MAX || s->n_depends_on > SERVICE_LIST_MAX ||
-                    s->n_links > SERVICE_LIST_MAX;
+                    s->n_links > SERVICE_LIST_MAX || s->n_link_ports > SERVICE_LIST_MAX;
 
     if (is_newer(s)) {
         return fly_error_set(error, FLY_UNIMPLEMENTED,
@@ -77,8 +77,15 @@ enum fly_status service_check(const Fly__V1__Service *s, struct fly_error *error
     if (too_many) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "service %.64s is limited to %d networks, and to %d dependencies, "
-                             "links and aliases each",
+                             "links, link ports and aliases each",
                              s->process, SERVICE_NETWORKS_MAX, SERVICE_LIST_MAX);
+    }
+    for (size_t i = 0; i < s->n_link_ports; i++) {
+        if (s->link_ports[i] == 0 || s->link_ports[i] > UINT16_MAX) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "a link port of service %.64s must be a number from 1 to 65535",
+                                 s->process);
+        }
     }
     if (invalid != NULL || !fly_name_ok(s->app)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

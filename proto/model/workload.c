@@ -57,7 +57,7 @@ bool workload_is_demo(const Fly__V1__Workload *w)
            w->n_env == 0 && w->env_commitment.len == 0 && w->folder.len == 0 &&
            w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0 &&
            w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL && w->sleep_ms == 0 &&
-           w->subnet == 0;
+           w->subnet == 0 && !w->builder;
 }
 
 static bool health_ok(const char *health)
@@ -326,6 +326,19 @@ static enum fly_status check_subnet(const Fly__V1__Workload *w, struct fly_error
     return FLY_OK;
 }
 
+/* A builder may mount, so it gets nothing that a read-only mount protects. */
+static enum fly_status check_builder(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->release != NULL || w->service != NULL || w->container != NULL || w->port != 0 ||
+        w->n_publish + w->n_volumes + w->n_files + w->n_links + w->folder.len != 0 || w->useless ||
+        w->ttl_s == 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a builder needs a time to live, and cannot have a release, port, "
+                             "directory, volume, link or container settings");
+    }
+    return FLY_OK;
+}
+
 static bool is_newer(const Fly__V1__Workload *w)
 {
     bool newer = w->base.n_unknown_fields != 0 || w->restart > FLY__V1__RESTART__RESTART_NO;
@@ -388,6 +401,7 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     status = status == FLY_OK && w->service != NULL ? service_check(w->service, error) : status;
     status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;
     status = status == FLY_OK && w->subnet != 0 ? check_subnet(w, error) : status;
+    status = status == FLY_OK && w->builder ? check_builder(w, error) : status;
     if (status == FLY_OK && digest != NULL) {
         (void)crypto_generichash(digest->bytes, sizeof digest->bytes, packed.data, packed.size,
                                  NULL, 0);

@@ -11,6 +11,8 @@
 #include "fly/v1/backup_nodes.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/council.rpc.h"
+#include "fly/v1/credential_nodes.rpc.h"
+#include "fly/v1/credentials.rpc.h"
 #include "fly/v1/deploys.rpc.h"
 #include "fly/v1/domain_nodes.rpc.h"
 #include "fly/v1/domains.rpc.h"
@@ -45,6 +47,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_NOTIFICATIONS_METHODS, RPC_VOLUME_TRANSFERS_METHODS,
     RPC_STANDBY_METHODS,       RPC_STANDBY_NODES_METHODS,
     RPC_TRASH_METHODS,         RPC_TRASH_NODES_METHODS,
+    RPC_CREDENTIALS_METHODS,   RPC_CREDENTIAL_NODES_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
@@ -76,6 +79,8 @@ static const struct rpc_method *const known[] = {
     RPC_STANDBY_NODES_METHODS,
     RPC_TRASH_METHODS,
     RPC_TRASH_NODES_METHODS,
+    RPC_CREDENTIALS_METHODS,
+    RPC_CREDENTIAL_NODES_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

@@ -11,8 +11,8 @@ from pathlib import Path
 
 PRODUCT = ("node", "client", "dash", "gossip", "proto")
 PRIVATE = re.compile(r"(parts|internal|feature_state)\.h$")
-# Every program has a main, and the journal wraps libc's syscall.
-SHARED_NAMES = {"main", "syscall"}
+# Every program has a main, the journal wraps libc's syscall, and the static client links libarchive.
+SHARED_NAMES = {"main", "syscall", "libarchive_load"}
 
 
 def subject_of(path):

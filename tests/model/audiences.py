@@ -10,6 +10,7 @@ from failure import NotYet
 from registry import output_of
 
 DOMAIN = "apps.test"  # the edge's --domain
+ROUTED = ".routes.test"  # follows an app's name in the domain that routes.py visits
 PROXY_PORT = 7480
 NODE_PORTS = {80, 443, *range(5000, 5010), *range(7400, 7500)}  # the nodes' own, and those of the test's servers
 SOURCES = {"lan": "192.168.9.2", "everyone": "203.0.113.2"}  # in a second network namespace, behind a veth pair
@@ -94,7 +95,9 @@ class Prober:
             for entry in shown["audiences"]:
                 if entry["audience"] != predict(model, app, entry):
                     raise NotYet("an app states another audience than the model", f"{name}: {entry}")
-                stated[target_of(entry)] = name, entry, (entry["process"] or shown["processes"][0]["name"]) in running
+                if ROUTED not in entry["address"]:
+                    process = entry["process"] or shown["processes"][0]["name"]
+                    stated[target_of(entry)] = name, entry, process in running
         return stated
 
     def check(self, model, sleepers=()):

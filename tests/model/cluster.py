@@ -9,6 +9,7 @@ import time
 
 from audiences import DOMAIN
 from failure import NotYet, Violation, eventually
+from private import PrivateServer
 from registry import Registry, output_of
 
 USERS = ("ada", "bob")
@@ -42,6 +43,7 @@ class Cluster:
         self.restarted_at = 0  # when a process was last killed or returned
         self.prepare_machine()
         self.registry = Registry(directory)
+        self.private = PrivateServer(directory, self.registry)
         founded = output_of("flynode", "init", *self.identity("host"), "--advertise", ADDRESSES["host"], "--region",
                             "SIN", "--roles-for-join", "peer,edge,dash" + ",admit" * variant.edge_holds_keys,
                             "--json")
@@ -57,7 +59,7 @@ class Cluster:
 
     def prepare_machine(self):
         for name in list(os.environ):
-            if name.startswith(("FLYRPC_", "FLYNODE_", "RESTIC_")) or name.lower().endswith("_proxy"):
+            if name.startswith(("FLYRPC_", "FLYNODE_", "RESTIC_", "GIT_")) or name.lower().endswith("_proxy"):
                 del os.environ[name]
         for name in self.names:
             output_of("ip", "address", "add", ADDRESSES[name], "dev", "lo")

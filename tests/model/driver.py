@@ -1,4 +1,6 @@
-"""Sends a user's command through flyrpc or the HTTP API, and can interrupt it."""
+"""Sends a user's command through flyrpc, git or the HTTP API, and can interrupt it."""
+import contextlib
+import functools
 import http.client
 import json
 import os
@@ -12,6 +14,7 @@ from cluster import DASHBOARD
 from failure import NotYet, Violation
 
 PATIENCE_S = 600  # ends a command that hangs
+GIT = ["git", "-c", "credential.helper=!f() { echo username=any; echo password=$FLYRPC_TOKEN; }; f"]
 
 
 @dataclass
@@ -20,6 +23,7 @@ class Request:
     path: str  # below /v1/
     body: object = None
     archive: bytes = b""  # follows a deploy's settings
+    headers: dict = None  # in place of the user's token
 
 
 @dataclass
@@ -42,16 +46,25 @@ class Driver:
     def __init__(self, cluster):
         self.cluster = cluster
 
-    def spawn(self, user, words, **options):
+    def spawn(self, user, words, stdin=subprocess.DEVNULL, **options):
+        """`words` follow "flyrpc", unless they begin with "git"."""
         environment = {**os.environ, "FLYRPC_TOKEN": self.cluster.tokens[user], "RESTIC_PASSWORD": "hush-restic",
                        "FLYRPC_TIMEOUT": "" if self.cluster.has_outage() else "30s"}
-        return subprocess.Popen(["flyrpc", *map(str, words)], env=environment, cwd=self.cluster.directory,
-                                stdin=subprocess.DEVNULL, **options)
+        command = [*GIT, *words[1:]] if words[0] == "git" else ["flyrpc", *map(str, words)]
+        return subprocess.Popen(command, env=environment, cwd=self.cluster.directory, stdin=stdin, **options)
 
-    def run(self, user, words, interruption=None):
+    def run(self, user, words, interruption=None, text=None):
+        """`text` is the command's input."""
+        is_git = words[0] == "git"
         with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
-            process = self.spawn(user, words, stdout=out, stderr=err)
-            while interruption and process.poll() is None and not interruption(process.send_signal):
+            process = self.spawn(user, words, subprocess.PIPE if text else subprocess.DEVNULL, stdout=out, stderr=err,
+                                 start_new_session=is_git, bufsize=0)
+            if text:
+                with contextlib.suppress(BrokenPipeError), process.stdin:
+                    process.stdin.write(text.encode())
+            # As from a terminal, a signal also reaches git's helpers.
+            send_signal = functools.partial(os.killpg, process.pid) if is_git else process.send_signal
+            while interruption and process.poll() is None and not interruption(send_signal):
                 time.sleep(0.03)
             try:
                 process.wait(PATIENCE_S)
@@ -62,7 +75,8 @@ class Driver:
             printed = out.read()
             if "--json" in words and printed and parse(printed) is None:
                 raise Violation("a command prints more than its JSON result", printed)
-            return Result(process.returncode, parse(printed), err.read() + printed)
+            text = err.read() + printed
+            return Result(403 if is_git and "error: 403" in text else process.returncode, parse(printed), text)
 
     def output(self, user, *words):
         """The bytes that a command prints. It changes nothing, so it can be repeated."""
@@ -72,9 +86,9 @@ class Driver:
             raise NotYet(f"flyrpc {words[0]} fails", " ".join(words), err.decode(errors="replace"))
         return out
 
-    def http(self, user, method, path, body=None):
+    def http(self, user, method, path, body=None, headers=None):
         """Returns the status and the JSON. The server closes each connection."""
-        headers = {"Authorization": "Bearer " + self.cluster.tokens[user]}
+        headers = dict({"Authorization": "Bearer " + self.cluster.tokens[user]} if headers is None else headers)
         if isinstance(body, dict):
             body, headers["Content-Type"] = json.dumps(body), "application/json"
         connection = http.client.HTTPConnection(*DASHBOARD, timeout=PATIENCE_S)
@@ -95,7 +109,7 @@ class Driver:
         return value if status == 200 else None
 
     def request(self, user, request, interruption=None):
-        status, value = self.http(user, request.method, request.path, request.body)
+        status, value = self.http(user, request.method, request.path, request.body, request.headers)
         if status != 202:
             return Result(0 if status == 200 else status, value, json.dumps(value))
         change = "changes/" + value["change"]

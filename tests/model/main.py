@@ -25,7 +25,8 @@ def parse_arguments():
     parser.add_argument("--seeds", type=int, default=1, help="how many seeds to play (default: 1)")
     parser.add_argument("--length", type=int, default=40, help="operations for each seed (default: 40)")
     parser.add_argument("--variant", choices=VARIANTS, default="plain",
-                        help="outages: faults that last a minute; hosts: three hosts with etcd (default: plain)")
+                        help="outages: faults that last a minute; hosts: three hosts with etcd; "
+                             "sources: git, credentials, domains and databases (default: plain)")
     parser.add_argument("--jobs", type=int, default=4, help="sequences at a time (default: 4)")
     parser.add_argument("--shrink", type=int, default=60, metavar="N",
                         help="shorten the first failure with at most N replays (default: 60)")
@@ -47,7 +48,7 @@ def missing_requirement(variants):
         return "root"
     if "hosts" in variants and not os.environ.setdefault("FLY_ETCD", find_etcd()):
         return "etcd"
-    for program in ["crun", "slirp4netns", "mke2fs", "skopeo", "restic", "openssl", "perl", "haproxy", "curl",
+    for program in ["crun", "slirp4netns", "mke2fs", "skopeo", "restic", "openssl", "perl", "haproxy", "curl", "git",
                     *["nft"] * ("outages" in variants), *["qemu-storage-daemon"] * ("hosts" in variants)]:
         if not shutil.which(program, path="/usr/sbin:/usr/bin"):
             return program

@@ -11,6 +11,7 @@ VARIABLES = ("LOG", "MODE")
 FILLED = "URL"  # a Compose file may fill it with ${TOKEN}
 WHOLE_APP = ""  # in place of a service's name
 UPLOADS = "/m/uploads"  # the mount of the project's directory ./uploads
+DATABASE = "-postgres"  # follows an app's name in that of its database
 CONFLICT = ".flylight-new"
 
 
@@ -35,6 +36,7 @@ class Service:
     files: dict = empty()  # the contents of read-only files, by path
     uploads: dict = empty()  # the project's files for UPLOADS
     optional: bool = False  # it belongs to the profile
+    is_private: bool = False  # its image came from the registry that needs a login
 
     @property
     def repository(self):
@@ -53,6 +55,28 @@ class Release:
     step: int = 0  # that made it
     memory: dict = empty()  # a service that returns with a rollback has its size again
     network: str = "routed"
+    has_database: bool = False
+    sources: object = None  # the project's files, if the release keeps them
+
+
+@dataclass
+class Follow:
+    by: str
+    branch: str
+    commit: str  # the last one that the cluster has tried
+    secret: str = ""  # of the webhook; the cluster chooses it
+
+
+@dataclass
+class Route:
+    service: str
+    step: int  # that set its password
+
+
+@dataclass
+class Credential:
+    login: str  # no other step uses it
+    is_right: bool
 
 
 @dataclass
@@ -76,6 +100,10 @@ class App:
     public: bool = False
     collaborators: set = empty(set)
     protection_s: int = 0  # the interval; 0: off
+    has_database: bool = False  # all its services have the secret from `flyrpc add`
+    reaches_database: bool = False  # they also have the link
+    follow: Follow = None
+    route: Route = None
 
     @property
     def services(self):
@@ -173,6 +201,10 @@ class App:
             for variable in self.variables[name if self.is_project else WHOLE_APP]:
                 service.environment.pop(variable, None)
 
+    def replace_project(self, sources, profile):
+        release = sources.project_release(profile)
+        self.replace_release(release, inactive=sources.services.keys() - release.services.keys())
+
 
 @dataclass
 class Volume:
@@ -225,6 +257,21 @@ class Model:
     backup_settings: dict = empty()
     backups: list = empty(list)
     lan_only: bool = False
+    credentials: dict = empty()  # by user and target
+    ended_secrets: list = empty(list)  # of webhooks
+    used_invites: list = empty(list)
+    route_steps: dict = empty()  # by app: the step of its latest route, which may be gone
+
+    def forget_followed_branch(self, name):
+        """No restore may undo a later decision about the app's branch or webhook."""
+        for backup in self.backups:
+            if name in backup.apps:
+                backup.apps[name].follow = None
+
+    def end_following(self, app):
+        self.ended_secrets += [app.follow.secret] * bool(app.follow.secret)
+        self.forget_followed_branch(app.name)
+        app.follow = None
 
     def start_replicas(self):
         """A replica that starts creates and grows its volumes, and merges the project's files."""
@@ -248,6 +295,8 @@ class Model:
     def facts(self):
         """The state in the observer's terms: values by (kind, app or volume, service, name)."""
         facts = {("setting", "backup", "", name): value for name, value in self.backup_settings.items()}
+        for (user, target), credential in self.credentials.items():
+            facts["credential", user, "", target] = credential.login
         for name, volume in self.volumes.items():
             facts["volume", name, "", "size"] = (volume.owner, volume.size)
             facts.update({("file", name, "", path): text for path, text in volume.files.items()})
@@ -255,12 +304,15 @@ class Model:
             facts.update({("setting", app.name, "", "public"): True} if app.public else {})
             facts.update({("access", app.name, "", user): True for user in {app.owner, *app.collaborators}})
             facts.update({("schedule", app.name, "", name): times for name, times in app.schedules.items()})
+            if app.follow:
+                facts["setting", app.name, "", "follow"] = (app.follow.by, app.follow.branch)
             if app.protection_s:
                 facts["protection", app.name, "", "interval"] = app.protection_s
             for name, service in app.services.items():
                 own = {("service", "image"): service.image, ("setting", "replicas"): app.counts[name],
                        ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name),
                        ("setting", "network"): app.release.network}
+                own.update({("database", "link"): app.reaches_database} if app.has_database else {})
                 own.update({("mount", path): volume for path, volume in app.mounts(name).items()})
                 own.update({("port", port): audience for port, audience in service.ports.items()})
                 own.update({("config", path): text for path, text in service.files.items() if app.runs(name)})

@@ -1,14 +1,14 @@
 """Reads the state of a cluster as its users can, in the terms of Model.facts."""
 import io
 import json
+import re
 import socket
 import tarfile
 from dataclasses import dataclass
 
 from cluster import USERS
 from failure import NotYet, Violation
-from model import FILLED, SECRETS, VARIABLES, empty
-from registry import ADDRESS
+from model import DATABASE, FILLED, SECRETS, VARIABLES, empty
 from sources import CONFIG, PORTS
 
 UNSEEN = "(not visible while the service is stopped)"
@@ -39,6 +39,11 @@ def program(app):
     return ["perl", "service.pl" if app.startswith("site") else "/service.pl"]
 
 
+def short_image(name):
+    """Without the registry, and without the step's number in a private tag."""
+    return re.sub(r"^.*/|-\d+$", "", name)
+
+
 class Observer:
     def __init__(self, driver, owners):
         self.driver, self.owners = driver, owners
@@ -64,7 +69,14 @@ class Observer:
                 if entry["user"] != user:
                     raise Violation("a user sees the trash of another", json.dumps(entry))
                 seen.trash[entry["id"]] = entry
+            self.read_credentials(seen, user)
         return seen
+
+    def read_credentials(self, seen, user):
+        credentials = self.driver.get(user, "credentials")["credentials"]
+        if "hush" in json.dumps(credentials):
+            raise Violation("a list of credentials shows a secret", json.dumps(credentials))
+        seen.facts.update({("credential", user, "", each["target"]): each["user"] for each in credentials})
 
     def read_ports(self, seen, name):
         app = seen.apps.get(name, {"published": [], "processes": []})
@@ -90,6 +102,8 @@ class Observer:
         if config is None or "hush" in json.dumps([app, config]):
             raise Violation("the settings are hidden from the owner, or show a secret", json.dumps([app, config]))
         seen.facts.update({("schedule", name, "", each["name"]): each["times"] for each in config["schedules"]})
+        if app["follow"]:
+            seen.facts["setting", name, "", "follow"] = (app["follow"]["by"], app["follow"]["branch"])
         if app["protection"]:
             seen.facts["protection", name, "", "interval"] = app["protection"]["interval_ms"] // 1000
         settings = {each["name"]: each for each in config["processes"]}
@@ -100,7 +114,7 @@ class Observer:
     def read_service(self, seen, app, process, config):
         # A size that the user has stated is reserved in full.
         stated = process.get("reserved_memory_bytes", process["memory_bytes"]) == process["memory_bytes"]
-        own = {("service", "image"): (config["image"] or "").removeprefix(ADDRESS + "/"),
+        own = {("service", "image"): short_image(config["image"] or ""),
                ("setting", "replicas"): process["count"], ("setting", "running"): process["desired"] > 0,
                ("setting", "memory"): process["memory_bytes"] // 10**6 if stated else None,
                ("setting", "network"): process["network"]}
@@ -115,9 +129,17 @@ class Observer:
                 found = {path.removeprefix(prefix): text for path, text in files.items() if path.startswith(prefix)}
                 if seen.files.setdefault(mount["volume"], found) != found:
                     raise Violation("two services see different files in one volume", mount["volume"])
+        if "DATABASE_URL" in config["secrets"]:
+            own["database", "link"] = app + DATABASE in self.links_of(app, process["name"])
         for name in WATCHED & variables.keys():
             own["secret" if name in config["secrets"] else "variable", name] = variables[name]
         return own
+
+    def links_of(self, app, service):
+        request = json.dumps({"name": app})
+        reply = self.driver.output(self.owners[app], "rpc", "call", "--json", "fly.v1.Apps/Get", request)
+        processes = json.loads(reply)["status"]["app"]["current"]["processes"]
+        return [link for each in processes if each["name"] == service for link in each.get("links", [])]
 
     def look_inside(self, app, service):
         words = self.driver.output(self.owners[app], "exec", f"{app}/{service}", "--", *program(app), "dump")
@@ -133,7 +155,7 @@ class Observer:
             name = volume["name"]
             if volume["busy"] or volume["growing_to_bytes"]:
                 raise NotYet("a volume stays busy", json.dumps(volume))
-            if name in ignored or volume["size_bytes"] == 0:  # no replica has created it yet
+            if name in ignored or DATABASE in name or volume["size_bytes"] == 0:  # 0: no replica has created it yet
                 continue
             seen.facts["volume", name, "", "size"] = (volume["user"], 0 if volume["thin"] else
                                                       round(volume["size_bytes"] / 10**6))

@@ -23,6 +23,7 @@ from model import Model
 from observer import Observer
 from prediction import check_trash, learn_releases, match
 from registry import output_of
+from routes import check_routes
 from sources import Sources
 from summary import check_summaries
 from turn import OPERATIONS, Skip, Turn
@@ -116,6 +117,7 @@ class Player:
         self.alarms.check()
         check_trash(t, state, seen, self.trash_ids)
         eventually(lambda: self.prober.check(state, self.alarms.owners.keys() - state.owners.keys()))
+        eventually(lambda: check_routes(self.cluster.edge, state))
         learn_releases(t, state, seen)
         histories = {name: app["history"] for name, app in seen.apps.items()}
         name = t.app and t.app.name

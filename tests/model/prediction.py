@@ -106,5 +106,5 @@ def learn_releases(t, state, seen):
     for name, app in state.apps.items():
         if seen.apps[name]["release"] != app.number:
             app.number, app.release.step = seen.apps[name]["release"], t.step["id"]
-            app.release.memory = dict(app.memory)
+            app.release.memory, app.release.has_database = dict(app.memory), app.has_database
             app.releases[app.number] = deepcopy(app.release)

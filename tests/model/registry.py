@@ -42,6 +42,16 @@ def make_marker(text):
     return layer.getvalue()
 
 
+def make_database_layer():
+    """The health check of `flyrpc add postgres`."""
+    layer, script = io.BytesIO(), b"#!/usr/bin/perl\n"
+    info = tarfile.TarInfo("usr/bin/pg_isready")
+    info.size, info.mode = len(script), 0o755
+    with tarfile.open(fileobj=layer, mode="w") as archive:
+        archive.addfile(info, io.BytesIO(script))
+    return layer.getvalue()
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -59,7 +69,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Registry(http.server.ThreadingHTTPServer):
-    """Serves plain:TAG and store:TAG. Programs that this process starts trust its certificate."""
+    """Serves plain:TAG, store:TAG and database:TAG. Programs that this process starts trust its certificate."""
 
     def __init__(self, directory):
         host, port = ADDRESS.split(":")
@@ -70,10 +80,11 @@ class Registry(http.server.ThreadingHTTPServer):
         certificate.parent.mkdir()
         output_of("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
                   "/CN=registry", "-addext", f"subjectAltName=IP:{host}", "-keyout", key, "-out", certificate)
-        os.environ.update(SSL_CERT_FILE=str(certificate), SSL_CERT_DIR=str(certificate.parent))
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(certificate, key)
-        self.socket = context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+        os.environ.update(SSL_CERT_FILE=str(certificate), SSL_CERT_DIR=str(certificate.parent),
+                          GIT_SSL_CAINFO=str(certificate))
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain(certificate, key)
+        self.socket = self.context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
         threading.Thread(target=self.serve_forever, args=(60,), daemon=True).start()
 
     def handle_error(self, *_):
@@ -87,9 +98,10 @@ class Registry(http.server.ThreadingHTTPServer):
     def add_images(self):
         base = self.add("layer.v1.tar", make_layer())
         platform = {"architecture": output_of("dpkg", "--print-architecture").strip(), "os": "linux"}
-        for repository, volumes in ("plain", {}), ("store", {IMAGE_VOLUME: {}}):
+        for repository, volumes in ("plain", {}), ("store", {IMAGE_VOLUME: {}}), ("database", {}):
             for tag in TAGS:
                 layers = [base, self.add("layer.v1.tar", make_marker(f"{repository}-{tag}"))]
+                layers += [self.add("layer.v1.tar", make_database_layer())] * (repository == "database")
                 settings = {"Cmd": ["/usr/bin/perl", "/service.pl", "serve"], "ExposedPorts": {"8080/tcp": {}},
                             "Env": ["PATH=/usr/bin", f"IMAGE={repository}:{tag}"], "Volumes": volumes}
                 image = {**platform, "config": settings,

@@ -35,7 +35,7 @@ class Sources:
             service.files = {path: self.config for path in service.files}
             if service.image.startswith("store"):
                 service.mounts[IMAGE_VOLUME] = derived_volume(f"shop_{name}_{IMAGE_VOLUME}")
-        return Release(services, profile)
+        return Release(services, profile, sources=deepcopy(self))
 
     def project_files(self, crashing=None):
         """The variables are in the override file. The service `crashing` exits at its start."""

@@ -51,10 +51,12 @@ class Summary:
             return new != ABSENT and (self.has(["volume"], None, [scope]) or self.starts_replicas())
         if kind == "service":
             return self.has(["service"], [service], None, actions) or self.has(["setting"], [service], ["image"])
-        if name == "public" and not any(key[:2] == ("service", scope) for key in self.after):
+        if name in ("public", "follow") and not any(key[:2] == ("service", scope) for key in self.after):
             return True  # it ends with the app
         if kind == "setting":
             return comes_or_goes or self.has(["setting"], [service, ""], SETTINGS.get(name, [name]))
+        if kind == "database":
+            return comes_or_goes or self.has(["secret"], [service], ["DATABASE_URL"])
         if kind == "config":
             return comes_or_goes or self.has(["file"], [service]) or self.starts_replicas()
         if kind == "mount":

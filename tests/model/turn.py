@@ -36,6 +36,7 @@ class Turn:
         self.before, self.model, self.sources = player.model, deepcopy(player.model), deepcopy(player.sources)
         self.outcomes = [self.model]  # the states that are right after this step
         self.app, self.user = None, None
+        self.input = None  # for flyrpc's stdin
         self.result = None  # of the last command
         self.only_waits = False  # the step has no command, and the model must still hold
         self.refused = False
@@ -103,14 +104,16 @@ class Turn:
         self.may_stay_stopped = stopped - app.stopped
 
     def command(self, words, request=None, interruption=None):
-        """Runs the command, through HTTP if the step has chosen that. `words` follow "flyrpc"."""
-        if request and self.step.get("http"):
-            body = json.dumps(request.body) if request.body else ""
+        """Runs the command, through HTTP if the step has chosen that or has no `words`. See Driver.spawn for them."""
+        if request and (self.step.get("http") or not words):
+            body = json.dumps(request.headers or request.body) if request.body else ""
             self.log(f"{self.user}$ {request.method} /v1/{request.path} {body}")
             result = self.driver.request(self.user, request, interruption)
         else:
-            self.log(f"{self.user}$ flyrpc {shlex.join(map(str, words))}")
-            result = self.driver.run(self.user, words if "--" in words else [*words, "--json"], interruption)
+            is_git = words[0] == "git"
+            self.log(f"{self.user}$ {'flyrpc ' * (not is_git)}{shlex.join(map(str, words))}")
+            words = words if is_git or "--" in words else [*words, "--json"]
+            result = self.driver.run(self.user, words, interruption, self.input)
         if "hush" in result.text:
             raise Violation("a command prints a secret", result.text)
         self.result = result
@@ -124,7 +127,7 @@ class Turn:
 
     def send(self, words, request=None, allowed=True):
         """Sends the step's command. One that is not allowed must be refused, and must change nothing."""
-        if request:
+        if request and words:
             self.chance("http", 3)
         self.command(words, request)
         self.expect(allowed)
@@ -139,7 +142,7 @@ class Turn:
         if not allowed or not (how or crashes):
             self.send(words, request, allowed)
             return
-        if request and how != "SIGKILL":
+        if request and words and how != "SIGKILL":
             self.chance("http", 3)
         self.command(words, request, how and (lambda send_signal: self.interrupt(how, send_signal)))
         if not how:

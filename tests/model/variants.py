@@ -1,4 +1,4 @@
-"""The kinds of sequence. The variants other than "plain" wait for minutes, so only --long runs them."""
+"""The kinds of sequence. The variants other than "plain" wait for polls or for minutes, so only --long runs them."""
 from dataclasses import dataclass, field
 
 # The operations that may follow a fault before it is repaired.
@@ -7,6 +7,13 @@ DURING_OUTAGE = {"rename_service": 6, "rollback": 6, "restore_app": 6, "set_vari
 COMMON = {"deploy_project": 3, "deploy_image": 4, "deploy_directory": 4, "edit_image": 1, "rename_service": 1,
           "set_secret": 1, "write_file": 3, "rollback": 1, "back_up": 3, "restore_app": 1, "share_or_unshare": 2,
           "start": 10, "restart_node": 1}
+SOURCES = {"git_push": 8, "deploy_repository": 2, "follow_branch": 5, "commit_to_branch": 20, "rotate_webhook": 5,
+           "forge_webhook": 2, "stop_following": 1, "set_credential": 7, "remove_credential": 2,
+           "deploy_private_image": 6, "check_images": 2, "edit_kept_files": 7, "add_database": 2, "add_route": 3,
+           "remove_route": 1, "exec_with_options": 1, "copy_out": 1, "forward_port": 1, "invite_user": 1,
+           "rollback": 6, "restore_app": 5, "restore_copy": 1, "share_or_unshare": 4, "restart_node": 3, "stop": 1,
+           "destroy": 2, "restore_from_trash": 3, "scale": 1, "set_secret": 2, "deploy_project": 2, "deploy_image": 2,
+           "deploy_directory": 2, "back_up": 2}
 
 
 @dataclass
@@ -19,6 +26,7 @@ class Variant:
 
 VARIANTS = {
     "plain": Variant(),
+    "sources": Variant(COMMON | SOURCES),
     "outages": Variant({**COMMON, "break_service": 5, "block_path": 2, "lose_node": 2, "let_app_sleep": 3,
                         "wake_app": 1, "add_http_check": 3}, edge_holds_keys=True, has_agent=True),
     "hosts": Variant({**COMMON, "write_file": 6, "protect": 8, "unprotect": 1, "restore_copy": 2, "edit_mounts": 1},

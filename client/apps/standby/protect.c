@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_argument.h"
 #include "client/apps/app_calls.h"
 #include "client/apps/standby/group.h"
 #include "client/apps/standby/options.h"
@@ -246,6 +247,7 @@ COMMAND_MAIN(command_protect)
     const struct command_spec spec = {
         .name = "flyrpc protect",
         .args_doc = "APP",
+        .app = &app_argument,
         .doc = "Makes an app survive the loss of any one host.\v"
                "The cluster keeps a copy of all volumes on a second host, including those that "
                "later deploys add, and restarts the app's services elsewhere when their host dies. "

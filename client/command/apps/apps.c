@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "client/apps/app_address.h"
+#include "client/apps/app_argument.h"
 #include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
 #include "client/apps/app_service.h"
 #include "client/cli/arguments.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/apps/app_commands.h"
 #include "client/lib/output/shape_app.h"
@@ -153,6 +155,7 @@ COMMAND_MAIN(command_ps)
     const struct command_spec spec = {
         .name = "flyrpc ps",
         .args_doc = "APP[/SERVICE]",
+        .app = &app_argument,
         .doc = "Lists the replicas of an app, and says how many of the desired ones are healthy.\v"
                "Exit code 75 means that a host does not answer, so its replicas are unknown.",
         .words_min = 1,
@@ -168,6 +171,7 @@ static int show_main(int argc, char **argv)
         .name = "flyrpc apps show",
         .example = "shop",
         .args_doc = "APP",
+        .app = &app_argument,
         .doc = "Shows an app's state, processes, replicas, rollout and recent events.",
         .words_min = 1,
         .words_max = 1,
@@ -183,6 +187,8 @@ COMMAND_MAIN(command_apps)
         command_main *run;
     } subcommands[] = {{"show", show_main},
                        {"set", apps_set_main},
+                       {"outdated", apps_outdated_main},
+                       {"remote", apps_remote_main},
                        {"destroy", apps_destroy_main},
                        {"share", apps_share_main},
                        {"unshare", apps_unshare_main}};
@@ -191,15 +197,25 @@ COMMAND_MAIN(command_apps)
         .doc = "Lists apps with their healthy and desired replicas.\v"
                "'flyrpc apps show APP' shows one app in detail.\n"
                "'flyrpc apps set APP OPTION...' changes ports, schedules or volumes.\n"
+               "'flyrpc apps outdated [APP]' checks whether image tags have moved.\n"
+               "'flyrpc apps remote APP' shows how to deploy with git push.\n"
                "'flyrpc apps share APP [USER...]' lists or adds collaborators.\n"
                "'flyrpc apps unshare APP USER...' removes collaborators.\n"
                "'flyrpc apps destroy APP' destroys an app and its replicas.",
     };
+    const char *names[FLY_ARRAY_COUNT(subcommands) + 1] = {"list"};
 
-    for (size_t i = 0; argc > 1 && i < FLY_ARRAY_COUNT(subcommands); i++) {
+    if (argc < 2 || argv[1][0] == '-') {
+        return show_apps(&spec, argc, argv, put_list);
+    }
+    if (strcmp(argv[1], "list") == 0 || strcmp(argv[1], "ls") == 0) {
+        return show_apps(&spec, argc - 1, argv + 1, put_list);
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(subcommands); i++) {
+        names[i + 1] = subcommands[i].name;
         if (strcmp(argv[1], subcommands[i].name) == 0) {
             return subcommands[i].run(argc - 1, argv + 1);
         }
     }
-    return show_apps(&spec, argc, argv, put_list);
+    command_refuse_unknown(spec.name, argv[1], names, FLY_ARRAY_COUNT(names));
 }

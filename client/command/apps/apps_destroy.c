@@ -1,5 +1,9 @@
 /* flyrpc apps destroy - marks an app's record as destroyed, and waits for its replicas to stop. */
+#include <string.h>
+
+#include "client/apps/app_argument.h"
 #include "client/apps/app_calls.h"
+#include "client/apps/app_list.h"
 #include "client/apps/trash/databases.h"
 #include "client/apps/trash/deletion.h"
 #include "client/cli/arguments.h"
@@ -46,6 +50,26 @@ static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *
     return code == EXIT_DEADLINE ? EXIT_TRY_AGAIN : code;
 }
 
+static void warn_of_links(struct command *command, const Fly__V1__App *app)
+{
+    struct app_list list = {0};
+    struct failure failure = {0};
+
+    if (app_list_records(command, &list, &failure) != FLY_OK) {
+        command_say(command, "warning: cannot check whether other apps use %s: %s", app->name,
+                    failure.message);
+    }
+    for (size_t i = 0; i < list.count; i++) {
+        const Fly__V1__App *other = list.apps[i]->app;
+        if (strcmp(other->name, app->name) != 0 && app_links_to(other, app->name)) {
+            command_say(command, "warning: %s links to %s, and will no longer reach it",
+                        other->name, app->name);
+        }
+    }
+    failure_fini(&failure);
+    app_list_fini(&list);
+}
+
 static int destroy_record(struct command *command, const Fly__V1__AppStatus *status,
                           struct deletion *deletion, json_t **summary)
 {
@@ -53,6 +77,7 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     struct rpc_reply reply = {0};
     struct rpc_reply databases = {0};
 
+    warn_of_links(command, status->app);
     if (!deletion_confirm_app(command, deletion, status->app)) {
         return EXIT_ERROR;
     }
@@ -128,6 +153,7 @@ int apps_destroy_main(int argc, char **argv)
         .name = "flyrpc apps destroy",
         .example = "shop",
         .args_doc = "NAME",
+        .app = &app_argument_explicit,
         .doc = "Destroys an app with its releases, secrets and schedules. Volumes are kept.\v"
                "For 7 days, 'flyrpc trash restore' brings back the last release with its secrets. "
                "The replicas stop gracefully, and the command waits for them. An unreachable host "

@@ -1,6 +1,7 @@
 /* flyrpc apps share and unshare - the users who may change an app besides its owner. */
 #include <string.h>
 
+#include "client/apps/app_argument.h"
 #include "client/apps/app_calls.h"
 #include "client/apps/app_print.h"
 #include "client/cli/arguments.h"
@@ -104,6 +105,7 @@ int apps_share_main(int argc, char **argv)
         .name = "flyrpc apps share",
         .example = "shop ci",
         .args_doc = "APP [USER...]",
+        .app = &app_argument_explicit,
         .doc = "Adds collaborators to an app, or lists them if no user is given.\v"
                "USER is the subject of a token. A collaborator may deploy and change the app, read "
                "its logs and secrets, and run programs in it. Only the owner and admins may "
@@ -121,6 +123,7 @@ int apps_unshare_main(int argc, char **argv)
         .name = "flyrpc apps unshare",
         .example = "shop ci",
         .args_doc = "APP USER...",
+        .app = &app_argument_explicit,
         .doc = "Removes collaborators from an app.\v"
                "Replace the secrets that those users could read.",
         .words_min = 2,

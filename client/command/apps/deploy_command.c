@@ -6,6 +6,8 @@
 #include "client/cli/dispatch.h"
 #include "client/deploy/compose/project.h"
 #include "client/deploy/compose/stack_deploy.h"
+#include "client/deploy/deploy_again.h"
+#include "client/deploy/deploy_argument.h"
 #include "client/deploy/deploy_follow.h"
 #include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
@@ -38,6 +40,17 @@ static int deploy_source(struct deploy *d)
     return code == DEPLOY_OTHER_KIND ? stack_deploy(d) : code;
 }
 
+static int deploy_kept_files(struct deploy *d)
+{
+    take_secrets(d);
+    const int code = redeploy_restore_files(d);
+    const int deployed = code == EXIT_DONE ? stack_deploy(d) : code;
+    if (deployed == DEPLOY_OTHER_KIND) {
+        command_usage("%s is no longer a Compose project", d->plan.input.name);
+    }
+    return deployed;
+}
+
 COMMAND_MAIN(command_deploy)
 {
     static struct deploy d;
@@ -53,6 +66,12 @@ COMMAND_MAIN(command_deploy)
     d.target.since_ms = fly_clock_boot_ms();
     if (d.follows) {
         return command_end(&d.command, deploy_follow(&d, argc, given));
+    }
+    if (d.redeploy.version != NULL && d.command.word_count == 0) {
+        return command_end(&d.command, deploy_kept_files(&d));
+    }
+    if (!deploy_argument_check(&d)) {
+        return command_end(&d.command, EXIT_ERROR);
     }
     project_default_source(&d);
     deploy_plan_find_source(&d.plan, &d.command);

@@ -1,24 +1,32 @@
 /*
  * flyrpc follow - the git branch that the cluster deploys for an app.
  *
- * `status` and `stop` are for users. Nodes run the other subcommands (node/apps/deploys/).
+ * `status`, `webhook` and `stop` are for users. Nodes run the other subcommands
+ * (node/apps/deploys/).
  */
 #include <string.h>
 
+#include "client/apps/app_argument.h"
 #include "client/apps/app_calls.h"
+#include "client/apps/app_dashboard.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/deploy/follow/handover.h"
+#include "client/lib/output/shape_reply.h"
+#include "client/source/credentials/private_git.h"
+#include "fly/v1/deploys.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
+#include "proto/base/time.h"
 #include "proto/model/git_source.h"
 
 /* AppFollow.failure begins with this while the commit will be tried again. */
 #define RETRYING "retrying: "
 
-enum { KEY_APP = 0x200, KEY_BRANCH, FAILURE_SIZE = 200, OPTION_SIZE = 320 };
+enum { KEY_APP = 0x200, KEY_BRANCH, KEY_ROTATE, FAILURE_SIZE = 200, OPTION_SIZE = 320 };
+enum { HOOK_MS = 5000, ROTATE_TRIES = 100, ROTATE_PAUSE_MS = 100 };
 
 static struct command command;
 static struct app_view view;
@@ -37,15 +45,14 @@ static int get_app(const char *name)
                                                            : code;
 }
 
-/* NULL stops following. */
-static int set_follow(Fly__V1__AppFollow *follow)
+static int send_change(Fly__V1__AppChange change, Fly__V1__AppFollow *follow)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
     request.name = view.app->name;
     request.owner = view.app->owner;
-    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW;
+    request.change = change;
     request.any_revision = true;
     request.follow = follow;
     const int code = app_send_change(&command, &request, &reply);
@@ -53,7 +60,28 @@ static int set_follow(Fly__V1__AppFollow *follow)
     return code;
 }
 
+/* NULL stops following. */
+static int set_follow(Fly__V1__AppFollow *follow)
+{
+    return send_change(FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW, follow);
+}
+
 /* --- for users --- */
+
+static void put_delivery(const Fly__V1__FollowHook *hook)
+{
+    char time[FLY_TIME_TEXT_SIZE];
+    char text[OPTION_SIZE];
+
+    fly_time_format(hook->delivered_ms, time);
+    if (hook->delivered_ms != 0) {
+        (void)snprintf(text, sizeof text, "last %s at %s", hook->ping ? "ping" : "delivery", time);
+    } else {
+        (void)snprintf(text, sizeof text, "no delivery seen by node %.64s since it started",
+                       hook->node);
+    }
+    command_put_line("webhook", text);
+}
 
 /* Why the cluster does not poll the branch; NULL: it does. */
 static const char *pause_cause(const Fly__V1__App *app)
@@ -74,7 +102,9 @@ static const char *or_null(const char *text)
     return text[0] != '\0' ? text : NULL;
 }
 
-static void put_status(const Fly__V1__App *app, const Fly__V1__AppFollow *follow)
+/* `hook` NULL: nothing is known about the webhook. */
+static void put_status(const Fly__V1__App *app, const Fly__V1__AppFollow *follow,
+                       const Fly__V1__FollowHook *hook)
 {
     const char *paused = follow != NULL ? pause_cause(app) : NULL;
 
@@ -85,6 +115,10 @@ static void put_status(const Fly__V1__App *app, const Fly__V1__AppFollow *follow
                 : json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?}", "url", follow->url, "branch",
                             follow->branch, "by", follow->by, "commit", or_null(follow->commit),
                             "failure", or_null(follow->failure), "paused", paused);
+        if (follow != NULL) {
+            (void)json_object_set_new(details, "webhook",
+                                      hook != NULL ? shape_follow_hook(&hook->base) : json_null());
+        }
         command_put_json(json_pack("{s:s,s:o}", "name", app->name, "follow", details));
         return;
     }
@@ -101,12 +135,19 @@ static void put_status(const Fly__V1__App *app, const Fly__V1__AppFollow *follow
     } else if (follow->failure[0] != '\0') {
         command_put_line("failure", follow->failure);
     }
+    if (hook != NULL) {
+        put_delivery(hook);
+    }
 }
 
 static int begin_for_user(const char *name, const char *doc, int argc, char **argv)
 {
-    const struct command_spec spec = {
-        .name = name, .args_doc = "APP", .doc = doc, .words_min = 1, .words_max = 1};
+    const struct command_spec spec = {.name = name,
+                                      .args_doc = "APP",
+                                      .app = &app_argument,
+                                      .doc = doc,
+                                      .words_min = 1,
+                                      .words_max = 1};
 
     command_begin(&command, &spec, argc, argv);
     return get_app(command_plain(command.words[0]));
@@ -118,9 +159,103 @@ static int status(int argc, char **argv)
         "flyrpc follow status",
         "Shows the branch that the cluster deploys for an app, and the last commit.", argc, argv);
 
-    if (code == EXIT_DONE) {
-        put_status(view.app, view.app->follow);
+    if (code != EXIT_DONE) {
+        return end(code);
     }
+    Fly__V1__GetFollowHookRequest request = FLY__V1__GET_FOLLOW_HOOK_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    request.app = view.app->name;
+    const bool known = view.app->follow != NULL && view.got->may_change &&
+                       session_call(&command.session, &rpc_deploys_get_hook, &request.base, HOOK_MS,
+                                    &reply, NULL) == FLY_OK;
+    put_status(view.app, view.app->follow,
+               known ? (const Fly__V1__FollowHook *)reply.message : NULL);
+    rpc_reply_fini(&reply);
+    return end(EXIT_DONE);
+}
+
+/* The caller finishes `reply`. */
+static int get_hook(struct rpc_reply *reply)
+{
+    Fly__V1__GetFollowHookRequest request = FLY__V1__GET_FOLLOW_HOOK_REQUEST__INIT;
+    int code = EXIT_DONE;
+
+    request.app = view.app->name;
+    request.with_secret = true;
+    (void)command_call(&command, &rpc_deploys_get_hook, &request.base, false, reply, &code);
+    return code;
+}
+
+/* The key holder that answers may get the changed record a moment later. */
+static int rotate_hook(struct rpc_reply *reply)
+{
+    char old[OPTION_SIZE];
+
+    (void)snprintf(old, sizeof old, "%s", ((const Fly__V1__FollowHook *)reply->message)->secret);
+    int code = send_change(FLY__V1__APP_CHANGE__APP_CHANGE_ROTATE_HOOK, NULL);
+    for (int i = 0; code == EXIT_DONE && i < ROTATE_TRIES; i++) {
+        rpc_reply_fini(reply);
+        code = get_hook(reply);
+        if (code != EXIT_DONE ||
+            strcmp(((const Fly__V1__FollowHook *)reply->message)->secret, old) != 0) {
+            return code;
+        }
+        code = session_pause(ROTATE_PAUSE_MS) ? EXIT_DONE : EXIT_INTERRUPTED;
+    }
+    return code != EXIT_DONE ? code
+                             : command_fail_text(&command, "the key holders still have the old "
+                                                           "secret: run the command again");
+}
+
+static void put_hook(const char *dashboard, const Fly__V1__FollowHook *hook)
+{
+    const bool is_known = dashboard[0] != '\0';
+    char url[APP_DASHBOARD_URL_SIZE + OPTION_SIZE];
+
+    (void)snprintf(url, sizeof url, "%s/v1/hooks/%s", is_known ? dashboard : "https://DASHBOARD",
+                   view.app->name);
+    if (command.json) {
+        json_t *result =
+            json_pack("{s:s,s:s?}", "name", view.app->name, "url", is_known ? url : NULL);
+        (void)json_object_update_new(result, shape_follow_hook(&hook->base));
+        command_put_json(result);
+        return;
+    }
+    command_put_line("url", url);
+    command_put_line("secret", hook->secret);
+    put_delivery(hook);
+}
+
+static int webhook(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        {"rotate", KEY_ROTATE, NULL, 0, "First replace the secret; the old one stops working", 0},
+        {0}};
+    bool rotate = false;
+    const struct command_spec spec = {
+        .name = "flyrpc follow webhook",
+        .args_doc = "APP",
+        .app = &app_argument,
+        .doc = "Shows the URL and secret of the webhook for an app's branch.\v"
+               "Enter both in the repository's settings at GitHub, GitLab or Gitea. The cluster "
+               "then checks the branch at once after each push.",
+        .options = options,
+        .take = command_take_flag,
+        .user = &rotate,
+        .words_min = 1,
+        .words_max = 1};
+    struct app_dashboard dashboard = {0};
+    struct rpc_reply reply = {0};
+
+    command_begin(&command, &spec, argc, argv);
+    int code = get_app(command_plain(command.words[0]));
+    code = code == EXIT_DONE ? get_hook(&reply) : code;
+    code = code == EXIT_DONE ? app_dashboard_find(&command, &dashboard) : code;
+    code = code == EXIT_DONE && rotate ? rotate_hook(&reply) : code;
+    if (code == EXIT_DONE) {
+        put_hook(dashboard.url, (const Fly__V1__FollowHook *)reply.message);
+    }
+    rpc_reply_fini(&reply);
     return end(code);
 }
 
@@ -134,7 +269,7 @@ static int stop(int argc, char **argv)
         code = set_follow(NULL);
     }
     if (code == EXIT_DONE) {
-        put_status(view.app, NULL);
+        put_status(view.app, NULL, NULL);
     }
     return end(code);
 }
@@ -236,16 +371,17 @@ static int deploy_commit(const struct branch *branch, const char *commit)
 
 static int sync_branch(const Fly__V1__AppFollow *follow)
 {
-    static const char unreadable[] =
-        RETRYING "cannot read the branch: check the URL, and that the key holders have git";
     const struct branch branch = {follow->url, follow->branch, true};
     const bool retrying = strncmp(follow->failure, RETRYING, strlen(RETRYING)) == 0;
     char commit[BRANCH_COMMIT_SIZE];
 
-    if (!git_url_is_public(branch.url) || !git_branch_ok(branch.name)) {
+    if (!git_url_is_allowed(branch.url) || !git_branch_ok(branch.name)) {
         return store(NULL, "the cluster cannot follow this URL or branch");
     }
     if (!branch_head(&branch, commit)) {
+        char unreadable[RPC_TEXT_SIZE];
+        (void)snprintf(unreadable, sizeof unreadable, RETRYING "cannot read the branch: %s",
+                       private_git_advice(branch.url));
         if (retrying || follow->failure[0] == '\0') { /* a broken commit's failure stays */
             (void)store(NULL, unreadable);
         }
@@ -276,6 +412,7 @@ COMMAND_MAIN(command_follow)
 {
     static const struct command_entry commands[] = {
         {"status", status, "Show the branch and its last commit", "shop"},
+        {"webhook", webhook, "Show or rotate the secret of the branch's webhook", "shop"},
         {"stop", stop, "Stop following the branch", "shop"},
         {"record", record, NULL, NULL},
         {"sync", sync_once, NULL, NULL},

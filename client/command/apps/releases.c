@@ -3,10 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
 #include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/near_app.h"
 #include "client/cli/print.h"
+#include "client/command/apps/release_change.h"
 #include "client/command/apps/rollback_data.h"
 #include "client/command/apps/rollback_keeps.h"
 #include "client/deploy/deploy_rollout.h"
@@ -18,8 +21,6 @@
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-
-enum { CHANGE_SIZE = 64 };
 
 static uint32_t count_replicas(const struct deploy_target *t, const struct deploy_release *one)
 {
@@ -40,24 +41,6 @@ static uint32_t count_replicas(const struct deploy_target *t, const struct deplo
     return count;
 }
 
-/* What made a release of stored files: its event reads "deployed release 3 (secrets changed)".
- * "": a deploy made it, or the record no longer has the event. */
-static void find_change(const Fly__V1__App *app, uint32_t number, char out[static CHANGE_SIZE])
-{
-    out[0] = '\0';
-    for (size_t i = 0; app != NULL && i < app->n_history; i++) {
-        const Fly__V1__AppEvent *event = app->history[i];
-        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED) {
-            return;
-        }
-        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED &&
-            event->release == number) {
-            (void)sscanf(event->text, "%*[^(](%63[^)]", out);
-            return;
-        }
-    }
-}
-
 static void put_table(const struct deploy_target *t)
 {
     const struct deploy_releases *of = &t->releases;
@@ -69,7 +52,7 @@ static void put_table(const struct deploy_target *t)
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     char number[16];
     char copies[16];
-    char change[CHANGE_SIZE];
+    char change[RELEASE_CHANGE_SIZE];
     char time[FLY_TIME_TEXT_SIZE];
 
     for (size_t i = 0; i < of->count; i++) {
@@ -77,7 +60,7 @@ static void put_table(const struct deploy_target *t)
         (void)snprintf(number, sizeof number, "%u", one->number);
         (void)snprintf(copies, sizeof copies, "%u", count_replicas(t, one));
         fly_time_format(one->time_ms, time);
-        find_change(t->view.app, one->number, change);
+        release_change_find(t->view.app, one->number, change);
         FLY_CHECK(
             table_add(table, (const char *const[]){number, time, one->source, copies, change}));
     }
@@ -109,6 +92,7 @@ COMMAND_MAIN(command_releases)
     const struct command_spec spec = {
         .name = "flyrpc releases",
         .args_doc = "APP",
+        .app = &app_argument,
         .doc = "Lists the releases of an app that are stored on its hosts.\v"
                "'flyrpc rollback APP' restores an earlier release.",
         .words_min = 1,
@@ -119,9 +103,17 @@ COMMAND_MAIN(command_releases)
     command_begin(&command, &spec, argc, argv);
     deploy_target_init(&target, &command, command_plain(command.words[0]));
     int code = deploy_target_read(&target, DEPLOY_TO_READ);
-    if (code == EXIT_DONE && releases->count == 0 && releases->missing[0] == '\0') {
-        code = command_fail_text(
-            &command, "no host stores a release of this app: 'flyrpc apps' lists the running apps");
+    const Fly__V1__App *app = target.view.app;
+    if (code == EXIT_DONE && app != NULL && app_has_release(app) && !target.view.got->may_change) {
+        code = app_fail_not_shared(&command, app);
+    } else if (code == EXIT_DONE && releases->count == 0 && releases->missing[0] == '\0') {
+        struct failure failure = {.status = FLY_INTERNAL, .connected = true, .sent = true};
+        (void)snprintf(
+            failure.message, sizeof failure.message,
+            "no host stores a release of this app (%.63s): 'flyrpc apps' lists the running apps",
+            target.name);
+        near_app_hint(&command, target.name, &failure);
+        code = command_fail(&command, &failure);
     } else if (code == EXIT_DONE) {
         command.json ? put_json(&target) : put_table(&target);
     }
@@ -339,6 +331,23 @@ static int restore_service(struct deploy_target *t, const char *word)
     return code;
 }
 
+/* False: the user does not want to return to a release that an earlier rollback has left. */
+static bool confirm_default(const struct deploy_target *t, const struct deploy_release *to)
+{
+    const uint32_t undoing =
+        t->live != NULL ? release_change_find_undoing(t->view.app, to->number) : 0;
+
+    if (undoing == 0) {
+        return true;
+    }
+    command_say(t->command,
+                "warning: this returns to release %u, which was rolled back by release %u; to go "
+                "further back, give a number from `flyrpc releases %s`",
+                to->number, undoing, t->name);
+    return data.yes || data.wanted ||
+           command_confirm(t->command, "Return to release %u?", to->number);
+}
+
 static int restore(struct deploy_target *t, void *user)
 {
     const struct command *command = user;
@@ -362,6 +371,9 @@ static int restore(struct deploy_target *t, void *user)
     if (to == t->current && t->live != NULL && !data.wanted) {
         return EXIT_DONE; /* only its missing replicas start */
     }
+    if (word == NULL && !confirm_default(t, to)) {
+        return EXIT_ERROR;
+    }
     int code = deploy_target_read_previous(t);
     if (code == EXIT_DONE && t->current == NULL) {
         command_say(command,
@@ -383,6 +395,8 @@ static int restore(struct deploy_target *t, void *user)
     rollback_say(t, notes);
     if (t->processes[0].program->workload.service == NULL && !app_service_is_project(t->live)) {
         keep_attached(t);
+    } else {
+        rollback_keep_links(t);
     }
     if (t->previous->workload.n_volumes > 0) { /* they cannot move */
         (void)fly_copy_string(t->of.region, sizeof t->of.region, now.region);
@@ -444,6 +458,8 @@ COMMAND_MAIN(command_rollback)
     const struct command_spec spec = {
         .name = "flyrpc rollback",
         .args_doc = "APP[/SERVICE] [RELEASE]",
+        .app = &app_argument,
+        .follows_app = app_argument_is_number,
         .doc = "Rolls an app back to an earlier release (default: that of the previous deploy).\v"
                "During a rollout, it cancels the rollout. Otherwise it creates a new release with "
                "the old files and settings. Secrets, variables from 'flyrpc env', sizes and "

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "client/deploy/deploy_again.h"
+#include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/narrowing.h"
 #include "client/deploy/kept/persistent.h"
@@ -78,6 +80,21 @@ void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, u
         Fly__V1__Variable changed = *record;
         changed.value = narrowing_record(record->value, w);
         variables_replace(&p->program->variables, &changed);
+    }
+}
+
+void rollback_keep_links(struct deploy_target *t)
+{
+    bool adds = false;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        adds = attached_add_links(&t->processes[i].program->workload, &t->previous->workload,
+                                  deploy_allocate(sizeof(struct vm_links))) ||
+               adds;
+    }
+    if (adds) {
+        command_say(t->command, "keeping the links that release %u did not have", t->of.number);
+        deploy_release_mix(&t->of, "links", strlen("links"));
     }
 }
 
@@ -168,7 +185,7 @@ static void copy_variable(struct variables *to, const struct variables *from, co
     }
 }
 
-/* A service's place in the project: its dependencies, and the records of the whole release. */
+/* A service's place in the project: its dependencies, and the whole release's links and records. */
 static void take_place(struct program *program, const struct program *of)
 {
     Fly__V1__Service *service = deploy_allocate(sizeof *service);
@@ -177,8 +194,11 @@ static void take_place(struct program *program, const struct program *of)
     service->depends_on = of->workload.service->depends_on;
     service->n_depends_on = of->workload.service->n_depends_on;
     program->workload.service = service;
+    program->workload.links = of->workload.links;
+    program->workload.n_links = of->workload.n_links;
     copy_variable(&program->variables, &of->variables, RECORD_VARIABLE);
     copy_variable(&program->variables, &of->variables, ENV_SECRETS_RECORD);
+    copy_variable(&program->variables, &of->variables, ENV_SOURCE_RECORD);
 }
 
 void rollback_keep_in_service(struct command *command, struct program *earlier,
@@ -305,8 +325,8 @@ int rollback_keep_in_release(struct deploy_target *t, uint32_t number, bool rest
             check_filled(program, now, change.notes);
         }
     }
-    t->record_changes =
-        service_secrets_write(&secrets, wanted, t->process_count) || t->record_changes;
+    t->record_changes = service_secrets_write(&secrets, wanted, t->process_count) ||
+                        t->record_changes || redeploy_files_differ(t);
     rollback_say(t, change.notes);
     return EXIT_DONE;
 }

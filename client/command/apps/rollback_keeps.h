@@ -21,5 +21,7 @@ void rollback_keep_in_service(struct command *command, struct program *earlier,
 void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, uint32_t number,
                             json_t *notes);
 void rollback_say(const struct deploy_target *t, const json_t *notes);
+/* Where either release is a Compose project: every process keeps the live links. */
+void rollback_keep_links(struct deploy_target *t);
 
 #endif

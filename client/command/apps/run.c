@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/command/apps/run_job.h"
@@ -93,6 +94,7 @@ COMMAND_MAIN(command_run)
     const struct command_spec spec = {
         .name = "flyrpc run",
         .args_doc = "APP[/SERVICE] -- PROGRAM [ARGUMENT...]",
+        .app = &app_argument,
         .doc = "Runs a one-off program, such as a migration or a console, in a temporary replica "
                "of an app.\v"
                "Input, output, terminal and exit code are passed through. The replica shares the "

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/deploy/deploy_rollout.h"
@@ -35,6 +36,12 @@ static void take(int key, const char *value, void *user)
     } else {
         launch_take(key, value, &s->size);
     }
+}
+
+/* flyctl's form is "count 3". */
+static bool is_count(const char *word)
+{
+    return app_argument_is_number(word) || strchr(word, '=') != NULL || strcmp(word, "count") == 0;
 }
 
 /* "3" or "worker=3". */
@@ -148,6 +155,8 @@ COMMAND_MAIN(command_scale)
     const struct command_spec spec = {
         .name = "flyrpc scale",
         .args_doc = "APP[/SERVICE] [[PROCESS=]REPLICAS...]",
+        .app = &app_argument,
+        .follows_app = is_count,
         .doc = "Changes the replica count, size or region of an app.\v"
                "Settings that you omit are unchanged, and later deploys keep the new ones. A size "
                "applies to the processes that you name, or else to the main process. An app with 0 "
@@ -167,7 +176,8 @@ COMMAND_MAIN(command_scale)
     command_begin(&command, &spec, argc, argv);
     const char *service = app_service_take(&command, s.process[0] != '\0' ? s.process : NULL);
     s.process = service != NULL ? service : "";
-    for (int i = 1; i < command.word_count; i++) {
+    const bool says_count = command.word_count > 2 && strcmp(command.words[1], "count") == 0;
+    for (int i = says_count ? 2 : 1; i < command.word_count; i++) {
         take_count(&s, command.words[i]);
     }
     deploy_target_init(&s.target, &command, command_plain(command.words[0]));

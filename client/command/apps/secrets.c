@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
@@ -13,6 +14,7 @@
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "proto/base/check.h"
+#include "proto/base/id.h"
 #include "proto/model/container/env_names.h"
 #include "proto/model/software.h"
 
@@ -360,12 +362,23 @@ static void read_variables(bool secrets)
     }
 }
 
+/* NAME=VALUE, or a NAME that no app can have. */
+static bool is_variable(const char *word)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+
+    return strchr(word, '=') != NULL ||
+           (word[0] != '\0' && word[strspn(word, letters)] == '\0' && !fly_name_ok(word));
+}
+
 /* `spec` has the command's texts. */
 static int change(struct command_spec spec, int argc, char **argv, bool secrets, bool sets)
 {
     spec.args_doc = sets ? "APP[/SERVICE] [NAME[=VALUE]...]" : "APP[/SERVICE] NAME...";
     spec.options = secrets ? secret_options : env_options;
     spec.take = take;
+    spec.app = &app_argument;
+    spec.follows_app = is_variable;
     spec.words_min = sets ? 1 : 2;
     spec.words_max = COMMAND_VARIABLE_WORDS_MAX;
     begin(&spec, argc, argv);
@@ -392,6 +405,7 @@ static int secrets_list(int argc, char **argv)
 {
     const struct command_spec spec = {.name = "flyrpc secrets list",
                                       .args_doc = "APP[/SERVICE]",
+                                      .app = &app_argument,
                                       .doc = "Lists the names of an app's secrets.",
                                       .words_min = 1,
                                       .words_max = 1};
@@ -425,6 +439,7 @@ static int env_list(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc env list",
         .args_doc = "APP[/SERVICE]",
+        .app = &app_argument,
         .doc = "Lists the environment variables of an app's main process, except its secrets.",
         .words_min = 1,
         .words_max = 1};

@@ -2,9 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_argument.h"
 #include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/command/apps/app_commands.h"
+#include "client/command/apps/set_service.h"
 #include "client/deploy/deploy_network.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/kept/persistent.h"
@@ -339,6 +341,9 @@ static int apply(struct deploy_target *t, void *user)
     if (schedules && p != &t->processes[0]) {
         command_usage("schedules run in the main process, which is %s", t->processes[0].name);
     }
+    if (set.process == NULL && !set_service_confirm_main(t, &set.publish)) {
+        return EXIT_ERROR;
+    }
     if (ports) {
         change_ports(p);
     }
@@ -425,7 +430,8 @@ int apps_set_main(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc apps set",
         .example = "shop --schedule 'clean=@daily ./clean'",
-        .args_doc = "APP",
+        .args_doc = "APP[/SERVICE]",
+        .app = &app_argument,
         .doc = "Changes an app's ports, schedules, volumes or network in a new release.\v"
                "What the app's own files declare returns with the next deploy.",
         .options = options,
@@ -436,6 +442,7 @@ int apps_set_main(int argc, char **argv)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
+    set.process = app_service_take(&command, set.process);
     if (set.target.network != DEPLOY_NETWORK_KEEP && set.process != NULL) {
         command_usage("--network cannot be combined with --process: an app switches as a whole");
     }

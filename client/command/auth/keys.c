@@ -176,6 +176,10 @@ static int rotate(int argc, char **argv)
                                                : FLY__V1__KEY_CHANGE__KEY_CHANGE_ROTATE_TOKEN,
                                 .step = gossip ? gossip_step : token_step};
     int code = key_change_run(&command, &change);
+    if (code == EXIT_DONE && !gossip) {
+        command_say(&command, "any followed branch now has a new webhook secret, which `flyrpc "
+                              "follow webhook APP` shows");
+    }
     if (code == EXIT_DONE && retire) {
         code = retire_keys(&command);
     } else if (code == EXIT_DONE) {

@@ -163,40 +163,14 @@ static const char *read_word(const char *word, char out[static INVITE_TEXT_MAX])
     return out;
 }
 
-/* The node's name, unless another cluster has it here: then with some of this one's id. */
-static void choose_name(const struct signed_in *in, char out[static CONTEXT_NAME_SIZE])
-{
-    char other[SETTINGS_CA_MAX];
-    struct settings settings = {0};
-    struct fly_error error;
-
-    (void)fly_copy_string(out, CONTEXT_NAME_SIZE, fly_name_ok(in->node) ? in->node : "cluster");
-    if (context_read(out, &settings, &error) == FLY_OK &&
-        (settings_read_ca(settings.ca, other, &error) != FLY_OK ||
-         strcmp(other, in->ca_pem) != 0)) {
-        (void)snprintf(out, CONTEXT_NAME_SIZE, "%.50s-%.8s", in->node, in->cluster);
-    }
-    explicit_bzero(&settings, sizeof settings);
-}
-
 static int keep(struct command *command, const struct invite *invite, const struct signed_in *in,
-                const char *name)
+                const char *wanted)
 {
-    char chosen[CONTEXT_NAME_SIZE];
-    struct settings settings = {0};
+    char name[CONTEXT_NAME_SIZE];
     struct failure failure = {.connected = true};
     struct fly_error error = {0};
 
-    if (name == NULL) {
-        choose_name(in, chosen);
-        name = chosen;
-    }
-    (void)fly_copy_string(settings.addr, sizeof settings.addr, in->edges);
-    (void)fly_copy_string(settings.token, sizeof settings.token, in->token);
-    bool kept = context_write(name, &settings, in->ca_pem, &error) == FLY_OK &&
-                context_use(name, &error) == FLY_OK;
-    explicit_bzero(&settings, sizeof settings);
-    if (!kept) {
+    if (sign_in_save(in, wanted, name, &error) != FLY_OK) {
         failure.status = error.status;
         (void)fly_copy_string(failure.message, sizeof failure.message, error.text);
         (void)fly_copy_string(failure.hint, sizeof failure.hint,
@@ -209,7 +183,7 @@ static int keep(struct command *command, const struct invite *invite, const stru
     } else {
         command_put_line("signed in", invite->subject);
         command_put_line("context", name);
-        command_put_line("next", "flyrpc regions");
+        command_put_line("next", "flyrpc deploy DIRECTORY");
     }
     return EXIT_DONE;
 }
@@ -233,6 +207,7 @@ COMMAND_MAIN(command_login)
     };
     static struct signed_in in;
     char typed[INVITE_TEXT_MAX];
+    char path[SETTINGS_PATH_SIZE];
     struct invite invite;
     struct failure failure = {0};
     struct fly_error error = {0};
@@ -242,6 +217,13 @@ COMMAND_MAIN(command_login)
     const char *word = read_word(command.words[0], typed);
     if (invite_decode(word, &invite, &error) != FLY_OK) {
         command_usage("%s", error.text);
+    }
+    if (!context_path("context", path)) { /* before the invite is used up */
+        failure = (struct failure){
+            .status = FLY_FAILED_PRECONDITION,
+            .connected = true,
+            .message = "cannot save the context: set HOME or XDG_CONFIG_HOME to a directory"};
+        return command_end(&command, command_fail_as(&command, &failure, EXIT_ERROR));
     }
     int code = EXIT_DONE;
     if (sign_in(&invite, word, LOGIN_MS, &in, &failure) == FLY_OK) {

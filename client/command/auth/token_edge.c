@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_list.h"
 #include "client/cli/admitting.h"
 #include "client/cli/print.h"
 #include "client/lib/output/text.h"
@@ -201,6 +202,33 @@ static void take_word(const char *word, char id[static TOKEN_ID_SIZE])
     }
 }
 
+/* Apps know a user only by name, so whoever is next invited under that name gets them. */
+static void say_remaining_apps(struct command *command, const char *user)
+{
+    struct app_list list = {0};
+    struct failure ignored = {0};
+
+    (void)app_list_records(command, &list, &ignored);
+    for (size_t i = 0; i < list.count; i++) {
+        const Fly__V1__App *app = list.apps[i]->app;
+        if (strcmp(app->owner, user) == 0) {
+            command_say(command,
+                        "%.63s still owns the app %.63s, which the revocation does not stop", user,
+                        app->name);
+        }
+        for (size_t k = 0; k < app->n_collaborators; k++) {
+            if (strcmp(app->collaborators[k], user) == 0) {
+                command_say(command,
+                            "%.63s remains a collaborator of %.63s, and may know its secrets: see "
+                            "'flyrpc apps unshare'",
+                            user, app->name);
+            }
+        }
+    }
+    failure_fini(&ignored);
+    app_list_fini(&list);
+}
+
 int token_revoke(int argc, char **argv)
 {
     struct revoke_input input = {0};
@@ -209,7 +237,7 @@ int token_revoke(int argc, char **argv)
         .args_doc = "[ID]",
         .doc = "Revokes a token by id or id prefix, or all tokens of a user.\v"
                "Every reachable edge rejects the token within a second, even on open connections. "
-               "Needs a token with scope admin.",
+               "--subject also removes the user's stored credentials. Needs the admin scope.",
         .words_max = 1,
         .options = revoke_options,
         .take = take_revoke,
@@ -239,6 +267,9 @@ int token_revoke(int argc, char **argv)
     if (command_call(&command, &rpc_edge_revoke_token, &request.base, true, &reply, &code) ==
         FLY_OK) {
         command_did(&command, "%s was revoked", request.value);
+        if (input.subject != NULL && !command.json) {
+            say_remaining_apps(&command, input.subject);
+        }
         if (command.json) {
             command_put_json(json_pack("{ss,sb}", "id", request.value, "revoked", 1));
         } else {

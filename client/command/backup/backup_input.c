@@ -7,12 +7,11 @@
 #include <unistd.h>
 
 #include "client/backup/restic.h"
+#include "client/lib/backup_defaults.h"
 #include "proto/base/check.h"
 #include "proto/base/process.h"
 #include "proto/base/small_file.h"
 #include "proto/base/time.h"
-
-enum { DAY_S = 86400, KEEP_MAX = 10000 };
 
 void backup_input_init(struct backup_input *in, Fly__V1__BackupAction action)
 {
@@ -23,11 +22,11 @@ void backup_input_init(struct backup_input *in, Fly__V1__BackupAction action)
     in->request.action = action;
     in->settings.repository = &in->repository;
     in->settings.retention = &in->retention;
-    in->settings.interval_s = DAY_S;
-    in->retention.last = 3;
-    in->retention.daily = 7;
-    in->retention.weekly = 4;
-    in->retention.monthly = 6;
+    in->settings.interval_s = BACKUP_DEFAULT_INTERVAL_S;
+    in->retention.last = BACKUP_DEFAULT_LAST;
+    in->retention.daily = BACKUP_DEFAULT_DAILY;
+    in->retention.weekly = BACKUP_DEFAULT_WEEKLY;
+    in->retention.monthly = BACKUP_DEFAULT_MONTHLY;
     in->repository.location = in->location;
     in->repository.password = in->password;
     in->repository.ssh_key = in->ssh_key;
@@ -64,8 +63,8 @@ static uint32_t take_count(const char *value)
     char *end = NULL;
     const unsigned long count = strtoul(value, &end, 10);
 
-    if (value[0] < '0' || value[0] > '9' || *end != '\0' || count > KEEP_MAX) {
-        command_usage("the number of backups to keep must be from 0 to %d", KEEP_MAX);
+    if (value[0] < '0' || value[0] > '9' || *end != '\0' || count > BACKUP_KEEP_MAX) {
+        command_usage("the number of backups to keep must be from 0 to %d", BACKUP_KEEP_MAX);
     }
     return (uint32_t)count;
 }

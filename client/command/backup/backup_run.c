@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "client/lib/output/shape.h"
+#include "client/lib/output/shape_backup.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/backups.rpc.h"
 
@@ -40,23 +40,6 @@ static enum fly_status start(struct command *command, const Fly__V1__StartBackup
             return failure_set(failure, FLY_CANCELLED, "interrupted");
         }
     }
-}
-
-static json_t *result_of(const Fly__V1__BackupJob *job)
-{
-    json_t *result = json_loads(job->result, 0, NULL);
-
-    if (!json_is_object(result)) {
-        json_decref(result);
-        result = json_object();
-    }
-    if (job->exit_code != 0 && json_object_get(result, "error") == NULL) {
-        struct failure failure = {0};
-        (void)failure_set(&failure, FLY_UNAVAILABLE, job->error);
-        (void)json_object_update_new(result, shape_error(&failure));
-        failure_fini(&failure);
-    }
-    return result;
 }
 
 /* Ctrl-C cancels the job, and the command waits for its end. */
@@ -111,7 +94,7 @@ int backup_run(struct command *command, const Fly__V1__StartBackupRequest *reque
         code = command_fail(command, &failure);
     } else {
         const Fly__V1__BackupJob *job = (const Fly__V1__BackupJob *)reply.message;
-        *result = result_of(job);
+        *result = shape_backup_result(job);
         code = (int)job->exit_code;
     }
     failure_fini(&failure);

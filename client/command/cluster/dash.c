@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_dashboard.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -17,29 +18,6 @@ static const struct argp_option options[] = {
     {"open", KEY_OPEN, NULL, 0, "Also open the dashboard in a browser, and sign in", 0},
     {0},
 };
-
-static bool is_url(const char *text)
-{
-    return strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0;
-}
-
-/* The one that answered before others, then by name. NULL: none. */
-static const Fly__V1__Member *choose(const Fly__V1__MembersReply *reply)
-{
-    const Fly__V1__Member *best = NULL;
-
-    for (size_t i = 0; i < reply->n_members; i++) {
-        const Fly__V1__Member *m = reply->members[i];
-        if (m->state != FLY__V1__MEMBER_STATE__MEMBER_ALIVE || !is_url(m->http)) {
-            continue;
-        }
-        if (best == NULL || m->self > best->self ||
-            (m->self == best->self && strcmp(m->name, best->name) < 0)) {
-            best = m;
-        }
-    }
-    return best;
-}
 
 /* The address carries a single-use code in its fragment, which browsers send to no server. */
 static int open_signed_in(struct command *command, char *url)
@@ -72,12 +50,10 @@ static int open_signed_in(struct command *command, char *url)
 
 static int show(struct command *command, const Fly__V1__MembersReply *reply, bool open)
 {
-    const Fly__V1__Member *m = choose(reply);
+    const Fly__V1__Member *m = app_dashboard_node(command, reply);
     char url[URL_SIZE];
 
     if (m == NULL) {
-        command_say(command, "no running node serves a dashboard: start a node that has the dash "
-                             "role, and do not use 'flynode run --http off'");
         return EXIT_ERROR;
     }
     text_clean(m->http, url, sizeof url);

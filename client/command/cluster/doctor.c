@@ -102,7 +102,11 @@ static void look_at_runtimes(struct doctor *d)
     } else {
         doctor_unknown(d, "disk:host/");
     }
-    if (d->wrong == before) {
+    if (d->wrong == before && hosts == 0) {
+        doctor_warn(d, "runtimes",
+                    "no reachable machine runs programs, so apps cannot be deployed: a host needs "
+                    "`flynode run --host` as root");
+    } else if (d->wrong == before) {
         doctor_put(d, "runtimes", doctor_text(d, "machines that run programs: %zu", hosts), NULL);
     }
     look_at_host_disks(d, &list);
@@ -234,6 +238,34 @@ static void look_at_audience(struct doctor *d, const Fly__V1__AppStatus *status)
     }
 }
 
+static bool has_app(const struct app_list *list, const char *name)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (strcmp(list->apps[i]->app->name, name) == 0 && app_has_release(list->apps[i]->app)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* All processes of an app have the same links. */
+static void look_at_links(struct doctor *d, const struct app_list *list, const Fly__V1__App *app)
+{
+    const Fly__V1__AppProcess *p =
+        app->current != NULL && app->current->n_processes > 0 ? app->current->processes[0] : NULL;
+
+    for (size_t i = 0; p != NULL && i < p->n_links; i++) {
+        char *name = p->links[i];
+        if (!has_app(list, name) && app_link_is_dangling(d->command, name)) {
+            doctor_warn(d, "links",
+                        doctor_text(d,
+                                    "%.63s links to %.63s, which does not exist: restore it from "
+                                    "the trash, or deploy with --unlink %.63s",
+                                    app->name, name, name));
+        }
+    }
+}
+
 static void look_at_apps(struct doctor *d)
 {
     struct app_list list = {0};
@@ -258,6 +290,9 @@ static void look_at_apps(struct doctor *d)
         look_at_app(d, list.apps[i]);
         doctor_check_protection(d, list.apps[i]);
         look_at_audience(d, list.apps[i]);
+        if (list.missing[0] == '\0' && app_has_release(list.apps[i]->app)) {
+            look_at_links(d, &list, list.apps[i]->app);
+        }
     }
     if (d->wrong == before) {
         doctor_put(d, "apps",

@@ -1,4 +1,5 @@
 #include "client/command/cluster/doctor_nodes.h"
+#include "client/lib/session/address.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -82,6 +83,7 @@ static bool has_absent(const Fly__V1__MembersReply *all)
 static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const char *alone = strstr(all->copies, " Only ");
+    const char *refused = strstr(all->copies, " The etcd on ");
 
     if (doctor_lacks_quorum(all)) {
         doctor_put(
@@ -89,6 +91,10 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
             "start the unreachable nodes; running programs continue, unless they have a failover "
             "time; if those nodes are permanently lost: flyrpc store rescue --addr ADDRESS, with "
             "the address of a member that flyrpc store lists");
+    } else if (refused != NULL) {
+        doctor_put(d, "store", doctor_text(d, "%.*s", (int)strcspn(refused + 1, ":"), refused + 1),
+                   "install Flylight's package there, which contains a newer etcd, or put the "
+                   "other members' version of etcd first in that node's PATH");
     } else if (alone != NULL && has_absent(all)) {
         doctor_put(d, "store", alone + 1,
                    "start the other nodes; if you shut this one down too, start it first");
@@ -210,12 +216,16 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
             continue;
         }
         edges++;
+        /* Behind NAT, a machine may not reach its own advertised address. */
+        if (m->self && address_is_here(choices_url(&d->command->session.choices))) {
+            continue;
+        }
         session_init(&session, m->rpc, d->command->settings.token);
         session.ca_pem = d->command->session.ca_pem;
         if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
             (void)snprintf(fix, sizeof fix,
                            "on %s: open the firewall from this machine to %s, for example with "
-                           "sudo ufw allow 7401/tcp",
+                           "sudo ufw allow 7401/tcp; behind NAT, forward the port or use a VPN",
                            m->name, m->rpc);
             doctor_put(d, "ports",
                        doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
@@ -281,12 +291,13 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
             doctor_alert(d, "certificate:node/%s", m->name);
         }
     }
-    if (d->wrong == before) {
-        doctor_put(
-            d, "certificates",
-            doctor_text(d, "the next expiry is in %lld days; renewal is automatic",
-                        first_ms == INT64_MAX ? 0 : (long long)((first_ms - now_ms) / DAY_MS)),
-            NULL);
+    if (first_ms == INT64_MAX) {
+        doctor_put(d, "certificates", "no reachable node has a certificate that expires", NULL);
+    } else if (d->wrong == before) {
+        doctor_put(d, "certificates",
+                   doctor_text(d, "the next expiry is in %lld days; renewal is automatic",
+                               (long long)((first_ms - now_ms) / DAY_MS)),
+                   NULL);
     }
 }
 
@@ -303,7 +314,8 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
         if (lives(m) && strcmp(m->version_text, newest) != 0) {
-            (void)snprintf(fix, sizeof fix, "on %s: ./deploy/install", m->name);
+            (void)snprintf(fix, sizeof fix, "flyrpc machines upgrade, or on %s: ./deploy/install",
+                           m->name);
             doctor_put(d, "versions",
                        doctor_text(d, "%s runs %s, but the newest node runs %s", m->name,
                                    m->version_text, newest),
@@ -313,7 +325,7 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
     if (strcmp(newest, FLY_VERSION) != 0) {
         doctor_put(d, "versions",
                    doctor_text(d, "this flyrpc is %s, but nodes run %s", FLY_VERSION, newest),
-                   "on this machine: ./deploy/install");
+                   "download the client from the dashboard, or on this machine: ./deploy/install");
     }
     if (d->wrong == before) {
         doctor_put(d, "versions", doctor_text(d, "all nodes run %s", newest), NULL);

@@ -9,8 +9,10 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
+#include "client/command/cluster/machines_install.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/machines/remote.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -128,7 +130,8 @@ COMMAND_MAIN(command_machines)
         .name = "flyrpc machines",
         .doc = "Lists the machines and their free capacity, as known to the edge.\v"
                "A cordoned machine accepts no new VMs. HOST describes a machine that runs a node; "
-               "its free memory also reflects programs outside Flylight.",
+               "its free memory also reflects programs outside Flylight. 'flyrpc machines add "
+               "USER@HOST' installs a new machine, and 'flyrpc machines upgrade' upgrades all.",
         .options = options,
         .take = take,
         .user = &input,
@@ -136,6 +139,15 @@ COMMAND_MAIN(command_machines)
     struct machine_list shown = {0};
     struct command command;
 
+    if (argc > 1 && strcmp(argv[1], "add") == 0) {
+        return command_machines_add(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], "upgrade") == 0) {
+        return command_machines_upgrade(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], "remote") == 0) {
+        return machines_remote_main(argc - 1, argv + 1);
+    }
     command_begin(&command, &spec, argc, argv);
     int code = machine_list_fetch(&command, input.region, input.prefix, input.limit, &shown);
     if (code == EXIT_DONE && command.json) {

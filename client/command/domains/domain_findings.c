@@ -38,21 +38,41 @@ static bool expires_soon(const Fly__V1__DomainCertificate *c, int64_t now_ms)
     return c->not_after_ms < now_ms + (quarter_ms < WARNING_MS ? quarter_ms : WARNING_MS);
 }
 
+static void check_routes(struct findings *f, const Fly__V1__Domain *d)
+{
+    char fix[TEXT_SIZE];
+
+    for (size_t i = 0; i < d->n_routes; i++) {
+        const Fly__V1__DomainRoute *route = d->routes[i];
+        if (route->problem[0] != '\0') {
+            (void)snprintf(fix, sizeof fix,
+                           "flyrpc domains add %s/SERVICE:PORT '%s%s', or remove it", d->app,
+                           d->name, route->path);
+            problem(f, fix, "%s%s leads nowhere, because %s", d->name, route->path, route->problem);
+        }
+    }
+}
+
 static void check_domain(struct findings *f, const Fly__V1__Domain *d, int64_t now_ms)
 {
     const bool custom = d->method == FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_CUSTOM;
+    const char *app = d->dashboard ? "--dashboard" : d->app;
     char when[DOMAIN_WHEN_SIZE] = "";
     char fix[TEXT_SIZE];
 
     if (strcmp(d->state, "conflict") == 0) {
-        (void)snprintf(fix, sizeof fix, "flyrpc domains remove %s '%s'", d->app, d->name);
+        (void)snprintf(fix, sizeof fix, "flyrpc domains remove %s '%s'", app, d->name);
         problem(f, fix, "%s is not served for %s: %s", d->name, d->app, d->error);
         return;
     }
+    check_routes(f, d);
+    /* Adding the bare name would add the path "/" too. */
+    const char *path =
+        custom && d->n_routes > 0 && strcmp(d->routes[0]->path, "/") != 0 ? d->routes[0]->path : "";
     (void)snprintf(fix, sizeof fix,
-                   custom ? "flyrpc domains add %s '%s' --cert FILE --key FILE"
-                          : "fix the cause, then run flyrpc domains renew %s '%s'",
-                   d->app, d->name);
+                   custom ? "flyrpc domains add %s '%s%s' --cert FILE --key FILE"
+                          : "fix the cause, then run flyrpc domains renew %s '%s%s'",
+                   app, d->name, path);
     if (d->certificate == NULL && d->error[0] != '\0') {
         problem(f, fix, "%s has no certificate: %s", d->name, d->error);
     } else if (d->certificate != NULL &&

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/cli/print.h"
+#include "client/command/domains/domain_routes.h"
 #include "client/lib/output/shape_domain.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/domains.rpc.h"
@@ -18,6 +19,12 @@ enum fly_status domain_list_read(struct command *command, const char *app, const
 
     request.app = (char *)(uintptr_t)app;
     request.name = (char *)(uintptr_t)name;
+    return domain_list_ask(command, request, list, failure);
+}
+
+enum fly_status domain_list_ask(struct command *command, Fly__V1__ListDomainsRequest request,
+                                struct domain_list *list, struct failure *failure)
+{
     do {
         struct rpc_reply *reply = command_next_page(&list->pages, &list->count);
         if (command_try(command, &rpc_domains_list, &request.base, reply, failure) != FLY_OK) {
@@ -31,6 +38,16 @@ enum fly_status domain_list_read(struct command *command, const char *app, const
 const Fly__V1__ListDomainsReply *domain_list_page(const struct domain_list *list, size_t index)
 {
     return (const Fly__V1__ListDomainsReply *)list->pages[index].message;
+}
+
+void domain_list_warn(const struct command *command, const struct domain_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const Fly__V1__ListDomainsReply *page = domain_list_page(list, i);
+        for (size_t k = 0; k < page->n_domains; k++) {
+            domain_warn_of_routes(command, page->domains[k]);
+        }
+    }
 }
 
 void domain_list_fini(struct domain_list *list)
@@ -53,28 +70,51 @@ void domain_when(int64_t time_ms, int64_t now_ms, char out[static DOMAIN_WHEN_SI
     }
 }
 
-static void add_row(struct table *table, const Fly__V1__Domain *d, int64_t now_ms)
+/* `route` is NULL if the edge is older than 0.14.0. */
+static void add_row(struct table *table, const Fly__V1__Domain *d,
+                    const Fly__V1__DomainRoute *route, int64_t now_ms)
 {
-    const bool failing = d->error[0] != '\0' && strcmp(d->state, "active") == 0;
+    const bool active = strcmp(d->state, "active") == 0;
     char expires[DOMAIN_WHEN_SIZE] = "";
+    char name[DOMAIN_WORD_SIZE];
+    char target[DOMAIN_WORD_SIZE] = "";
+    char route_text[DOMAIN_WORD_SIZE + 16];
 
     if (d->certificate != NULL) {
         domain_when(d->certificate->not_after_ms, now_ms, expires);
     }
-    const char *const cells[] = {d->name,
+    (void)snprintf(name, sizeof name, "%s%s", d->name,
+                   route != NULL && strcmp(route->path, "/") != 0 ? route->path : "");
+    if (route != NULL) {
+        domain_route_target(d, route, target);
+    }
+    (void)snprintf(route_text, sizeof route_text, "%s%s", target,
+                   route != NULL && route->user[0] != '\0' ? " (password)" : "");
+    const char *const cells[] = {name,
                                  d->app,
                                  d->owner,
-                                 failing ? "active, renewal failed" : d->state,
+                                 active && route != NULL && route->problem[0] != '\0'
+                                     ? "leads nowhere"
+                                 : active && d->error[0] != '\0' ? "active, renewal failed"
+                                                                 : d->state,
                                  shape_domain_method(d->method),
-                                 expires};
+                                 expires,
+                                 route_text};
     FLY_CHECK(table_add(table, cells));
+}
+
+static void add_rows(struct table *table, const Fly__V1__Domain *d, int64_t now_ms)
+{
+    for (size_t i = 0; i == 0 || i < d->n_routes; i++) {
+        add_row(table, d, i < d->n_routes ? d->routes[i] : NULL, now_ms);
+    }
 }
 
 void domain_list_put(const struct command *command, const struct domain_list *list)
 {
-    static const struct table_column columns[] = {{.title = "DOMAIN"}, {.title = "APP"},
-                                                  {.title = "OWNER"},  {.title = "STATE"},
-                                                  {.title = "METHOD"}, {.title = "EXPIRES"}};
+    static const struct table_column columns[] = {
+        {.title = "DOMAIN"}, {.title = "APP"},     {.title = "OWNER"},   {.title = "STATE"},
+        {.title = "METHOD"}, {.title = "EXPIRES"}, {.title = "LEADS TO"}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     size_t count = 0;
 
@@ -84,7 +124,7 @@ void domain_list_put(const struct command *command, const struct domain_list *li
             if (command->json) {
                 command_put_json_element(shape_domain(page->domains[k]), count);
             } else {
-                add_row(table, page->domains[k], page->now_ms);
+                add_rows(table, page->domains[k], page->now_ms);
             }
         }
     }
@@ -133,10 +173,18 @@ void domain_put_details(const struct command *command, const Fly__V1__ListDomain
         return;
     }
     command_put_line("domain", d->name);
-    command_put_line("app", d->app);
-    command_put_line("owner", d->owner);
+    if (!d->dashboard) {
+        command_put_line("app", d->app);
+        command_put_line("owner", d->owner);
+    }
     command_put_line("state", d->state);
     command_put_line("url", d->url);
+    for (size_t i = 0; i < reply->n_domains; i++) {
+        if (strcmp(reply->domains[i]->state, "conflict") != 0 &&
+            (reply->n_domains > 1 || domain_has_routes(d))) {
+            domain_put_routes(reply->domains[i]);
+        }
+    }
     (void)snprintf(line, sizeof line, d->dns_provider[0] != '\0' ? "%s (%s)" : "%s%s",
                    shape_domain_method(d->method), d->dns_provider);
     command_put_line("method", line);

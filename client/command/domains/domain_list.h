@@ -16,7 +16,12 @@ struct domain_list {
 /* `app` and `name` may be empty. The caller finishes `failure`, and the list in any case. */
 enum fly_status domain_list_read(struct command *command, const char *app, const char *name,
                                  struct domain_list *list, struct failure *failure);
+/* The same with any request. */
+enum fly_status domain_list_ask(struct command *command, Fly__V1__ListDomainsRequest request,
+                                struct domain_list *list, struct failure *failure);
 const Fly__V1__ListDomainsReply *domain_list_page(const struct domain_list *list, size_t index);
+/* As domain_warn_of_routes, for a list that was read completely. */
+void domain_list_warn(const struct command *command, const struct domain_list *list);
 void domain_list_fini(struct domain_list *list);
 
 void domain_list_put(const struct command *command, const struct domain_list *list);

@@ -2,17 +2,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/app_argument.h"
+#include "client/apps/app_audience.h"
 #include "client/apps/app_calls.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/domains/domain_list.h"
+#include "client/command/domains/domain_routes.h"
 #include "client/command/domains/domain_wait.h"
 #include "client/lib/output/shape_domain.h"
 #include "client/workload/variables.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
+
+#define CHANGE(name) FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_##name
 
 enum { PEM_SIZE = 64 << 10, VARIABLES_MAX = 32 };
 enum {
@@ -24,11 +29,20 @@ enum {
     OPTION_KEY,
     OPTION_NO_HTTPS,
     OPTION_DETACH,
+    OPTION_REDIRECT,
+    OPTION_PASSWORD,
+    OPTION_USER,
+    OPTION_NO_PASSWORD,
+    OPTION_DASHBOARD,
 };
 
 struct options {
     Fly__V1__ChangeDomainRequest request;
+    struct command_spec spec;
     bool detach;
+    bool asks_password;
+    struct domain_words words;
+    char password[DOMAIN_WORD_SIZE];
     struct variables variables;
     char certificate[PEM_SIZE];
     char key[PEM_SIZE];
@@ -37,6 +51,12 @@ struct options {
 #define DETACH_OPTION                                                                              \
     {                                                                                              \
         .name = "detach", .key = OPTION_DETACH, .doc = "do not wait for the certificate"           \
+    }
+
+#define DASHBOARD_OPTION                                                                           \
+    {                                                                                              \
+        .name = "dashboard", .key = OPTION_DASHBOARD,                                              \
+        .doc = "the dashboard, in place of APP; for admins"                                        \
     }
 
 static void take_method(struct options *o, Fly__V1__DomainMethod method)
@@ -85,6 +105,25 @@ static void take(int key, const char *value, void *user)
     case OPTION_NO_HTTPS:
         take_method(o, FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE);
         break;
+    case OPTION_REDIRECT:
+        o->request.redirect = (char *)(uintptr_t)command_plain(value);
+        if (value[0] == '\0') {
+            command_usage("--redirect needs a URL");
+        }
+        break;
+    case OPTION_PASSWORD:
+        o->asks_password = true;
+        break;
+    case OPTION_USER:
+        o->request.user = (char *)(uintptr_t)command_plain(value);
+        break;
+    case OPTION_NO_PASSWORD:
+        o->request.no_password = true;
+        break;
+    case OPTION_DASHBOARD:
+        o->request.dashboard = true;
+        o->spec.words_min = 1; /* so the current directory supplies no app */
+        break;
     default:
         o->detach = true;
         break;
@@ -92,34 +131,113 @@ static void take(int key, const char *value, void *user)
 }
 
 /* The arguments are [APP] DOMAIN. */
-static void take_words(const struct command *command, char **app, char **name)
+static void take_words(const struct command *command, bool adds, struct domain_words *out)
 {
-    *app = (char *)(uintptr_t)(command->word_count > 1 ? command_plain(command->words[0]) : "");
-    *name = (char *)(uintptr_t)command_plain(command->words[command->word_count - 1]);
-    if ((*name)[0] == '\0') {
-        command_usage("the domain is empty");
+    domain_words_parse(command->word_count > 1 ? command_plain(command->words[0]) : "",
+                       command_plain(command->words[command->word_count - 1]), out);
+    if (!adds && (out->service[0] != '\0' || out->port != 0)) {
+        command_usage("give the app without a service or port");
     }
+}
+
+/* A plain domain keeps the change that 0.13.0 knows. */
+static void take_route(const struct command *command, struct options *o)
+{
+    Fly__V1__ChangeDomainRequest *q = &o->request;
+    const bool adds = q->change == CHANGE(ADD);
+
+    take_words(command, adds, &o->words);
+    q->app = o->words.app;
+    q->name = o->words.name;
+    q->service = o->words.service;
+    q->port = o->words.port;
+    q->path = q->change != CHANGE(RENEW) ? o->words.path : "";
+    if (q->dashboard && q->app[0] != '\0') {
+        command_usage("give either an app or --dashboard");
+    }
+    if (o->asks_password && q->no_password) {
+        command_usage("give only one of --password and --no-password");
+    }
+    if (q->user[0] != '\0' && !o->asks_password) {
+        command_usage("--user requires --password");
+    }
+    if (o->asks_password) {
+        domain_password_read(o->password);
+        q->password = o->password;
+    }
+    if (adds && (strlen(q->path) > 1 || q->service[0] != '\0' || q->port != 0 || q->dashboard ||
+                 q->redirect[0] != '\0' || o->asks_password || q->no_password)) {
+        q->change = CHANGE(ADD_ROUTE);
+    } else if (q->change == CHANGE(REMOVE) && q->path[0] != '\0') {
+        q->change = CHANGE(REMOVE_ROUTE);
+    }
+}
+
+/* Any change may open a way around the password of another of the app's routes. */
+static void warn_of_routes(struct command *command, const Fly__V1__Domain *changed)
+{
+    Fly__V1__ListDomainsRequest request = FLY__V1__LIST_DOMAINS_REQUEST__INIT;
+    struct domain_list list = {.count = 0};
+    struct failure failure = {0};
+
+    request.app = changed->app;
+    request.owner = changed->owner;
+    if (domain_list_ask(command, request, &list, &failure) == FLY_OK) {
+        domain_list_warn(command, &list);
+    } else {
+        command_say(command, "warning: cannot check the app's other addresses: %s",
+                    failure.message);
+    }
+    failure_fini(&failure);
+    domain_list_fini(&list);
 }
 
 static int put_result(struct command *command, const struct options *o, const Fly__V1__Domain *d)
 {
-    const bool removed = o->request.change == FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_REMOVE;
+    const Fly__V1__DomainChange what = o->request.change;
+    const bool removed = what == CHANGE(REMOVE) || what == CHANGE(REMOVE_ROUTE);
 
     if (d == NULL) {
         return command_fail_text(command, "the edge reported success but returned no domain");
     }
-    command_did(command, "the domain %s of %s was changed", d->name, d->app);
+    command_did(command, "the domain %s of %s was changed", d->name,
+                d->dashboard ? "the dashboard" : d->app);
+    if (d->n_routes > 0 && !d->dashboard && what != CHANGE(RENEW)) {
+        warn_of_routes(command, d);
+    }
     if (!removed && !o->detach) {
         return domain_wait(command, d);
     }
+    if (removed && d->n_routes > 0) {
+        command_say(command,
+                    "removed %s: a shorter path now serves it, if there is one, and only that "
+                    "path's password applies",
+                    o->request.path);
+    }
     if (command->json) {
         command_put_json(shape_domain(d));
-    } else {
-        command_put_line("domain", d->name);
+        return EXIT_DONE;
+    }
+    command_put_line("domain", d->name);
+    if (!d->dashboard) {
         command_put_line("app", d->app);
-        command_put_line("state", d->state);
+    }
+    command_put_line("state", d->state);
+    if (what == CHANGE(REMOVE_ROUTE) || domain_has_routes(d)) {
+        domain_put_routes(d);
     }
     return EXIT_DONE;
+}
+
+/* An older node knows neither of the changes for routes. */
+static int fail_change(struct command *command, const struct options *o, struct failure *failure)
+{
+    const bool is_new = o->request.change > CHANGE(RENEW) || o->request.dashboard;
+    const int code = is_new && failure->status == FLY_INVALID_ARGUMENT
+                         ? app_audience_require(command, "a route, or the dashboard's domain,")
+                         : EXIT_DONE;
+
+    return code != EXIT_DONE ? code : app_fail(command, failure);
 }
 
 static int send_change(struct command *command, struct options *o)
@@ -127,12 +245,13 @@ static int send_change(struct command *command, struct options *o)
     struct rpc_reply reply = {0};
     struct failure failure = {0};
 
-    take_words(command, &o->request.app, &o->request.name);
+    take_route(command, o);
     o->request.id = fly_rng_next(&command->session.rng) | 1;
     const int code =
         app_try_call(command, &rpc_domains_change, &o->request.base, &reply, &failure) == FLY_OK
             ? put_result(command, o, ((const Fly__V1__ChangeDomainReply *)reply.message)->domain)
-            : app_fail(command, &failure);
+            : fail_change(command, o, &failure);
+    explicit_bzero(o->password, sizeof o->password);
     rpc_reply_fini(&reply);
     failure_fini(&failure);
     return code;
@@ -147,7 +266,8 @@ static int change(struct command_spec spec, int argc, char **argv, Fly__V1__Doma
     spec.take = take;
     spec.user = &o;
     spec.words_max = 2;
-    command_begin(&command, &spec, argc, argv);
+    o.spec = spec;
+    command_begin(&command, &o.spec, argc, argv);
     if (o.variables.count > 0 && o.request.method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DNS) {
         command_usage("--dns-env and --dns-env-file require --dns");
     }
@@ -175,6 +295,19 @@ static int change(struct command_spec spec, int argc, char **argv, Fly__V1__Doma
 static int add_main(int argc, char **argv)
 {
     static const struct argp_option options[] = {
+        {.name = "redirect",
+         .key = OPTION_REDIRECT,
+         .arg = "URL",
+         .doc = "redirect there, keeping the rest of the path"},
+        {.name = "password",
+         .key = OPTION_PASSWORD,
+         .doc = "require a password, read from the terminal or stdin"},
+        {.name = "user",
+         .key = OPTION_USER,
+         .arg = "NAME",
+         .doc = "the user of that password [admin]"},
+        {.name = "no-password", .key = OPTION_NO_PASSWORD, .doc = "require none"},
+        DASHBOARD_OPTION,
         {.name = "http", .key = OPTION_HTTP, .doc = "use the HTTP-01 challenge [for a new domain]"},
         {.name = "dns",
          .key = OPTION_DNS,
@@ -196,12 +329,12 @@ static int add_main(int argc, char **argv)
     };
     const struct command_spec spec = {
         .name = "flyrpc domains add",
-        .args_doc = "APP DOMAIN",
+        .args_doc = "APP[/SERVICE][:PORT] DOMAIN[/PATH]",
+        .app = &app_argument,
         .doc = "Serves an app at a domain, with a certificate that renews automatically.\v"
-               "Point the domain at an edge first. Ordering a certificate accepts the terms of "
-               "the certificate authority, by default Let's Encrypt. A wildcard such as "
-               "'*.example.org' needs --dns or --cert. Run the command again to change the method "
-               "or to replace your own certificate.",
+               "Point the domain at an edge first. An order accepts the terms of the certificate "
+               "authority, by default Let's Encrypt. A wildcard needs --dns or --cert. "
+               "Running the command again changes only what you name.",
         .options = options,
         .words_min = 2,
     };
@@ -211,10 +344,11 @@ static int add_main(int argc, char **argv)
 
 static int renew_main(int argc, char **argv)
 {
-    static const struct argp_option options[] = {DETACH_OPTION, {0}};
+    static const struct argp_option options[] = {DASHBOARD_OPTION, DETACH_OPTION, {0}};
     const struct command_spec spec = {
         .name = "flyrpc domains renew",
         .args_doc = "[APP] DOMAIN",
+        .app = &app_argument_explicit,
         .doc = "Orders a new certificate now, instead of at the next renewal or retry.",
         .options = options,
         .words_min = 1,
@@ -225,10 +359,14 @@ static int renew_main(int argc, char **argv)
 
 static int remove_main(int argc, char **argv)
 {
+    static const struct argp_option options[] = {DASHBOARD_OPTION, {0}};
     const struct command_spec spec = {
         .name = "flyrpc domains remove",
-        .args_doc = "[APP] DOMAIN",
-        .doc = "Stops serving a domain, and deletes its certificate and key.",
+        .args_doc = "[APP] DOMAIN[/PATH]",
+        .app = &app_argument_explicit,
+        .doc = "Stops serving a domain, and deletes its certificate and key.\v"
+               "With a path, even '/', removes only that route.",
+        .options = options,
         .words_min = 1,
     };
 
@@ -240,22 +378,23 @@ static int read_and_put(const struct command_spec *spec, int argc, char **argv, 
     struct command command;
     struct domain_list list = {.count = 0};
     struct failure failure = {0};
-    char *app = "";
-    char *name = "";
+    struct domain_words words = {.app = ""};
+    const char *app = words.app;
     int code = EXIT_DONE;
 
     command_begin(&command, spec, argc, argv);
     if (shows_one) {
-        take_words(&command, &app, &name);
+        take_words(&command, false, &words);
     } else if (command.word_count > 0) {
-        app = (char *)(uintptr_t)command_plain(command.words[0]);
+        app = command_plain(command.words[0]);
     }
-    if (domain_list_read(&command, app, name, &list, &failure) != FLY_OK) {
+    if (domain_list_read(&command, app, words.name, &list, &failure) != FLY_OK) {
         command_explain_old(&command, &failure);
         code = command_fail(&command, &failure);
     } else if (!shows_one) {
         domain_list_put(&command, &list);
     } else if (domain_list_page(&list, 0)->n_domains > 0) {
+        domain_list_warn(&command, &list);
         domain_put_details(&command, domain_list_page(&list, 0));
     } else {
         code = command_fail_text(&command, "the edge reported success but returned no domain");
@@ -270,6 +409,7 @@ static int list_main(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc domains list",
         .args_doc = "[APP]",
+        .app = &app_argument_explicit,
         .doc = "Lists the domains of one app, or of all apps that you may change.",
         .words_max = 1,
     };
@@ -282,6 +422,7 @@ static int show_main(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc domains show",
         .args_doc = "[APP] DOMAIN",
+        .app = &app_argument_explicit,
         .doc = "Shows a domain's certificate, its last error, and the edges that serve it.",
         .words_min = 1,
         .words_max = 2,

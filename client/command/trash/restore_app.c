@@ -266,13 +266,51 @@ static void say_databases(const struct revival *r)
     rpc_reply_fini(&reply);
 }
 
+static void say_route(const struct command *command, const char *app,
+                      const Fly__V1__AppRoute *route, bool beside_password)
+{
+    char port[16] = "";
+
+    if (route->port != 0) {
+        (void)snprintf(port, sizeof port, ":%u", route->port);
+    }
+    command_say(command, "to use its domain again, run: flyrpc domains add %s%s%s%s '%s%s'%s%s%s%s",
+                app, route->service[0] != '\0' ? "/" : "", route->service, port, route->domain,
+                route->path, route->redirect[0] != '\0' ? " --redirect " : "", route->redirect,
+                route->user[0] != '\0' ? " --password --user "
+                : beside_password      ? " --no-password"
+                                       : "",
+                route->user);
+}
+
+/* Protected paths come first, or the other routes would serve them meanwhile. */
+static void say_routes(const struct command *command, const char *name,
+                       const Fly__V1__TrashedApp *app)
+{
+    bool has_password = false;
+
+    for (int protected = 1; protected >= 0; protected --) {
+        for (size_t i = 0; i < app->n_routes; i++) {
+            if ((app->routes[i]->user[0] != '\0') == protected) {
+                has_password = has_password || protected;
+                say_route(command, name, app->routes[i], has_password);
+            }
+        }
+    }
+}
+
 static void say_what_is_left_out(const struct revival *r)
 {
     const struct command *command = r->target.command;
 
+    say_routes(command, r->entry->name, r->app);
     for (size_t i = 0; i < r->app->n_domains; i++) {
         command_say(command, "to use its domain again, run: flyrpc domains add %s '%s'",
                     r->entry->name, r->app->domains[i]);
+    }
+    if (r->app->n_routes + r->app->n_domains > 0) {
+        command_say(command, "if a domain had --cert, --dns or --no-https, add that option too, or "
+                             "the cluster orders a public certificate");
     }
     if (r->app->follow != NULL) {
         command_say(command, "the app no longer follows %s: deploy it with --follow again",

@@ -16,33 +16,38 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "client/apps/app_outage.h"
+#include "client/apps/app_argument.h"
 #include "client/apps/app_service.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/app_word.h"
-#include "fly/v1/edge.rpc.h"
+#include "client/command/vm/exec_call.h"
+#include "client/lib/default_shell.h"
+#include "client/workload/variables.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
 #include "proto/base/program.h"
-#include "proto/model/software.h"
 #include "proto/wire/validate.h"
 
-enum { INPUT_SIZE = 16384, PAUSE_MS = 200, KEY_PROCESS = 1 };
+enum { INPUT_SIZE = 16384, VARIABLES_MAX = 128, KEY_PROCESS = 1 };
 
 static const struct argp_option exec_options[] = {
     {"process", KEY_PROCESS, "NAME", 0, "Use a replica of this process (default: the main one)", 0},
+    {"user", 'u', "USER[:GROUP]", 0, "Run as this user of the image", 0},
+    {"env", 'e', "NAME[=VALUE]", 0, "Set an environment variable; repeatable", 0},
+    {"workdir", 'w', "DIR", 0, "Start in this directory", 0},
+    {"interactive", 'i', NULL, 0, "Pass the input on, which is the default", 0},
+    {"tty", 't', NULL, 0, "Give the program a terminal, even if you have none", 0},
+    {"no-tty", 'T', NULL, 0, "Give the program no terminal", 0},
     {0},
 };
 
 struct talk {
     struct command command;
-    const char *process; /* NULL: not given */
-    char vm[VMID_TEXT_SIZE];
-    char **program;
-    size_t program_count;
+    struct exec_target target;
+    Fly__V1__ExecProgram program;
+    char *variables[VARIABLES_MAX];
+    bool interactive;
+    int terminal_option; /* 't' or 'T'; 0: none was given */
     bool terminal;
     struct rpc_stream *stream;
     int changed;      /* eventfd: the stream has */
@@ -240,45 +245,16 @@ static void on_changed(void *user)
     (void)eventfd_write(t->changed, 1);
 }
 
-static enum fly_status begin(struct talk *t, struct failure *failure)
+static bool talk(void *user, struct rpc_stream *stream, struct failure *failure)
 {
-    struct session *session = &t->command.session;
-    Fly__V1__ExecRequest q = FLY__V1__EXEC_REQUEST__INIT;
-    Fly__V1__ExecStart start = FLY__V1__EXEC_START__INIT;
-    Fly__V1__TerminalSize size;
-    const char *kind = getenv("TERM");
-    struct fly_error error;
-    enum fly_status status = session_connect(session, t->command.timeout_ms, failure);
-
-    if (status != FLY_OK) {
-        return status;
-    }
-    const struct rpc_call_options options = session_options(session, t->command.timeout_given_ms);
-    start.vm = t->vm;
-    start.n_command = t->program_count;
-    start.command = t->program;
-    if (t->terminal) {
-        start.terminal = (char *)(uintptr_t)(kind != NULL && kind[0] != '\0' ? kind : "xterm");
-        q.size = get_size(&size) ? &size : NULL;
-    }
-    q.start = &start;
-    status = rpc_stream_open(&t->stream, session->channel, &rpc_edge_exec, NULL, &options, &error);
-    if (status == FLY_OK) {
-        rpc_stream_watch(t->stream, on_changed, t);
-        (void)rpc_stream_send(t->stream, &q.base, t->command.timeout_ms);
-    } else {
-        (void)failure_set(failure, status, error.text);
-    }
-    return status;
-}
-
-static void talk(struct talk *t, struct failure *failure)
-{
+    struct talk *t = user;
     struct pollfd ready[] = {{.fd = signal_pipe[0], .events = POLLIN},
                              {.fd = t->changed, .events = POLLIN},
                              {.fd = -1, .events = POLLIN}};
     eventfd_t ignored = 0;
 
+    t->stream = stream;
+    rpc_stream_watch(stream, on_changed, t);
     while (take_output(t, failure) && t->interrupted == 0 && !session_interrupted()) {
         send_input(t);
         ready[2].fd = t->begun && !t->input_ended && t->held == 0 ? STDIN_FILENO : -1;
@@ -297,103 +273,98 @@ static void talk(struct talk *t, struct failure *failure)
     }
     rpc_stream_close(t->stream);
     restore_terminal();
+    return t->begun;
 }
 
-/* Another edge may do what this one cannot, but no program is started twice. */
 static void run(struct talk *t, struct failure *failure)
 {
-    struct session *session = &t->command.session;
-    const int64_t until_ms = fly_clock_boot_ms() + t->command.timeout_ms;
-    bool was_connected = false;
+    Fly__V1__ExecRequest q = FLY__V1__EXEC_REQUEST__INIT;
+    Fly__V1__ExecStart start = FLY__V1__EXEC_START__INIT;
+    Fly__V1__TerminalSize size;
+    const char *kind = getenv("TERM");
 
-    for (;;) {
-        *failure = (struct failure){.status = FLY_OK};
-        if (begin(t, failure) == FLY_OK) {
-            failure->connected = true;
-            talk(t, failure);
-        }
-        if (t->begun || failure->sent || session_interrupted() || failure->status == FLY_OK) {
-            return;
-        }
-        session_move_on(session, failure);
-        was_connected = was_connected || failure->connected;
-        bool again = session_worth_again(session, failure, was_connected) ||
-                     (failure->status == FLY_UNIMPLEMENTED && failure->moved);
-        if (!again || fly_clock_boot_ms() >= until_ms || !session_pause(PAUSE_MS)) {
-            return;
-        }
-        failure_fini(failure);
+    start.vm = t->target.vm;
+    if (t->program.user[0] != '\0' || t->program.directory[0] != '\0' || t->program.n_env > 0) {
+        start.program = &t->program;
+    } else {
+        start.n_command = t->program.n_command;
+        start.command = t->program.command;
     }
+    if (t->terminal) {
+        start.terminal = (char *)(uintptr_t)(kind != NULL && kind[0] != '\0' ? kind : "xterm");
+        q.size = get_size(&size) ? &size : NULL;
+    }
+    q.start = &start;
+    exec_call_run(&(struct exec_call){&t->command, &q, talk, t}, failure);
 }
 
-static void take_process(int key, const char *value, void *user)
+/* --- the command line --- */
+
+static char *require_text(const char *option, const char *value)
+{
+    if (value[0] == '\0' || !validate_utf8((const uint8_t *)value, strlen(value))) {
+        command_usage("--%s: the value is empty, or not UTF-8 text", option);
+    }
+    return (char *)(uintptr_t)value;
+}
+
+static void take_variable(struct talk *t, const char *text)
+{
+    static struct variables given;
+
+    variables_take(&given, text);
+    if (given.count > VARIABLES_MAX) {
+        command_usage("--env can be repeated at most %d times", VARIABLES_MAX);
+    }
+    for (size_t i = 0; i < given.count; i++) {
+        free(t->variables[i]);
+        FLY_CHECK(asprintf(&t->variables[i], "%s=%s", given.list[i]->name, given.list[i]->value) >
+                  0);
+    }
+    t->program.env = t->variables;
+    t->program.n_env = given.count;
+}
+
+static void take_option(int key, const char *value, void *user)
 {
     struct talk *t = user;
 
-    (void)key;
-    t->process = value;
+    if (key == 'u') {
+        t->program.user = require_text("user", value);
+    } else if (key == 'e') {
+        take_variable(t, value);
+    } else if (key == 'w') {
+        if (value[0] != '/') {
+            command_usage("--workdir: '%.80s' is not an absolute path", value);
+        }
+        t->program.directory = require_text("workdir", value);
+    } else if (key == 'i') {
+        t->interactive = true;
+    } else if (key == KEY_PROCESS) {
+        t->target.process = value;
+    } else {
+        t->terminal_option = key;
+    }
 }
 
-static int choose_replica(struct talk *t, const struct app_view *view)
+/* A terminal cannot pass on the end of a file or a pipe, so the program would wait for ever. */
+static bool wants_terminal(const struct talk *t)
 {
-    const char *name = view->app->name;
-
-    if (!app_has_release(view->app)) {
-        return app_fail_missing(&t->command, name);
+    if (t->terminal_option == 't' && t->interactive && isatty(STDIN_FILENO) != 1) {
+        command_usage("the input is not a terminal: omit -t");
     }
-    if (!view->got->may_change) {
-        return app_fail_not_shared(&t->command, view->app);
-    }
-    if (t->process != NULL) {
-        app_service_require(view->app, t->process);
-    }
-    const Fly__V1__Vm *vm = app_word_best_replica(view->status, t->process);
-    const char *process = t->process != NULL ? t->process : app_word_main_process(view->app);
-    if (vm == NULL && app_outage_process(view->status, process) != NULL) {
-        return app_outage_fail(&t->command, view->status);
-    }
-    if (vm == NULL) {
-        struct failure failure = {.connected = true, .status = FLY_FAILED_PRECONDITION};
-        (void)snprintf(failure.message, sizeof failure.message,
-                       "%s has no running replica of the process %s", name, process);
-        (void)snprintf(failure.hint, sizeof failure.hint,
-                       "'flyrpc run %s -- PROGRAM' starts a VM for one command", name);
-        return command_fail(&t->command, &failure);
-    }
-    (void)fly_copy_string(t->vm, sizeof t->vm, vm->id);
-    return EXIT_DONE;
-}
-
-/* Sets t->vm, and returns an exit code. */
-static int choose_vm(struct talk *t)
-{
-    struct app_view view = {0};
-
-    if (app_word_read(&t->command, &view)) {
-        const int code = choose_replica(t, &view);
-        app_view_fini(&view);
-        return code;
-    }
-    t->command.takes_copies = true;
-    (void)command_vm_word(&t->command, 0, t->vm);
-    /* A word that names nothing can pass for the beginning of a VM's id. */
-    if (t->process != NULL && strlen(t->vm) < VMID_DIGITS && !t->command.nameless &&
-        !cluster_version_below(&t->command, SOFTWARE_APPS)) {
-        return app_fail_missing(&t->command, t->command.words[0]);
-    }
-    if (t->process != NULL) {
-        command_usage("--process needs the name of an app, and nodes of 0.13.0 or later");
-    }
-    return EXIT_DONE;
+    return t->terminal_option != 0 ? t->terminal_option == 't'
+                                   : isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
 }
 
 COMMAND_MAIN(command_exec)
 {
-    static char *shell[] = {"sh", "-c", "exec \"$(command -v bash || echo sh)\"", NULL};
-    static struct talk t;
+    static char *shell[] = {DEFAULT_SHELL_WORDS, NULL};
+    static struct talk t = {.program = FLY__V1__EXEC_PROGRAM__INIT};
     const struct command_spec spec = {
         .name = "flyrpc exec",
         .args_doc = "APP[/SERVICE]|VM [-- PROGRAM [ARGUMENT...]]",
+        .app = &app_argument,
         .doc =
             "Runs a program in a replica of an app, or in a VM. The default program is a shell.\v"
             "For an app, a healthy replica is preferred. The program gets the app's environment "
@@ -405,26 +376,28 @@ COMMAND_MAIN(command_exec)
         .words_max = 1,
         .program = true,
         .options = exec_options,
-        .take = take_process,
+        .usual = " user env workdir tty ",
+        .take = take_option,
         .user = &t,
     };
     struct failure failure = {0};
     int code = EXIT_INTERRUPTED;
 
     command_begin(&t.command, &spec, argc, argv);
-    t.process = app_service_take(&t.command, t.process);
-    const int chosen = choose_vm(&t);
+    t.terminal = wants_terminal(&t);
+    t.target.process = app_service_take(&t.command, t.target.process);
+    const int chosen = exec_target_choose(&t.command, &t.target);
     if (chosen != EXIT_DONE) {
         return command_end(&t.command, chosen);
     }
-    t.program = t.command.program_count > 0 ? t.command.program : shell;
-    t.program_count = t.command.program_count > 0 ? t.command.program_count : 3;
-    for (size_t i = 0; i < t.program_count; i++) {
-        if (!validate_utf8((const uint8_t *)t.program[i], strlen(t.program[i]))) {
-            command_usage("'%.80s' is not UTF-8: put the argument in a script", t.program[i]);
+    t.program.command = t.command.program_count > 0 ? t.command.program : shell;
+    t.program.n_command = t.command.program_count > 0 ? t.command.program_count : 3;
+    for (size_t i = 0; i < t.program.n_command; i++) {
+        const char *word = t.program.command[i];
+        if (!validate_utf8((const uint8_t *)word, strlen(word))) {
+            command_usage("'%.80s' is not UTF-8: put the argument in a script", word);
         }
     }
-    t.terminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
     t.changed = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     FLY_CHECK(t.changed >= 0 && pipe(signal_pipe) == 0);
     run(&t, &failure);

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/apps/app_argument.h"
 #include "client/apps/app_events.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
@@ -266,6 +267,10 @@ static int read_history(struct history *h, struct input *input)
     if (command->word_count > 0 && h->apps.name == NULL) {
         (void)command_vm_word(command, 0, vm);
     }
+    if (vm[0] != '\0' && strlen(vm) != VMID_DIGITS) {
+        command_usage("no app or VM has the name '%.63s', and it is not a full VM id",
+                      command->words[0]);
+    }
     h->from_ms =
         input->since_ms != 0 ? session_wall_ms(&command->session) - input->since_ms : INT64_MIN;
     request.vm = vm;
@@ -289,6 +294,7 @@ COMMAND_MAIN(command_history)
     const struct command_spec spec = {
         .name = "flyrpc history",
         .args_doc = "[VM|APP]",
+        .app = &app_argument_explicit,
         .doc = "Lists past events of apps, VMs and machines and who caused them, newest first.\v"
                "History survives restarts. Events of VMs and machines are kept for 90 days, up to "
                "1 GB per slice, and an app keeps its latest events. The events of VMs and "

@@ -6,6 +6,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/command/vm/images_cache.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
@@ -76,7 +77,8 @@ COMMAND_MAIN(command_images)
         {.name = "flyrpc images",
          .doc = "Lists the images cached on hosts, and how many VMs use each image.\v"
                 "SIZE includes layers that are shared with other images. Needs a token with scope "
-                "read. 'flyrpc images prune' removes unused images."},
+                "read. 'flyrpc images prune' removes unused images, and 'flyrpc images cache' "
+                "lists build caches."},
         {.name = "flyrpc images prune",
          .doc = "Removes unused image data from all hosts.\v"
                 "The next launch of a removed image uploads it again. Data uploaded in the last "
@@ -89,6 +91,9 @@ COMMAND_MAIN(command_images)
     struct command command;
     int code = EXIT_DONE;
 
+    if (argc > 1 && strcmp(argv[1], "cache") == 0) {
+        return images_cache(argc - 1, argv + 1);
+    }
     command_begin(&command, &specs[prune], argc - prune, argv + prune);
     if (command_call(&command, prune ? &rpc_edge_prune_images : &rpc_edge_images,
                      prune ? &prune_request.base : &list_request.base, prune, &reply,

@@ -5,6 +5,7 @@
  * instead of obeying them, a file or a pipe gets every byte as it was.
  */
 #include "client/lib/logs.h"
+#include "client/apps/app_argument.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +31,6 @@ enum {
     KEY_SINCE = 1,
     KEY_UNTIL,
     KEY_SEARCH,
-    KEY_LINES,
     KEY_DELETE,
     KEY_RELEASE,
     KEY_PROCESS,
@@ -44,7 +44,8 @@ static const struct argp_option options[] = {
      "Start at a time (10m ago, or 2026-11-21T09:30) or at a byte offset from --json", 0},
     {"until", KEY_UNTIL, "T", 0, "End before this time", 0},
     {"search", KEY_SEARCH, "TEXT", 0, "Show only lines that contain TEXT, in any case", 0},
-    {"lines", KEY_LINES, "N", 0, "Start with the last N lines of each log", 0},
+    {"lines", 'n', "N|all", 0, "Start with the last N lines of each log", 0},
+    {"tail", 'n', NULL, OPTION_ALIAS, NULL, 0},
     {"release", KEY_RELEASE, "N", 0,
      "Show only this release of an app, even if it failed or was replaced", 0},
     {"process", KEY_PROCESS, "NAME", 0, "Show only this process of an app", 0},
@@ -124,10 +125,13 @@ static void take(int key, const char *value, void *user)
         if (input->choice.release == 0) {
             command_usage("--release: '%.40s' is not a release number", value);
         }
+    } else if (strcmp(value, "all") == 0) {
+        input->logs.last_lines = 0;
     } else {
         const uint32_t lines = command_number(value, 7);
         if (lines == 0 || lines > LINES_MAX) {
-            command_usage("--lines: '%.40s' is not a number from 1 to %d", value, LINES_MAX);
+            command_usage("--lines: '%.40s' is not a number from 1 to %d%s", value, LINES_MAX,
+                          strcmp(value, "0") == 0 ? "; --since 1s skips the old lines" : "");
         }
         input->logs.last_lines = lines;
     }
@@ -284,6 +288,7 @@ COMMAND_MAIN(command_logs)
     const struct command_spec spec = {
         .name = "flyrpc logs",
         .args_doc = "APP[/SERVICE]|VM",
+        .app = &app_argument,
         .doc = "Shows the output of an app's replicas, or of the program in a VM.\v"
                "Each line has a timestamp, a source (out, err, or fly for Flylight's messages) and "
                "the text. The host keeps the last 4 to 8 MB of each VM.\n\n"

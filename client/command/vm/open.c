@@ -90,7 +90,7 @@ COMMAND_MAIN(command_open)
                             &(struct command_about){
                                 .name = "flyrpc open",
                                 .doc =
-                                    "Shows the URL of the program in a VM.\v"
+                                    "Shows the URL of an app, or of the program in a VM.\v"
                                     "If a display is available, also opens the URL with xdg-open.",
                                 .show = show,
                             });

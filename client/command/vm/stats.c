@@ -3,6 +3,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "client/apps/app_argument.h"
+#include "client/apps/app_outage.h"
+#include "client/apps/app_service.h"
+#include "client/apps/app_word.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -20,7 +24,9 @@ enum { EVERY_MS = 1000, VMS_MAX = 1000, CELL_SIZE = 64 };
 struct input {
     struct command command;
     bool follow;
-    char vm[16]; /* "": all that run a program, and are the caller's */
+    char vm[16];          /* "": all that run a program, and are the caller's */
+    struct app_view view; /* with an `app`: its replicas instead */
+    const char *service;
 };
 
 static const struct argp_option options[] = {
@@ -93,7 +99,8 @@ static int show_one(struct input *input, struct table *table, const Fly__V1__Vm 
         command_put_json(to_json(vm, (const Fly__V1__StatsReply *)reply.message));
     } else if (status == FLY_OK) {
         add_row(input, table, vm, (const Fly__V1__StatsReply *)reply.message);
-    } else if (!all || (status != FLY_PERMISSION_DENIED && status != FLY_NOT_FOUND)) {
+    } else if (!all || (status != FLY_NOT_FOUND &&
+                        (status != FLY_PERMISSION_DENIED || input->view.app != NULL))) {
         code = command_fail_vm(command, &failure, false);
     }
     rpc_reply_fini(&reply);
@@ -149,6 +156,32 @@ static bool show_given(struct input *input, struct table *table, int *code)
     return *code == EXIT_DONE;
 }
 
+static bool show_app(struct input *input, struct table *table, int *code)
+{
+    const Fly__V1__App *app = input->view.app;
+    bool shown = false;
+
+    *code =
+        input->follow ? app_get(&input->command, app->owner, app->name, &input->view) : EXIT_DONE;
+    if (*code != EXIT_DONE) {
+        return false;
+    }
+    const Fly__V1__AppStatus status = app_service_status(input->view.status, input->service);
+    for (size_t i = 0;
+         i < status.n_replicas && !session_interrupted() && *code != EXIT_NOT_PERMITTED; i++) {
+        const Fly__V1__Vm *vm = status.replicas[i]->vm;
+        const int one = vm != NULL ? show_one(input, table, vm) : EXIT_DONE;
+        *code = one != EXIT_DONE ? one : *code;
+        shown = shown || one == EXIT_DONE;
+    }
+    if (*code == EXIT_DONE && app_outage_hides_replicas(input->view.status)) {
+        command_say(&input->command, "incomplete result: host %s does not answer",
+                    status.unreachable[0]);
+        *code = EXIT_TRY_AGAIN;
+    }
+    return shown || status.n_replicas == 0;
+}
+
 static int look(struct input *input)
 {
     static const struct table_column columns[] = {
@@ -157,8 +190,9 @@ static int look(struct input *input)
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     int code = EXIT_DONE;
 
-    bool shown =
-        input->vm[0] == '\0' ? show_all(input, table, &code) : show_given(input, table, &code);
+    bool shown = input->view.app != NULL ? show_app(input, table, &code)
+                 : input->vm[0] == '\0'  ? show_all(input, table, &code)
+                                         : show_given(input, table, &code);
     if (shown && !input->command.json) {
         table_print(table, stdout);
     }
@@ -171,9 +205,11 @@ COMMAND_MAIN(command_stats)
     static struct input input;
     const struct command_spec spec = {
         .name = "flyrpc stats",
-        .args_doc = "[VM]",
+        .args_doc = "[VM|APP[/SERVICE]]",
+        .app = &app_argument_explicit,
         .doc = "Shows the resource usage of VMs: cores, memory, processes and disk (/data).\v"
-               "Without a VM, shows all your VMs that run a program.",
+               "For an app, shows each replica. Without an argument, shows all your VMs that run a "
+               "program.",
         .words_max = 1,
         .options = options,
         .take = command_take_flag,
@@ -183,6 +219,15 @@ COMMAND_MAIN(command_stats)
 
     command_begin(&input.command, &spec, argc, argv);
     if (input.command.word_count > 0) {
+        code = app_word_existing(&input.command, &input.view, &input.service);
+    }
+    if (code != EXIT_DONE) {
+        return command_end(&input.command, code);
+    }
+    if (input.service != NULL) {
+        app_service_require(input.view.app, input.service);
+    }
+    if (input.command.word_count > 0 && input.view.app == NULL) {
         (void)command_vm_word(&input.command, 0, input.vm);
     }
     do {
@@ -193,5 +238,6 @@ COMMAND_MAIN(command_stats)
         code = look(&input);
     } while (code == EXIT_DONE && input.follow && fly_program_flush() && !fly_program_unread() &&
              session_pause(EVERY_MS));
+    app_view_fini(&input.view);
     return command_end(&input.command, session_interrupted() ? EXIT_INTERRUPTED : code);
 }

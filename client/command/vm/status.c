@@ -1,18 +1,23 @@
 /*
  * flyrpc status, stop, start, restart - one VM, by id or the beginning of one: how it is, and what
- * is wanted of the program in it. Stop, start and restart also take the name of an app.
+ * is wanted of the program in it. They also take the name of an app.
  */
 #include <string.h>
 
 #include "client/apps/app_address.h"
+#include "client/apps/app_argument.h"
 #include "client/apps/app_lifecycle.h"
+#include "client/apps/app_outage.h"
+#include "client/apps/app_print.h"
 #include "client/apps/app_service.h"
 #include "client/apps/app_word.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
+#include "client/command/vm/app_word.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
@@ -87,6 +92,25 @@ static int wait_until_stopped(struct command *command, char *id, struct rpc_repl
     return code;
 }
 
+/* Only a restart has `copies`, which are the replicas of an app. */
+static int show_changed(struct command *command, const Fly__V1__Vm *vm, bool waited)
+{
+    char words[SHAPE_VM_WORDS_SIZE] = "`flyrpc ps` shows when it is healthy";
+    char line[RPC_TEXT_SIZE];
+
+    if (command->copies == NULL || command->json || vm == NULL) {
+        return command_show_vm(command, vm);
+    }
+    if (waited) {
+        const struct running running = running_of_vm(vm);
+        shape_vm_words(&running, words);
+    }
+    (void)snprintf(line, sizeof line, "replica %.16s of %.63s %s %.200s", vm->id, vm->name,
+                   waited ? "is now" : "is restarting;", words);
+    command_put_line("restart", line);
+    return EXIT_DONE;
+}
+
 static int change_and_wait(struct command *command, char *id, Fly__V1__VmWant want)
 {
     const int64_t started_ms =
@@ -109,7 +133,7 @@ static int change_and_wait(struct command *command, char *id, Fly__V1__VmWant wa
         wait_for_exit(command, id, started_ms);
         launch_wait_init(&wait, command, ((const Fly__V1__StatusReply *)reply.message)->vm);
         launch_wait(&wait, command, 0);
-        code = command_show_vm(command, wait.vm);
+        code = show_changed(command, wait.vm, true);
         const int ended = launch_wait_end(&wait, command);
         code = code == EXIT_DONE ? ended : code;
     }
@@ -123,14 +147,11 @@ static int change_and_wait(struct command *command, char *id, Fly__V1__VmWant wa
 static bool change_app(struct command *command, Fly__V1__VmWant want, bool waits, int *code)
 {
     struct app_view view = {0};
-    const char *service = app_service_take(command, NULL);
+    const char *service = NULL;
 
-    *code = app_word(command, &view);
-    if (*code == EXIT_DONE && service != NULL && (view.app == NULL || !app_has_release(view.app))) {
-        *code = app_fail_missing(command, command->words[0]);
-    }
+    *code = app_word_existing(command, &view, &service);
     bool done = *code != EXIT_DONE;
-    if (!done && view.app != NULL && app_has_release(view.app)) {
+    if (!done && view.app != NULL) {
         const bool restarts = want == FLY__V1__VM_WANT__VM_WANT_RESTART && !view.app->stopped &&
                               service == NULL && !app_service_is_project(view.app->current);
         *code = restarts ? app_choose_restarts(command, &view)
@@ -154,6 +175,81 @@ static void put_app_address(struct command *command, const Fly__V1__Vm *vm)
     }
 }
 
+/* Scripts read the fields of the VM where an app has one replica. The edge completes that VM. */
+static int put_app_json(struct command *command, const Fly__V1__AppStatus *status)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    const Fly__V1__Vm *vm = status->n_replicas == 1 ? status->replicas[0]->vm : NULL;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    if (vm != NULL) {
+        request.vm = vm->id;
+        vm = command_call(command, &rpc_edge_status, &request.base, false, &reply, &code) == FLY_OK
+                 ? ((const Fly__V1__StatusReply *)reply.message)->vm
+                 : NULL;
+    }
+    if (code == EXIT_DONE) {
+        json_t *object =
+            vm != NULL ? shape_vm(vm) : json_pack("{s:o}", "name", shape_text(status->app->name));
+        (void)json_object_set_new(object, "app",
+                                  app_json_with_url(command, status, shape_app_status(status)));
+        command_put_json(object);
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static int put_app(struct command *command, const Fly__V1__AppStatus *whole, const char *service)
+{
+    const Fly__V1__AppStatus status = app_service_status(whole, service);
+    int code = EXIT_DONE;
+
+    if (command->json) {
+        code = put_app_json(command, &status);
+    } else if (service != NULL) {
+        app_put_service_summary(&status, service);
+        (void)putchar('\n');
+        app_put_replicas((const Fly__V1__AppStatus *const[]){&status}, 1);
+    } else {
+        app_put_details(command, whole);
+    }
+    if (code == EXIT_DONE && app_outage_hides_replicas(whole)) {
+        (void)fflush(stdout);
+        command_say(command, "incomplete result: host %s does not answer", whole->unreachable[0]);
+        code = EXIT_TRY_AGAIN;
+    }
+    return code;
+}
+
+/* True: the argument names an app, and the command ends with *code. For `open`, it instead puts the
+ * id of a running replica into `vm`, if there is one. */
+static bool show_app(struct command *command, const struct command_about *about,
+                     char vm[static VMID_TEXT_SIZE], int *code)
+{
+    struct app_view view = {0};
+    const char *service = NULL;
+
+    *code = app_word_existing(command, &view, &service);
+    bool done = *code != EXIT_DONE;
+    if (view.app != NULL && service != NULL) {
+        app_service_require(view.app, service);
+    }
+    if (view.app != NULL && about->show == NULL) {
+        *code = put_app(command, view.status, service);
+        done = true;
+    } else if (view.app != NULL) {
+        const Fly__V1__Vm *best = app_word_best_replica(view.status, service);
+        if (best == NULL && service != NULL) {
+            *code = command_fail_text(command, "the service has no running replica");
+            done = true;
+        }
+        (void)snprintf(vm, VMID_TEXT_SIZE, "%s", best != NULL ? best->id : "");
+    }
+    app_view_fini(&view);
+    return done;
+}
+
 int command_about_vm(int argc, char **argv, const struct command_about *about)
 {
     static const struct argp_option options[] = {
@@ -162,7 +258,8 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     bool waits = false;
     const struct command_spec spec = {
         .name = about->name,
-        .args_doc = asks ? "VM" : "VM|APP[/SERVICE]",
+        .args_doc = "VM|APP[/SERVICE]",
+        .app = &app_argument,
         .doc = about->doc,
         .options = asks ? NULL : options,
         .take = asks ? NULL : command_take_flag,
@@ -175,17 +272,18 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     struct command command;
-    char vm[16];
+    char vm[16] = "";
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    if (!asks && change_app(&command, about->want, waits, &code)) {
+    if (asks ? show_app(&command, about, vm, &code)
+             : change_app(&command, about->want, waits, &code)) {
         return command_end(&command, code);
     }
     command.takes_copies = about->copies != NULL || about->show != NULL;
-    status.vm = want.vm = command.copies != NULL
-                              ? command.copies[0]
-                              : (char *)(uintptr_t)command_vm_word(&command, 0, vm);
+    status.vm = want.vm = command.copies != NULL ? command.copies[0]
+                          : vm[0] != '\0'        ? vm
+                                          : (char *)(uintptr_t)command_vm_word(&command, 0, vm);
     want.want = about->want;
     if (command.copy_count > 1 && about->copies != NULL) {
         return command_end(&command, about->copies(&command));
@@ -203,7 +301,7 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
         }
         /* of an answer without a VM the latter says what is wrong */
         code = told != NULL && about->show != NULL ? about->show(&command, told)
-                                                   : command_show_vm(&command, told);
+                                                   : show_changed(&command, told, false);
         if (asks && about->show == NULL && code == EXIT_DONE && !command.json) {
             put_app_address(&command, told);
             command_put_volumes(&command, told);
@@ -219,7 +317,7 @@ COMMAND_MAIN(command_status)
     return command_about_vm(argc, argv,
                             &(struct command_about){
                                 .name = "flyrpc status",
-                                .doc = "Shows a VM, given its name, id or id prefix.",
+                                .doc = "Shows an app, or a VM given by its name, id or id prefix.",
                             });
 }
 

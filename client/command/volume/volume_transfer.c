@@ -215,8 +215,11 @@ static bool confirm_replace(struct job *job)
     progress_size_text(job->host.used_bytes, size);
     if (job->file == NULL || job->command.json || !isatty(STDIN_FILENO)) {
         command_say(&job->command,
-                    "volume '%s' already exists on %.63s and holds %s: add --yes to replace it",
+                    "volume '%s' already exists on %.63s and holds %s, which an import replaces "
+                    "entirely",
                     job->name, job->host.machine, size);
+        command_say(&job->command,
+                    "hint: `flyrpc cp` adds single files; to replace all files, add --yes");
         return false;
     }
     (void)fprintf(stderr, "Volume '%s' holds %s. Replace all of it? [y/N] ", job->name, size);

@@ -117,7 +117,7 @@ void registry_add(struct variables *variables, const struct app *app)
 {
     static char text[CONFIG_SIZE];
 
-    if (app->npm[0] != '\0') {
+    if (app->npm[0] != '\0' || (app->generated && app_installs_without_npm(app))) {
         add_npm(variables);
     }
     if (app->pip[0] != '\0') {

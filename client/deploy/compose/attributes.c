@@ -116,15 +116,32 @@ bool attributes_add(const struct stack *stack, struct stack_source *source)
     return true;
 }
 
+/* A copy of a project has lost the modes and owners, unless a release has kept them. */
+static bool read_attributes(const struct stack *stack, const char *path, struct stat *info)
+{
+    const json_t *kept = json_object_get(stack->private_files, path);
+
+    if ((stack->root != NULL && kept == NULL) || stat(path, info) != 0) {
+        return false;
+    }
+    if (kept != NULL) {
+        const mode_t mode = (mode_t)json_integer_value(json_array_get(kept, 0));
+        info->st_mode = (info->st_mode & S_IFMT) | (mode & ACCESSPERMS);
+        info->st_uid = (uid_t)json_integer_value(json_array_get(kept, 1));
+        info->st_gid = (gid_t)json_integer_value(json_array_get(kept, 2));
+    }
+    return true;
+}
+
 void attributes_keep_private(const struct stack_service *service, const char *path,
                              Fly__V1__FileMount *file)
 {
     const char *user = user_of(service);
     struct stat info;
 
-    if (service->stack->root != NULL || path == NULL || stat(path, &info) != 0 ||
-        !S_ISREG(info.st_mode) || (info.st_mode & S_IROTH) != 0 ||
-        info.st_size > PRIVATE_BYTES_MAX || !has_valid_owner(&info)) {
+    if (path == NULL || !read_attributes(service->stack, path, &info) || !S_ISREG(info.st_mode) ||
+        (info.st_mode & S_IROTH) != 0 || info.st_size > PRIVATE_BYTES_MAX ||
+        !has_valid_owner(&info)) {
         return;
     }
     /* For any other user, the file stays readable by all. */

@@ -36,6 +36,10 @@ static int list_volumes(struct stack *stack, struct deploy_target *t)
 /* The host of a volume that is in use may be unreachable. */
 static void take_live(struct stack *stack, const Fly__V1__AppProcess *live)
 {
+    if (live->web && live->service != NULL) {
+        (void)snprintf(stack->web_service, sizeof stack->web_service, "%s", live->name);
+        stack->web_port = live->port;
+    }
     for (size_t i = 0; i < live->n_volumes; i++) {
         (void)json_object_set_new(stack->volumes, live->volumes[i], json_true());
     }
@@ -107,9 +111,17 @@ int cluster_describe(struct stack *stack, struct deploy_target *t)
 int cluster_check_version(struct stack *stack, struct deploy_target *t)
 {
     bool sets_dns = false;
+    bool has_link_ports = false;
 
     for (size_t i = 0; i < stack->count; i++) {
         sets_dns = sets_dns || container_sets_dns(stack_workload(&stack->services[i])->container);
+        has_link_ports =
+            has_link_ports || stack_workload(&stack->services[i])->service->n_link_ports > 0;
+    }
+    if (has_link_ports && cluster_version_below(t->command, SOFTWARE_ADDRESSES)) {
+        return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_NONE,
+                             "link_ports needs Flylight 0.14.0 on all nodes: finish the upgrade "
+                             "(see 'flyrpc members'), or remove the key");
     }
     if (sets_dns && cluster_version_below(t->command, SOFTWARE_ADDRESSES)) {
         return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_NONE,

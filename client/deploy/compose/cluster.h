@@ -4,8 +4,8 @@
 
 #include "client/deploy/compose/stack.h"
 
-/* Sets stack->volumes and stack->may_publish_https, after a first translation. Returns an exit
- * code, and has shown any failure. */
+/* Sets what the stack knows of the cluster and the live release, after a first translation. Returns
+ * an exit code, and has shown any failure. */
 int cluster_describe(struct stack *stack, struct deploy_target *t);
 /* Refuses the translated project while a node is too old for it. Returns an exit code. */
 int cluster_check_version(struct stack *stack, struct deploy_target *t);

@@ -5,15 +5,17 @@
 
 #include "client/deploy/compose/local_path.h"
 #include "client/deploy/compose/values.h"
+#include "client/deploy/deploy_host_build.h"
 #include "client/deploy/deploy_source.h"
-#include "client/source/dockerfile/build.h"
+#include "client/deploy/kept/persistent.h"
+#include "client/source/files/placeholders.h"
 #include "client/workload/host_arch.h"
 
 struct loading {
     const struct stack *stack;
     struct command *command;
     const char *arch;
-    json_t *build_args;
+    const struct deploy_plan *plan;
     struct deploy_target *target;
     const char *pull; /* overrides each service's pull_policy; may be NULL */
 };
@@ -100,19 +102,21 @@ static struct build_paths clone_context(const struct stack_service *service)
     }
     clone.directory = local_path_find(&clone, deploy_source_clone(url, false, branch)).real;
     clone.root = clone.directory;
+    (void)placeholders_warn(clone.directory, true);
     return find_paths(service, &clone, rest + size + (rest[size] == ':'));
 }
 
 static bool can_build(const struct stack_service *service)
 {
-    return has_git_context(service) ||
-           find_paths(service, service->stack, context_text(service)).file != NULL;
+    return has_git_context(service)
+               ? !service->stack->isolated
+               : find_paths(service, service->stack, context_text(service)).file != NULL;
 }
 
 /* A project that names an image too may come without its sources. */
 static bool is_built(const struct stack_service *service)
 {
-    if (stack_get(SERVICE_KEY(service, "build")) == NULL || !service->stack->builds) {
+    if (stack_get(SERVICE_KEY(service, "build")) == NULL || stack_pulls_first(service)) {
         return false;
     }
     return value_member(service->config, "image")[0] == '\0' ||
@@ -133,7 +137,7 @@ static json_t *collect_arguments(const struct loading *l, const struct stack_ser
             (void)json_object_set_new(all, name, json_string(value_text(value)));
         }
     }
-    (void)json_object_update(all, l->build_args);
+    (void)json_object_update(all, l->plan->build_args);
     return all;
 }
 
@@ -147,13 +151,27 @@ static char *make_tag(const struct stack_service *service)
     return tag;
 }
 
+static struct builder_request request_of(const struct loading *l,
+                                         const struct stack_service *service)
+{
+    return (struct builder_request){.command = l->command,
+                                    .options = &l->plan->builder,
+                                    .app = &l->plan->input,
+                                    .arch = arch_of(l, service),
+                                    .isolated = l->plan->isolated};
+}
+
+static const char *inline_text(const struct stack_service *service)
+{
+    return json_string_value(stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")));
+}
+
 static enum fly_status build(const struct loading *l, const struct stack_service *service,
                              struct image *image, struct fly_error *error)
 {
     const json_t *settings = stack_get(SERVICE_KEY(service, "build"));
     const char *target = value_member(settings, "target");
-    const char *text = json_string_value(json_object_get(settings, "dockerfile_inline"));
-    const char *arch = arch_of(l, service);
+    const struct builder_request request = request_of(l, service);
     const struct build_paths paths =
         has_git_context(service) ? clone_context(service)
                                  : find_paths(service, service->stack, context_text(service));
@@ -164,39 +182,40 @@ static enum fly_status build(const struct loading *l, const struct stack_service
     const struct dockerfile_build job = {
         .context = paths.context,
         .file = paths.file,
-        .text = text,
+        .text = inline_text(service),
         .target = target[0] != '\0' ? target : NULL,
         .args = collect_arguments(l, service),
-        .arch = arch != NULL ? arch : host_arch_find(l->command),
         .name = make_tag(service),
         .cloned = service->stack->root != NULL || has_git_context(service),
+        .pull = l->pull != NULL ? strcmp(l->pull, "always") == 0
+                                : value_is_true(json_object_get(settings, "pull")),
         .no_cache = value_is_true(json_object_get(settings, "no_cache"))};
 
     command_say(l->command, "%s: building the image", service->name);
-    const char *file = dockerfile_build(&job, error);
+    const char *file =
+        builder_build(&request, &job, deploy_target_find_workload(l->target, service->name), error);
     json_decref(job.args);
     if (file == NULL) {
         return error->status;
     }
-    const enum fly_status status = image_read(image, file, arch, error);
+    const enum fly_status status = image_read(image, file, request.arch, error);
     image->name = stack_format("%s-%s", service->stack->app, service->name);
     return status == FLY_OK ? status : fly_error_wrap(error, "the built image");
 }
 
-/* `manifest` is the digest of the image to keep; NULL: the tag decides. */
 static enum fly_status pull(const struct loading *l, const struct stack_service *service,
-                            const char *manifest, struct image *image, struct fly_error *error)
+                            struct image_live live, struct image *image, struct fly_error *error)
 {
     const char *name = value_member(service->config, "image");
     struct fly_error why = {0};
 
     command_say(l->command,
-                manifest != NULL ? "%s: keeping its version of %s; '--pull always' updates it"
-                                 : "%s: looking up %s",
+                live.pull == IMAGE_PULL_MISSING
+                    ? "%s: keeping its version of %s; '--pull always' updates it"
+                    : "%s: looking up %s",
                 service->name, name);
     const enum fly_status status =
-        image_read_registry(image, manifest != NULL ? stack_format("%s@%s", name, manifest) : name,
-                            arch_of(l, service), &why);
+        image_read_registry(image, name, arch_of(l, service), live, &why);
     image->name = name;
     return status == FLY_OK ? status : fly_error_set(error, status, "%.100s %s", name, why.text);
 }
@@ -223,13 +242,12 @@ static const struct image *find_loaded(const struct stack_service *service, bool
     return NULL;
 }
 
-/* The project builds the image, or an edge pulls it in place of a build. */
+/* The project builds the image, or pulls it in place of a build. */
 static bool is_own_image(const struct stack_service *service)
 {
     for (size_t i = 0; i < service->stack->count; i++) {
         const struct stack_service *other = &service->stack->services[i];
-        const bool builds = service->stack->builds ? is_built(other)
-                                                   : stack_get(SERVICE_KEY(other, "build")) != NULL;
+        const bool builds = is_built(other) || stack_pulls_first(other);
         if (builds && same_value(service, other, "platform") &&
             same_value(service, other, "image")) {
             return true;
@@ -238,47 +256,59 @@ static bool is_own_image(const struct stack_service *service)
     return false;
 }
 
-/* As under Docker, a tag that has moved changes no service unless the user asks for that. Sets
- * `manifest` only for SOURCE_LIVE. */
+/* As under Docker, a tag that has moved changes no service unless the user asks for that. */
 static int choose_source(const struct loading *l, const struct stack_service *service,
-                         enum source *source, const char **manifest)
+                         enum source *source, struct image_live *before)
 {
     const char *policy = l->pull != NULL ? l->pull : value_member(service->config, "pull_policy");
     const char *name = value_member(service->config, "image");
     const char *arch = arch_of(l, service);
     const Fly__V1__AppProcess *live = deploy_target_live(l->target, service->name);
-    struct deploy_process before = {.count = 0};
+    struct deploy_process process = {.count = 0};
 
+    *before = (struct image_live){.pull = IMAGE_PULL_ALWAYS};
     *source = is_built(service)               ? SOURCE_BUILD
               : strcmp(policy, "always") == 0 ? SOURCE_TAG
                                               : SOURCE_OTHER;
-    if (*source != SOURCE_OTHER || live == NULL || l->target->current == NULL ||
-        strchr(name, '@') != NULL || is_own_image(service)) {
+    if (*source == SOURCE_BUILD || live == NULL || l->target->current == NULL) {
         return EXIT_DONE;
     }
-    const int code = deploy_target_load_live(l->target, &before, live);
-    const Fly__V1__Image *image = code == EXIT_DONE ? before.program->workload.image : NULL;
+    const bool keeps =
+        *source == SOURCE_OTHER && strchr(name, '@') == NULL && !is_own_image(service);
+    if (!keeps) { /* the live image only saves requests */
+        before->workload = deploy_target_find_workload(l->target, service->name);
+        return EXIT_DONE;
+    }
+    const int code = deploy_target_load_live(l->target, &process, live);
+    const Fly__V1__Image *image = code == EXIT_DONE ? process.program->workload.image : NULL;
     if (image != NULL && image->manifest[0] != '\0' && strcmp(image->name, name) == 0 &&
         (arch == NULL || strcmp(arch, live->arch) == 0)) {
         *source = SOURCE_LIVE;
-        *manifest = image->manifest;
+        *before = (struct image_live){&process.program->workload, IMAGE_PULL_MISSING};
     }
     return code;
 }
 
 static int load(const struct loading *l, struct stack_service *service, bool built,
-                const char *manifest)
+                struct image_live live)
 {
     struct failure failure = {.connected = true};
     struct fly_error error = {0};
 
-    service->image = manifest == NULL ? find_loaded(service, built) : NULL;
+    service->image = live.pull != IMAGE_PULL_MISSING ? find_loaded(service, built) : NULL;
     if (service->image != NULL) {
         return EXIT_DONE;
     }
     struct image *image = deploy_allocate(sizeof *image);
     failure.status =
-        built ? build(l, service, image, &error) : pull(l, service, manifest, image, &error);
+        built ? build(l, service, image, &error) : pull(l, service, live, image, &error);
+    if (failure.status != FLY_OK && stack_pulls_first(service) && can_build(service) &&
+        !session_interrupted()) {
+        command_say(l->command, "%s: %s", service->name, error.text);
+        image_fini(image);
+        built = true;
+        failure.status = build(l, service, image, &error);
+    }
     if (failure.status == FLY_OK) {
         service->image = image;
         return EXIT_DONE;
@@ -291,34 +321,74 @@ static int load(const struct loading *l, struct stack_service *service, bool bui
                                                                              : EXIT_ERROR);
 }
 
+static struct loading loading_of(const struct stack *stack, struct deploy *d)
+{
+    return (struct loading){stack, &d->command, d->plan.input.arch, &d->plan, &d->target, d->pull};
+}
+
+static const char *why_not_buildable(const struct stack_service *service)
+{
+    return has_git_context(service)
+               ? "only flyrpc deploy without --isolated clones a build's context"
+               : "the context or its Dockerfile does not exist";
+}
+
+void images_plan(const struct stack *stack, struct deploy *d)
+{
+    const struct loading l = loading_of(stack, d);
+
+    for (size_t i = 0; i < stack->count; i++) {
+        struct stack_service *service = &stack->services[i];
+        if (!is_built(service)) {
+            continue;
+        }
+        if (!can_build(service)) { /* no file can be added to an upload after its plan */
+            (stack->isolated ? stack_refuse : stack_miss)(SERVICE_KEY(service, "build"), "%s",
+                                                          why_not_buildable(service));
+            continue;
+        }
+        const struct builder_request request = request_of(&l, service);
+        const struct dockerfile_build job = {
+            /* a plan clones nothing */
+            .file = has_git_context(service)
+                        ? NULL
+                        : find_paths(service, stack, context_text(service)).file,
+            .text = has_git_context(service) ? "" : inline_text(service)};
+        json_t *described = builder_plan(&request, &job);
+        service->builder = described != NULL ? persistent_hold(described) : NULL;
+    }
+}
+
 int images_load(const struct stack *stack, struct deploy *d)
 {
-    const struct loading l = {stack,      &d->command, d->plan.input.arch, d->plan.build_args,
-                              &d->target, d->pull};
+    const struct loading l = loading_of(stack, d);
     enum source sources[DEPLOY_PROCESSES_MAX];
-    const char *manifests[DEPLOY_PROCESSES_MAX] = {NULL};
+    struct image_live live[DEPLOY_PROCESSES_MAX];
     bool builds = false;
     int code = EXIT_DONE;
 
     for (size_t i = 0; i < stack->count; i++) {
         const struct stack_service *service = &stack->services[i];
         if (is_built(service) && !can_build(service)) {
-            command_usage("%s: the context or its Dockerfile does not exist",
-                          stack_origin(SERVICE_KEY(service, "build")));
+            command_usage("%s: %s", stack_origin(SERVICE_KEY(service, "build")),
+                          why_not_buildable(service));
         }
         builds = builds || is_built(service);
     }
-    if (l.build_args != NULL && !builds) {
+    if (d->plan.build_args != NULL && !builds) {
         command_usage("--build-arg requires a service that is built");
+    }
+    if (!builds && (d->plan.builder.place != BUILDER_NOWHERE || d->plan.builder.timeout_ms != 0)) {
+        command_say(l.command, "--builder and --build-timeout are ignored: no image is built");
     }
     image_prefer_arch(ask_hosts, l.command);
     for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
-        code = choose_source(&l, &stack->services[i], &sources[i], &manifests[i]);
+        code = choose_source(&l, &stack->services[i], &sources[i], &live[i]);
     }
     for (enum source source = SOURCE_BUILD; source < SOURCE_COUNT; source++) {
         for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
             if (sources[i] == source) {
-                code = load(&l, &stack->services[i], source == SOURCE_BUILD, manifests[i]);
+                code = load(&l, &stack->services[i], source == SOURCE_BUILD, live[i]);
             }
         }
     }

@@ -8,5 +8,7 @@
 /* Sets `image` of every service, and reads or builds each image once. The app must have been read.
  * Returns an exit code, and has shown any failure. */
 int images_load(const struct stack *stack, struct deploy *d);
+/* Sets the `builder` of each service that a deploy would build. */
+void images_plan(const struct stack *stack, struct deploy *d);
 
 #endif

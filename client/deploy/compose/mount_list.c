@@ -76,8 +76,10 @@ static json_t *add_bind(const struct stack_service *service, const char *written
     if (source[0] == '/' && inside == NULL) {
         return add(service, "host", source, target, read_only);
     }
-    return add(service, "project", source[0] == '/' ? value_clean_path(inside) : source, target,
-               read_only);
+    json_t *mount = add(service, "project", source[0] == '/' ? value_clean_path(inside) : source,
+                        target, read_only);
+    (void)json_object_set_new(mount, "absolute", source[0] == '/' ? json_true() : NULL);
+    return mount;
 }
 
 /* The local driver's options can make a volume a bind mount or a tmpfs. */
@@ -148,9 +150,11 @@ static void add_named(const struct stack_service *service, const json_t *entry, 
                         ? add_anonymous(service, target, read_only)
                         : add_volume(service, name_of_volume(stack, key), target, read_only);
     (void)json_object_update_new(
-        mount, json_pack("{s:s,s:b,s:b}", "subpath", strcmp(subpath, ".") != 0 ? subpath : "",
-                         "nocopy", value_is_true(json_object_get(settings, "nocopy")), "external",
-                         value_is_true(stack_get(STACK_KEY(stack, "volumes", key, "external")))));
+        mount,
+        json_pack("{s:s,s:b,s:b}", "subpath", strcmp(subpath, ".") != 0 ? subpath : "", "nocopy",
+                  value_is_true(json_object_get(settings, "nocopy")), "external",
+                  stack->originals == NULL &&
+                      value_is_true(stack_get(STACK_KEY(stack, "volumes", key, "external")))));
 }
 
 static void add_tmpfs(const struct stack_service *service, const json_t *entry, const char *target)

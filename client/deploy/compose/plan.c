@@ -4,10 +4,12 @@
 
 #include "client/cli/print.h"
 #include "client/deploy/compose/values.h"
+#include "client/deploy/deploy_builder.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
+#include "proto/base/time.h"
 
 static void append(json_t *list, const char *text)
 {
@@ -80,6 +82,8 @@ static json_t *describe_service(const struct stack_service *service)
         (int)p->count, "cores", (int)p->cores, "memory_bytes", (json_int_t)p->memory_bytes, "port",
         (int)w->port, "publish", describe_ports(w), "mounts", describe_mounts(service),
         "depends_on", dependencies);
+    (void)json_object_set(object, "builder",
+                          service->builder != NULL ? service->builder : json_null());
     FLY_CHECK(shape_reservation(object, VM_SIZE_RESERVATION(p)));
     return object;
 }
@@ -103,7 +107,17 @@ static void put_service(const struct stack_service *service)
     command_put_line("service", service->name);
     command_put_line(context[0] != '\0' ? "builds" : "image",
                      context[0] != '\0' ? context : value_member(described, "image"));
-    command_put_line("replicas", stack_format("%u with %s each", p->count, size));
+    builder_put_line(service->builder);
+    if (service->has_host_limit && p->reserved.memory_bytes != 0) {
+        char reserved[FLY_TIME_TEXT_SIZE];
+        fly_size_format(p->reserved.memory_bytes, reserved);
+        command_put_line(
+            "replicas",
+            stack_format("%u with %.*s and %s reserved each; only the host limits its memory",
+                         p->count, (int)strcspn(size, ","), size, reserved));
+    } else {
+        command_put_line("replicas", stack_format("%u with %s each", p->count, size));
+    }
     if (stack_workload(service)->port != 0) {
         command_put_line("port",
                          stack_format("%u, at the app's address", stack_workload(service)->port));

@@ -62,7 +62,10 @@ bool project_is_only_choice(const struct deploy *d)
         return false;
     }
     app_init(&app);
-    const enum fly_status status = app_find(&app, directory, &ignored);
+    enum fly_status status = app_find(&app, directory, &ignored);
+    if (status == FLY_OK && app.image_need == APP_IMAGE_REQUIRED) {
+        status = FLY_NOT_FOUND; /* the project's own way to run precedes a generated Dockerfile */
+    }
     app_fini(&app);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(manifests) && status != FLY_NOT_FOUND; i++) {
         if (app_has(directory, manifests[i])) {
@@ -142,7 +145,8 @@ enum fly_status project_read(struct stack *stack, const struct deploy *d, const 
 
     stack->directory = first != NULL ? real_directory(dirname(in_source(source, first))) : source;
     stack->root = d->plan.source.is_copy ? source : NULL;
-    stack->builds = !d->plan.isolated;
+    stack->isolated = d->plan.isolated;
+    stack->private_files = d->redeploy.private_files;
     const bool in_copy = stack->root != NULL && value_text(first)[0] != '/';
     if ((d->plan.isolated || in_copy) && mount_path_below(stack->directory, source) == NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "the Compose file is outside the source");
@@ -157,7 +161,9 @@ enum fly_status project_read(struct stack *stack, const struct deploy *d, const 
                                             .confined = d->plan.isolated,
                                             .clone = d->plan.isolated ? NULL : stack->root,
                                             .secrets = stack->secret_names,
-                                            .any_secret = stack->any_secret};
+                                            .any_secret = stack->any_secret,
+                                            .variables =
+                                                json_object_get(d->redeploy.record, "variables")};
     const enum fly_status status = compose_read(&request, &stack->project, error);
     json_decref(files);
     json_decref(env_files);

@@ -4,8 +4,12 @@
 
 #include "client/deploy/compose/secrets.h"
 #include "client/deploy/compose/summary.h"
+#include "client/deploy/compose/used_files.h"
 #include "client/deploy/compose/values.h"
+#include "client/deploy/deploy_again.h"
 #include "client/deploy/deploy_network.h"
+#include "client/deploy/kept/attached.h"
+#include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
@@ -57,10 +61,29 @@ int release_keep_sizes(struct stack *stack, const struct deploy_target *t, const
         if (live != NULL && live->service != NULL) {
             keep_size(service, live, earlier);
         }
+        service->has_host_limit = !service->states_memory && p->memory_bytes == memory.usual_bytes;
         /* The digest depends on this form, which a size from the app's record also has. */
         p->reserved = vm_size_reserved(p->reserved, p->memory_bytes);
     }
     return code;
+}
+
+void release_keep_links(struct stack *stack, struct deploy *d, json_t *kept)
+{
+    static const Fly__V1__Workload none = FLY__V1__WORKLOAD__INIT;
+    const struct vm_links *given = &d->plan.input.program.links;
+    const struct attached attached = {.app = stack->app, .unlink = d->inherit.unlink, .kept = kept};
+    struct vm_links *links = deploy_allocate(sizeof *links);
+
+    for (; links->count < given->count; links->count++) {
+        links->list[links->count] = given->list[links->count];
+    }
+    attached_keep_links(&attached, links,
+                        d->target.current != NULL ? &d->target.previous->workload : &none);
+    for (size_t i = 0; i < stack->count; i++) {
+        stack_workload(&stack->services[i])->links = links->list;
+        stack_workload(&stack->services[i])->n_links = links->count;
+    }
 }
 
 /* --- the release --- */
@@ -116,9 +139,25 @@ static void write_record(const struct stack *stack, struct deploy *d, const json
     d->target.record_changes = !json_equal(options, json_object_get(earlier, "options"));
     json_decref(earlier);
     record_write(&stack->services[0].process.program->variables, options, d->plan.source.origin,
-                 d->plan.source.repository, names);
+                 d->plan.source.repository, names, NULL);
+    redeploy_note_options(d, &stack->services[0].process.program->variables);
+    if (isolation_keep(&stack->services[0].process.program->variables,
+                       &d->target.previous->variables, d->inherit.unset)) {
+        d->target.record_changes = true;
+    }
     json_decref(options);
     json_decref(names);
+}
+
+/* NULL: a redeploy clones the repository. */
+static json_t *describe_files(const struct stack *stack, const struct deploy *d)
+{
+    if (d->redeploy.record != NULL) { /* it also has the files that an edit has stopped using */
+        return json_incref(d->redeploy.record);
+    }
+    return d->target.of.address[0] == '\0'
+               ? used_files_collect(stack, d->plan.source.path, d->plan.isolated)
+               : NULL;
 }
 
 int release_make(const struct stack *stack, struct deploy *d, const json_t *selection)
@@ -132,12 +171,14 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
     t->process_count = stack->count;
     for (size_t i = 0; i < stack->count; i++) {
         t->processes[i] = stack->services[i].process;
+        t->processes[i].count = d->without_replicas ? 0 : t->processes[i].count;
     }
     deploy_network_choose(t);
     deploy_choose_failover(d);
     const json_t *protect = stack_get(STACK_KEY(stack, "x-flylight", "protect"));
-    deploy_choose_protection(d, json_is_true(protect), json_is_false(protect));
+    deploy_choose_protection(d, json_is_true(protect) && stack->originals == NULL,
+                             json_is_false(protect));
     deploy_choose_public(d, stack_public(stack));
     shape_summary_extend(t->ignored, stack->ignored);
-    return EXIT_DONE;
+    return redeploy_keep_files(d, describe_files(stack, d));
 }

@@ -11,5 +11,7 @@ int release_keep_sizes(struct stack *stack, const struct deploy_target *t, const
 /* Fills d->target from the packed services, and records the selection. Returns an exit code, and
  * has shown any failure. */
 int release_make(const struct stack *stack, struct deploy *d, const json_t *selection);
+/* Gives every service the app's links, as --link and --unlink change them. `kept` may be NULL. */
+void release_keep_links(struct stack *stack, struct deploy *d, json_t *kept);
 
 #endif

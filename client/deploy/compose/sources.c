@@ -242,6 +242,7 @@ void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live
     }
     for (size_t i = 0; i < service->source_count; i++) {
         uses[i] = choose_use(service->stack, &service->sources[i], live);
+        service->sources[i].follows = uses[i] == FOLLOW;
         if (uses[i] == FOLLOW) {
             parts[count++] = service->sources[i].part;
         } else if (uses[i] == OMIT) {

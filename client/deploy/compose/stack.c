@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/deploy/kept/isolation.h"
 #include "proto/base/check.h"
 
 __attribute__((format(printf, 1, 0))) static char *format_list(const char *format, va_list list)
@@ -109,7 +110,17 @@ const char *stack_resource_name(const struct stack *stack, const char *section, 
     const bool external = json_is_true(stack_get(STACK_KEY(stack, section, key, "external")));
 
     if (external || (name != NULL && strcmp(name, stack_format("%s_%s", project, key)) != 0)) {
-        return name != NULL ? name : key;
+        return isolation_name(stack->originals, stack->app, name != NULL ? name : key,
+                              strcmp(section, "volumes") == 0);
     }
     return stack_format("%s_%s", stack->app, key);
+}
+
+bool stack_pulls_first(const struct stack_service *service)
+{
+    const char *policy = json_string_value(stack_get(SERVICE_KEY(service, "pull_policy")));
+
+    return service->stack->isolated && stack_get(SERVICE_KEY(service, "build")) != NULL &&
+           json_string_length(stack_get(SERVICE_KEY(service, "image"))) > 0 &&
+           (policy == NULL || strcmp(policy, "build") != 0);
 }

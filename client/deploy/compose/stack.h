@@ -17,6 +17,8 @@ struct stack_source {
     const char *shown;  /* "./data" */
     const char *volume; /* the volume that it seeds; NULL: it is mounted read-only */
     bool is_secret;     /* a Compose secret, or a config without a file, which a secret may fill */
+    bool is_mount;      /* from `volumes`, so `shown` is its path */
+    bool follows;       /* each deploy uploads it; sources_pack sets this */
 };
 
 struct stack_service {
@@ -24,11 +26,13 @@ struct stack_service {
     const char *name;
     json_t *config;
     const struct image *image; /* NULL: it has not been read */
+    json_t *builder;           /* for --plan (builder_describe); NULL: the service is not built */
 
     struct deploy_process process; /* a count or size that the file does not state is a default */
     bool states_count;
     bool states_memory;
-    json_t *mounts; /* array, as mount_list.h describes it */
+    bool has_host_limit; /* its memory limit is only a host's size */
+    json_t *mounts;      /* array, as mount_list.h describes it */
     struct stack_source *sources;
     size_t source_count;
     uint8_t
@@ -41,13 +45,17 @@ struct stack {
     const char *app;
     const char *directory;  /* of the project, as a real path */
     const char *root;       /* no file outside this real path is read; NULL: any file may be */
-    bool builds;            /* images may be built on this machine */
+    bool isolated;          /* a stranger wrote the project */
     bool may_publish_https; /* the edges leave TCP port 443 to apps */
     bool seals;             /* all hosts can mount encrypted files */
     json_t *volumes;        /* object: the owner's volumes, true if the app mounts one; or NULL */
     json_t *secret_names;   /* object: its keys are the secrets of any service; may be NULL */
+    json_t *private_files;  /* see struct redeploy; may be NULL */
+    json_t *originals;      /* from isolation_originals; NULL: the app is no copy */
     bool any_secret;        /* see compose_request */
     int64_t last_event_ms;  /* of the app, such as a failed deploy; 0: it has none */
+    char web_service[64];   /* that has the address in the live release; "": none */
+    uint32_t web_port;
 
     struct stack_service *services; /* the first one gets the app's address */
     size_t count;
@@ -89,8 +97,13 @@ __attribute__((format(printf, 2, 3))) void stack_need_access(struct stack_key ke
 __attribute__((format(printf, 1, 2))) char *stack_format(const char *format, ...);
 /* NULL: the project has no such service, or its profile is inactive. */
 struct stack_service *stack_find(const struct stack *stack, const char *name);
-/* The name of a network or volume, with the app's name in place of the project's. */
+/* The name of a network or volume, with the app's name in place of the project's. A copy also has
+ * its own version of each one that the project names itself. */
 const char *stack_resource_name(const struct stack *stack, const char *section, const char *key);
+
+/* An upload may lack the sources of an image that was built elsewhere, so an isolated project pulls
+ * a service that has both `build` and `image`, unless its pull_policy is build. */
+bool stack_pulls_first(const struct stack_service *service);
 
 static inline Fly__V1__Workload *stack_workload(const struct stack_service *service)
 {

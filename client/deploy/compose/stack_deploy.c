@@ -15,7 +15,9 @@
 #include "client/deploy/compose/summary.h"
 #include "client/deploy/compose/translate.h"
 #include "client/deploy/compose/values.h"
+#include "client/deploy/deploy_again.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
 
@@ -88,6 +90,7 @@ static bool check_name(struct job *job)
         command_say(&d->command, "%s", value_text(json_array_get(notes, i)));
     }
     json_decref(notes);
+    job->stack.originals = own ? isolation_originals(job->record, d->inherit.unset) : NULL;
     return own;
 }
 
@@ -131,18 +134,22 @@ static int read_project(struct job *job)
         json_object_get(d->inherit.unset, "command") == NULL) {
         return DEPLOY_OTHER_KIND;
     }
-    const int code = secrets_read(&job->stack, d);
+    int code = redeploy_check_version(d);
+    code = code == EXIT_DONE ? secrets_read(&job->stack, d) : code;
     if (code != EXIT_DONE) {
         return code;
     }
     const bool uses_app_name = keep_selection(job) || (status == FLY_OK && own[0] == '\0');
-    if (uses_app_name || job->stack.any_secret || json_object_size(job->stack.secret_names) > 0) {
+    /* In a copy, COMPOSE_PROJECT_NAME keeps its value. */
+    const char *original = json_string_value(json_array_get(job->stack.originals, 0));
+    const char *name = original != NULL ? original : uses_app_name ? job->stack.app : given;
+    if (name != given || uses_app_name || job->stack.any_secret ||
+        json_object_size(job->stack.secret_names) > 0) {
         if (status == FLY_OK) {
             compose_free(&job->stack.project);
         }
         job->stack.any_secret = false;
-        status = project_read(&job->stack, d, job->selection,
-                              uses_app_name ? job->stack.app : given, &error);
+        status = project_read(&job->stack, d, job->selection, name, &error);
     }
     if (status != FLY_OK) {
         command_usage("%s", error.text);
@@ -179,10 +186,12 @@ static void show_plan(struct job *job)
     for (size_t i = 0; i < job->stack.count; i++) {
         sources_check(&job->stack.services[i], d->target.live);
     }
+    release_keep_links(&job->stack, d, d->plan.kept);
     secrets_choose(&job->stack, d);
     json_t *summary = job->looked_up ? stack_summarise(&job->stack, d) : deploy_summary_unknown();
     secrets_mask(&job->stack);
     d->command.json = json;
+    images_plan(&job->stack, d);
     stack_plan_put(&job->stack, &d->command, d->plan.input.region, d->plan.kept, summary);
     app_put_audiences(json ? NULL : json_object_get(summary, "audiences"));
     if (!json && d->target.live != NULL) {
@@ -238,6 +247,7 @@ static int translate_for_app(struct job *job)
     int code = deploy_target_read(t, DEPLOY_TO_CHANGE);
 
     code = code == EXIT_DONE ? deploy_target_read_previous(t) : code;
+    code = code == EXIT_DONE ? redeploy_check_version(job->d) : code;
     if (code == EXIT_DONE && check_name(job)) {
         code = cluster_describe(&job->stack, t);
     }
@@ -266,6 +276,7 @@ static int deploy_once(struct job *job, bool first)
         sources_pack(&stack->services[i], d->target.live);
     }
     refuse_findings(job, stack->missing);
+    release_keep_links(stack, d, first ? d->plan.kept : NULL);
     if (first) {
         say_all(&d->command, "keeping ", d->plan.kept);
         say_all(&d->command, "", stack->notes);
@@ -281,7 +292,8 @@ static int deploy_project(struct job *job)
 
     refuse_findings(job, job->stack.unsupported);
     int code = translate_for_app(job); /* refuses what it can before any image is built */
-    if (code == EXIT_DONE && !job->looked_up && keep_selection(job)) {
+    if (code == EXIT_DONE && !job->looked_up &&
+        (keep_selection(job) || job->stack.originals != NULL)) {
         code = deploy_refuse(&d->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
                              "the app's settings could not be read at first: try again");
     }

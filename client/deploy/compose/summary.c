@@ -35,7 +35,8 @@ static void outline(void *user, size_t index, struct summary_process *planned,
                     const struct summary_process *live, json_t *limits)
 {
     const struct stack_service *service = &((const struct stack *)user)->services[index];
-    const bool built = stack_get(SERVICE_KEY(service, "build")) != NULL && service->stack->builds;
+    const bool built =
+        stack_get(SERVICE_KEY(service, "build")) != NULL && !stack_pulls_first(service);
     const struct outline_image image = {true,
                                         built ? NULL : value_member(service->config, "image")};
     struct outline *o = deploy_allocate(sizeof *o);
@@ -82,9 +83,9 @@ Fly__V1__AppPublic stack_public(const struct stack *stack)
 {
     const json_t *value = stack_get(STACK_KEY(stack, "x-flylight", "public"));
 
-    return json_is_true(value)    ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
-           : json_is_false(value) ? FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF
-                                  : FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+    return json_is_true(value) && stack->originals == NULL ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
+           : json_is_false(value)                          ? FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF
+                                                           : FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
 }
 
 json_t *stack_summarise(struct stack *stack, struct deploy *d)

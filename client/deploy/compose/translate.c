@@ -6,6 +6,7 @@
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
+#include "client/deploy/kept/isolation.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
 
@@ -47,10 +48,9 @@ static void check_image(const struct stack_service *service)
 
     if (stack_get(build) == NULL && !named) {
         stack_refuse(SERVICE_KEY(service, NULL), "a service needs image or build");
-    } else if (stack_get(build) != NULL && !service->stack->builds && named) {
-        stack_note(build, "has no effect: an edge builds no images, so the image is pulled");
-    } else if (stack_get(build) != NULL && !service->stack->builds) {
-        stack_refuse(build, "images are built locally: run flyrpc deploy on your own machine");
+    } else if (stack_pulls_first(service)) {
+        stack_note(build, "applies only if the image cannot be pulled: to build it every time, set "
+                          "pull_policy to build");
     }
     if (strncmp(platform, "windows", strlen("windows")) == 0) {
         stack_refuse(SERVICE_KEY(service, "platform"), "hosts run only Linux images");
@@ -97,6 +97,28 @@ static void begin_service(struct stack_service *service)
     translate_size(service);
 }
 
+static void isolate_copy(struct stack *stack)
+{
+    static const char *const keys[] = {"protect", "public"};
+
+    for (size_t i = 0; i < stack->count; i++) {
+        json_t *left_out = json_array();
+        isolation_close(stack_workload(&stack->services[i]), left_out);
+        for (size_t k = 0; k < json_array_size(left_out); k++) {
+            stack_note(SERVICE_KEY(&stack->services[i], NULL), ISOLATION_NOTE,
+                       value_text(json_array_get(left_out, k)));
+        }
+        json_decref(left_out);
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(keys); i++) {
+        if (json_is_true(stack_get(STACK_KEY(stack, "x-flylight", keys[i])))) {
+            stack_note(STACK_KEY(stack, "x-flylight", keys[i]), ISOLATION_NOTE, "this setting");
+        }
+    }
+    (void)json_array_clear(stack->host_access);
+    stack->wants_https = false;
+}
+
 void stack_translate(struct stack *stack)
 {
     reset_findings(stack);
@@ -126,4 +148,7 @@ void stack_translate(struct stack *stack)
     const struct stack_service first = *web;
     memmove(stack->services + 1, stack->services, (size_t)(web - stack->services) * sizeof *web);
     stack->services[0] = first;
+    if (stack->originals != NULL) {
+        isolate_copy(stack);
+    }
 }

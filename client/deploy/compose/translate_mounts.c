@@ -156,7 +156,8 @@ static void mount_from_volume(struct stack_service *service, const char *path, c
                                      .inner = is_file && local.real != NULL ? "file" : NULL},
                             .origin = stack_origin(SERVICE_KEY(service, "volumes")),
                             .shown = shown_path(root),
-                            .volume = name});
+                            .volume = name,
+                            .is_mount = true});
 }
 
 static bool is_mounted(const Fly__V1__Workload *w, const char *target)
@@ -294,7 +295,8 @@ static void mount_project(struct stack_service *service, const json_t *mount)
     attributes_keep_private(service, local.real, add_file(service, name, target));
     add_source(service, (struct stack_source){.part = {.name = name, .path = local.real},
                                               .origin = stack_origin(key),
-                                              .shown = shown_path(path)});
+                                              .shown = shown_path(path),
+                                              .is_mount = true});
 }
 
 static void mount_volume(struct stack_service *service, const json_t *mount)

@@ -7,17 +7,15 @@
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
 #include "proto/model/ports/published.h"
+#include "proto/model/ports/web_port.h"
 
 /* Ports that Flylight chooses come from a range that neither VMs nor stable ports use. */
 enum { HTTP_PORT = 80, HTTPS_PORT = 443, CHOSEN_FIRST = 12000, CHOSEN_COUNT = 7000 };
 
 #define PROXY_PORTS "80 443 7443 7480"
-#define HTTP_PORTS "80 3000 5000 8000 8080"
-#define OTHER_PROTOCOLS                                                                            \
-    "21 22 25 53 67 68 110 143 443 445 465 587 853 993 995 1433 1883 2222 3306 4222 5432 5672 "    \
-    "6379 "                                                                                        \
-    "8443 8883 9092 9443 11211 22000 25565 27017"
 #define WEB_SERVICES "web www app frontend proxy nginx caddy server ui"
+#define WEB_TOOLS                                                                                  \
+    "adminer phpmyadmin pgadmin pgadmin4 mongo-express mailhog mailpit flower cadvisor grafana"
 
 struct port {
     struct stack_service *service;
@@ -123,35 +121,43 @@ static bool is_needed(const struct stack_service *service)
     return false;
 }
 
-/* How likely the port is the one that a browser should open; 0: the address must not lead there. */
-static int rank(const struct port *port)
+/* How likely the port is the one that a browser should open; 0: the address must not lead there.
+ * With `stays`, only an explicit choice outranks the service that has the address now. */
+static int rank(const struct port *port, bool stays)
 {
     const Fly__V1__PublishedPort *m = &port->message;
     const struct stack_service *service = port->service;
+    const struct stack *stack = service->stack;
+    const enum web_port kind = web_port_of(m->target);
+    const bool has_address = stays && strcmp(service->name, stack->web_service) == 0;
+    const int kept = !has_address ? 0 : m->target == stack->web_port ? 128 : 64;
 
     if (m->udp || m->loopback) {
         return 0;
     }
     if (m->port == HTTP_PORT || strcmp(port->protocol, "http") == 0) {
-        return m->port == HTTP_PORT ? 200 : 100;
+        return (m->port == HTTP_PORT ? 2000 : 1000) + kept;
     }
-    if (port->protocol[0] != '\0' || number_is_one_of(m->target, OTHER_PROTOCOLS)) {
+    if (port->protocol[0] != '\0' || kind == WEB_PORT_OTHER_PROTOCOL) {
         return 0;
     }
-    return 1 + (number_is_one_of(m->target, HTTP_PORTS) ? 2 : 0) + (is_needed(service) ? 0 : 4) +
+    const int usual = kind != WEB_PORT_USUAL                      ? 0
+                      : value_is_one_of(service->name, WEB_TOOLS) ? 2
+                                                                  : 32;
+    return 1 + kept + usual + (is_needed(service) ? 0 : 4) +
            (value_is_one_of(service->name, WEB_SERVICES) ? 8 : 0) +
-           (strcmp(service->name, service->stack->app) == 0 ? 8 : 0);
+           (strcmp(service->name, stack->app) == 0 ? 8 : 0);
 }
 
 /* Ties go by name, so that the order of the services does not matter. */
-static struct port *choose_web_port(const struct ports *ports)
+static struct port *find_best(const struct ports *ports, bool stays)
 {
     struct port *best = NULL;
     int best_rank = 0;
 
     for (size_t i = 0; i < ports->count; i++) {
         struct port *port = &ports->list[i];
-        const int own = rank(port);
+        const int own = rank(port, stays);
         if (own > best_rank || (own == best_rank && best != NULL &&
                                 strcmp(port->service->name, best->service->name) < 0)) {
             best = port;
@@ -159,6 +165,22 @@ static struct port *choose_web_port(const struct ports *ports)
         }
     }
     return best;
+}
+
+static const struct port *choose_web_port(const struct ports *ports)
+{
+    const struct port *chosen = find_best(ports, true);
+    const struct port *likeliest = find_best(ports, false);
+
+    if (chosen != NULL && likeliest != NULL &&
+        web_port_of(chosen->message.target) != WEB_PORT_USUAL && likeliest != chosen &&
+        likeliest->protocol[0] == '\0') {
+        stack_note(SERVICE_KEY(likeliest->service, "ports"),
+                   "the app's address stays at %s:%u; to move it to port %u, give that port "
+                   "app_protocol: http",
+                   chosen->service->name, chosen->message.target, likeliest->message.target);
+    }
+    return chosen;
 }
 
 /* The same for every deploy of the app. */

@@ -117,8 +117,7 @@ static void translate_image(struct stack_service *service)
     program->image_from = service->image->name;
     program->arch = service->image->arch;
     program->workload.image = program_describe_image(program);
-    const char *at = strchr(program->image.origin, '@');
-    program->workload.image->manifest = stack_format("%s", at != NULL ? at + 1 : "");
+    program->workload.image->manifest = stack_format("%s", program->image.manifest);
     program->workload.image->user = own_or_image(service, "user", "User");
     program->workload.image->folder = value_clean_path(stack_format("/%s", directory));
 }

@@ -26,6 +26,9 @@ static void add_network(const struct stack_service *service, Fly__V1__Service *o
 {
     Fly__V1__ServiceNetwork *network = deploy_allocate(sizeof *network);
     char *container = value_member(service->config, "container_name");
+    /* The settings of a copy still have the original's name for a container. */
+    const char *original = json_string_value(json_array_get(service->stack->originals, 0));
+    const char *app = original != NULL ? original : service->stack->app;
     size_t count = 0;
     char **aliases = value_texts(json_object_get(settings, "aliases"), &count);
 
@@ -33,8 +36,7 @@ static void add_network(const struct stack_service *service, Fly__V1__Service *o
     network->name = (char *)(uintptr_t)name;
     network->aliases = (char **)deploy_allocate((count + 2) * sizeof(char *));
     add_alias(network, service->name,
-              container[0] != '\0' ? container
-                                   : stack_format("%s-%s-1", service->stack->app, service->name));
+              container[0] != '\0' ? container : stack_format("%s-%s-1", app, service->name));
     add_alias(network, service->name, value_member(service->config, "hostname"));
     for (size_t i = 0; i < count; i++) {
         add_alias(network, service->name, aliases[i]);
@@ -93,6 +95,26 @@ static void take_links(const struct stack_service *service, Fly__V1__Service *ou
             link->process = stack_format("%.*s", (int)size, texts[i]);
             link->alias = texts[i] + size + 1;
             out->links[out->n_links++] = link;
+        }
+    }
+}
+
+static void take_link_ports(const struct stack_service *service, Fly__V1__Service *out)
+{
+    const struct stack_key key = SERVICE_KEY(service, "x-flylight");
+    const json_t *settings = stack_get(key);
+    const json_t *ports = json_object_get(settings, "link_ports");
+    int64_t port = 0;
+
+    if (settings != NULL && (json_object_size(settings) != 1 || !json_is_array(ports))) {
+        stack_refuse(key, "a service has only the key link_ports, such as {link_ports: [5432]}");
+    }
+    out->link_ports = deploy_allocate(json_array_size(ports) * sizeof *out->link_ports);
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        if (value_integer(json_array_get(ports, i), 1, UINT16_MAX, &port)) {
+            out->link_ports[out->n_link_ports++] = (uint32_t)port;
+        } else {
+            stack_refuse(key, "a link port must be a number from 1 to 65535");
         }
     }
 }
@@ -181,6 +203,7 @@ void translate_service(struct stack_service *service)
     out->process = (char *)(uintptr_t)service->name;
     take_networks(service, out);
     take_links(service, out);
+    take_link_ports(service, out);
     take_dependencies(service, out);
     service->process.from_compose = true;
     take_restart(service, out);

@@ -13,10 +13,11 @@
 #include "client/cli/again.h"
 #include "client/cli/print.h"
 #include "client/cli/source_failure.h"
+#include "client/source/credentials/private_git.h"
 #include "proto/base/check.h"
 #include "proto/base/process.h"
 
-enum { UNTRUSTED_MS = 20000, COMMIT_MIN = 40 };
+enum { UNTRUSTED_MS = 20000, COMMIT_MIN = 40, LISTING_SIZE = 16 << 10 };
 
 static int wait_for(pid_t child)
 {
@@ -48,8 +49,12 @@ static pid_t spawn_ls_remote(const struct branch *branch, int output)
     return child;
 }
 
-bool branch_head(const struct branch *branch, char commit[static BRANCH_COMMIT_SIZE])
+static bool ask_server(const struct branch *branch, char commit[static BRANCH_COMMIT_SIZE])
 {
+    static char listing[LISTING_SIZE];
+    const char *line = NULL;
+    size_t size = 0;
+    ssize_t got = -1;
     int ends[2];
 
     memset(commit, 0, BRANCH_COMMIT_SIZE);
@@ -59,13 +64,35 @@ bool branch_head(const struct branch *branch, char commit[static BRANCH_COMMIT_S
     const pid_t child = spawn_ls_remote(branch, ends[1]);
     struct pollfd from = {.fd = ends[0], .events = POLLIN};
     (void)close(ends[1]);
-    const bool answered = poll(&from, 1, branch->untrusted ? UNTRUSTED_MS : -1) > 0 &&
-                          read(ends[0], commit, BRANCH_COMMIT_SIZE - 1) > 0;
-    (void)close(ends[0]);
-    if (child > 0) {
-        (void)kill(child, SIGTERM);
-        (void)wait_for(child);
+    while (line == NULL && poll(&from, 1, branch->untrusted ? UNTRUSTED_MS : -1) > 0 &&
+           (got = read(ends[0], listing + size, sizeof listing - 1 - size)) > 0) {
+        size += (size_t)got;
+        listing[size] = '\0';
+        line = private_git_find_branch(listing, branch->name);
     }
+    (void)snprintf(commit, BRANCH_COMMIT_SIZE, "%s", line != NULL ? line : "");
+    (void)close(ends[0]);
+    if (child > 0 && got != 0) { /* at the end of its output, git exits by itself */
+        (void)kill(child, SIGTERM);
+    }
+    if (child > 0 && wait_for(child) == 0 && line == NULL) {
+        private_git_note_no_branch();
+    }
+    if (child < 0) {
+        private_git_note_missing();
+    }
+    return line != NULL;
+}
+
+bool branch_head(const struct branch *branch, char commit[static BRANCH_COMMIT_SIZE])
+{
+    commit[0] = '\0';
+    const enum git_outcome outcome =
+        branch->untrusted ? private_git_head(branch->url, branch->name, commit, BRANCH_COMMIT_SIZE)
+                          : GIT_ANONYMOUS;
+    const bool answered =
+        outcome == GIT_ANONYMOUS ? ask_server(branch, commit) : outcome == GIT_DONE;
+
     commit[strspn(commit, "0123456789abcdef")] = '\0';
     return answered && strlen(commit) >= COMMIT_MIN;
 }

@@ -15,7 +15,7 @@ enum { BRANCH_COMMIT_SIZE = 65, BRANCH_SHORT_COMMIT = 8 };
 struct branch {
     const char *url;
     const char *name;
-    bool untrusted; /* only https is allowed, and the server must answer within 20 s */
+    bool untrusted; /* only https or a stored deploy key; the server must answer within 20 s */
 };
 
 /* False: the branch cannot be read, or does not exist. */

@@ -58,8 +58,9 @@ bool handover_check(struct command *command, const struct branch *branch,
     struct rpc_reply reply = {0};
     char id[FLY_NAME_SIZE];
 
-    if (!git_url_is_public(branch->url)) {
-        return refuse(why, "the cluster clones only https URLs that need no credentials");
+    if (!git_url_is_allowed(branch->url)) {
+        return refuse(why,
+                      "the cluster clones only https URLs without a user name, and SSH addresses");
     }
     start.action = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
     start.app = name;

@@ -151,14 +151,31 @@ static int by_target(const void *a, const void *b)
     return order != 0 ? order : (x->port > y->port) - (x->port < y->port);
 }
 
+void attached_keep_links(const struct attached *a, struct vm_links *links,
+                         const Fly__V1__Workload *previous)
+{
+    keep_links(a, links, previous);
+    qsort(links->list, links->count, sizeof(Fly__V1__Link *), by_target);
+}
+
+bool attached_add_links(Fly__V1__Workload *w, const Fly__V1__Workload *from, struct vm_links *links)
+{
+    const size_t before = w->n_links;
+
+    keep_links(&(struct attached){.app = ""}, links, w);
+    attached_keep_links(&(struct attached){.app = ""}, links, from);
+    w->links = links->list;
+    w->n_links = links->count;
+    return w->n_links != before;
+}
+
 void attached_keep(const struct attached *a, struct program *program,
                    const Fly__V1__Workload *previous)
 {
     keep_volumes(a, &program->volumes, previous);
-    keep_links(a, &program->links, previous);
+    attached_keep_links(a, &program->links, previous);
     /* so that a release is the same whether they were given or kept */
     qsort(program->volumes.list, program->volumes.count, sizeof(Fly__V1__Volume *), by_path);
-    qsort(program->links.list, program->links.count, sizeof(Fly__V1__Link *), by_target);
 }
 
 void attached_keep_in_rollback(struct program *program, const Fly__V1__Workload *current,

@@ -22,6 +22,13 @@ struct attached {
  * command_usage for a removal that matches nothing, and for a conflict. */
 void attached_keep(const struct attached *a, struct program *program,
                    const Fly__V1__Workload *previous);
+/* The same for the links alone. */
+void attached_keep_links(const struct attached *a, struct vm_links *links,
+                         const Fly__V1__Workload *previous);
+/* Gives `w` the links of `from` that it lacks, and returns whether there were any. `w` then borrows
+ * all its links from `links`, which must be empty. */
+bool attached_add_links(Fly__V1__Workload *w, const Fly__V1__Workload *from,
+                        struct vm_links *links);
 /* For a rollback: adds those of `current` to program->workload, an earlier release. Where both have
  * a volume at one path, the earlier volume returns, and `notes` says so. */
 void attached_keep_in_rollback(struct program *program, const Fly__V1__Workload *current,

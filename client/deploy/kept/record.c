@@ -128,13 +128,13 @@ json_t *record_read(const struct variables *variables)
 }
 
 void record_write(struct variables *variables, json_t *options, const char *origin,
-                  const char *repository, json_t *processes)
+                  const char *repository, json_t *processes, json_t *runtime)
 {
     static char *text; /* `variables` borrows it */
     Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
-    json_t *record =
-        json_pack("{s:O,s:s,s:s*,s:O}", "options", options, "origin", origin, "repository",
-                  repository[0] != '\0' ? repository : NULL, "processes", processes);
+    json_t *record = json_pack("{s:O,s:s,s:s*,s:O,s:o*}", "options", options, "origin", origin,
+                               "repository", repository[0] != '\0' ? repository : NULL, "processes",
+                               processes, "runtime", runtime);
 
     (void)variables_drop(variables, RECORD_VARIABLE);
     free(text);

@@ -21,7 +21,7 @@
     "command, entrypoint, port, health, worker, disk, open, arch, spread, stop-timeout, "          \
     "stop-signal, sleep, health-cmd, health-header, health-interval, health-timeout, "             \
     "health-start-period, health-retries, health-restart-after, publish, private, http2, "         \
-    "build-target, pid1"
+    "build-target, pid1, runtime"
 
 bool record_keeps(const char *option);
 /* Adds an option; `value` is NULL for a flag. Calls command_usage unless the text is UTF-8. */
@@ -37,9 +37,10 @@ void record_describe(json_t *options, json_t *lines);
 /* The caller frees it. NULL: the release has none. */
 json_t *record_read(const struct variables *variables);
 /* `repository` is "" unless the origin is a git checkout. `processes` is an array of the release's
- * process names, with the main process first. */
+ * process names, with the main process first. Takes over `runtime`, the image tags of a generated
+ * Dockerfile, which may be NULL. */
 void record_write(struct variables *variables, json_t *options, const char *origin,
-                  const char *repository, json_t *processes);
+                  const char *repository, json_t *processes, json_t *runtime);
 /* The options of a release without a record: whatever `detected`, from the app's files, does not
  * explain. The command of an image is left out. The caller frees them. */
 json_t *record_infer(const Fly__V1__Workload *workload, const struct app *detected);

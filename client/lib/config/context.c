@@ -135,7 +135,8 @@ static void make_folders(const char *path)
     }
 }
 
-static enum fly_status write_file(const char *path, const char *text, struct fly_error *error)
+enum fly_status context_write_file(const char *path, const char *text, bool durable,
+                                   struct fly_error *error)
 {
     char beside[SETTINGS_PATH_SIZE + sizeof ".XXXXXX"];
     size_t size = strlen(text);
@@ -146,7 +147,7 @@ static enum fly_status write_file(const char *path, const char *text, struct fly
     if (fd < 0) {
         return cannot(path, error);
     }
-    bool written = write(fd, text, size) == (ssize_t)size && fsync(fd) == 0;
+    bool written = write(fd, text, size) == (ssize_t)size && (!durable || fsync(fd) == 0);
     if (close(fd) != 0 || !written || rename(beside, path) != 0) {
         enum fly_status status = cannot(path, error);
         (void)unlink(beside);
@@ -170,7 +171,7 @@ enum fly_status context_write(const char *name, const struct settings *settings,
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "cannot save the context: set HOME or XDG_CONFIG_HOME to a directory");
     }
-    enum fly_status status = ca_pem != NULL ? write_file(ca, ca_pem, error) : FLY_OK;
+    enum fly_status status = ca_pem != NULL ? context_write_file(ca, ca_pem, true, error) : FLY_OK;
     if (status != FLY_OK) {
         return status;
     }
@@ -179,7 +180,7 @@ enum fly_status context_write(const char *name, const struct settings *settings,
     char *text = root != NULL ? json_dumps(root, JSON_INDENT(2)) : NULL;
     FLY_CHECK(text != NULL);
     json_decref(root);
-    status = write_file(path, text, error);
+    status = context_write_file(path, text, true, error);
     explicit_bzero(text, strlen(text));
     free(text);
     return status;
@@ -198,7 +199,7 @@ enum fly_status context_use(const char *name, struct fly_error *error)
     }
     (void)snprintf(text, sizeof text, "%s\n", name);
     FLY_CHECK(context_path("context", path));
-    return write_file(path, text, error);
+    return context_write_file(path, text, true, error);
 }
 
 enum fly_status context_remove(const char *name, struct fly_error *error)

@@ -20,6 +20,9 @@ enum { CONTEXT_NAME_SIZE = 64, CONTEXTS_MAX = 256 };
 
 /* A file of flyrpc's in the user's folder: "flyrpc.json". False: there is no such folder. */
 bool context_path(const char *name, char out[static SETTINGS_PATH_SIZE]);
+/* Replaces such a file, and creates its directories. `durable`: it survives a loss of power. */
+enum fly_status context_write_file(const char *path, const char *text, bool durable,
+                                   struct fly_error *error);
 /* $FLYRPC_CONTEXT, or the one in use; "": none. Borrowed names are [a-z0-9-]{1,63}. */
 void context_current(char out[static CONTEXT_NAME_SIZE]);
 /* NOT_FOUND names it and says how to list them; INVALID_ARGUMENT: the name, or what is in it. */

@@ -9,6 +9,7 @@
 #include "client/lib/session/address.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/id.h"
 
 static enum fly_status fail(struct failure *failure, enum fly_status status, const char *message)
 {
@@ -174,4 +175,37 @@ enum fly_status sign_in_again(const char *edge, const char *ca_pem, const char *
     session_fini(&session);
     rpc_reply_fini(&reply);
     return status;
+}
+
+/* The node's name, unless another cluster has it here: then with some of this one's id. */
+static void choose_name(const struct signed_in *in, char out[static CONTEXT_NAME_SIZE])
+{
+    char other[SETTINGS_CA_MAX];
+    struct settings settings = {0};
+    struct fly_error error;
+
+    (void)fly_copy_string(out, CONTEXT_NAME_SIZE, fly_name_ok(in->node) ? in->node : "cluster");
+    if (context_read(out, &settings, &error) == FLY_OK &&
+        (settings_read_ca(settings.ca, other, &error) != FLY_OK ||
+         strcmp(other, in->ca_pem) != 0)) {
+        (void)snprintf(out, CONTEXT_NAME_SIZE, "%.50s-%.8s", in->node, in->cluster);
+    }
+    explicit_bzero(&settings, sizeof settings);
+}
+
+enum fly_status sign_in_save(const struct signed_in *in, const char *wanted,
+                             char name[static CONTEXT_NAME_SIZE], struct fly_error *error)
+{
+    struct settings settings = {0};
+
+    if (wanted == NULL) {
+        choose_name(in, name);
+    } else {
+        (void)fly_copy_string(name, CONTEXT_NAME_SIZE, wanted);
+    }
+    (void)fly_copy_string(settings.addr, sizeof settings.addr, in->edges);
+    (void)fly_copy_string(settings.token, sizeof settings.token, in->token);
+    const enum fly_status status = context_write(name, &settings, in->ca_pem, error);
+    explicit_bzero(&settings, sizeof settings);
+    return status == FLY_OK ? context_use(name, error) : status;
 }

@@ -8,6 +8,7 @@
 #ifndef FLY_CLIENT_SIGN_IN_H
 #define FLY_CLIENT_SIGN_IN_H
 
+#include "client/lib/config/context.h"
 #include "client/lib/config/settings.h"
 #include "client/lib/session/session.h"
 #include "proto/model/invite.h"
@@ -25,6 +26,9 @@ struct signed_in {
  * failure that may have been sent may have used the invite up. */
 enum fly_status sign_in(const struct invite *invite, const char *word, int64_t timeout_ms,
                         struct signed_in *out, struct failure *failure);
+/* Saves the context and makes it current. `wanted` NULL: it is named after the node. */
+enum fly_status sign_in_save(const struct signed_in *in, const char *wanted,
+                             char name[static CONTEXT_NAME_SIZE], struct fly_error *error);
 /* Another token like `token`, which lives anew, from the edge that signed it. Errors as sign_in. */
 enum fly_status sign_in_again(const char *edge, const char *ca_pem, const char *token,
                               int64_t timeout_ms, char out[static TOKEN_TEXT_MAX + 1],

@@ -1,6 +1,7 @@
 #include "client/lib/output/shape_audience.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "client/lib/output/shape.h"
 #include "proto/model/ports/published.h"
@@ -64,6 +65,25 @@ bool shape_audience_has_host_port(const Fly__V1__AppReplica *replica)
            replica->vm->state != FLY__V1__VM_STATE__VM_STATE_FAILED;
 }
 
+static void add_routes(json_t *list, const Fly__V1__AppAddress *address)
+{
+    char text[512];
+
+    for (size_t i = 0; address != NULL && i < address->n_routes; i++) {
+        const Fly__V1__AppRoute *route = address->routes[i];
+        (void)snprintf(text, sizeof text, "%s%s", route->domain,
+                       strcmp(route->path, "/") != 0 ? route->path : "");
+        bool is_name = false; /* `routes` repeats a name that has a password */
+        for (size_t k = 0; k < address->n_names; k++) {
+            is_name = is_name || strcmp(address->names[k], text) == 0;
+        }
+        if (!is_name || route->user[0] == '\0') {
+            shape_audience_add(list, (struct entrance){.kind = ENTRANCE_DOMAIN}, text,
+                               route->service);
+        }
+    }
+}
+
 json_t *shape_audiences(const Fly__V1__AppStatus *status, const Fly__V1__AppRelease *release)
 {
     const size_t count = release != NULL ? release->n_processes : 0;
@@ -73,6 +93,7 @@ json_t *shape_audiences(const Fly__V1__AppStatus *status, const Fly__V1__AppRele
     char text[96];
 
     shape_audience_add_names(list, has_address ? status->address : NULL);
+    add_routes(list, status->address);
     if (has_address && status->app->port != 0) {
         (void)snprintf(text, sizeof text, "%u/tcp", status->app->port);
         shape_audience_add(list, shape_audience_stable(status), text, NULL);

@@ -92,3 +92,20 @@ json_t *shape_backup_status(const ProtobufCMessage *reply)
         shape_backup_skipped(s->skipped, s->n_skipped), "one_by_one",
         shape_backup_skipped(s->one_by_one, s->n_one_by_one), "now", time_or_null(s->now_ms));
 }
+
+json_t *shape_backup_result(const Fly__V1__BackupJob *job)
+{
+    json_t *result = json_loads(job->result, 0, NULL);
+
+    if (!json_is_object(result)) {
+        json_decref(result);
+        result = json_object();
+    }
+    if (job->exit_code != 0 && json_object_get(result, "error") == NULL) {
+        struct failure failure = {0};
+        (void)failure_set(&failure, FLY_UNAVAILABLE, job->error);
+        (void)json_object_update_new(result, shape_error(&failure));
+        failure_fini(&failure);
+    }
+    return result;
+}

@@ -17,5 +17,7 @@ json_t *shape_backup_settings(const Fly__V1__BackupSettings *s, const char *cons
 json_t *shape_backup_skipped(Fly__V1__BackupOmission *const *skipped, size_t count);
 /* The record has `restoring`. */
 json_t *shape_backup_abandoned(const Fly__V1__App *app);
+/* Of a job that has ended. It has the member "error" if the job failed. */
+json_t *shape_backup_result(const Fly__V1__BackupJob *job);
 
 #endif

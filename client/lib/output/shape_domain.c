@@ -61,6 +61,26 @@ static json_t *order(const Fly__V1__Domain *d)
                      text_or_null(d->progress));
 }
 
+static json_t *routes(const Fly__V1__Domain *d)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < d->n_routes; i++) {
+        const Fly__V1__DomainRoute *r = d->routes[i];
+        json_t *open = json_array();
+        for (size_t k = 0; k < r->n_open_addresses; k++) {
+            FLY_CHECK(json_array_append_new(open, shape_text(r->open_addresses[k])) == 0);
+        }
+        json_t *route = json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "path", shape_text(r->path),
+                                  "service", text_or_null(r->service), "port",
+                                  r->port != 0 ? json_integer(r->port) : json_null(), "redirect",
+                                  text_or_null(r->redirect), "user", text_or_null(r->user),
+                                  "problem", text_or_null(r->problem), "open_addresses", open);
+        FLY_CHECK(json_array_append_new(all, route) == 0);
+    }
+    return all;
+}
+
 json_t *shape_domain(const Fly__V1__Domain *d)
 {
     json_t *pending = json_array();
@@ -68,14 +88,15 @@ json_t *shape_domain(const Fly__V1__Domain *d)
     for (size_t i = 0; i < d->n_pending_edges; i++) {
         FLY_CHECK(json_array_append_new(pending, shape_text(d->pending_edges[i])) == 0);
     }
-    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:I,s:o,s:o,s:o}", "name",
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:I,s:o,s:o,s:o,s:o,s:b}", "name",
                      shape_text(d->name), "app", shape_text(d->app), "owner", shape_text(d->owner),
                      "state", shape_text(d->state), "url", text_or_null(d->url), "method",
                      shape_domain_method(d->method), "dns_provider", text_or_null(d->dns_provider),
                      "certificate", certificate(d->certificate), "created",
                      time_or_null(d->created_ms), "order", order(d), "attempts",
                      (json_int_t)d->attempts, "error", text_or_null(d->error), "next_order",
-                     time_or_null(d->next_order_ms), "pending_edges", pending);
+                     time_or_null(d->next_order_ms), "pending_edges", pending, "routes", routes(d),
+                     "dashboard", d->dashboard);
 }
 
 static json_t *edges(const Fly__V1__ListDomainsReply *reply)

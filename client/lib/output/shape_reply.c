@@ -2,6 +2,7 @@
 
 #include "client/lib/output/shape.h"
 #include "fly/v1/council.pb-c.h"
+#include "fly/v1/deploys.pb-c.h"
 #include "proto/base/time.h"
 
 static json_t *number(uint64_t value)
@@ -103,4 +104,18 @@ json_t *shape_store(const ProtobufCMessage *message)
     return json_pack("{s:o,s:o,s:o,s:o,s:o}", "replicas", members, "slices", slices, "summary",
                      shape_text(reply->summary), "failover_apps", active, "suspended_apps",
                      suspended);
+}
+
+json_t *shape_follow_hook(const ProtobufCMessage *message)
+{
+    const Fly__V1__FollowHook *hook = (const Fly__V1__FollowHook *)message;
+    char time[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(hook->delivered_ms, time);
+    json_t *delivery = hook->delivered_ms != 0
+                           ? json_pack("{s:s,s:b}", "at", time, "ping", (int)hook->ping)
+                           : json_null();
+    return json_pack("{s:o*,s:o,s:o}", "secret",
+                     hook->secret[0] != '\0' ? shape_text(hook->secret) : NULL, "node",
+                     shape_text(hook->node), "last_delivery", delivery);
 }

@@ -13,6 +13,7 @@ typedef json_t *shape_reply(const ProtobufCMessage *message);
 
 shape_reply shape_candidates;  /* CandidatesReply */
 shape_reply shape_deleted_log; /* LogsReply */
+shape_reply shape_follow_hook; /* FollowHook */
 shape_reply shape_history;     /* HistoryReply */
 shape_reply shape_stats;       /* StatsReply, without its samples */
 shape_reply shape_store;       /* ReplicasReply */

@@ -42,18 +42,20 @@ static bool read_variables(struct compose_reader *r)
 
     for (char **entry = environ; !r->request->confined && *entry != NULL; entry++) {
         const char *sign = strchr(*entry, '=');
-        const bool hidden = r->shell != NULL && strncmp(*entry, "FLYRPC_", strlen("FLYRPC_")) == 0;
+        const bool hidden =
+            r->request->clone != NULL && strncmp(*entry, "FLYRPC_", strlen("FLYRPC_")) == 0;
         if (sign != NULL && !hidden) {
             (void)json_object_setn_new(r->shell, *entry, (size_t)(sign - *entry), json_false());
             (void)json_object_setn_new(r->variables, *entry, (size_t)(sign - *entry),
                                        json_string(sign + 1));
         }
     }
+    (void)json_object_update(r->variables, r->request->variables);
     for (size_t i = 0; ok && i < json_array_size(paths); i++) {
-        ok = compose_env_file(r, NULL, json_string_value(json_array_get(paths, i)), false, found);
+        ok = compose_variables_file(r, NULL, json_string_value(json_array_get(paths, i)), found);
     }
     if (json_array_size(paths) == 0 && compose_file_exists(r->request->directory, ".env")) {
-        ok = compose_env_file(r, NULL, ".env", false, found);
+        ok = compose_variables_file(r, NULL, ".env", found);
     }
     (void)json_object_update_missing(r->variables, found);
     json_decref(found);
@@ -124,14 +126,17 @@ static void warn_about_skipped_files(const struct compose_reader *r)
     json_decref(paths);
 }
 
-static void warn_about_shell_variables(const struct compose_reader *r)
+static void take_shell_variables(const struct compose_reader *r, json_t *values)
 {
     const char *name = NULL;
     const json_t *used = NULL;
 
     json_object_foreach(r->shell, name, used)
     {
-        if (json_is_true(used)) {
+        if (json_is_true(used) && strcmp(name, "COMPOSE_PROJECT_NAME") != 0) {
+            (void)json_object_set(values, name, json_object_get(r->variables, name));
+        }
+        if (json_is_true(used) && r->request->clone != NULL) {
             (void)json_array_append_new(
                 r->warnings, json_sprintf("the repository takes %s from your shell", name));
         }
@@ -230,15 +235,20 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
                                         .warnings = json_array(),
                                         .origins = json_object(),
                                         .split = json_object(),
-                                        .inactive = json_object()};
+                                        .inactive = json_object(),
+                                        .texts = json_object(),
+                                        .variable_files = json_object(),
+                                        .shell = json_object()};
     const struct compose_document document = {project->config, project->origins};
     struct compose_reader r = {.request = request,
                                .variables = json_object(),
                                .unset = json_object(),
-                               .shell = request->clone != NULL ? json_object() : NULL,
+                               .shell = json_object(),
                                .split = project->split,
                                .inactive = project->inactive,
                                .files = project->files,
+                               .texts = project->texts,
+                               .variable_files = project->variable_files,
                                .warnings = project->warnings,
                                .error = &cause};
     bool ok = read_variables(&r) && load_named(&r, &document);
@@ -250,7 +260,7 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
         warn_about_skipped_files(&r);
         project->templates = compose_templates(&r, &document);
         ok = project->templates != NULL;
-        warn_about_shell_variables(&r);
+        take_shell_variables(&r, project->shell);
     }
     project->variables = r.variables;
     json_decref(profiles);
@@ -273,6 +283,9 @@ void compose_free(struct compose_project *project)
     json_decref(project->templates);
     json_decref(project->split);
     json_decref(project->inactive);
+    json_decref(project->texts);
+    json_decref(project->variable_files);
+    json_decref(project->shell);
     *project = (struct compose_project){.config = NULL};
 }
 

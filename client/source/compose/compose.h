@@ -23,8 +23,9 @@ struct compose_request {
     /* The real path of the clone that holds the project; NULL: it is no clone. The project sees no
      * file outside the clone except `files` and `env_files`, and none of flyrpc's own variables. */
     const char *clone;
-    json_t *secrets; /* its keys are the names that secrets will fill, so they may be unset */
-    bool any_secret; /* every name may be unset: the secrets are not known yet */
+    json_t *secrets;   /* its keys are the names that secrets will fill, so they may be unset */
+    bool any_secret;   /* every name may be unset: the secrets are not known yet */
+    json_t *variables; /* take the place of a confined project's environment; may be NULL */
 };
 
 struct compose_project {
@@ -41,6 +42,9 @@ struct compose_project {
     json_t *templates;
     json_t *split;    /* its keys are the variables that were split into the words of a command */
     json_t *inactive; /* its keys are the services outside the active profiles */
+    json_t *texts;    /* of all files that were read, by path; null: large, or not UTF-8 */
+    json_t *variable_files; /* its keys are those that only supplied variables for references */
+    json_t *shell;          /* the values that the project took from the process's environment */
 };
 
 /* The name of the default Compose file in `directory`, or NULL. */

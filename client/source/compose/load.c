@@ -244,11 +244,11 @@ static bool included_variables(struct compose_reader *r, const json_t *include,
 
     r->variables = json_array_get(include, 2);
     for (size_t i = 0; ok && i < json_array_size(paths); i++) {
-        ok = compose_env_file(r, origin, json_string_value(json_array_get(paths, i)), false,
-                              variables);
+        ok = compose_variables_file(r, origin, json_string_value(json_array_get(paths, i)),
+                                    variables);
     }
     if (paths == NULL && compose_file_exists(r->request->directory, json_string_value(usual))) {
-        ok = compose_env_file(r, origin, json_string_value(usual), false, variables);
+        ok = compose_variables_file(r, origin, json_string_value(usual), variables);
     }
     json_decref(usual);
     (void)json_object_update(variables, r->variables);

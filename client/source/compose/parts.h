@@ -36,10 +36,12 @@ struct compose_reader {
     const struct compose_request *request;
     json_t *variables; /* of the project or the included project that is being read */
     json_t *unset;     /* the variables that were already reported */
-    json_t *shell;     /* of a clone: the process's variables; true for those that were used */
+    json_t *shell;     /* the process's variables; true for those that were used */
     json_t *split;     /* these two: as in compose_project */
     json_t *inactive;
     json_t *files;
+    json_t *texts;
+    json_t *variable_files;
     json_t *warnings;
     size_t expanded; /* toward COMPOSE_EXPANDED_MAX */
     struct fly_error *error;
@@ -74,6 +76,9 @@ json_t *compose_interpolate(struct compose_reader *r, const json_t *origin, cons
 /* Adds the variables of a file to `into`. `raw`: the file has no quotes and no references. */
 bool compose_env_file(struct compose_reader *r, const json_t *origin, const char *path, bool raw,
                       json_t *into);
+/* The same for a file whose variables only references use. */
+bool compose_variables_file(struct compose_reader *r, const json_t *origin, const char *path,
+                            json_t *into);
 
 /* templates.c. Values from the two functions above are templates (client/lib/input/template.h). */
 /* Expands the references that no secret can fill, or all of them. */

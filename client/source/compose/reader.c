@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/lib/app_source.h"
 #include "client/source/compose/parts.h"
 #include "proto/base/check.h"
 
@@ -145,6 +146,10 @@ char *compose_file_text(struct compose_reader *r, const json_t *origin, const ch
         return NULL;
     }
     text[*size] = '\0';
+    json_t *copy =
+        *size <= APP_SOURCE_BYTES_MAX && strlen(text) == *size ? json_string(text) : NULL;
+    (void)json_object_set_new(r->texts, path, copy != NULL ? copy : json_null());
+    (void)json_object_del(r->variable_files, path);
     return text;
 }
 

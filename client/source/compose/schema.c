@@ -28,7 +28,7 @@ static json_t *to_mapping(json_t *value)
 
     json_object_foreach_safe(value, next, key, item)
     {
-        if (strncmp(key, "x-", 2) == 0) {
+        if (strncmp(key, "x-", 2) == 0 && strcmp(key, "x-flylight") != 0) {
             (void)json_object_del(value, key);
         }
     }

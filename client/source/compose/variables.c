@@ -137,3 +137,14 @@ bool compose_env_file(struct compose_reader *r, const json_t *origin, const char
     free(file.text);
     return ok;
 }
+
+bool compose_variables_file(struct compose_reader *r, const json_t *origin, const char *path,
+                            json_t *into)
+{
+    const bool has_other_use =
+        json_object_get(r->texts, path) != NULL && json_object_get(r->variable_files, path) == NULL;
+    const bool ok = compose_env_file(r, origin, path, false, into);
+
+    (void)json_object_set_new(r->variable_files, path, has_other_use ? NULL : json_true());
+    return ok;
+}

@@ -260,7 +260,8 @@ static bool put_path(const char *folder, const char *name, char out[static PATH_
     char path[APP_TEXT_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/%s", folder, name);
-    if (realpath(folder, whole) == NULL || realpath(path, out) == NULL) {
+    /* Detection asks for hundreds of absent files, and realpath examines each parent directory. */
+    if (access(path, F_OK) != 0 || realpath(folder, whole) == NULL || realpath(path, out) == NULL) {
         return false;
     }
     const size_t size = strlen(whole);

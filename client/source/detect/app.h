@@ -17,7 +17,7 @@
 #include "proto/model/ports/published.h"
 
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
-enum { APP_PIP_SIZE = 6144 };
+enum { APP_PIP_SIZE = 6656 };
 enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
 
 enum { APP_PROCESSES_MAX = 32, APP_PROCESS_NAME_SIZE = 33 };
@@ -31,8 +31,40 @@ enum app_kind {
     APP_BUILD,   /* an image that is made from `build` */
 };
 
+enum app_language {
+    APP_NO_LANGUAGE,
+    /* Hosts can build these. */
+    APP_PYTHON,
+    APP_NODE,
+    APP_GO,
+    /* Only a generated Dockerfile builds these. */
+    APP_PHP,
+    APP_RUBY,
+    APP_RUST,
+    APP_JAVA,
+    APP_BUN,
+    APP_DENO,
+    APP_HUGO,
+    APP_JEKYLL,
+    APP_LANGUAGES,
+};
+
+/* Whether a Django project accepts the names NAME.localhost and NAME.local. */
+enum app_host_names {
+    APP_HOST_NAMES_UNKNOWN,
+    APP_HOST_NAMES_ADDED,   /* `exports` adds them to those of its settings */
+    APP_HOST_NAMES_MISSING, /* its settings list only other names */
+};
+
+enum app_image_need {
+    APP_IMAGE_POSSIBLE,
+    APP_IMAGE_PREFERRED, /* the start command may also work with the programs of a host */
+    APP_IMAGE_REQUIRED,
+};
+
 /* The details of a check in fly.toml; 0 or NULL: not given. */
 struct app_check {
+    bool declared; /* the file has a check, even one without details */
     int64_t interval_ms;
     int64_t timeout_ms;
     int64_t grace_period_ms;
@@ -49,12 +81,18 @@ struct app {
     char release[APP_TEXT_SIZE];   /* likewise, once before a new release takes over; "": nothing */
     char site[APP_WORD_SIZE];      /* below the folder; "": that itself */
     char image[APP_WORD_SIZE];
-    char build[APP_WORD_SIZE]; /* a Dockerfile below the folder */
+    char build[APP_WORD_SIZE]; /* a Dockerfile below the folder, which may also build a site */
 
-    char exports[APP_WORD_SIZE * 4]; /* shell commands that set variables before `start` */
+    enum app_language language; /* none, or one that only a generated Dockerfile builds */
+    enum app_image_need image_need;
+    char document_root[APP_WORD_SIZE]; /* of PHP, below the folder */
+    bool generated; /* the deploy has chosen to generate the Dockerfile; `build` is only a name */
+
+    char exports[APP_WORD_SIZE * 6]; /* shell commands that set variables before `start` */
     bool installs_own;               /* the installation reads source files, so it is not cached */
     bool single_page;                /* a built site answers unknown paths with index.html */
     const char *dockerfile;          /* of a refused app: one to start from; NULL: none */
+    enum app_host_names host_names;
 
     char name[FLY_NAME_SIZE]; /* what follows is "" or 0 where nobody said */
     char region[8];
@@ -104,6 +142,9 @@ void app_fini(struct app *app);
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error);
 /* Adds notes about the configuration files in the directory that app_find does not read. */
 void app_note_other_files(struct app *app, const char *folder);
+/* Adds a note if a Django project's settings list the only host names that it accepts. May set
+ * app->host_names. */
+void python_note_django_hosts(struct app *app, const char *folder);
 
 /* The start command that versions before 0.14.0 detected for Django. */
 #define APP_OLD_DJANGO_START "python3 manage.py runserver --noreload 0.0.0.0:$PORT"
@@ -114,13 +155,35 @@ void app_note_other_files(struct app *app, const char *folder);
 #define APP_TOOLS ".flylight-tools"
 #define APP_WARNINGS APP_TOOLS "/warnings"
 
-/* Whether packages are installed, or anything is built, before the app starts. */
+/* A link to the archive that a Java build made. */
+#define APP_JAR APP_TOOLS "/app.jar"
+/* The last stage of a Dockerfile whose result is a static site. */
+#define APP_SITE_STAGE "FROM scratch AS flylight-site"
+
+/* Whether the uploaded files are installed or built before the app starts. */
 bool app_has_steps(const struct app *app);
+/* Whether a Dockerfile builds the app's image or site. */
+bool app_has_dockerfile(const struct app *app);
+/* Whether the app's language installs package.json by itself. */
+bool app_installs_without_npm(const struct app *app);
+/* Sets app->generated, and drops the steps that the language's own tool replaces. */
+void app_set_generated(struct app *app, const char *folder);
+/* Whether one of the app's commands has one of these words, which spaces separate. */
+bool app_runs(const struct app *app, const char *words);
+
+/* After a site's build, writes its output to stdout as a tar archive. The build began when $d/began
+ * was written. $1 is from app_site_directory, and $2 is not empty for a single-page app. */
+extern const char app_site_script[];
+/* The directory to serve if the build writes no page; "": none. */
+void app_site_directory(const struct app *app, char out[static APP_WORD_SIZE + 2]);
 
 /* What a shell runs in a new VM: copies the folder to its disk, installs the packages there unless
  * they are in it, and becomes the program, or another one that is told behind the script. */
-enum { APP_SCRIPT_SIZE = 6 * APP_TEXT_SIZE };
+enum { APP_SCRIPT_SIZE = 6 * APP_TEXT_SIZE + 2 * APP_WORD_SIZE };
 void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT_SIZE]);
+/* What APP_IMAGE_SHELL runs for the command `start` in a generated image. */
+#define APP_IMAGE_SHELL "bash" /* dash would remove variables such as discovery.type */
+void app_image_script(const struct app *app, const char *start, char out[static APP_SCRIPT_SIZE]);
 /* The start command in a script of this or an earlier version; NULL: it is no such script. */
 const char *app_script_command(const char *script);
 /* What stands before a command that runs beside the program, in a VM where that does. */

@@ -42,3 +42,34 @@ bool detect_contains(const char *folder, const char *name, const char *text)
     free(contents);
     return found;
 }
+
+bool detect_has_word(const char *command, const char *words)
+{
+    for (; *words != '\0'; words += strspn(words, " ")) {
+        const size_t size = strcspn(words, " ");
+        for (const char *at = command; *at != '\0'; at++) {
+            if ((at == command || strchr(" \t\n\"';&|(/", at[-1]) != NULL) &&
+                strncmp(at, words, size) == 0 && strchr(" \t\n\"';&|)", at[size]) != NULL) {
+                return true;
+            }
+        }
+        words += size;
+    }
+    return false;
+}
+
+bool app_runs(const struct app *app, const char *words)
+{
+    bool found = detect_has_word(app->start, words) || detect_has_word(app->release, words) ||
+                 (app->command != NULL && detect_has_word(app->command, words));
+    const char *name = NULL;
+    const json_t *process = NULL;
+
+    json_object_foreach(app->processes, name, process)
+    {
+        const char *command = json_string_value(json_object_get(process, "command"));
+        found = found || (command != NULL && json_object_get(process, "image") == NULL &&
+                          detect_has_word(command, words));
+    }
+    return found;
+}

@@ -11,10 +11,11 @@
 #define STEP_BEGIN                                                                                 \
     "(mkdir -p /data/.build " APP_TOOLS "/bin && export TMPDIR=/data/.build "                      \
     "XDG_CACHE_HOME=/data/.build XDG_DATA_HOME=/data/.build npm_config_cache=/data/.build/npm "    \
+    "TAR_OPTIONS=--no-same-owner "                                                                 \
     "PATH=\"$PWD/" APP_TOOLS "/bin:$PATH\" && "                                                    \
     "run() { echo \"+ $*\" >&2; \"$@\"; } && "                                                     \
     "need() { command -v $1 >/dev/null || { echo \"the host has no $1: install the package $2 on " \
-    "the hosts, or add a Dockerfile\" >&2; false; }; } && "
+    "the hosts, or deploy with --runtime image\" >&2; false; }; } && "
 #define STEP_END " && rm -rf /data/.build)"
 /* Follows a command whose output is a warning. A deploy from the cache repeats the warning. */
 #define STEP_WARN " | tee -a " APP_WARNINGS " >&2"
@@ -29,12 +30,16 @@ void detect_add_build(struct app *app, const char *commands);
 bool detect_quote(const char *text, char *out, size_t max);
 /* Whether the file exists and contains `text`. */
 bool detect_contains(const char *folder, const char *name, const char *text);
+/* Whether a command has one of these words, which spaces separate, also as the end of a path. */
+bool detect_has_word(const char *command, const char *words);
 
 /* *package is NULL if there is no package.json. The caller frees it. */
 enum fly_status node_read(const char *folder, json_t **package, struct fly_error *error);
 bool node_depends_on(const json_t *package, const char *name);
 /* NULL: the script is missing or empty. */
 const char *node_script(const json_t *package, const char *name);
+/* The name of the script that builds the project; NULL: it has none. */
+const char *node_build_script(const struct app *app, const json_t *package);
 /* Takes scripts.start, unless that is a development server. NOT_FOUND: it is one, and there is no
  * build to deploy instead. */
 enum fly_status node_find_start(struct app *app, const char *folder, const json_t *package,
@@ -49,6 +54,10 @@ enum fly_status node_find_steps(struct app *app, const char *folder, const json_
 enum fly_status frontend_find(struct app *app, const char *folder, const json_t *package,
                               struct fly_error *error);
 enum fly_status go_find(struct app *app, const char *folder, struct fly_error *error);
+/* The shell commands that remove the packages that the built server does not load; NULL: unknown.
+ * `prune` removes the development packages, and may be NULL. */
+const char *frontend_cleanup(const struct app *app, const char *folder, const json_t *package,
+                             const char *prune);
 /* Takes a site generator's output as a site, or a bundler's as a single-page app. */
 void frontend_find_bundler(struct app *app, const json_t *package);
 
@@ -64,7 +73,8 @@ const struct python_lock *python_choose_lock(struct app *app, const char *folder
 
 /* Starts a Django project with DEBUG off. `installs`: its build runs python_install_gunicorn. */
 void python_start_django(struct app *app, bool installs);
-/* The same for the Flask app `name` of `module`, which is in `file`. */
+/* The same for the Flask app `name` of `module`, which is in `file`. Flask itself finds the
+ * app if `name` is "". */
 void python_start_flask(struct app *app, const char *file, const char *module, const char *name,
                         bool installs);
 /* Shell commands that follow the installation of the app's packages. */
@@ -77,13 +87,28 @@ bool python_starts_debugger(const char *text);
 enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
                                            struct fly_error *error);
 
+/* For a start command from the app's files: makes Django accept the app's local names, and replaces
+ * the debug pages of such a project. */
+void python_adapt_django(struct app *app, const char *folder);
+
+/* Takes the source of a Hugo or Jekyll site. False: the directory is neither. */
+bool site_source_take_generator(struct app *app, const char *folder);
 /* NOT_FOUND: the directory is the source of a site generator. */
 enum fly_status site_source_refuse_generator(struct app *app, const char *folder,
                                              struct fly_error *error);
 /* NOT_FOUND: the directory contains a Compose file, at any depth. */
 enum fly_status site_source_refuse_compose(const char *folder, struct fly_error *error);
 
-/* NOT_FOUND, with app->dockerfile set: the app needs a language that Flylight does not build. */
-enum fly_status languages_refuse(struct app *app, const char *folder, struct fly_error *error);
+/* Sets app->language, and a start command if there is none. NOT_FOUND: no start command is known,
+ * or Flylight does not build the language; app->dockerfile is then one to start from. */
+enum fly_status languages_find(struct app *app, const char *folder, struct fly_error *error);
+/* The start command for app->language, whose manifest is `why`. */
+void language_find_start(struct app *app, const char *folder, const char *why);
+/* Whether Composer installs a PHP app's packages. It does not if the repository includes them. */
+bool language_uses_composer(const char *folder);
+/* Whether a Rack app starts with a Puma that its Gemfile lacks. */
+bool language_lacks_puma(const struct app *app, const char *folder);
+/* Recognizes a package.json that needs Bun. */
+void language_find_bun(struct app *app, const char *folder, const json_t *package);
 
 #endif

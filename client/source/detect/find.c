@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/source/compose/compose.h"
 #include "client/source/detect/detect.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -224,10 +225,10 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
         status = go_find(app, folder, error);
     }
     status = status == FLY_OK ? frontend_find(app, folder, package, error) : status;
-    if (status == FLY_OK && !declared_site && app->command == NULL &&
+    if (status == FLY_OK && !declared_site &&
         (app->kind != APP_UNKNOWN || !(server || app_has(folder, "server.js") ||
                                        app_has(folder, "app.py") || app_has(folder, "main.py")))) {
-        status = languages_refuse(app, folder, error);
+        status = languages_find(app, folder, error);
     }
     if (status != FLY_OK) {
         return status;
@@ -235,16 +236,37 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
     if (!server && !declared_site && !app_has(folder, "server.js")) {
         frontend_find_bundler(app, package);
     }
+    language_find_bun(app, folder, package);
     node_find_file(app, folder, package);
     if (python_find_file(app, folder, error) != FLY_OK) {
         return FLY_NOT_FOUND;
     }
-    if (app->kind == APP_UNKNOWN && !declared_site && node_depends_on(package, "@types/bun")) {
-        app->dockerfile = "FROM oven/bun:1\nWORKDIR /app\nCOPY . .\nRUN bun install\n"
-                          "CMD [\"bun\", \"run\", \"src/index.ts\"]\n";
-        return fly_error_set(error, FLY_NOT_FOUND, "package.json: Bun apps need a Dockerfile");
+    status = app->kind == APP_UNKNOWN && !server ? find_site(app, folder, error) : FLY_OK;
+    /* Documentation is the last guess, because it often accompanies something else. */
+    if (app->kind == APP_UNKNOWN && !server && app->command == NULL &&
+        compose_find(folder) == NULL && node_depends_on(package, "vitepress") &&
+        node_script(package, "docs:build") != NULL) {
+        app->kind = APP_SITE;
+        (void)snprintf(app->why, sizeof app->why, "package.json: vitepress");
     }
-    return app->kind == APP_UNKNOWN && !server ? find_site(app, folder, error) : FLY_OK;
+    return status;
+}
+
+/* A site generator's own files can look like a Ruby or Go project that lacks a start command. Any
+ * other refusal stands, because a generator would publish the source of that app. */
+static bool may_be_generated(const struct app *app, const char *folder, const json_t *package,
+                             enum fly_status status)
+{
+    const char *start = node_script(package, "start");
+
+    if (app->kind != APP_UNKNOWN || app->command != NULL || is_server(folder, package)) {
+        return false;
+    }
+    return status == FLY_OK || (status == FLY_NOT_FOUND &&
+                                ((start != NULL && detect_has_word(start, "hugo jekyll")) ||
+                                 detect_contains(folder, "Gemfile", "jekyll") ||
+                                 detect_contains(folder, "Gemfile", "github-pages") ||
+                                 (app_has(folder, "go.mod") && !app_has(folder, "_config.yml"))));
 }
 
 /* An index.html alone does not say that all files beside it are public. A Staticfile does. */
@@ -256,10 +278,16 @@ static enum fly_status find_start_or_refuse(struct app *app, const char *folder,
         node_script(package, "build") != NULL || node_script(package, "heroku-postbuild") != NULL;
     const bool guessed =
         status == FLY_OK && app->kind == APP_SITE && !builds && strcmp(app->why, "index.html") == 0;
-    const bool nothing = app->kind == APP_UNKNOWN &&
-                         (status == FLY_OK || (status == FLY_NOT_FOUND && app->dockerfile != NULL &&
-                                               app_has(folder, "_config.yml")));
+    const bool nothing =
+        app->kind == APP_UNKNOWN &&
+        (status == FLY_OK ||
+         (status == FLY_NOT_FOUND && app->language == APP_RUBY && app_has(folder, "_config.yml")));
 
+    if (((guessed && app->command == NULL) || may_be_generated(app, folder, package, status)) &&
+        site_source_take_generator(app, folder)) {
+        /* Jekyll copies all other files into the site. */
+        return app->language == APP_JEKYLL ? site_source_refuse_compose(folder, error) : FLY_OK;
+    }
     if ((guessed || nothing) && site_source_refuse_generator(app, folder, error) != FLY_OK) {
         app->kind = APP_UNKNOWN;
         return FLY_NOT_FOUND;
@@ -305,10 +333,14 @@ static enum fly_status check_site(struct app *app, const char *folder, struct fl
             "%.64s refers to the directory %.200s, which is not in the app's directory", app->why,
             app->site);
     }
-    if (app->build_npm[0] != '\0') { /* the build's output is checked instead */
+    if (app->build_npm[0] == '\0') {
+        app->npm[0] = app->pip[0] = '\0';
+    }
+    if (app_has_steps(app)) { /* the build's output is checked instead */
         return FLY_OK;
     }
-    app->npm[0] = app->pip[0] = '\0';
+    app->language = APP_NO_LANGUAGE;
+    app->image_need = APP_IMAGE_POSSIBLE;
     (void)snprintf(directory, sizeof directory, "%s/%s", folder, app->site);
     return languages_check_site(app, directory, error);
 }
@@ -331,6 +363,10 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
     }
     if (status == FLY_OK && app->kind == APP_SITE) {
         status = check_site(app, folder, error);
+    }
+    if (status == FLY_OK && app->kind == APP_BUILD &&
+        detect_contains(folder, app->build, "\n" APP_SITE_STAGE)) {
+        app->kind = APP_SITE;
     }
     if (status == FLY_NOT_FOUND) { /* only a command after -- can start it */
         app->kind = APP_UNKNOWN;

@@ -66,6 +66,7 @@ static void take_check(const struct app_file *file, json_t *check)
         app_set_place(file, check, "path", "health");
         (void)json_object_del(check, "path");
     }
+    app->check.declared = true;
     app->check.headers = take_headers(file, check);
     app->check.interval_ms = take_time(file, check, "interval", "health-interval");
     app->check.timeout_ms = take_time(file, check, "timeout", "health-timeout");

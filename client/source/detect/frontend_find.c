@@ -105,6 +105,45 @@ enum fly_status frontend_find(struct app *app, const char *folder, const json_t 
     return FLY_OK;
 }
 
+/* Next.js loads its configuration when it starts, and the packages of its Pages Router too. */
+static bool next_loads_dev_packages(const char *folder, const json_t *package)
+{
+    static const char *const own[] = {"next", "react", "react-dom"};
+    const char *name = NULL;
+    const json_t *version = NULL;
+    bool loads = app_has(folder, "next.config.ts") || app_has(folder, "next.config.mts") ||
+                 app_has(folder, "pages") || app_has(folder, "src/pages") ||
+                 config_contains(folder, "next", "'./") || config_contains(folder, "next", "\"./");
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(own); i++) {
+        loads = loads || json_object_get(json_object_get(package, "dependencies"), own[i]) == NULL;
+    }
+    json_object_foreach(json_object_get(package, "devDependencies"), name, version)
+    {
+        loads = loads || config_contains(folder, "next", name);
+    }
+    return loads;
+}
+
+const char *frontend_cleanup(const struct app *app, const char *folder, const json_t *package,
+                             const char *prune)
+{
+    if (node_depends_on(package, "nuxt") &&
+        strcmp(app->start, "node .output/server/index.mjs") == 0) {
+        return "rm -rf node_modules"; /* .output has its own copies */
+    }
+    /* SvelteKit bundles the development packages. */
+    if (strcmp(app->why, "package.json: SvelteKit") == 0 ||
+        (node_depends_on(package, "@sveltejs/adapter-node") &&
+         (strcmp(app->start, "node build") == 0 ||
+          strcmp(app->start, "node build/index.js") == 0))) {
+        return prune;
+    }
+    return strcmp(app->start, "next start") == 0 && !next_loads_dev_packages(folder, package)
+               ? prune
+               : NULL;
+}
+
 void frontend_find_bundler(struct app *app, const json_t *package)
 {
     static const char *const bundlers[] = {"vite",   "react-scripts", "@vue/cli-service",

@@ -1,4 +1,4 @@
-/* languages - recognizes the languages that need a Dockerfile, and suggests one. */
+/* languages - recognizes the languages that only a Dockerfile builds. */
 #include <dirent.h>
 #include <fnmatch.h>
 #include <fts.h>
@@ -13,35 +13,6 @@
 static const char php[] = "FROM php:8.3-apache\n"
                           "COPY . /var/www/html/\n"
                           "EXPOSE 80\n";
-static const char composer[] = "FROM composer:2 AS build\n"
-                               "COPY . /app\n"
-                               "RUN composer install --no-dev --ignore-platform-reqs\n"
-                               "FROM php:8.3-apache\n"
-                               "COPY --from=build --chown=www-data /app /var/www\n"
-                               "# public is the directory that contains index.php\n"
-                               "RUN a2enmod rewrite && rm -r /var/www/html && "
-                               "ln -s public /var/www/html\n"
-                               "EXPOSE 80\n";
-static const char ruby[] = "FROM ruby:3.3\n"
-                           "WORKDIR /app\n"
-                           "COPY . .\n"
-                           "RUN bundle install\n"
-                           "CMD bundle exec puma --port $PORT\n";
-static const char rust[] = "FROM rust:1\n"
-                           "WORKDIR /app\n"
-                           "COPY . .\n"
-                           "RUN cargo install --path . --root /out\n"
-                           "CMD exec /out/bin/*\n";
-static const char maven[] = "FROM maven:3-eclipse-temurin-21\n"
-                            "WORKDIR /app\n"
-                            "COPY . .\n"
-                            "RUN mvn --batch-mode -DskipTests package\n"
-                            "CMD exec java -jar target/*.jar\n";
-static const char gradle[] = "FROM gradle:8-jdk21\n"
-                             "WORKDIR /app\n"
-                             "COPY . .\n"
-                             "RUN gradle --no-daemon assemble && rm -f build/libs/*-plain.jar\n"
-                             "CMD exec java -jar build/libs/*.jar\n";
 static const char elixir[] = "FROM elixir:1.17\n"
                              "WORKDIR /app\n"
                              "COPY . .\n"
@@ -53,33 +24,38 @@ static const char dotnet[] = "FROM mcr.microsoft.com/dotnet/sdk:8.0\n"
                              "COPY . .\n"
                              "RUN dotnet publish -o /out -p:AssemblyName=app\n"
                              "CMD exec dotnet /out/app.dll --urls http://0.0.0.0:$PORT\n";
-static const char deno[] = "FROM denoland/deno\n"
-                           "WORKDIR /app\n"
-                           "COPY . .\n"
-                           "RUN deno install\n"
-                           "CMD [\"task\", \"start\"]\n";
 
 static const struct language {
     const char *pattern;
     const char *name;
-    const char *dockerfile;
-    const char *command; /* a start command that contains this text needs a build … */
-    const char *built;   /* … unless this directory exists */
+    enum app_language language;
+    const char *programs; /* a start command with one of these words uses the language */
+    const char *command;  /* a start command that contains this text needs a build … */
+    const char *built;    /* … unless this directory exists */
+    const char *advice;   /* a Procfile's command, or without a language a Dockerfile */
 } languages[] = {
-    {"composer.json", "PHP", composer, "heroku-php", "vendor/bin/heroku-php-apache2"},
-    {"index.php", "PHP", php, "heroku-php", "vendor/bin/heroku-php-apache2"},
-    {"Gemfile", "Ruby", ruby, "bundle ", "vendor/bundle"},
-    {"config.ru", "Ruby", ruby, "bundle ", "vendor/bundle"},
-    {"Cargo.toml", "Rust", rust, "target/", "target"},
-    {"pom.xml", "Java", maven, "target/", "target"},
-    {"build.gradle*", "Java", gradle, "build/", "build"},
-    {"mix.exs", "Elixir", elixir, "mix ", "_build"},
-    {"*.csproj", ".NET", dotnet, "bin/", "bin"},
-    {"deno.json*", "Deno", deno, NULL, NULL},
+#define PHP APP_PHP, "php", "heroku-php", "vendor/bin/heroku-php-apache2", "php server.php"
+#define RUBY                                                                                       \
+    APP_RUBY, "ruby rails puma rackup", "bundle ", "vendor/bundle", "bundle exec ruby app.rb"
+    {"composer.json", "PHP", PHP},
+    {"index.php", "PHP", PHP},
+    {"public/index.php", "PHP", PHP},
+    {"Gemfile", "Ruby", RUBY},
+    {"config.ru", "Ruby", RUBY},
+    {"Cargo.toml", "Rust", APP_RUST, "cargo", "target/", "target", "target/release/server"},
+    {"pom.xml", "Java", APP_JAVA, "", "target/", "target", ""},
+    {"build.gradle*", "Java", APP_JAVA, "", "build/", "build", ""},
+    {"mix.exs", "Elixir", APP_NO_LANGUAGE, "", "mix ", "_build", elixir},
+    {"*.csproj", ".NET", APP_NO_LANGUAGE, "", "bin/", "bin", dotnet},
+    {"deno.json*", "Deno", APP_DENO, "deno", NULL, NULL, "deno run -A main.ts"},
 };
 
 static bool has_match(const char *folder, const char *pattern, char name[static NAME_MAX + 1])
 {
+    if (strchr(pattern, '/') != NULL) {
+        (void)snprintf(name, NAME_MAX + 1, "%s", pattern);
+        return app_has(folder, pattern);
+    }
     DIR *dir = opendir(folder);
     bool found = false;
 
@@ -93,19 +69,47 @@ static bool has_match(const char *folder, const char *pattern, char name[static 
     return found;
 }
 
-enum fly_status languages_refuse(struct app *app, const char *folder, struct fly_error *error)
+static enum fly_status require(struct app *app, const char *folder, const struct language *l,
+                               const char *name, struct fly_error *error)
 {
+    if (l->language == APP_NO_LANGUAGE) {
+        app->dockerfile = l->advice;
+        return fly_error_set(error, FLY_NOT_FOUND, "%.64s: %s apps need a Dockerfile", name,
+                             l->name);
+    }
+    app->language = l->language;
+    app->image_need = APP_IMAGE_REQUIRED;
+    language_find_start(app, folder, name);
+    return app->kind != APP_UNKNOWN
+               ? FLY_OK
+               : fly_error_set(error, FLY_NOT_FOUND,
+                               "%.64s: cannot tell how this %s app starts: add a Procfile with a "
+                               "line such as web: %s",
+                               name, l->name, l->advice);
+}
+
+enum fly_status languages_find(struct app *app, const char *folder, struct fly_error *error)
+{
+    const char *start = app->command != NULL ? app->command : app->start;
     char name[NAME_MAX + 1];
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(languages); i++) {
         const struct language *l = &languages[i];
-        const bool unbuilt = app->kind == APP_UNKNOWN ||
-                             (l->command != NULL && strstr(app->start, l->command) != NULL &&
-                              !app_has(folder, l->built));
-        if (unbuilt && has_match(folder, l->pattern, name)) {
-            app->dockerfile = l->dockerfile;
-            return fly_error_set(error, FLY_NOT_FOUND, "%.64s: %s apps need a Dockerfile", name,
-                                 l->name);
+        if (!has_match(folder, l->pattern, name)) {
+            continue;
+        }
+        const bool built = l->built != NULL && app_has(folder, l->built);
+        const bool unbuilt = l->command != NULL && strstr(start, l->command) != NULL && !built;
+        if (app->command == NULL && (app->kind == APP_UNKNOWN || unbuilt)) {
+            return require(app, folder, l, name, error);
+        }
+        const bool named = app_runs(app, l->programs) ||
+                           (l->command != NULL && (strstr(start, l->command) != NULL ||
+                                                   strstr(app->start, l->command) != NULL));
+        if (l->language != APP_NO_LANGUAGE && app->language == APP_NO_LANGUAGE &&
+            (named || app->kind == APP_UNKNOWN)) {
+            app->language = l->language;
+            app->image_need = named && !built ? APP_IMAGE_PREFERRED : APP_IMAGE_POSSIBLE;
         }
     }
     return FLY_OK;

@@ -190,7 +190,7 @@ static void export_package(struct app *app, const json_t *package)
     const json_t *value = NULL;
 
     (void)snprintf(app->exports, sizeof app->exports,
-                   "export npm_lifecycle_event=start npm_package_json=$d/app/package.json; ");
+                   "export npm_lifecycle_event=start npm_package_json=$PWD/package.json; ");
     add_export(app, "", "name", json_object_get(package, "name"));
     add_export(app, "", "version", json_object_get(package, "version"));
     json_object_foreach(json_object_get(package, "config"), name, value)

@@ -21,13 +21,6 @@ struct manager {
     "YARN_NODE_LINKER=node-modules YARN_ENABLE_TELEMETRY=0 YARN_GLOBAL_FOLDER=/data/.build/yarn "  \
     "NEXT_TELEMETRY_DISABLED=1 ASTRO_TELEMETRY_DISABLED=1 NUXT_TELEMETRY_DISABLED=1"
 
-/* Uses the semver library that npm brings. */
-static const char check_engines[] =
-    " && NODE_PATH=$(readlink -f $(command -v npm) | sed 's,/bin/[^/]*$,,')/node_modules node -e '"
-    "const want = require(\"./package.json\").engines.node; "
-    "if (!require(\"semver\").satisfies(process.version, want)) console.log(`warning: "
-    "package.json requires Node.js ${want}, but the host has ${process.version}`)'" STEP_WARN;
-
 static bool is_berry(const struct manager *m)
 {
     return strcmp(m->name, "yarn") == 0 && strcmp(m->version, "1") != 0 &&
@@ -50,7 +43,7 @@ static const char *pnpm_version(const char *folder, const json_t *package)
 static enum fly_status take_declared(struct manager *m, const char *declared,
                                      struct fly_error *error)
 {
-    static const char *const names[] = {"npm", "pnpm", "yarn"};
+    static const char *const names[] = {"npm", "pnpm", "yarn", "bun"};
     const size_t name = strcspn(declared, "@");
     const char *version = declared + name + (declared[name] == '@');
     const size_t size = strspn(version, "0123456789.-abcdefghijklmnopqrstuvwxyz");
@@ -64,8 +57,8 @@ static enum fly_status take_declared(struct manager *m, const char *declared,
         }
     }
     return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "package.json: packageManager '%.60s' is not supported: use npm, pnpm or "
-                         "yarn with a version, such as pnpm@9.15.0, or add a Dockerfile",
+                         "package.json: packageManager '%.60s' is not supported: use npm, pnpm, "
+                         "yarn or bun with a version, such as pnpm@9.15.0, or add a Dockerfile",
                          declared);
 }
 
@@ -104,7 +97,7 @@ static enum fly_status find_manager(struct manager *m, const struct app_file *fi
     for (size_t i = 0; i < FLY_ARRAY_COUNT(locks); i++) {
         if (app_has(folder, locks[i][1]) && strcmp(locks[i][0], m->name) == 0) {
             m->locked = true;
-        } else if (app_has(folder, locks[i][1])) {
+        } else if (app_has(folder, locks[i][1]) && file->app->language != APP_BUN) {
             app_note(file, 0, "%s is ignored, because %s installs the packages", locks[i][1],
                      m->name);
         }
@@ -182,25 +175,91 @@ static bool starts_with_dev_package(const struct app *app, const json_t *package
     return false;
 }
 
-static void add_build(struct app *app, const struct manager *m, const json_t *package,
-                      const char *script)
+const char *node_build_script(const struct app *app, const json_t *package)
 {
+    static const char *const names[] = {"heroku-postbuild", "build", "docs:build"};
+    const size_t count =
+        FLY_ARRAY_COUNT(names) - (strcmp(app->why, "package.json: vitepress") != 0);
+
+    for (size_t i = 0; i < count; i++) {
+        if (node_script(package, names[i]) != NULL) {
+            return names[i];
+        }
+    }
+    return NULL;
+}
+
+/* Yarn would install all packages again, and other commands of the app may need any package. */
+static const char *find_cleanup(const struct app *app, const struct manager *m, const char *folder,
+                                const json_t *package)
+{
+    const char *prune = strcmp(m->name, "npm") == 0 ? "npm prune --omit=dev --ignore-scripts"
+                        : strcmp(m->name, "pnpm") == 0
+                            ? "CI=true pnpm prune --prod --config.ignore-scripts=true"
+                            : NULL;
+
+    if (app->kind != APP_PROGRAM || app->command != NULL || app->release[0] != '\0' ||
+        json_object_size(app->processes) > 0 || json_object_size(app->cron) > 0 ||
+        json_object_get(package, "workspaces") != NULL ||
+        detect_contains(folder, "pnpm-workspace.yaml", "packages:")) {
+        return NULL;
+    }
+    return frontend_cleanup(app, folder, package, prune);
+}
+
+static void add_build(struct app *app, const struct manager *m, const char *folder,
+                      const json_t *package, const char *script)
+{
+    const char *cleanup = find_cleanup(app, m, folder, package);
     /* With this variable, SvelteKit's default adapter builds a server for Node.js. */
     const bool automatic = node_depends_on(package, "@sveltejs/adapter-auto");
+    /* Bun's bundler writes this variable into its output, and assumes development without it. */
+    const char *mode = strcmp(m->name, "bun") == 0 ? " NODE_ENV=${NODE_ENV:-production}" : "";
     char commands[APP_TEXT_SIZE];
 
-    (void)snprintf(commands, sizeof commands, "%s%s && run %s run %s && rm -rf .next/cache",
-                   NODE_ENVIRONMENT, automatic ? " GCP_BUILDPACKS=1" : "", m->name, script);
+    (void)snprintf(commands, sizeof commands, "%s%s%s && run %s run %s && rm -rf .next/cache",
+                   NODE_ENVIRONMENT, mode, automatic ? " GCP_BUILDPACKS=1" : "", m->name, script);
+    if (cleanup != NULL) {
+        const size_t size = strlen(commands);
+        (void)snprintf(commands + size, sizeof commands - size,
+                       " && { [ \"$NPM_CONFIG_PRODUCTION\" = false ] || { echo 'removing the "
+                       "packages that only the build needs; NPM_CONFIG_PRODUCTION=false keeps "
+                       "them' >&2; %s; }; }",
+                       cleanup);
+    }
     detect_add_build(app, commands);
+}
+
+static void build_with_bun(struct app *app, const char *folder, const json_t *package)
+{
+    const struct manager bun = {.name = "bun"};
+    const char *build = node_build_script(app, package);
+
+    app->npm[0] = app->pip[0] = app->build_npm[0] = '\0';
+    if (build != NULL) {
+        add_build(app, &bun, folder, package, build);
+    }
+}
+
+void app_set_generated(struct app *app, const char *folder)
+{
+    struct fly_error ignored = {0};
+    json_t *package = NULL;
+
+    app->generated = true;
+    if (app->language == APP_BUN && node_read(folder, &package, &ignored) == FLY_OK) {
+        build_with_bun(app, folder, package);
+    } else if (app_installs_without_npm(app)) {
+        app->npm[0] = app->pip[0] = app->build_npm[0] = '\0';
+    }
+    json_decref(package);
 }
 
 enum fly_status node_find_steps(struct app *app, const char *folder, const json_t *package,
                                 struct fly_error *error)
 {
     const struct app_file file = {.app = app, .name = "package.json", .error = error};
-    const char *build = node_script(package, "heroku-postbuild") != NULL ? "heroku-postbuild"
-                        : node_script(package, "build") != NULL          ? "build"
-                                                                         : NULL;
+    const char *build = node_build_script(app, package);
     const bool workspaces =
         json_object_get(package, "workspaces") != NULL || app_has(folder, "pnpm-workspace.yaml");
     const bool dev = build != NULL || workspaces || has_lifecycle_script(folder, package);
@@ -208,20 +267,11 @@ enum fly_status node_find_steps(struct app *app, const char *folder, const json_
     const bool installs = dev || tools ||
                           json_object_size(json_object_get(package, "dependencies")) > 0 ||
                           json_object_size(json_object_get(package, "optionalDependencies")) > 0;
-    const bool engines =
-        json_is_string(json_object_get(json_object_get(package, "engines"), "node"));
     char fetch[APP_WORD_SIZE] = "";
     struct manager m;
 
-    if (app->kind == APP_SITE && build == NULL) {
-        return FLY_OK;
-    }
-    if (!installs) {
-        if (engines && !app_has(folder, "node_modules")) {
-            (void)snprintf(app->npm, sizeof app->npm,
-                           "%s{ ! command -v npm >/dev/null || { :%s; }; }%s", STEP_BEGIN,
-                           check_engines, STEP_END);
-        }
+    if (!installs || (app->kind == APP_SITE && build == NULL) || app->language == APP_HUGO ||
+        app->language == APP_JEKYLL) {
         return FLY_OK;
     }
     if (!workspaces && detect_contains(folder, "package.json", "\"workspace:")) {
@@ -232,17 +282,24 @@ enum fly_status node_find_steps(struct app *app, const char *folder, const json_
     if (find_manager(&m, &file, folder, package) != FLY_OK) {
         return FLY_INVALID_ARGUMENT;
     }
+    if (strcmp(m.name, "bun") == 0 && app->language == APP_BUN) {
+        build_with_bun(app, folder, package);
+        return FLY_OK;
+    }
+    if (strcmp(m.name, "bun") == 0) { /* for the assets of an app in another language */
+        m = (struct manager){.name = "npm"};
+        app_note(&file, 0, "packageManager is ignored: npm installs the packages");
+    }
     if (m.version[0] != '\0') {
         (void)snprintf(fetch, sizeof fetch,
                        " && run npm install --global --prefix " APP_TOOLS " %s@%s && hash -r",
                        is_berry(&m) ? "@yarnpkg/cli-dist" : m.name, m.version);
     }
-    (void)snprintf(app->npm, sizeof app->npm, "%sneed npm npm && %s%s%s && run %s%s", STEP_BEGIN,
-                   NODE_ENVIRONMENT, engines ? check_engines : "", fetch,
-                   install_command(&m, dev || tools), STEP_END);
+    (void)snprintf(app->npm, sizeof app->npm, "%sneed npm npm && %s%s && run %s%s", STEP_BEGIN,
+                   NODE_ENVIRONMENT, fetch, install_command(&m, dev || tools), STEP_END);
     app->installs_own = app->installs_own || dev || reads_own_files(folder, package);
     if (build != NULL) {
-        add_build(app, &m, package, build);
+        add_build(app, &m, folder, package, build);
     }
     return FLY_OK;
 }

@@ -1,4 +1,5 @@
-/* python_debug - keeps the debug pages of Python apps, which show their source, from visitors. */
+/* python_debug - keeps the debug pages of Python apps, which show their source, from visitors, and
+ * makes Django accept the app's own host names. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,18 +94,125 @@ static bool sets_debug(const char *settings)
     return on;
 }
 
-enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
-                                           struct fly_error *error)
+/* The text of the settings that manage.py names, which the caller frees; NULL: there are none. */
+static char *read_settings(const struct app *app, const char *folder,
+                           char name[static APP_WORD_SIZE])
 {
     char *text = malloc(APP_FILE_MAX);
-    char settings[APP_WORD_SIZE];
     struct fly_error ignored = {0};
 
     FLY_CHECK(text != NULL);
-    const bool debug = app_read(folder, "manage.py", text, &ignored) == FLY_OK &&
-                       find_settings(app, text, settings) &&
-                       app_read(folder, settings, text, &ignored) == FLY_OK && sets_debug(text);
+    if (app_read(folder, "manage.py", text, &ignored) != FLY_OK ||
+        !find_settings(app, text, name) || app_read(folder, name, text, &ignored) != FLY_OK) {
+        free(text);
+        return NULL;
+    }
+    return text;
+}
+
+static bool has_debug(const struct app *app, const char *folder, char name[static APP_WORD_SIZE])
+{
+    char *text = read_settings(app, folder, name);
+    const bool debug = text != NULL && sets_debug(text);
+
     free(text);
+    return debug;
+}
+
+void python_note_django_hosts(struct app *app, const char *folder)
+{
+    char name[APP_WORD_SIZE];
+    char *text = read_settings(app, folder, name);
+    const char *list = text != NULL ? strstr(text, "\nALLOWED_HOSTS = [") : NULL;
+    const struct app_file file = {.app = app, .name = name};
+    const bool literal = list != NULL && strstr(list + 2, "ALLOWED_HOSTS") == NULL &&
+                         list[strcspn(list, "]*(")] == ']';
+
+    if (literal && app->host_names == APP_HOST_NAMES_ADDED) {
+        app_note(&file, 0,
+                 "Flylight adds the app's names in .localhost and .local to ALLOWED_HOSTS; Django "
+                 "answers 400 for a domain or an IP address until you add it");
+    } else if (literal) {
+        app_note(&file, 0,
+                 "Django answers 400 unless ALLOWED_HOSTS has the host name of the app's address");
+        if (memmem(list, strcspn(list, "]"), ".local", strlen(".local")) == NULL) {
+            app->host_names = APP_HOST_NAMES_MISSING;
+        }
+    }
+    free(text);
+}
+
+/* Python loads this module in each process. It changes modules of Django when the app imports them.
+ *
+ * Django puts the request's host name into links, as for a password reset, so only the app's exact
+ * local names are added: no visitor can make those lead to another server on the internet. */
+static const char site_module[] =
+    "import os, sys\n"
+    "from importlib.machinery import PathFinder\n"
+    "from importlib.util import module_from_spec\n"
+    "def hosts(m):\n"
+    " listed, name = m.validate_host, os.environ.get(\"FLY_NAME\", \"\").lower()\n"
+    " own = name + \".localhost\", name + \".local\"\n"
+    " m.validate_host = lambda host, allowed_hosts: host in own or listed(host, allowed_hosts)\n"
+    "changes = {\"django.http.request\": hosts}\n"
+    "class Finder:\n"
+    " def find_spec(self, name, path, target=None):\n"
+    "  spec = PathFinder.find_spec(name, path) if name in changes else None\n"
+    "  if spec:\n"
+    "   run = spec.loader.exec_module\n"
+    "   spec.loader.exec_module = lambda m: (run(m), changes[name](m))\n"
+    "  return spec\n"
+    "sys.meta_path.insert(0, Finder())\n";
+
+/* The end of that module, because the sitecustomize that it hides may fail. */
+static const char load_hidden[] =
+    "later = sys.path[sys.path.index(os.path.dirname(__file__)) + 1:]\n"
+    "hidden = PathFinder.find_spec(__name__, later)\n"
+    "if hidden and hidden.loader:\n"
+    " hidden.loader.exec_module(module_from_spec(hidden))\n";
+
+/* DEBUG stays on, because the app may rely on it to serve its static files and media. */
+static const char plain_pages[] =
+    "def pages(m):\n"
+    " def page(*args, status_code=500):\n"
+    "  return m.HttpResponse(\"Error %d\" % status_code, status=status_code)\n"
+    " m.technical_500_response = page\n"
+    " m.technical_404_response = lambda *args: page(status_code=404)\n"
+    "changes[\"django.views.debug\"] = pages\n";
+
+void python_adapt_django(struct app *app, const char *folder)
+{
+    const size_t size = strlen(app->exports);
+    char settings[APP_WORD_SIZE];
+
+    if (!app_has(folder, "manage.py")) {
+        return;
+    }
+    const bool debug = has_debug(app, folder, settings);
+    const int added = snprintf(app->exports + size, sizeof app->exports - size,
+                               "fly_python=$(mktemp -d) && chmod 755 $fly_python && "
+                               "printf %%s '%s%s%s' >$fly_python/sitecustomize.py || exit; "
+                               "export PYTHONPATH=$fly_python${PYTHONPATH:+:$PYTHONPATH}; ",
+                               site_module, debug ? plain_pages : "", load_hidden);
+    const bool fits = (size_t)added < sizeof app->exports - size;
+    if (fits) {
+        app->host_names = APP_HOST_NAMES_ADDED;
+    } else {
+        app->exports[size] = '\0';
+    }
+    if (debug) {
+        app_note(&(struct app_file){.app = app, .name = settings}, 0,
+                 "DEBUG = True shows visitors the app's source%s: set it to False",
+                 fits ? ", so Flylight replaces Django's debug pages" : "");
+    }
+}
+
+enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
+                                           struct fly_error *error)
+{
+    char settings[APP_WORD_SIZE];
+    const bool debug = has_debug(app, folder, settings);
+
     return debug ? fly_error_set(error, FLY_NOT_FOUND,
                                  "%.80s sets DEBUG = True, which shows visitors the app's source: "
                                  "set it to False and set ALLOWED_HOSTS, or give a start command",
@@ -211,7 +319,8 @@ void python_start_flask(struct app *app, const char *file, const char *module, c
 {
     FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "flask_with_gunicorn='%s'; ",
                                flask_program) < sizeof app->exports);
-    app_start(app, file, "python3 -c \"$flask_with_gunicorn\" %s:%s $PORT", module, name);
+    app_start(app, file, "python3 -c \"$flask_with_gunicorn\" %s%s%s $PORT", module,
+              name[0] != '\0' ? ":" : "", name);
     if (!installs && app->command == NULL) {
         app_note(&(struct app_file){.app = app, .name = file}, 0,
                  "the app lists no dependencies, so Flask's development server runs unless the "

@@ -9,13 +9,14 @@
 
 #define PIP_INSTALL "need pip3 python3-pip && " PYTHON_PIP_TARGET APP_PYTHON_PACKAGES
 
-/* Its arguments are a file's name and a version specifier. */
-static const char check_version[] =
-    "python3 -c 'import platform, sys\n"
-    "from pip._vendor.packaging.specifiers import SpecifierSet\n"
-    "have = platform.python_version()\n"
-    "if have not in SpecifierSet(sys.argv[2]): print(f\"warning: {sys.argv[1]} requires Python "
-    "{sys.argv[2]}, but the host has {have}\")' 2>/dev/null";
+/* PYTHONPATH precedes the standard library, so a backport such as uuid would hide the real module.
+ * In a virtual environment, no program can import such a package either. */
+static const char remove_backports[] =
+    "{ [ ! -d " APP_PYTHON_PACKAGES " ] || python3 -I -S -c 'import importlib.util as u, os, sys; "
+    "[print(sys.argv[1] + \"/\" + f) for f in os.listdir(sys.argv[1]) "
+    "for n in [f[:-3] if f.endswith(\".py\") else f] "
+    "if n.isidentifier() and n != \"__main__\" and getattr(u.find_spec(n), \"origin\", "
+    "None)]' " APP_PYTHON_PACKAGES " | xargs rm -rf; }";
 
 static const char *const files[] = {"main.py", "app.py", "server.py"};
 
@@ -93,6 +94,42 @@ static bool find_framework(struct app *app, const char *folder, const char *need
     return false;
 }
 
+/* A Flask app in a package, which wsgi.py imports or .flaskenv names. The result is that of
+ * find_framework. */
+static bool find_flask_package(struct app *app, const char *folder, const char *needs,
+                               bool installs, char *text)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./";
+    struct fly_error unread = {0};
+    char module[NAME_MAX_SIZE] = "";
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        if (app_has(folder, files[i])) {
+            return false;
+        }
+    }
+    if (app->kind != APP_UNKNOWN || strcasestr(needs, "flask") == NULL) {
+        return false;
+    }
+    if (app_read(folder, "wsgi.py", text, &unread) == FLY_OK &&
+        strstr(text, " import app") != NULL) {
+        python_start_flask(app, "wsgi.py", "wsgi", "", installs);
+        return true;
+    }
+    const char *at =
+        app_read(folder, ".flaskenv", text, &unread) == FLY_OK ? strstr(text, "FLASK_APP=") : NULL;
+    if (at != NULL) {
+        at += strlen("FLASK_APP=");
+        at += strspn(at, "'\"");
+        (void)snprintf(module, sizeof module, "%.*s", (int)strspn(at, plain), at);
+    }
+    if (module[0] == '\0' || strchr("'\" \r\n", at[strlen(module)]) == NULL) {
+        return false;
+    }
+    python_start_flask(app, ".flaskenv", module, "", installs);
+    return true;
+}
+
 /* Shell commands, joined by &&. */
 struct commands {
     char text[APP_PIP_SIZE - sizeof STEP_BEGIN - sizeof STEP_END];
@@ -119,32 +156,6 @@ static void add_word(struct commands *c, const char *text)
     c->full = c->full || !detect_quote(text, word, sizeof word);
     add_text(c, " ");
     add_text(c, c->full ? "" : word);
-}
-
-static void add_version_check(struct commands *c, const char *file, const char *specifier)
-{
-    add_command(c, check_version);
-    add_word(c, file);
-    add_word(c, specifier);
-    add_text(c, STEP_WARN);
-}
-
-/* Only the major and minor version must match. */
-static void check_pinned_version(struct commands *c, const char *folder, char *text)
-{
-    static const char *const names[] = {".python-version", "runtime.txt"};
-    struct fly_error ignored = {0};
-    char specifier[NAME_MAX_SIZE];
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
-        const char *at = app_read(folder, names[i], text, &ignored) == FLY_OK ? text : "";
-        at += strncmp(at, "python-", strlen("python-")) == 0 ? strlen("python-") : 0;
-        if ((at[0] == '2' || at[0] == '3') && at[1] == '.') {
-            (void)snprintf(specifier, sizeof specifier, "==%.*s.*",
-                           2 + (int)strspn(at + 2, "0123456789"), at);
-            add_version_check(c, names[i], specifier);
-        }
-    }
 }
 
 /* Whether a requirement is anything but a name with versions: a path, a URL or an option. */
@@ -234,12 +245,6 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
     if (declared == FLY_OK && toml_read(&toml, text, &why) != FLY_OK) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "pyproject.toml:%s", why.text);
     }
-    const char *version = json_string_value(
-        json_object_get(json_object_get(toml.root, "project"), "requires-python"));
-    if (version != NULL) {
-        add_version_check(c, "pyproject.toml", version);
-    }
-    check_pinned_version(c, folder, text);
     if (has_both) {
         add_command(c, lock->install_or_requirements);
         app->installs_own = true;
@@ -251,6 +256,9 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
         app->installs_own = app->installs_own || names_files(needs);
     } else if (declared == FLY_OK) {
         add_project(app, c, folder, toml.root);
+    }
+    if (c->text[0] != '\0') {
+        add_command(c, remove_backports);
     }
     if (lock == NULL && !has_requirements && app_has(folder, "Pipfile")) {
         app_note(&(struct app_file){.app = app, .name = "Pipfile"}, 0,
@@ -318,7 +326,11 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
         python_start_django(app, installs);
         needs_gunicorn = true;
     } else if (status == FLY_OK) {
-        needs_gunicorn = find_framework(app, folder, needs, installs, text);
+        needs_gunicorn = find_framework(app, folder, needs, installs, text) ||
+                         find_flask_package(app, folder, needs, installs, text);
+    }
+    if (status == FLY_OK && app->kind == APP_PROGRAM && app->command == NULL) {
+        python_adapt_django(app, folder);
     }
     if (needs_gunicorn && installs && app->command == NULL) {
         add_command(&commands, python_install_gunicorn);

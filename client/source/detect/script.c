@@ -28,9 +28,60 @@ static const char around[] =
                        "/bin:$d/app/" APP_TOOLS "/bin:$PATH:$d/bin\"; ";
 static const char arguments[] = "[ $# -eq 0 ] || exec \"$@\"; ";
 
+/* Finds the topmost directory in which the build wrote an index.html, or else takes $1. */
+const char app_site_script[] =
+    "out=$(find . \\( -name node_modules -o -name '.?*' ! -name .vitepress \\) -prune -o -name "
+    "index.html "
+    "-cnewer $d/began -printf '%d %h\\n' | sort -n | head -n 1 | cut -d' ' -f2-); out=${out:-$1}; "
+    "[ -n \"$out\" ] && [ -f \"$out/index.html\" ] || { echo 'the build wrote no index.html: if "
+    "the app is a server, add a start script to package.json' >&2; exit 1; }; "
+    "cd \"$out\" && echo \"serving $out\" >&2 && "
+    "for f in $(sed -n 's,.*<script[^>]* src=\"\\(/[^/\"][^\"?]*\\.js\\)\".*,\\1,p' index.html); "
+    "do "
+    "[ -f \".$f\" ] || [ ! -f \"./${f#/*/}\" ] || { echo \"index.html loads $f, but the site is "
+    "served at /: set the base path of the build to /\" >&2; exit 1; }; done; "
+    "[ -z \"$2\" ] || [ -e 200.html ] || cp index.html 200.html; "
+    "tar -c -f - --exclude=./node_modules --exclude=./.npmrc --exclude=./" APP_TOOLS " .";
+
+/* A framework's index.html is source code, but that of a plain site can be served. */
+void app_site_directory(const struct app *app, char out[static APP_WORD_SIZE + 2])
+{
+    out[0] = '\0';
+    if (strncmp(app->why, "package.json", strlen("package.json")) != 0) {
+        (void)snprintf(out, APP_WORD_SIZE + 2, "./%s", app->site);
+    }
+}
+
+bool app_has_dockerfile(const struct app *app)
+{
+    return app->kind == APP_BUILD || (app->kind == APP_SITE && app->build[0] != '\0');
+}
+
 bool app_has_steps(const struct app *app)
 {
-    return app->npm[0] != '\0' || app->pip[0] != '\0' || app->build_npm[0] != '\0';
+    if (app->kind == APP_SITE &&
+        (app->build[0] != '\0' || app->language == APP_HUGO || app->language == APP_JEKYLL)) {
+        return true;
+    }
+    return app->kind != APP_BUILD &&
+           (app->npm[0] != '\0' || app->pip[0] != '\0' || app->build_npm[0] != '\0');
+}
+
+bool app_installs_without_npm(const struct app *app)
+{
+    return app->language == APP_BUN || app->language == APP_DENO || app->language == APP_HUGO;
+}
+
+/* One command takes the shell's place, so that it gets the signals itself. */
+static const char *exec_prefix(const char *start)
+{
+    return strpbrk(start, ";&|<>(){}\n") == NULL && strncmp(start, "exec ", 5) != 0 ? "exec env "
+                                                                                    : "";
+}
+
+void app_image_script(const struct app *app, const char *start, char out[static APP_SCRIPT_SIZE])
+{
+    (void)snprintf(out, APP_SCRIPT_SIZE, "%s%s%s", app->exports, exec_prefix(start), start);
 }
 
 void app_script_install(const struct app *app, char out[static APP_SCRIPT_SIZE])
@@ -49,16 +100,13 @@ void app_script_install(const struct app *app, char out[static APP_SCRIPT_SIZE])
 void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT_SIZE])
 {
     char steps[APP_SCRIPT_SIZE] = "";
-    /* one command takes the shell's place, so that it gets the signals itself */
-    const bool one =
-        strpbrk(app->start, ";&|<>(){}\n") == NULL && strncmp(app->start, "exec ", 5) != 0;
 
     if (installs) {
         app_script_install(app, steps);
     }
     const int size = snprintf(out, APP_SCRIPT_SIZE, "%s%s%s", start_script_copy, steps, copied);
     (void)snprintf(out + size, APP_SCRIPT_SIZE - (size_t)size, "%s%s%s%s%s", around, app->exports,
-                   arguments, one ? "exec env " : "", app->start);
+                   arguments, exec_prefix(app->start), app->start);
 }
 
 void app_script_beside(char out[static APP_SCRIPT_SIZE])

@@ -1,5 +1,6 @@
 /* site_source - recognizes directories that look like a static site but must not be served. */
 #include <fts.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +23,10 @@ static const struct generator {
     {"Jekyll", "_config.yml", "index.markdown", "jekyll build", "_site"},
     {"Hugo", "hugo.toml", NULL, "hugo", "public"},
     {"Hugo", "hugo.yaml", NULL, "hugo", "public"},
+    {"Hugo", "hugo.yml", NULL, "hugo", "public"},
+    {"Hugo", "hugo.json", NULL, "hugo", "public"},
+    {"Hugo", "config/_default", "content", "hugo", "public"},
+    {"Hugo", "config.yaml", "archetypes", "hugo", "public"},
     {"Hugo", "config.toml", "archetypes", "hugo", "public"},
     {"Hugo", "config.toml", "layouts", "hugo", "public"},
     {"Zola", "config.toml", "templates/index.html", "zola build", "public"},
@@ -50,8 +55,7 @@ static bool has_front_matter(const char *folder)
     return found;
 }
 
-enum fly_status site_source_refuse_generator(struct app *app, const char *folder,
-                                             struct fly_error *error)
+static const struct generator *find_generator(const char *folder)
 {
     static const struct generator jekyll = {"Jekyll", "index.html", NULL, "jekyll build", "_site"};
     const struct generator *found = NULL;
@@ -62,9 +66,30 @@ enum fly_status site_source_refuse_generator(struct app *app, const char *folder
             found = g;
         }
     }
-    if (found == NULL && has_front_matter(folder)) {
-        found = &jekyll;
+    return found == NULL && has_front_matter(folder) ? &jekyll : found;
+}
+
+bool site_source_take_generator(struct app *app, const char *folder)
+{
+    const struct generator *found = find_generator(folder);
+    const bool hugo = found != NULL && strcmp(found->name, "Hugo") == 0;
+
+    if (!hugo && (found == NULL || strcmp(found->name, "Jekyll") != 0)) {
+        return false;
     }
+    app->kind = APP_SITE;
+    app->language = hugo ? APP_HUGO : APP_JEKYLL;
+    app->image_need = APP_IMAGE_REQUIRED;
+    app->site[0] = app->pip[0] = app->build_npm[0] = '\0';
+    (void)snprintf(app->why, sizeof app->why, "%s: %s", found->file, found->name);
+    return true;
+}
+
+enum fly_status site_source_refuse_generator(struct app *app, const char *folder,
+                                             struct fly_error *error)
+{
+    const struct generator *found = find_generator(folder);
+
     if (found == NULL) {
         return FLY_OK;
     }

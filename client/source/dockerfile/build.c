@@ -2,17 +2,26 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "client/lib/scratch.h"
 #include "client/source/detect/app.h"
+#include "client/source/dockerfile/cache_keys.h"
 #include "client/source/dockerfile/features.h"
+#include "client/source/dockerfile/mount_targets.h"
+#include "client/source/dockerfile/store.h"
 #include "client/source/files/context.h"
 #include "client/source/files/tool.h"
+#include "client/source/image/image.h"
+#include "client/source/image/login.h"
+#include "client/source/image/reference.h"
 #include "client/source/toml/toml.h"
 #include "proto/base/check.h"
+#include "proto/base/small_file.h"
 
 enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64 };
 
@@ -24,8 +33,7 @@ struct job {
     char context[PATH_SIZE];
     char file[PATH_SIZE];
     char image[PATH_SIZE];
-    char root[PATH_MAX]; /* with `run_root`: buildah's store for a repository; "": the user's */
-    char run_root[PATH_MAX];
+    struct build_store store;
     struct job *earlier;
 };
 
@@ -59,6 +67,17 @@ static char *read_text(const char *path)
     return text;
 }
 
+char *dockerfile_read(const struct dockerfile_build *build, struct fly_error *error)
+{
+    char *text = build->text != NULL ? strdup(build->text) : read_text(build->file);
+
+    if (text == NULL) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "%.200s: %s", build->file,
+                            strerror(errno));
+    }
+    return text;
+}
+
 static enum fly_status write_text(struct job *job, const char *name, const char *first,
                                   const char *second)
 {
@@ -78,12 +97,12 @@ static enum fly_status write_text(struct job *job, const char *name, const char 
 static unsigned find_buildah(void)
 {
     const char *const argv[] = {"buildah", "--version", NULL};
-    char line[128];
-    char *end = NULL;
+    static char line[128];
 
-    tool_ask_line(argv, line, sizeof line);
-    const unsigned long major = strtoul(line + strcspn(line, "0123456789"), &end, 10);
-    return *end == '.' ? (unsigned)(major * 100 + strtoul(end + 1, NULL, 10)) : 0;
+    if (line[0] == '\0') {
+        tool_ask_line(argv, line, sizeof line);
+    }
+    return dockerfile_parse_version(line);
 }
 
 static bool docker_works(void)
@@ -97,12 +116,34 @@ static bool docker_works(void)
     return output != NULL;
 }
 
-static enum fly_status choose_builder(struct job *job, const char *text)
+bool dockerfile_can_build(const char *text)
+{
+    const unsigned version = find_buildah();
+    struct dockerfile_feature lack;
+    char *adapted = version != 0 ? dockerfile_adapt(text, version, &lack) : NULL;
+    const bool fits = adapted != NULL;
+
+    free(adapted);
+    return fits || docker_works();
+}
+
+/* May replace the text with one that this buildah understands. */
+static enum fly_status choose_builder(struct job *job, char **text)
 {
     const unsigned version = find_buildah();
     struct dockerfile_feature feature = {.line = 0};
+    const char *remedy = "rewrite the instruction";
 
-    job->docker = version == 0 || dockerfile_find_unsupported(text, version, &feature);
+    job->docker = version == 0 || dockerfile_find_unsupported(*text, version, &feature);
+    if (!job->docker && version < MOUNT_TARGETS_SINCE) {
+        char *resolved = mount_targets_resolve(*text, &feature);
+        job->docker = resolved == NULL;
+        remedy = "write an absolute target, or a WORKDIR without variables";
+        if (resolved != NULL) {
+            free(*text);
+            *text = resolved;
+        }
+    }
     if (job->docker && docker_works()) {
         FLY_CHECK(version == 0 || setenv("DOCKER_BUILDKIT", "1", 1) == 0);
         return FLY_OK;
@@ -116,9 +157,9 @@ static enum fly_status choose_builder(struct job *job, const char *text)
     if (job->docker) {
         return fly_error_set(job->error, FLY_FAILED_PRECONDITION,
                              "%.120s:%u: buildah %u.%u does not support %s, and Docker is not "
-                             "available: start Docker, or rewrite the instruction",
+                             "available: start Docker, or %s",
                              job->build->file, feature.line, version / 100, version % 100,
-                             feature.name);
+                             feature.name, remedy);
     }
     return FLY_OK;
 }
@@ -138,47 +179,66 @@ static char *read_registries(void)
     return read_text(access(path, F_OK) == 0 ? path : "/etc/containers/registries.conf");
 }
 
+/* As in Docker, a registry on loopback needs no TLS. `settings` has the user's, which prevail. */
+static void put_local_registries(FILE *out, const char *dockerfile, const char *settings)
+{
+    static const char separators[] = " \t\r\n=,\"'";
+    json_t *hosts = json_object();
+    char host[REFERENCE_SIZE];
+
+    for (const char *at = dockerfile; *at != '\0'; at += strcspn(at, separators)) {
+        at += strspn(at, separators);
+        const size_t size = strspn(at, "localhst0123456789.:");
+        (void)snprintf(host, sizeof host, "%.*s", (int)size, at);
+        const char *port = strchr(host, ':');
+        if (at[size] == '/' && port != NULL && port[1] != '\0' &&
+            port[1 + strspn(port + 1, "0123456789")] == '\0' && reference_is_loopback(host) &&
+            strstr(settings, host) == NULL && json_object_get(hosts, host) == NULL) {
+            (void)json_object_set_new(hosts, host, json_true());
+            (void)fprintf(out, "\n[[registry]]\nlocation = \"%s\"\ninsecure = true\n", host);
+        }
+    }
+    json_decref(hosts);
+}
+
 /* Docker resolves "golang:1.22" at Docker Hub. Debian gives buildah no registry for short names, so
  * the build uses the user's settings plus that default. */
-static enum fly_status write_registries(struct job *job)
+static enum fly_status write_registries(struct job *job, const char *dockerfile)
 {
     char *text = read_registries();
     struct fly_error ignored = {0};
     struct toml toml;
     bool configured = false;
+    bool older_format = false;
+    char *all = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&all, &size);
 
+    FLY_CHECK(out != NULL);
     if (text != NULL && toml_read(&toml, text, &ignored) == FLY_OK) {
-        configured = json_object_get(toml.root, "unqualified-search-registries") != NULL ||
-                     json_object_get(toml.root, "registries") != NULL; /* the older format */
+        older_format = json_object_get(toml.root, "registries") != NULL;
+        configured = json_object_get(toml.root, "unqualified-search-registries") != NULL;
         toml_fini(&toml);
     }
-    const enum fly_status status =
-        write_text(job, "registries.conf",
-                   configured ? "" : "unqualified-search-registries = [\"docker.io\"]\n",
-                   text != NULL ? text : "");
+    (void)fputs(text != NULL ? text : "", out);
+    if (!older_format && !job->build->cloned) {
+        put_local_registries(out, dockerfile, text != NULL ? text : "");
+    }
+    FLY_CHECK(fclose(out) == 0);
+    const enum fly_status status = write_text(
+        job, "registries.conf",
+        configured || older_format ? "" : "unqualified-search-registries = [\"docker.io\"]\n", all);
+    free(all);
     free(text);
     return status;
-}
-
-static bool find_directory(const char *format, const char *name, char out[static PATH_MAX])
-{
-    const char *const argv[] = {"buildah", "info", "--format", format, NULL};
-
-    tool_ask_line(argv, out, PATH_MAX);
-    const size_t size = strlen(out);
-    return out[0] == '/' &&
-           (size_t)snprintf(out + size, PATH_MAX - size, "/flylight/%s", name) < PATH_MAX - size;
 }
 
 /* buildah looks for any image name in its store first, so a repository gets a store of its own,
  * which also caches the steps for the next deploy. */
 static enum fly_status choose_store(struct job *job)
 {
-    return find_directory("{{.store.GraphRoot}}", job->build->name, job->root) &&
-                   find_directory("{{.store.RunRoot}}", job->build->name, job->run_root)
-               ? FLY_OK
-               : fly_error_set(job->error, FLY_FAILED_PRECONDITION,
-                               "buildah cannot open its image store: see `buildah info`");
+    return build_store_choose(&job->store, job->build->cloned ? job->build->name : NULL,
+                              job->error);
 }
 
 /* An ARG, or an ONBUILD instruction of a base image, can name an image too. So buildah itself must
@@ -204,7 +264,8 @@ static enum fly_status write_policy(struct job *job)
         (void)json_object_set_new(transports, *name,
                                   json_pack("{s:[{s:s}]}", "", "type", "reject"));
     }
-    (void)snprintf(store, sizeof store, "[%s]", job->root); /* buildah keeps each step there */
+    (void)snprintf(store, sizeof store, "[%s]",
+                   job->store.root); /* buildah keeps each step there */
     (void)json_object_set_new(json_object_get(transports, "containers-storage"), store,
                               json_pack("[{s:s}]", "type", "insecureAcceptAnything"));
     (void)json_object_set_new(policy, "transports", transports);
@@ -235,16 +296,19 @@ static enum fly_status prepare_context(struct job *job, const char *text)
     const struct dockerfile_build *build = job->build;
     struct context context = {
         .root = build->context, .dockerfile = build->file, .ignorefile = build->ignorefile};
-    enum fly_status status = context_load(&context, job->error);
+    enum fly_status status = build->files != NULL ? FLY_OK : context_load(&context, job->error);
 
     (void)snprintf(job->file, sizeof job->file, "%s/Dockerfile", job->directory);
     (void)snprintf(job->context, sizeof job->context, "%s", build->context);
-    if (status == FLY_OK && context.ignore.count > 0) {
+    if (status == FLY_OK && (build->files != NULL || context.ignore.count > 0)) {
         (void)snprintf(job->context, sizeof job->context, "%s/context", job->directory);
-        status = context_copy(&context, job->context, job->error);
+        status =
+            context_copy(build->files != NULL ? build->files : &context, job->context, job->error);
     }
     context_fini(&context);
-    status = status == FLY_OK ? write_text(job, "Dockerfile", text, "") : status;
+    char *keyed = job->docker ? NULL : dockerfile_add_cache_keys(text, job->context, build->args);
+    status = status == FLY_OK ? write_text(job, "Dockerfile", keyed ? keyed : text, "") : status;
+    free(keyed);
     return status == FLY_OK ? write_text(job, "Dockerfile.dockerignore", "# none\n", "") : status;
 }
 
@@ -257,14 +321,42 @@ static void add_word(json_t *words, const char *first, const char *second, const
     free(word);
 }
 
+/* As root, buildah 1.39 raises its hard limits, and fails where root may not, as in a container. */
+static void keep_limit(json_t *words, const char *name, int resource, unsigned long long most)
+{
+    struct rlimit limit;
+    char values[64];
+
+    if (getrlimit(resource, &limit) == 0 && limit.rlim_max != RLIM_INFINITY) {
+        const unsigned long long hard = limit.rlim_max < most ? limit.rlim_max : most;
+        (void)snprintf(values, sizeof values, "=%llu:%llu", hard, hard);
+        add_word(words, "--ulimit=", name, values);
+    }
+}
+
+/* buildah 1.28 may lower its own limit of processes to this number, and then cannot raise it. */
+static unsigned long long read_pid_max(void)
+{
+    char text[32];
+    struct fly_error error;
+
+    return small_file_read("/proc/sys/kernel/pid_max", SMALL_FILE_PUBLIC, text, sizeof text,
+                           &error) == FLY_OK
+               ? strtoull(text, NULL, 10)
+               : ULLONG_MAX;
+}
+
 /* The caller frees the array. */
 static json_t *begin_buildah(const struct job *job, const char *command)
 {
     json_t *words = json_pack("[s]", "buildah");
 
-    if (job->root[0] != '\0') {
-        add_word(words, "--root=", job->root, "");
-        add_word(words, "--runroot=", job->run_root, "");
+    if (job->store.root[0] != '\0') {
+        add_word(words, "--root=", job->store.root, "");
+        add_word(words, "--runroot=", job->store.run_root, "");
+    }
+    if (job->store.overlay) {
+        add_word(words, "--storage-driver=overlay", "", "");
     }
     add_word(words, command, "", "");
     return words;
@@ -278,11 +370,13 @@ static json_t *make_command(const struct job *job, const char *tag)
     const char *name = NULL;
     json_t *value = NULL;
 
-    if (job->docker && build->cloned) { /* or Docker would prefer a local image of the name */
-        add_word(words, "--pull", "", "");
+    if (build->pull || (job->docker && build->cloned)) { /* Docker would prefer a local image */
+        add_word(words, job->docker ? "--pull" : "--pull=always", "", "");
     }
     if (!job->docker) {
         add_word(words, "--isolation=chroot", "", "");
+        keep_limit(words, "nofile", RLIMIT_NOFILE, ULLONG_MAX);
+        keep_limit(words, "nproc", RLIMIT_NPROC, read_pid_max());
         add_word(words, "--layers", "", "");
         add_word(words, "--format=docker", "", "");
         add_word(words, "--registries-conf=", job->directory, "/registries.conf");
@@ -347,28 +441,33 @@ static bool run_words(json_t *words)
 static enum fly_status run_builder(struct job *job)
 {
     const struct dockerfile_build *build = job->build;
+    struct login login = {.earlier = NULL};
     char tag[128];
 
     (void)snprintf(tag, sizeof tag, "localhost/flyrpc-%s", build->name);
     (void)snprintf(job->image, sizeof job->image, "%s/image.tar", job->directory);
-    if (run_words(make_command(job, tag)) && run_words(make_export(job, tag))) {
+    if (!job->docker) {
+        (void)login_begin(&login, NULL);
+    }
+    const bool built = run_words(make_command(job, tag));
+    login_end(&login);
+    if (built && run_words(make_export(job, tag))) {
         return FLY_OK;
     }
+    const bool emulated = build->arch != NULL && strcmp(build->arch, image_own_arch()) != 0;
     return fly_error_set(job->error, FLY_FAILED_PRECONDITION,
                          "%.120s could not be built%s%.16s: nothing was changed%s%s", build->file,
-                         build->arch != NULL ? " for " : "", build->arch != NULL ? build->arch : "",
+                         emulated ? " for " : "", emulated ? build->arch : "",
                          build->cloned ? "; a repository cannot use local images" : "",
-                         build->arch != NULL ? "; after an 'exec format error', install an "
-                                               "emulator: apt install qemu-user-static"
-                                             : "");
+                         emulated ? "; after an 'exec format error', install an "
+                                    "emulator: apt install qemu-user-static"
+                                  : "");
 }
 
 const char *dockerfile_build(const struct dockerfile_build *build, struct fly_error *error)
 {
-    char *text = build->text != NULL ? strdup(build->text) : read_text(build->file);
+    char *text = dockerfile_read(build, error);
     if (text == NULL) {
-        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "%.200s: %s", build->file,
-                            strerror(errno));
         return NULL;
     }
     struct job *job = malloc(sizeof *job);
@@ -386,10 +485,10 @@ const char *dockerfile_build(const struct dockerfile_build *build, struct fly_er
     FLY_CHECK(jobs != NULL || atexit(remove_directories) == 0);
     jobs = job;
     enum fly_status status = refuse_local_image(job, text);
-    status = status == FLY_OK ? choose_builder(job, text) : status;
+    status = status == FLY_OK ? choose_builder(job, &text) : status;
     status = status == FLY_OK ? prepare_context(job, text) : status;
-    status = status == FLY_OK && !job->docker ? write_registries(job) : status;
-    status = status == FLY_OK && !job->docker && build->cloned ? choose_store(job) : status;
+    status = status == FLY_OK && !job->docker ? write_registries(job, text) : status;
+    status = status == FLY_OK && !job->docker ? choose_store(job) : status;
     status = status == FLY_OK && !job->docker && build->cloned ? write_policy(job) : status;
     status = status == FLY_OK ? run_builder(job) : status;
     free(text);

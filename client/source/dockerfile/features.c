@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "client/source/dockerfile/instruction.h"
 #include "proto/base/check.h"
 
 enum { HEREDOC_SINCE = 133, NEVER = INT_MAX };
 
-static const char blanks[] = " \t\r";
+static const char blanks[] = INSTRUCTION_BLANKS;
 
 static const struct {
     const char *instruction;
@@ -23,47 +23,6 @@ static const struct {
     {"ADD", "--keep-git-dir", NEVER}, {"ADD", "--unpack", NEVER}, {"RUN", "--security", NEVER},
     {"RUN", "--device", NEVER},
 };
-
-/* Joins the lines of one instruction into `out`, without comments. Returns the remaining text. */
-static const char *read_instruction(const char *text, char *out, unsigned *line, unsigned *first)
-{
-    size_t used = 0;
-    bool continues = true;
-
-    while (continues && *text != '\0') {
-        const char *start = text + strspn(text, blanks);
-        const char *end = strchrnul(text, '\n');
-        const char *from = used == 0 ? start : text;
-        text = *end != '\0' ? end + 1 : end;
-        ++*line;
-        if (start == end || *start == '#') {
-            continue;
-        }
-        *first = used == 0 ? *line : *first;
-        while (strchr(blanks, end[-1]) != NULL) {
-            end--;
-        }
-        continues = end[-1] == '\\';
-        const size_t size = (size_t)(end - from) - (continues ? 1 : 0);
-        memcpy(out + used, from, size);
-        used += size;
-    }
-    out[used] = '\0';
-    return text;
-}
-
-static bool starts_with_word(const char *text, const char *word)
-{
-    const size_t size = strlen(word);
-
-    return strncasecmp(text, word, size) == 0 && strchr(" \t=", text[size]) != NULL;
-}
-
-static const char *next_word(const char *text)
-{
-    text += strcspn(text, blanks);
-    return text + strspn(text, blanks);
-}
 
 /* An unquoted word such as <<EOF, <<-"EOF" or 3<<EOF. */
 static bool has_heredoc(const char *text)
@@ -90,10 +49,11 @@ static bool has_heredoc(const char *text)
 
 static bool check_instruction(const char *text, unsigned version, struct dockerfile_feature *out)
 {
-    for (const char *at = next_word(text); strncmp(at, "--", 2) == 0; at = next_word(at)) {
+    for (const char *at = instruction_next_word(text); strncmp(at, "--", 2) == 0;
+         at = instruction_next_word(at)) {
         for (size_t i = 0; i < FLY_ARRAY_COUNT(flags); i++) {
-            if (version < flags[i].since && starts_with_word(text, flags[i].instruction) &&
-                starts_with_word(at, flags[i].flag)) {
+            if (version < flags[i].since && instruction_starts_with(text, flags[i].instruction) &&
+                instruction_starts_with(at, flags[i].flag)) {
                 (void)snprintf(out->name, sizeof out->name, "%s %s", flags[i].instruction,
                                flags[i].flag);
                 return true;
@@ -101,8 +61,8 @@ static bool check_instruction(const char *text, unsigned version, struct dockerf
         }
     }
     if (version < HEREDOC_SINCE && has_heredoc(text) &&
-        (starts_with_word(text, "RUN") || starts_with_word(text, "COPY") ||
-         starts_with_word(text, "ADD"))) {
+        (instruction_starts_with(text, "RUN") || instruction_starts_with(text, "COPY") ||
+         instruction_starts_with(text, "ADD"))) {
         (void)snprintf(out->name, sizeof out->name, "heredocs (<<)");
         return true;
     }
@@ -134,16 +94,16 @@ static bool is_local(const char *image, struct dockerfile_feature *out)
 
 static bool names_local_image(const char *text, unsigned version, struct dockerfile_feature *out)
 {
-    const char *at = next_word(text);
+    const char *at = instruction_next_word(text);
 
     (void)version;
-    for (; strncmp(at, "--", 2) == 0; at = next_word(at)) {
+    for (; strncmp(at, "--", 2) == 0; at = instruction_next_word(at)) {
         const char *from = memmem(at, strcspn(at, blanks), "from=", strlen("from="));
         if (from != NULL && is_local(from + strlen("from="), out)) {
             return true;
         }
     }
-    return starts_with_word(text, "FROM") && is_local(at, out);
+    return instruction_starts_with(text, "FROM") && is_local(at, out);
 }
 
 static bool find(const char *text, unsigned version,
@@ -157,7 +117,7 @@ static bool find(const char *text, unsigned version,
     FLY_CHECK(instruction != NULL);
     *out = (struct dockerfile_feature){.line = 0};
     while (!found && *text != '\0') {
-        text = read_instruction(text, instruction, &line, &out->line);
+        text = instruction_read(text, instruction, &line, &out->line);
         found = check(instruction, version, out);
     }
     free(instruction);
@@ -167,6 +127,14 @@ static bool find(const char *text, unsigned version,
 bool dockerfile_find_unsupported(const char *text, unsigned version, struct dockerfile_feature *out)
 {
     return find(text, version, check_instruction, out);
+}
+
+unsigned dockerfile_parse_version(const char *text)
+{
+    char *end = NULL;
+    const unsigned long major = strtoul(text + strcspn(text, "0123456789"), &end, 10);
+
+    return *end == '.' ? (unsigned)(major * 100 + strtoul(end + 1, NULL, 10)) : 0;
 }
 
 bool dockerfile_find_local_image(const char *text, struct dockerfile_feature *out)

@@ -16,6 +16,9 @@ struct dockerfile_feature {
 bool dockerfile_find_unsupported(const char *text, unsigned version,
                                  struct dockerfile_feature *out);
 
+/* 128 for "buildah version 1.28.2" or "1.28"; 0: the text has no version. */
+unsigned dockerfile_parse_version(const char *text);
+
 /* buildah's prefixes for images that are not in a registry. The list ends with NULL. */
 extern const char *const dockerfile_local_transports[];
 /* The first FROM, --from or --mount that has such a prefix literally. `name` is the prefix. */

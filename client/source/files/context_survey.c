@@ -85,12 +85,37 @@ static bool is_env_file(const char *name)
            (size > 6 && strncmp(name, ".env.", 5) == 0 && strcmp(name + size - 6, ".local") == 0);
 }
 
+/* CI systems write their token there, as a header or in the remote's URL. */
+static bool has_git_login(const char *config)
+{
+    FILE *file = fopen(config, "re");
+    char *line = NULL;
+    size_t room = 0;
+    bool found = false;
+
+    while (file != NULL && !found && getline(&line, &room, file) > 0) {
+        const char *url = strstr(line, "http");
+        const char *host = url != NULL ? strstr(url, "://") : NULL;
+        found = strcasestr(line, "authorization:") != NULL ||
+                (host != NULL && host[3 + strcspn(host + 3, "@/")] == '@');
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    free(line);
+    return found;
+}
+
 /* Reports each git-ignored path once. Without git's answer, .env files count as ignored. */
 static void check_git(struct survey *s, const FTSENT *entry, const char *path)
 {
     const size_t size = strlen(path);
     char prefix[PATH_MAX];
 
+    if (entry->fts_info == FTS_F && strcmp(path, ".git/config") == 0 &&
+        has_git_login(entry->fts_accpath)) {
+        (void)json_array_append_new(s->found, printable(path));
+    }
     if (s->git_ignored == NULL) {
         if (is_env_file(entry->fts_name)) {
             (void)json_array_append_new(s->found, printable(path));

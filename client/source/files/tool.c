@@ -11,12 +11,15 @@
 #include "proto/base/process.h"
 
 /* Unless `out` is stderr, the program's own stderr is discarded. */
-static int run(const char *const *argv, int out)
+static int run(const char *const *argv, int in, int out)
 {
     struct fly_process tool = {.argv = argv, .files[STDOUT_FILENO] = FLY_FILE_COPY(out)};
     int status = 0;
     pid_t child = 0;
 
+    if (in != STDIN_FILENO) {
+        tool.files[STDIN_FILENO] = FLY_FILE_COPY(in);
+    }
     if (out != STDERR_FILENO) {
         tool.files[STDERR_FILENO] = FLY_FILE_NULL(O_WRONLY);
     }
@@ -30,16 +33,33 @@ static int run(const char *const *argv, int out)
 
 int tool_run(const char *const *argv)
 {
-    return run(argv, STDERR_FILENO);
+    return run(argv, STDIN_FILENO, STDERR_FILENO);
+}
+
+static FILE *ask(const char *const *argv, int in)
+{
+    const int fd = memfd_create("output", MFD_CLOEXEC);
+    FILE *output =
+        fd >= 0 && run(argv, in, fd) == 0 && lseek(fd, 0, SEEK_SET) == 0 ? fdopen(fd, "r") : NULL;
+
+    if (output == NULL && fd >= 0) {
+        (void)close(fd);
+    }
+    return output;
 }
 
 FILE *tool_ask(const char *const *argv)
 {
-    const int fd = memfd_create("output", MFD_CLOEXEC);
-    FILE *output =
-        fd >= 0 && run(argv, fd) == 0 && lseek(fd, 0, SEEK_SET) == 0 ? fdopen(fd, "r") : NULL;
+    return ask(argv, STDIN_FILENO);
+}
 
-    if (output == NULL && fd >= 0) {
+FILE *tool_ask_with_input(const char *const *argv, const char *input)
+{
+    const int fd = memfd_create("input", MFD_CLOEXEC);
+    const ssize_t size = (ssize_t)strlen(input);
+    FILE *output = fd >= 0 && pwrite(fd, input, (size_t)size, 0) == size ? ask(argv, fd) : NULL;
+
+    if (fd >= 0) {
         (void)close(fd);
     }
     return output;

@@ -10,7 +10,9 @@ enum { TOOL_MISSING = -1 };
 int tool_run(const char *const *argv);
 /* Returns the program's stdout, which the caller closes. NULL: it is missing, or it failed. */
 FILE *tool_ask(const char *const *argv);
-/* The first line of that, cut to out[max]; "": there is none. */
+/* The same for a program that reads `input` from stdin. */
+FILE *tool_ask_with_input(const char *const *argv, const char *input);
+/* The first line of tool_ask, cut to out[max]; "": there is none. */
 void tool_ask_line(const char *const *argv, char *out, size_t max);
 
 #endif

@@ -39,7 +39,7 @@ static enum fly_status refuse(struct fly_error *error, const char *why)
 
 /* `plain`: for its bytes as they are under the compression; else for the entries of a tar archive.
  */
-static struct archive *open_reader(int fd, bool plain)
+static struct archive *open_reader(int fd, uint64_t offset, bool plain)
 {
     struct archive *reader = lib->archive_read_new();
 
@@ -49,7 +49,7 @@ static struct archive *open_reader(int fd, bool plain)
     (void)lib->archive_read_support_filter_zstd(reader);
     (void)(plain ? lib->archive_read_support_format_raw(reader)
                  : lib->archive_read_support_format_tar(reader));
-    (void)lseek(fd, 0, SEEK_SET);
+    (void)lseek(fd, (off_t)offset, SEEK_SET);
     (void)lib->archive_read_open_fd(reader, fd, BLOCK_SIZE); /* the first read fails if this does */
     return reader;
 }
@@ -109,7 +109,7 @@ static void take_entry(struct files *files, struct archive *reader, struct archi
 
 static enum fly_status list(struct files *files, struct fly_error *error)
 {
-    struct archive *reader = open_reader(files->fd, false);
+    struct archive *reader = open_reader(files->fd, 0, false);
     struct archive_entry *entry = NULL;
     enum fly_status status = FLY_OK;
     int got = ARCHIVE_OK;
@@ -137,34 +137,36 @@ static enum fly_status no_room(struct fly_error *error)
                          strerror(errno));
 }
 
-/* Reads a plain copy from now on. */
-static enum fly_status make_plain(struct files *files, uint64_t size, struct fly_error *error)
+enum fly_status files_decompress(struct files_part *part, struct fly_error *error)
 {
     static uint8_t bytes[BLOCK_SIZE];
-    struct archive *reader = open_reader(files->fd, true);
+    struct archive *reader = open_reader(part->fd, part->offset, true);
     struct archive_entry *entry = NULL;
     enum fly_status status = FLY_OK;
     int fd = scratch_file();
     int got = ARCHIVE_OK;
-    ssize_t part = fd >= 0 && next(reader, &entry, &got) ? 1 : 0;
+    ssize_t size = fd >= 0 && next(reader, &entry, &got) ? 1 : 0;
+    uint64_t total = 0;
 
     if (fd < 0) {
         status = no_room(error);
     }
-    while (part > 0 && status == FLY_OK) {
-        progress_show("unpacking the image", (uint64_t)lib->archive_filter_bytes(reader, -1), size);
-        part = lib->archive_read_data(reader, bytes, sizeof bytes);
-        if (part > 0 && write(fd, bytes, (size_t)part) != part) {
+    while (size > 0 && status == FLY_OK) {
+        progress_show("unpacking the image", (uint64_t)lib->archive_filter_bytes(reader, -1),
+                      part->size);
+        size = lib->archive_read_data(reader, bytes, sizeof bytes);
+        if (size > 0 && write(fd, bytes, (size_t)size) != size) {
             status = no_room(error);
         }
+        total += size > 0 ? (uint64_t)size : 0;
     }
     progress_end();
-    if (part < 0) {
+    if (size < 0) {
         status = refuse(error, damaged);
     }
     (void)lib->archive_read_free(reader);
-    (void)close(files->fd);
-    files->fd = fd;
+    (void)close(part->fd);
+    *part = (struct files_part){.fd = fd, .size = total};
     return status;
 }
 
@@ -193,7 +195,7 @@ static enum fly_status open_archive(struct files *files, uint64_t size, struct f
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "cannot be read without libarchive: apt install libarchive13");
     }
-    struct archive *reader = open_reader(files->fd, false);
+    struct archive *reader = open_reader(files->fd, 0, false);
     struct archive_entry *entry = NULL;
     int got = ARCHIVE_OK;
     bool is_tar = next(reader, &entry, &got);
@@ -203,7 +205,9 @@ static enum fly_status open_archive(struct files *files, uint64_t size, struct f
     if (!is_tar) {
         return is_plain ? refuse_other(files->fd, error) : refuse(error, damaged);
     }
-    enum fly_status status = is_plain ? FLY_OK : make_plain(files, size, error);
+    struct files_part whole = {.fd = files->fd, .size = size};
+    const enum fly_status status = is_plain ? FLY_OK : files_decompress(&whole, error);
+    files->fd = whole.fd;
     return status == FLY_OK ? list(files, error) : status;
 }
 

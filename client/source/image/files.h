@@ -37,6 +37,8 @@ void files_close(struct files *files);
 
 /* False: there is none. */
 bool files_find(const struct files *files, const char *name, struct files_part *out);
+/* Replaces a compressed file of an archive with a plain temporary copy, even after an error. */
+enum fly_status files_decompress(struct files_part *part, struct fly_error *error);
 /* A file as JSON; NULL: `error` says why. */
 json_t *files_json(const struct files *files, const char *name, struct fly_error *error);
 

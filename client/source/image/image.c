@@ -6,20 +6,30 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "client/cli/source_failure.h"
 #include "client/source/image/layout.h"
+#include "client/source/image/pulled.h"
 #include "client/source/image/registry.h"
+#include "client/source/image/skopeo.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
 enum { PATH_SIZE = 4096 };
 
 static bool files_forbidden;
+static const char *allowed_file;
 static image_arch_source *arch_source;
 static void *arch_user;
 
 void image_forbid_files(void)
 {
     files_forbidden = true;
+    skopeo_distrust_loopback();
+}
+
+void image_allow_file(const char *path)
+{
+    allowed_file = path;
 }
 
 void image_prefer_arch(image_arch_source *source, void *user)
@@ -83,11 +93,55 @@ static struct manifest_wish wish_for(const char *arch)
                                   .user = arch_user};
 }
 
+/* Whether an index would still supply the image's architecture. The hosts may have changed. */
+static bool is_still_preferred(const struct image *image, const struct manifest_wish *wish)
+{
+    if (wish->arch_given || strcmp(image->manifest, image->tag_digest) == 0) {
+        return true;
+    }
+    const char *preferred = wish->preferred != NULL ? wish->preferred(wish->user) : NULL;
+    return strcmp(image->arch, preferred != NULL ? preferred : wish->arch) == 0;
+}
+
+/* Reads the image that a release runs, although the release does not record its configuration. */
+static enum fly_status read_unrecorded(struct image *image, const struct manifest_wish *wish,
+                                       struct fly_error *error)
+{
+    const struct image live = *image;
+    char pinned[IMAGE_NAME_MAX + 1 + IMAGE_DIGEST_TEXT_SIZE];
+
+    (void)snprintf(pinned, sizeof pinned, "%s@%s", live.name, live.manifest);
+    *image = (struct image){.name = live.name};
+    const bool pins = live.manifest[0] != '\0' && strchr(live.name, '@') == NULL;
+    const enum fly_status status = registry_read(image, pins ? pinned : live.name, wish, error);
+    if (status == FLY_OK && !pulled_same_layers(image, &live)) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "has moved, and the live release does not record its version: name "
+                             "the image by its digest, or update it with '--pull always'");
+    }
+    return status;
+}
+
 enum fly_status image_read_registry(struct image *image, const char *name, const char *arch,
-                                    struct fly_error *error)
+                                    struct image_live live, struct fly_error *error)
 {
     const struct manifest_wish wish = wish_for(arch);
+    const Fly__V1__Workload *w = live.workload;
 
+    if (w != NULL && w->image != NULL && w->release != NULL && strcmp(w->image->name, name) == 0 &&
+        (arch == NULL || strcmp(arch, w->release->arch) == 0)) {
+        pulled_read_identity(image, w);
+        const bool recorded = pulled_read_config(image, w);
+        if (live.pull == IMAGE_PULL_MISSING) {
+            return recorded ? FLY_OK : read_unrecorded(image, &wish, error);
+        }
+        if (recorded && is_still_preferred(image, &wish)) {
+            /* Nobody reads a follower's warning, and it tries a failed commit again. */
+            const bool must = live.pull == IMAGE_PULL_ALWAYS || source_failure_is_asked();
+            return strchr(name, '@') != NULL ? FLY_OK : registry_refresh(image, &wish, must, error);
+        }
+        image_fini(image);
+    }
     *image = (struct image){.name = name};
     return registry_read(image, name, &wish, error);
 }
@@ -106,7 +160,7 @@ enum fly_status image_read(struct image *image, const char *from, const char *ar
     if (!is_file(from, path, &wish.tag)) {
         return registry_read(image, from, &wish, error);
     }
-    if (files_forbidden) {
+    if (files_forbidden && (allowed_file == NULL || strcmp(from, allowed_file) != 0)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "is not a registry image");
     }
     image->name = slash != NULL && slash[1] != '\0' ? slash + 1 : from;
@@ -128,7 +182,13 @@ enum fly_status image_read_layer(struct image *image, size_t layer, uint64_t off
                                  size_t size, struct fly_error *error)
 {
     const struct image_layer *from = &image->layers[layer];
-    enum fly_status status = from->fd < 0 ? registry_fetch(image, error) : FLY_OK;
+
+    if (from->fd < 0 && image->built) {
+        return fly_error_set(error, FLY_UNAVAILABLE,
+                             "needs a layer of the live release, whose host does not answer: "
+                             "deploy again");
+    }
+    enum fly_status status = from->fd < 0 ? registry_fetch(image, layer, error) : FLY_OK;
 
     if (status == FLY_OK &&
         pread(from->fd, out, size, (off_t)(from->offset + offset)) != (ssize_t)size) {

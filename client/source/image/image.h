@@ -15,13 +15,18 @@
 #include "proto/base/status.h"
 #include "proto/model/workload.h"
 
-enum { IMAGE_DIGEST_SIZE = 32, IMAGE_ORIGIN_SIZE = 512 };
+enum {
+    IMAGE_DIGEST_SIZE = 32,
+    IMAGE_DIGEST_TEXT_SIZE = sizeof "sha256:" + (size_t)2 * IMAGE_DIGEST_SIZE,
+    IMAGE_NAME_MAX = 412, /* in a registry */
+};
 
 struct image_layer {
     uint8_t digest[IMAGE_DIGEST_SIZE]; /* SHA-256 of its archive as it is */
     uint64_t size;
     int fd; /* which has the archive, from `offset` on; -1: it is still in its registry */
     uint64_t offset;
+    bool on_host; /* the host that gets the image has it, so it is not fetched with other layers */
 };
 
 struct image_words {
@@ -43,8 +48,24 @@ struct image {
     uint32_t others;                                /* so many more */
     struct image_layer layers[WORKLOAD_LAYERS_MAX]; /* the lowest first, each once */
     size_t layer_count;
-    json_t *config;                 /* owns the texts */
-    char origin[IMAGE_ORIGIN_SIZE]; /* for skopeo, where the layers are; "": here */
+    json_t *config; /* owns the texts */
+    /* Only an image of a registry has these, as in fly.v1.Release. */
+    char manifest[IMAGE_DIGEST_TEXT_SIZE];
+    char tag_digest[IMAGE_DIGEST_TEXT_SIZE];
+    bool built;     /* by a host, which sent only the layers that no live release has */
+    bool unchecked; /* it is the live image, because the registry did not say what the tag names */
+};
+
+enum image_pull {
+    IMAGE_PULL_IF_POSSIBLE, /* look up the tag, but keep the live image if the registry is down */
+    IMAGE_PULL_ALWAYS,
+    IMAGE_PULL_MISSING, /* keep the live image */
+};
+
+/* What a process runs now. It counts only if its image has the wanted name and architecture. */
+struct image_live {
+    const Fly__V1__Workload *workload; /* NULL: nothing */
+    enum image_pull pull;
 };
 
 /* `from`: FILE, FILE:TAG or the name in a registry; what exists is a file. `arch`: of the wanted
@@ -53,23 +74,27 @@ struct image {
  * ...", "has ...". Finish it in every case. */
 enum fly_status image_read(struct image *image, const char *from, const char *arch,
                            struct fly_error *error);
-/* The same for a name in a registry, even if a local file has that name. */
+/* The same for a name in a registry, even if a local file has that name. It asks the registry only
+ * for what `live` does not tell. If the image is `unchecked`, `error` says why. */
 enum fly_status image_read_registry(struct image *image, const char *name, const char *arch,
-                                    struct fly_error *error);
+                                    struct image_live live, struct fly_error *error);
 /* From now on, image_read without `arch` calls `source` when it must choose among several images.
  * `source` returns NULL for this machine's architecture. */
 typedef const char *image_arch_source(void *user);
 void image_prefer_arch(image_arch_source *source, void *user);
 /* This machine's architecture, as images name it: "amd64". */
 const char *image_own_arch(void);
-/* From now on, image_read refuses images on this machine. For names that strangers chose. */
+/* From now on, image_read refuses images on this machine, and a registry on loopback needs TLS. For
+ * names that strangers chose. */
 void image_forbid_files(void);
+/* Makes an exception for an archive that this process has written. The path is borrowed. */
+void image_allow_file(const char *path);
 /* Whether image_read takes `from` for a path on this machine. */
 bool image_is_file(const char *from);
 void image_fini(struct image *image);
 
-/* Bytes of a layer's archive, which has so many there. Fetches the layers if need be. Errors as
- * above. */
+/* Bytes of a layer's archive, which has so many there. Fetches the missing layers if need be.
+ * Errors as above. */
 enum fly_status image_read_layer(struct image *image, size_t layer, uint64_t offset, void *out,
                                  size_t size, struct fly_error *error);
 

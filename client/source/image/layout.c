@@ -9,6 +9,8 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 
+#define BUILT_CONFIG "built.json"
+
 enum { LEVELS_MAX = 4, BLOB_NAME_SIZE = 80, BLOCK_SIZE = 128 << 10 };
 
 static void name_blob(const uint8_t digest[static IMAGE_DIGEST_SIZE],
@@ -186,6 +188,67 @@ static enum fly_status read_saved(struct image *image, const struct files *files
     return status;
 }
 
+/* A layer is known by its uncompressed bytes, so that the next build can tell what hosts have. The
+ * builder has compressed each layer that it did not leave out. */
+static enum fly_status take_built_layer(struct image *image, const struct files *files, json_t *id,
+                                        const json_t *descriptor, struct fly_error *error)
+{
+    json_t *plain = json_pack("{s:O}", "digest", id);
+    struct files_part part = {
+        .fd = -1, .size = (uint64_t)json_integer_value(json_object_get(descriptor, "size"))};
+    uint8_t digest[IMAGE_DIGEST_SIZE];
+    uint8_t sent[IMAGE_DIGEST_SIZE];
+    char name[BLOB_NAME_SIZE];
+    enum fly_status status = manifest_digest(plain, digest, error);
+
+    json_decref(plain);
+    status = status == FLY_OK ? manifest_digest(descriptor, sent, error) : status;
+    if (status != FLY_OK) {
+        return status;
+    }
+    name_blob(sent, name);
+    struct files_part found;
+    if (files_find(files, name, &found)) {
+        part = found;
+    }
+    if (memcmp(digest, sent, sizeof sent) != 0) {
+        status = part.fd >= 0 && !files->is_folder
+                     ? files_decompress(&part, error)
+                     : fly_error_set(error, FLY_INVALID_ARGUMENT, "lacks %s", name);
+    }
+    struct image_layer *layer =
+        status == FLY_OK ? manifest_add_layer(image, digest, part.size, error) : NULL;
+    if (layer == NULL) {
+        (void)close(part.fd);
+        return error->status;
+    }
+    layer->fd = part.fd;
+    layer->offset = part.offset;
+    return FLY_OK;
+}
+
+static enum fly_status read_built(struct image *image, const struct files *files,
+                                  const struct manifest_wish *wish, struct fly_error *error)
+{
+    json_t *config = files_json(files, BUILT_CONFIG, error);
+    json_t *index = config != NULL ? files_json(files, "index.json", error) : NULL;
+    const json_t *first = json_array_get(json_object_get(index, "manifests"), 0);
+    json_t *manifest = index != NULL ? follow(files, first, error) : NULL;
+    const json_t *ids = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
+    enum fly_status status =
+        manifest != NULL ? manifest_take_config(config, wish, image, error) : FLY_INVALID_ARGUMENT;
+
+    image->built = true;
+    for (size_t i = 0; status == FLY_OK && i < json_array_size(ids); i++) {
+        status = take_built_layer(image, files, json_array_get(ids, i),
+                                  json_array_get(json_object_get(manifest, "layers"), i), error);
+    }
+    json_decref(manifest);
+    json_decref(index);
+    json_decref(config);
+    return status;
+}
+
 static bool has(const struct files *files, const char *name)
 {
     struct files_part part;
@@ -203,7 +266,9 @@ enum fly_status image_layout_read(struct image *image, const char *path,
     struct files files;
     enum fly_status status = files_open(&files, path, error);
 
-    if (status == FLY_OK && has(&files, "index.json")) {
+    if (status == FLY_OK && has(&files, BUILT_CONFIG)) {
+        status = read_built(image, &files, wish, error);
+    } else if (status == FLY_OK && has(&files, "index.json")) {
         status = read_oci(image, &files, wish, error);
     } else if (status == FLY_OK && has(&files, "manifest.json")) {
         files.inside = true; /* it may name any file, and no digest says that it is meant */

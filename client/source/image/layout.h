@@ -1,6 +1,7 @@
 /*
  * layout - an image on this machine: an OCI layout, or what `docker save` wrote, as a folder or as
- * a tar archive.
+ * a tar archive. A builder on a host writes a layout that lacks the layers of the live release, and
+ * adds the image's configuration in Docker's form, which has the health check.
  */
 #ifndef FLY_CLIENT_SOURCE_IMAGE_LAYOUT_H
 #define FLY_CLIENT_SOURCE_IMAGE_LAYOUT_H

@@ -1,283 +1,269 @@
 #include "client/source/image/registry.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/evp.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/cli/source_failure.h"
-#include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
 #include "client/lib/session/session.h"
+#include "client/source/image/head.h"
+#include "client/source/image/skopeo.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/base/process.h"
 
-enum { TEXT_MAX = 8 << 20, WORDS_SIZE = 4096, PATH_SIZE = SCRATCH_PATH_SIZE + 80 };
-enum { PROGRESS_MS = 50 };
+enum { PATH_SIZE = SCRATCH_PATH_SIZE + 80, SOURCE_SIZE = IMAGE_NAME_MAX + 100 };
 
-/* What skopeo gave up with, from its log: time="..." level=fatal msg="reading manifest ...". */
-static void put_words(int fd, char out[static WORDS_SIZE])
+/* `digest` is "sha256:…", or "" for whatever the name says. */
+static void write_source(const char *name, const char *digest, char out[static SOURCE_SIZE])
 {
-    off_t size = lseek(fd, 0, SEEK_END);
-    ssize_t got = pread(fd, out, WORDS_SIZE - 1, size < WORDS_SIZE ? 0 : size - WORDS_SIZE + 1);
-    char *to = out;
+    const char *at = strchr(name, '@');
 
-    out[got > 0 ? got : 0] = '\0';
-    const char *from = strstr(out, "level=fatal msg=\"");
-    for (from = from != NULL ? from + 17 : out; *from != '\0' && *from != '"' && *from != '\n';
-         from++) {
-        from += from[0] == '\\' && from[1] != '\0' ? 1 : 0;
-        *to++ = *from;
-    }
-    *to = '\0';
+    /* Docker ignores a tag beside a digest, and skopeo refuses it. */
+    digest = digest[0] == '\0' && at != NULL ? at + 1 : digest;
+    (void)snprintf(out, SOURCE_SIZE, "docker://%.*s%s%s",
+                   digest[0] != '\0' ? reference_repository_length(name) : IMAGE_NAME_MAX, name,
+                   digest[0] != '\0' ? "@" : "", digest);
 }
 
-static enum fly_status no_room(struct fly_error *error)
-{
-    source_failure_note();
-    return fly_error_set(error, FLY_UNAVAILABLE,
-                         "cannot be fetched: %s; set $TMPDIR to a directory with free space",
-                         strerror(errno));
-}
-
-/* A download into a directory. */
-struct pull {
-    const char *directory;
-    uint64_t total_bytes;
-};
-
-/* Includes the temporary files of layers that are still arriving. */
-static uint64_t pulled_bytes(const struct pull *pull)
-{
-    DIR *directory = opendir(pull->directory);
-    uint64_t bytes = 0;
-    struct stat info;
-
-    if (directory == NULL) {
-        return 0;
-    }
-    for (const struct dirent *e = readdir(directory); e != NULL; e = readdir(directory)) {
-        if (fstatat(dirfd(directory), e->d_name, &info, 0) == 0 && S_ISREG(info.st_mode)) {
-            bytes += (uint64_t)info.st_size;
-        }
-    }
-    (void)closedir(directory);
-    return bytes;
-}
-
-/* Returns the wait status. Shows the progress of `pull`, unless that is NULL. */
-static int wait_for_skopeo(pid_t child, const struct pull *pull)
-{
-    static const char what[] = "pulling the image";
-    int status = 0;
-    pid_t ended = 0;
-
-    if (pull != NULL) {
-        progress_end(); /* of the upload that needs the layers */
-        progress_transfer(what, 0, pull->total_bytes);
-    }
-    while ((ended = waitpid(child, &status, pull != NULL ? WNOHANG : 0)) <= 0) {
-        if (ended < 0 && errno != EINTR) {
-            break;
-        }
-        if (ended < 0 || poll(NULL, 0, PROGRESS_MS) < 0 || session_interrupted()) {
-            (void)kill(child, SIGTERM); /* a person gave up */
-        } else if (pull != NULL) {
-            progress_transfer(what, pulled_bytes(pull), pull->total_bytes);
-        }
-    }
-    if (pull != NULL) {
-        progress_transfer(what, pulled_bytes(pull), pull->total_bytes);
-        progress_end();
-    }
-    return status;
-}
-
-/* Runs it to its end. */
-static enum fly_status run_skopeo(const char *const *argv, int out, const struct pull *pull,
-                                  struct fly_error *error)
-{
-    char words[WORDS_SIZE];
-    int errors = scratch_file();
-    int status = 0;
-    pid_t child = 0;
-
-    if (errors < 0) {
-        return no_room(error);
-    }
-    const struct fly_process skopeo = {
-        .argv = argv,
-        .files = {FLY_FILE_NULL(O_RDONLY), FLY_FILE_COPY(out), FLY_FILE_COPY(errors)}};
-    const int wrong = fly_process_start(&skopeo, &child);
-    status = wrong == 0 ? wait_for_skopeo(child, pull) : 0;
-    put_words(errors, words);
-    (void)close(errors);
-    if (wrong != 0 || status != 0) {
-        source_failure_note();
-    }
-    if (wrong != 0) {
-        return fly_error_set(
-            error, FLY_FAILED_PRECONDITION,
-            "cannot be fetched without skopeo (%s): apt install skopeo, or save the "
-            "image to a file: 'docker save NAME -o FILE'",
-            strerror(wrong));
-    }
-    return status == 0 ? FLY_OK
-                       : fly_error_set(error, FLY_FAILED_PRECONDITION, "cannot be fetched: %.280s",
-                                       words[0] != '\0' ? words : "skopeo was terminated");
-}
-
-/* A text that skopeo tells of an image, as it is; NULL: `error` says why. */
-static char *ask(const char *image, bool config, size_t *size, struct fly_error *error)
-{
-    const char *const argv[] = {"skopeo", "inspect", "--raw", image, config ? "--config" : NULL,
-                                NULL};
-    int fd = scratch_file();
-    enum fly_status status = fd >= 0 ? run_skopeo(argv, fd, NULL, error) : no_room(error);
-    off_t end = status == FLY_OK ? lseek(fd, 0, SEEK_END) : 0;
-    char *text = status == FLY_OK && end <= TEXT_MAX ? malloc((size_t)end + 1) : NULL;
-
-    *size = (size_t)end;
-    if (status == FLY_OK && (text == NULL || pread(fd, text, *size, 0) != (ssize_t)*size)) {
-        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has metadata that is too large");
-        free(text);
-        text = NULL;
-    }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return text;
-}
-
-/* The length of the name without its tag and digest. */
-static int repository_length(const char *name)
-{
-    const char *slash = strrchr(name, '/');
-    size_t size = strcspn(name, "@");
-
-    /* a colon before the last slash is a port's */
-    for (const char *c = slash != NULL ? slash : name; c < name + size; c++) {
-        size = *c == ':' ? (size_t)(c - name) : size;
-    }
-    return (int)size;
-}
-
-/* Names an image by what it is, so that its layers are the same when they are fetched. */
-static void pin(struct image *image, const char *name,
-                const uint8_t digest[static IMAGE_DIGEST_SIZE])
+static void write_digest(const uint8_t digest[static IMAGE_DIGEST_SIZE],
+                         char out[static IMAGE_DIGEST_TEXT_SIZE])
 {
     char hex[2 * IMAGE_DIGEST_SIZE + 1];
 
     fly_hex_encode(digest, IMAGE_DIGEST_SIZE, hex);
-    (void)snprintf(image->origin, sizeof image->origin, "docker://%.*s@sha256:%s",
-                   repository_length(name), name, hex);
+    (void)snprintf(out, IMAGE_DIGEST_TEXT_SIZE, "sha256:%s", hex);
 }
 
-/* The manifest of the one image that is wanted, which is then pinned; NULL: `error` says why. */
-static json_t *read_manifest(struct image *image, const char *name,
-                             const struct manifest_wish *wish, struct fly_error *error)
+/* Fetches the manifest or index that image->manifest names, or else the name, and sets that digest.
+ * The caller frees the object. NULL: `error` says why. */
+static json_t *fetch_manifest(struct skopeo *skopeo, struct image *image, struct fly_error *error)
 {
     uint8_t digest[IMAGE_DIGEST_SIZE];
-    json_t *manifest = NULL;
-    const char *at = strchr(name, '@');
-
-    /* Docker ignores a tag beside a digest, and skopeo refuses it. */
-    (void)snprintf(image->origin, sizeof image->origin, "docker://%.*s%s",
-                   at != NULL ? repository_length(name) : 0, name, at != NULL ? at : name);
-    for (bool chosen = false;; chosen = true) {
-        size_t size = 0;
-        char *text = ask(image->origin, false, &size, error);
-        if (text == NULL) {
-            return NULL;
-        }
-        FLY_CHECK(EVP_Digest(text, size, digest, NULL, EVP_sha256(), NULL) == 1);
-        manifest = json_loadb(text, size, 0, NULL);
-        free(text);
-        pin(image, name, digest);
-        if (manifest == NULL) {
-            (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has damaged metadata");
-        }
-        if (chosen || json_object_get(manifest, "manifests") == NULL) {
-            return manifest;
-        }
-        const json_t *one = manifest_choose(manifest, wish, error);
-        enum fly_status status = one != NULL ? manifest_digest(one, digest, error) : FLY_NOT_FOUND;
-        json_decref(manifest);
-        if (status != FLY_OK) {
-            return NULL;
-        }
-        pin(image, name, digest);
-    }
-}
-
-enum fly_status registry_read(struct image *image, const char *name,
-                              const struct manifest_wish *wish, struct fly_error *error)
-{
+    char source[SOURCE_SIZE];
     size_t size = 0;
 
-    if (strlen(name) > IMAGE_ORIGIN_SIZE - 100) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is too long for an image name");
+    write_source(skopeo->name, image->manifest, source);
+    char *text = skopeo_inspect(skopeo, source, false, &size, error);
+    if (text == NULL) {
+        return NULL;
     }
-    json_t *manifest = read_manifest(image, name, wish, error);
+    FLY_CHECK(EVP_Digest(text, size, digest, NULL, EVP_sha256(), NULL) == 1);
+    write_digest(digest, image->manifest);
+    json_t *manifest = json_loadb(text, size, 0, NULL);
+    free(text);
     if (manifest == NULL) {
-        return error->status;
+        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has damaged metadata");
     }
-    enum fly_status status = manifest_take_layers(manifest, image, error);
+    return manifest;
+}
+
+/* Sets the image's digests, and its layers unless the manifest is `known`. */
+static enum fly_status read_manifest(struct skopeo *skopeo, struct image *image, const char *known,
+                                     const struct manifest_wish *wish, struct fly_error *error)
+{
+    uint8_t digest[IMAGE_DIGEST_SIZE];
+    json_t *manifest = fetch_manifest(skopeo, image, error);
+
+    memcpy(image->tag_digest, image->manifest, sizeof image->tag_digest);
+    if (json_object_get(manifest, "manifests") != NULL) {
+        const json_t *one = manifest_choose(manifest, wish, error);
+        const bool chosen = one != NULL && manifest_digest(one, digest, error) == FLY_OK;
+        json_decref(manifest);
+        if (!chosen) {
+            return error->status;
+        }
+        write_digest(digest, image->manifest);
+        if (strcmp(image->manifest, known) == 0) {
+            return FLY_OK;
+        }
+        manifest = fetch_manifest(skopeo, image, error);
+    }
+    const enum fly_status status =
+        manifest != NULL ? manifest_take_layers(manifest, image, error) : error->status;
     json_decref(manifest);
-    char *text = status == FLY_OK ? ask(image->origin, true, &size, error) : NULL;
+    return status;
+}
+
+static enum fly_status read_config(struct skopeo *skopeo, struct image *image,
+                                   const struct manifest_wish *wish, struct fly_error *error)
+{
+    char source[SOURCE_SIZE];
+    size_t size = 0;
+
+    write_source(skopeo->name, image->manifest, source);
+    char *text = skopeo_inspect(skopeo, source, true, &size, error);
     if (text == NULL) {
         return error->status;
     }
     json_t *config = json_loadb(text, size, 0, NULL);
-    status = manifest_take_config(config, wish, image, error);
+    const enum fly_status status = manifest_take_config(config, wish, image, error);
     json_decref(config);
     free(text);
     return status;
 }
 
-/* The files that skopeo's `dir` has: each blob under the digits of its digest. */
-static enum fly_status open_layers(struct image *image, const char *folder, struct fly_error *error)
+/* A follower tries the commit again, unless the name or the image is at fault. */
+static enum fly_status finish(enum fly_status status)
 {
+    if (status != FLY_OK && status != FLY_INVALID_ARGUMENT) {
+        source_failure_note();
+    }
+    return status;
+}
+
+enum fly_status registry_read(struct image *image, const char *name,
+                              const struct manifest_wish *wish, struct fly_error *error)
+{
+    struct skopeo skopeo;
+
+    if (strlen(name) > IMAGE_NAME_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is too long for an image name");
+    }
+    skopeo_init(&skopeo, name);
+    const enum fly_status status = read_manifest(&skopeo, image, "", wish, error);
+    return finish(status == FLY_OK ? read_config(&skopeo, image, wish, error) : status);
+}
+
+/* `moved` is set once the registry has shown that the tag has another digest. */
+static enum fly_status look_up(struct skopeo *skopeo, const struct image *image,
+                               const struct manifest_wish *wish, struct image *latest, bool *moved,
+                               struct fly_error *error)
+{
+    char digest[IMAGE_DIGEST_TEXT_SIZE] = "";
+    const bool answered =
+        image->manifest[0] != '\0' && head_find_digest(&skopeo->reference, digest);
+
+    *latest = (struct image){.name = image->name};
+    *moved =
+        answered && strcmp(digest, image->tag_digest) != 0 && strcmp(digest, image->manifest) != 0;
+    if (answered && !*moved) {
+        memcpy(latest->manifest, image->manifest, sizeof latest->manifest);
+        memcpy(latest->tag_digest, digest, sizeof latest->tag_digest);
+        return FLY_OK;
+    }
+    skopeo->hurries = skopeo->hurries && !*moved;
+    const enum fly_status status = read_manifest(skopeo, latest, image->manifest, wish, error);
+    *moved = *moved || latest->manifest[0] != '\0';
+    return status;
+}
+
+enum fly_status registry_check(const struct image *image, const struct manifest_wish *wish,
+                               struct image *latest, struct fly_error *error)
+{
+    struct skopeo skopeo;
+    bool moved = false;
+
+    skopeo_init(&skopeo, image->name);
+    return look_up(&skopeo, image, wish, latest, &moved, error);
+}
+
+enum fly_status registry_refresh(struct image *image, const struct manifest_wish *wish, bool must,
+                                 struct fly_error *error)
+{
+    struct image *latest = malloc(sizeof *latest);
+    struct skopeo skopeo;
+    bool moved = false;
+
+    FLY_CHECK(latest != NULL);
+    skopeo_init(&skopeo, image->name);
+    skopeo.hurries = !must;
+    enum fly_status status = look_up(&skopeo, image, wish, latest, &moved, error);
+    skopeo.hurries = false;
+    if (status == FLY_OK && strcmp(latest->manifest, image->manifest) == 0) {
+        memcpy(image->tag_digest, latest->tag_digest, sizeof image->tag_digest);
+    } else if (status == FLY_OK) {
+        json_decref(image->config);
+        *image = *latest;
+        status = read_config(&skopeo, image, wish, error);
+    } else if (!must && !moved && !session_interrupted() &&
+               (skopeo.fault == SKOPEO_INTERRUPTION || skopeo.fault == SKOPEO_UNREACHABLE ||
+                skopeo.fault == SKOPEO_RATE_LIMIT)) {
+        image->unchecked = true;
+        status = FLY_OK;
+    }
+    free(latest);
+    return finish(status);
+}
+
+/* --- layers --- */
+
+static void write_blob_path(const char *layout, const struct image_layer *layer,
+                            char out[static PATH_SIZE])
+{
+    char hex[2 * IMAGE_DIGEST_SIZE + 1];
+
+    fly_hex_encode(layer->digest, IMAGE_DIGEST_SIZE, hex);
+    (void)snprintf(out, PATH_SIZE, "%s/blobs/sha256/%s", layout, hex);
+}
+
+static bool is_wanted(const struct image_layer *layer)
+{
+    return layer->fd < 0 && !layer->on_host;
+}
+
+/* skopeo skips each blob for which the layout has a file, so other layers get empty ones. */
+static bool prepare_layout(const struct image *image, const char *layout, uint64_t *wanted_bytes)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/blobs", layout);
+    bool prepared = mkdir(path, 0700) == 0;
+    (void)snprintf(path, sizeof path, "%s/blobs/sha256", layout);
+    prepared = prepared && mkdir(path, 0700) == 0;
+    for (size_t i = 0; prepared && i < image->layer_count; i++) {
+        if (is_wanted(&image->layers[i])) {
+            *wanted_bytes += image->layers[i].size;
+            continue;
+        }
+        write_blob_path(layout, &image->layers[i], path);
+        const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        prepared = fd >= 0 && close(fd) == 0;
+    }
+    return prepared;
+}
+
+static enum fly_status open_layers(struct image *image, const char *layout, struct fly_error *error)
+{
+    char path[PATH_SIZE];
+
     for (size_t i = 0; i < image->layer_count; i++) {
-        char hex[2 * IMAGE_DIGEST_SIZE + 1];
-        char path[PATH_SIZE];
-        fly_hex_encode(image->layers[i].digest, IMAGE_DIGEST_SIZE, hex);
-        (void)snprintf(path, sizeof path, "%s/%s", folder, hex);
-        image->layers[i].fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (image->layers[i].fd < 0) {
-            return fly_error_set(error, FLY_UNAVAILABLE, "is missing layer %s: %s", hex,
-                                 strerror(errno));
+        struct image_layer *layer = &image->layers[i];
+        if (!is_wanted(layer)) {
+            continue;
+        }
+        write_blob_path(layout, layer, path);
+        layer->fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (layer->fd < 0) {
+            return fly_error_set(error, FLY_UNAVAILABLE, "is missing layer %.64s: %s",
+                                 strrchr(path, '/') + 1, strerror(errno));
         }
     }
     return FLY_OK;
 }
 
-enum fly_status registry_fetch(struct image *image, struct fly_error *error)
+enum fly_status registry_fetch(struct image *image, size_t layer, struct fly_error *error)
 {
-    char folder[SCRATCH_PATH_SIZE];
-    char to[SCRATCH_PATH_SIZE + 4];
-    const char *const argv[] = {"skopeo", "copy", image->origin, to, NULL};
+    char layout[SCRATCH_PATH_SIZE];
+    char source[SOURCE_SIZE];
+    struct skopeo skopeo;
+    uint64_t bytes = 0;
 
-    if (!scratch_folder(folder)) {
-        return no_room(error);
+    if (!scratch_folder(layout)) {
+        return finish(skopeo_no_room(error));
     }
-    (void)snprintf(to, sizeof to, "dir:%s", folder);
-    struct pull pull = {.directory = folder};
-    for (size_t i = 0; i < image->layer_count; i++) {
-        pull.total_bytes += image->layers[i].size;
-    }
-    int discarded = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    enum fly_status status = run_skopeo(argv, discarded, &pull, error);
-    status = status == FLY_OK ? open_layers(image, folder, error) : status;
-    (void)close(discarded);
-    scratch_remove(folder); /* what is open stays until it is closed */
-    return status;
+    image->layers[layer].on_host = false;
+    skopeo_init(&skopeo, image->name);
+    write_source(image->name, image->manifest, source);
+    enum fly_status status = prepare_layout(image, layout, &bytes)
+                                 ? skopeo_copy(&skopeo, source, layout, bytes, error)
+                                 : skopeo_no_room(error);
+    status = status == FLY_OK ? open_layers(image, layout, error) : status;
+    scratch_remove(layout); /* what is open stays until it is closed */
+    return finish(status);
 }

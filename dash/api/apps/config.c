@@ -1,10 +1,12 @@
-/* config - the routes that read stored releases from their hosts: settings, and differences. */
+/* config - the routes that read stored releases from hosts: settings, source and differences. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/app_snapshot.h"
+#include "client/lib/app_source.h"
+#include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
 #include "dash/api/apps/input.h"
 #include "dash/api/apps/reading.h"
@@ -161,7 +163,7 @@ static bool is_wanted(const struct release_view *view, const Fly__V1__Release *f
     return wanted;
 }
 
-static bool read_release(struct stored *s, uint32_t number, struct release_view *view)
+static bool read_main_process(struct stored *s, uint32_t number, struct release_view *view)
 {
     const Fly__V1__ReleasesReply *list = (const Fly__V1__ReleasesReply *)s->list.message;
     const Fly__V1__Release *first = reading_release_below(list, s->app, (uint64_t)number + 1);
@@ -171,7 +173,15 @@ static bool read_release(struct stored *s, uint32_t number, struct release_view 
         fail_unread(s->task, list, number);
         return false;
     }
-    if (!read_process(s, first, view)) {
+    return read_process(s, first, view);
+}
+
+static bool read_release(struct stored *s, uint32_t number, struct release_view *view)
+{
+    const Fly__V1__ReleasesReply *list = (const Fly__V1__ReleasesReply *)s->list.message;
+    const Fly__V1__Release *first = reading_release_below(list, s->app, (uint64_t)number + 1);
+
+    if (!read_main_process(s, number, view)) {
         return false;
     }
     name_main_process(s, &view->processes[0]);
@@ -196,6 +206,18 @@ static void view_free(struct release_view *view)
     }
 }
 
+static json_t *links_of(const Fly__V1__Workload *w)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < w->n_links; i++) {
+        if (i == 0 || strcmp(w->links[i]->name, w->links[i - 1]->name) != 0) {
+            (void)json_array_append_new(names, shape_text(w->links[i]->name));
+        }
+    }
+    return names;
+}
+
 static void read_config(struct task *task, struct session *session)
 {
     struct reading *reading = task->user;
@@ -206,8 +228,26 @@ static void read_config(struct task *task, struct session *session)
         read_release(&s, shape_app_release(s.app)->number, &view)) {
         const Fly__V1__AppRelease *release = shape_app_release(s.app);
         const bool compose = release->n_processes > 0 && release->processes[0]->service != NULL;
-        reading->result =
-            api_merge(release_view_config(&view), json_pack("{s:b}", "compose", compose));
+        reading->result = api_merge(release_view_config(&view),
+                                    json_pack("{s:b,s:o}", "compose", compose, "links",
+                                              links_of(view.processes[0].workload)));
+    }
+    view_free(&view);
+    stored_close(&s);
+}
+
+static void read_source(struct task *task, struct session *session)
+{
+    struct reading *reading = task->user;
+    struct release_view view = {.count = 0};
+    struct stored s;
+
+    if (stored_open(&s, task, session) &&
+        read_main_process(&s, shape_app_release(s.app)->number, &view)) {
+        const struct release_process *p = &view.processes[0];
+        const struct app_source source = {p->workload, p->variables->env, p->variables->n_env};
+        reading->result = api_merge(json_pack("{s:o}", "release", api_number(view.number)),
+                                    app_source_describe(&source));
     }
     view_free(&view);
     stored_close(&s);
@@ -235,6 +275,13 @@ void api_get_config(struct api *api, struct http_call *call, const char *rest)
 {
     if (input_app_name(call, rest) && api_params(call, NULL, 0)) {
         reading_start(api, call, rest, NULL, read_config);
+    }
+}
+
+void api_get_source(struct api *api, struct http_call *call, const char *rest)
+{
+    if (input_app_name(call, rest) && api_params(call, NULL, 0)) {
+        reading_start(api, call, rest, NULL, read_source);
     }
 }
 

@@ -31,7 +31,30 @@ static size_t take_variables(const json_t *body, const char *field, struct varia
     return count;
 }
 
-static bool deploys_enabled(const struct api *api, struct http_call *call)
+struct edits {
+    Fly__V1__DeployFile items[INPUT_ITEMS_MAX];
+    Fly__V1__DeployFile *list[INPUT_ITEMS_MAX];
+};
+
+static size_t take_edits(const json_t *body, struct edits *out)
+{
+    json_t *object = json_object_get(body, "edits");
+    const char *path = NULL;
+    const json_t *text = NULL;
+    size_t count = 0;
+
+    json_object_foreach(object, path, text)
+    {
+        fly__v1__deploy_file__init(&out->items[count]);
+        out->items[count].path = (char *)(uintptr_t)path;
+        out->items[count].text = (char *)(uintptr_t)json_string_value(text);
+        out->list[count] = &out->items[count];
+        count++;
+    }
+    return count;
+}
+
+bool deploys_enabled(const struct api *api, struct http_call *call)
 {
     if (api->vms != NULL) {
         api_refuse(call,
@@ -87,6 +110,7 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     uint32_t count = (uint32_t)input_number(body, "copies");
     struct variables env;
     struct variables secrets;
+    struct edits edits;
     char *volumes[INPUT_ITEMS_MAX];
     char *command[INPUT_ITEMS_MAX];
     char *files[INPUT_ITEMS_MAX];
@@ -97,6 +121,9 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     request.archive_size = input_number(body, "archive_size");
     request.image = input_text(body, "image");
     request.git_url = input_text(body, "source");
+    request.source_version = input_text(body, "source_version");
+    request.n_edits = take_edits(body, &edits);
+    request.edits = edits.list;
     request.branch = input_text(body, "branch");
     request.follow = json_is_true(json_object_get(body, "follow"));
     request.n_env = take_variables(body, "env", &env);
@@ -116,6 +143,7 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     request.health = input_text(body, "health");
     request.region = input_text(body, "region");
     request.failover = input_text(body, "failover");
+    request.pull = input_text(body, "pull");
     request.n_command = input_texts(body, "command", command);
     request.command = command;
     request.n_compose_files = input_texts(body, "compose_files", files);
@@ -133,6 +161,8 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         {"source", .type = INPUT_TEXT},
         {"image", .type = INPUT_TEXT},
         {"archive_size", INPUT_NUMBER, 1, HTTP_UPLOAD_MAX},
+        {"source_version", .type = INPUT_TEXT},
+        {"edits", .type = INPUT_VARIABLES},
         {"branch", .type = INPUT_TEXT},
         {"follow", .type = INPUT_BOOLEAN},
         {"name", .type = INPUT_TEXT},
@@ -147,6 +177,7 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         {"health", .type = INPUT_TEXT},
         {"region", .type = INPUT_TEXT},
         {"failover", .type = INPUT_TEXT},
+        {"pull", .type = INPUT_TEXT},
         {"command", .type = INPUT_TEXTS},
         {"worker", .type = INPUT_BOOLEAN},
         {"public", .type = INPUT_BOOLEAN},
@@ -159,7 +190,8 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         return;
     }
     const bool archive = input_has(body, "archive_size");
-    if (input_has(body, "source") + input_has(body, "image") + archive != 1) {
+    const int sources = input_has(body, "source") + input_has(body, "image") + archive;
+    if (sources > 1 || (sources == 0 && !input_has(body, "source_version"))) {
         api_refuse_input(call, "source is a git URL",
                          "the body must have exactly one of source, image and archive_size");
     } else if (archive && http_param_name(call, 0) != NULL) {
@@ -219,6 +251,11 @@ void api_rollback_app(struct api *api, struct http_call *call, const char *rest)
 void api_restart_app(struct api *api, struct http_call *call, const char *rest)
 {
     act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART, NULL, 0);
+}
+
+void api_check_images(struct api *api, struct http_call *call, const char *rest)
+{
+    act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CHECK_IMAGES, NULL, 0);
 }
 
 static void set_variables(struct api *api, struct http_call *call, const char *app, bool secret)

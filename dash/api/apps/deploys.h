@@ -5,6 +5,8 @@
 #include "dash/api/task.h"
 #include "fly/v1/deploys.pb-c.h"
 
+/* False: this server deploys nothing, and the call has its response. */
+bool deploys_enabled(const struct api *api, struct http_call *call);
 /* Applies this server's limits to a deploy. False: the call has its response. */
 bool deploys_admit(struct api *api, struct http_call *call);
 /* A task that calls Deploys.Start once. */

@@ -23,13 +23,15 @@ static bool is_text(struct http_call *call, const char *text)
     return true;
 }
 
-/* The parameter `app` chooses among several apps that claim the name. False: answered. */
-static bool take_target(struct http_call *call, const char *name, char app[static APP_SIZE])
+/* The parameter `app` chooses among several apps that claim the name. `path` has NAME_SIZE bytes,
+ * or is NULL if the route lacks that parameter. False: answered. */
+static bool take_target(struct http_call *call, const char *name, char app[static APP_SIZE],
+                        char *path)
 {
-    const struct api_param params[] = {{"app", app, APP_SIZE}};
+    const struct api_param params[] = {{"app", app, APP_SIZE}, {"path", path, NAME_SIZE}};
 
-    return api_params(call, params, FLY_ARRAY_COUNT(params)) && is_text(call, name) &&
-           (app[0] == '\0' || input_app_name(call, app));
+    return api_params(call, params, path != NULL ? 2 : 1) && is_text(call, name) &&
+           (path == NULL || is_text(call, path)) && (app[0] == '\0' || input_app_name(call, app));
 }
 
 void api_list_domains(struct api *api, struct http_call *call, const char *app)
@@ -51,7 +53,7 @@ void api_get_domain(struct api *api, struct http_call *call, const char *name)
     Fly__V1__ListDomainsRequest request = FLY__V1__LIST_DOMAINS_REQUEST__INIT;
     char app[APP_SIZE] = "";
 
-    if (take_target(call, name, app)) {
+    if (take_target(call, name, app, NULL)) {
         request.app = app;
         request.name = (char *)(uintptr_t)name;
         api_forward(api, call, &rpc_domains_list, &request.base, shape_domain_details);
@@ -71,10 +73,15 @@ static void change_named(struct api *api, struct http_call *call, const char *na
 {
     Fly__V1__ChangeDomainRequest request = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
     char app[APP_SIZE] = "";
-    json_t *body = take_target(call, name, app) ? input_body(call, NULL, 0) : NULL;
+    char path[NAME_SIZE] = "";
+    const bool removes = change == FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_REMOVE;
+    json_t *body =
+        take_target(call, name, app, removes ? path : NULL) ? input_body(call, NULL, 0) : NULL;
 
     if (body != NULL) {
-        request.change = change;
+        request.change =
+            path[0] != '\0' ? FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_REMOVE_ROUTE : change;
+        request.path = path;
         request.app = app;
         request.name = (char *)(uintptr_t)name;
         send_change(api, call, &request);
@@ -107,6 +114,23 @@ static bool take_method(struct http_call *call, const json_t *body, Fly__V1__Dom
     return true;
 }
 
+/* A plain domain keeps the change that 0.13.0 knows. */
+static void take_route(const json_t *body, Fly__V1__ChangeDomainRequest *q)
+{
+    q->path = input_text(body, "path");
+    q->service = input_text(body, "service");
+    q->port = (uint32_t)input_number(body, "port");
+    q->redirect = input_text(body, "redirect");
+    q->user = input_text(body, "user");
+    q->password = input_text(body, "password");
+    q->no_password = json_is_true(json_object_get(body, "no_password"));
+    q->change = strlen(q->path) > 1 || q->service[0] != '\0' || q->port != 0 || q->dashboard ||
+                        q->redirect[0] != '\0' || q->password[0] != '\0' || q->no_password
+                    ? FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD_ROUTE
+                    : FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD;
+}
+
+/* An empty `app` means the dashboard. */
 static void add(struct api *api, struct http_call *call, const char *app, const json_t *body)
 {
     Fly__V1__ChangeDomainRequest request = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
@@ -118,7 +142,8 @@ static void add(struct api *api, struct http_call *call, const char *app, const 
     if (!take_method(call, body, &request.method)) {
         return;
     }
-    request.change = FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD;
+    request.dashboard = app[0] == '\0';
+    take_route(body, &request);
     request.app = (char *)(uintptr_t)app;
     request.name = input_text(body, "name");
     request.dns_provider = input_text(body, "dns_provider");
@@ -136,23 +161,46 @@ static void add(struct api *api, struct http_call *call, const char *app, const 
     }
 }
 
-void api_add_domain(struct api *api, struct http_call *call, const char *app)
+static void read_and_add(struct api *api, struct http_call *call, const char *app)
 {
-    static const struct input_field fields[] = {{"name", .type = INPUT_TEXT},
-                                                {"method", .type = INPUT_TEXT},
-                                                {"dns_provider", .type = INPUT_TEXT},
-                                                {"dns_env", .type = INPUT_VARIABLES},
-                                                {"certificate", .type = INPUT_ANY_TEXT},
-                                                {"key", .type = INPUT_ANY_TEXT}};
-    json_t *body = input_app_name(call, app) && api_params(call, NULL, 0)
-                       ? input_body(call, fields, FLY_ARRAY_COUNT(fields))
-                       : NULL;
+    static const struct input_field fields[] = {
+        {"name", .type = INPUT_TEXT},
+        {"method", .type = INPUT_TEXT},
+        {"dns_provider", .type = INPUT_TEXT},
+        {"dns_env", .type = INPUT_VARIABLES},
+        {"certificate", .type = INPUT_ANY_TEXT},
+        {"key", .type = INPUT_ANY_TEXT},
+        {"path", .type = INPUT_TEXT},
+        {"service", .type = INPUT_TEXT},
+        {"port", .type = INPUT_NUMBER, .min = 1, .max = UINT16_MAX},
+        {"redirect", .type = INPUT_TEXT},
+        {"user", .type = INPUT_TEXT},
+        {"password", .type = INPUT_TEXT},
+        {"no_password", .type = INPUT_BOOLEAN}};
+    json_t *body =
+        api_params(call, NULL, 0) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
 
     if (body != NULL && !input_has(body, "name")) {
         api_refuse_input(call, "for example {\"name\":\"shop.example.org\"}",
                          "the body must have the field name");
+    } else if (body != NULL && input_has(body, "password") &&
+               input_text(body, "password")[0] == '\0') {
+        api_refuse_input(call, "to remove a password, send no_password", "the password is empty");
     } else if (body != NULL) {
         add(api, call, app, body);
     }
     json_decref(body);
+}
+
+void api_add_domain(struct api *api, struct http_call *call, const char *app)
+{
+    if (input_app_name(call, app)) {
+        read_and_add(api, call, app);
+    }
+}
+
+void api_add_dashboard_domain(struct api *api, struct http_call *call, const char *unused)
+{
+    (void)unused;
+    read_and_add(api, call, "");
 }

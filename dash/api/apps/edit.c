@@ -124,8 +124,10 @@ static void fail_call(struct edit *edit, const struct failure *failure)
                   "the cluster did not respond, and may have accepted the change: check the app");
     } else {
         fail(edit,
-             upgrade_required(failure) ? EXIT_TRY_AGAIN
-                                       : exit_code(failure->status, failure->reason),
+             upgrade_required(failure) ||
+                     refusal_needs_upgrade(failure->status, failure->message, failure->hint)
+                 ? EXIT_TRY_AGAIN
+                 : exit_code(failure->status, failure->reason),
              failure);
     }
 }

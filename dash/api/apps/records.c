@@ -41,6 +41,11 @@ void api_cancel_rollout(struct api *api, struct http_call *call, const char *res
     change_without_body(api, call, rest, FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL);
 }
 
+void api_rotate_hook(struct api *api, struct http_call *call, const char *app)
+{
+    change_without_body(api, call, app, FLY__V1__APP_CHANGE__APP_CHANGE_ROTATE_HOOK);
+}
+
 void api_destroy_app(struct api *api, struct http_call *call, const char *rest)
 {
     static const struct input_field fields[] = {{"purge", .type = INPUT_BOOLEAN}};

@@ -441,21 +441,3 @@ void api_change_standby(struct api *api, struct http_call *call, const char *res
     }
     json_decref(body);
 }
-
-static json_t *started_json(const ProtobufCMessage *message)
-{
-    (void)message;
-    return json_pack("{s:b}", "accepted", true);
-}
-
-void api_start_backup(struct api *api, struct http_call *call, const char *rest)
-{
-    const Fly__V1__StartBackupRequest request = FLY__V1__START_BACKUP_REQUEST__INIT;
-    json_t *body = api_params(call, NULL, 0) ? input_body(call, NULL, 0) : NULL;
-
-    (void)rest;
-    if (body != NULL) {
-        api_forward(api, call, &rpc_backups_start, &request.base, started_json);
-    }
-    json_decref(body);
-}

@@ -5,6 +5,7 @@
 
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
+#include "proto/model/first_answer.h"
 #include "proto/model/snapshot.h"
 
 static bool size_valid(const Fly__V1__AppProcess *p)
@@ -272,7 +273,10 @@ const Fly__V1__AppProcess *app_probed(const Fly__V1__App *app)
 {
     const Fly__V1__AppRelease *next = app->rollout != NULL ? app->rollout->release : NULL;
 
-    for (size_t i = 0; next != NULL && app->current != NULL && i < next->n_processes; i++) {
+    if (next == NULL || (app->current == NULL && app->rollout->baseline == FIRST_ANSWER_UNTESTED)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < next->n_processes; i++) {
         const Fly__V1__AppProcess *p = next->processes[i];
         if (p->probe && p->web && !p->site && p->count > 0 && !app_is_kept(app, p)) {
             return p;

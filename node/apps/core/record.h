@@ -77,7 +77,7 @@ bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess 
 bool app_names_include(char *const *names, size_t count, const char *name);
 /* Whether the process lists every volume and link of the workload. */
 bool app_process_declares(const Fly__V1__AppProcess *p, const Fly__V1__Workload *w);
-/* The process whose answers to GET / a rollout compares; NULL: none. */
+/* The process whose answers to GET / a rollout judges; NULL: none. */
 const Fly__V1__AppProcess *app_probed(const Fly__V1__App *app);
 /* The labels of the process's replicas. */
 void app_labels(const Fly__V1__App *app, const Fly__V1__AppProcess *p,

@@ -16,14 +16,18 @@ struct app_timers {
     uint32_t release;
     Fly__V1__AppPhase phase;
     int64_t looked_ms;
-    int64_t waited_ms;     /* in this phase, without the time in which a host fetched or was away */
-    int64_t extended_ms;   /* the part of that time in which the rollout was extended … */
-    int64_t failing_ms;    /* … and in which it had already failed */
-    int64_t undoing_ms;    /* for how long the rollout has waited for its snapshots to return */
-    int64_t blocked_ms;    /* since when a replica has had no host; 0: all have one */
-    int64_t stuck_ms;      /* since when no old replica could make room for a new one; 0: one did */
-    int64_t healthy_ms;    /* since when all new replicas have been healthy; 0: they are not */
-    uint32_t restarts;     /* of those replicas at that time */
+    int64_t waited_ms;   /* in this phase, without the time in which a host fetched or was away */
+    int64_t extended_ms; /* the part of that time in which the rollout was extended … */
+    int64_t failing_ms;  /* … and in which it had already failed */
+    int64_t undoing_ms;  /* for how long the rollout has waited for its snapshots to return */
+    int64_t blocked_ms;  /* since when a replica has had no host; 0: all have one */
+    int64_t stuck_ms;    /* since when no old replica could make room for a new one; 0: one did */
+    int64_t healthy_ms;  /* since when all new replicas have been healthy; 0: they are not */
+    uint32_t restarts;   /* of those replicas at that time */
+    int64_t
+        crashing_ms;    /* since when only crashing services have held the rollout up; 0: more do */
+    uint32_t crashes;   /* their highest count of restarts, when the others had surely started */
+    int64_t crashed_ms; /* since when all of them have been down after a later restart */
     uint64_t recovering;   /* a hash of the interrupted services whose dependencies are met … */
     int64_t recovering_ms; /* … and since when it has been the same */
     uint64_t shape;        /* a hash of the replicas of an app that awaits adoption … */

@@ -1,6 +1,7 @@
 /* feature - deploys that a node runs for users: through the API, or from a followed branch. */
 #include "node/apps/deploys/feature_state.h"
 #include "node/apps/deploys/follower.h"
+#include "node/apps/deploys/hooks.h"
 #include "node/apps/deploys/jobs.h"
 #include "node/server/handler.h"
 
@@ -10,6 +11,7 @@ static void create(struct front *f)
 {
     deploys_state(f)->deploys = deploy_jobs_create();
     deploys_state(f)->follower = follower_create();
+    deploys_state(f)->hooks = hooks_create();
 }
 
 static void turn(struct front *f, struct owner_now now)
@@ -27,10 +29,11 @@ static void destroy(struct front *f)
 {
     deploy_jobs_destroy(deploys_state(f)->deploys);
     follower_destroy(deploys_state(f)->follower);
+    hooks_destroy(deploys_state(f)->hooks);
 }
 
 const struct feature deploys_feature = {
-    .methods = FEATURE_METHODS(deploy_methods),
+    .methods = FEATURE_METHODS(deploy_methods, hook_methods),
     .state_size = sizeof(struct deploys_state),
     .create = create,
     .turn = turn,

@@ -7,6 +7,7 @@
 struct deploys_state {
     struct deploy_jobs *deploys;
     struct follower *follower; /* of git branches */
+    struct hooks *hooks;
 };
 
 extern const struct feature deploys_feature;

@@ -24,6 +24,7 @@ enum {
     RETRY_MAX_MS = 300000,
     LOOK_MS = 1000, /* at the records */
     PROBE_MS = 2000,
+    WAKE_GAP_MS = 1000, /* between the starts of two checks that webhooks ask for */
     RUNNING_MAX = 4,
     SCOPES = EDGE_WORKER_GIT_SCOPES | TOKEN_SCOPE_REGIONS,
 };
@@ -36,7 +37,9 @@ struct branch {
     int64_t since_ms; /* as in AppFollow: tells this branch from the app's next one */
     int64_t due_ms;   /* of the next poll, or of the end of the running one */
     int64_t pause_ms;
-    bool revoked; /* the running command only records that */
+    int64_t began_ms; /* of the latest poll */
+    bool woken;       /* a webhook has arrived since then */
+    bool revoked;     /* the running command only records that */
     struct deploy_worker worker;
     struct deploy_output output;
 };
@@ -196,6 +199,11 @@ static void begin(struct front *f, struct branch *b, const Fly__V1__AppFollow *f
     struct fly_error error;
 
     b->revoked = is_revoked(f, follow);
+    if (b->woken) {
+        fly_log_info("follow.webhook", F_STR("app", b->app), F_STR("owner", b->owner));
+    }
+    b->woken = false;
+    b->began_ms = now.boot_ms;
     b->due_ms = now.boot_ms + DEPLOY_WORKER_LIFE_MS;
     deploys_state(f)->follower->running++;
     step.step = b->revoked ? FLY__WORKER__FOLLOW__STEP__REVOKED : FLY__WORKER__FOLLOW__STEP__SYNC;
@@ -227,26 +235,29 @@ static void advance(struct front *f, struct branch *b, struct owner_now now)
     struct follower *follower = deploys_state(f)->follower;
     const Fly__V1__App *app = apps_find(f, b->owner, b->app);
     const bool current = is_followed(f, app) && app->follow->since_ms == b->since_ms;
+    const bool due =
+        now.boot_ms >= b->due_ms || (b->woken && now.boot_ms >= b->began_ms + WAKE_GAP_MS);
 
     if (b->worker.pid != 0) {
         watch(f, b, b->revoked || (current && !is_revoked(f, app->follow)), now.boot_ms);
     } else if (!current) {
         branch_free(b);
         follower->version = 0; /* the app may follow another branch */
-    } else if (now.boot_ms >= b->due_ms && now.boot_ms >= follower->yield_ms &&
-               follower->running < RUNNING_MAX && !f->stopping) {
+    } else if (due && now.boot_ms >= follower->yield_ms && follower->running < RUNNING_MAX &&
+               !f->stopping) {
         begin(f, b, app->follow, now);
         fly_list_drop(&b->link);
         fly_list_append(&follower->branches, &b->link);
     }
 }
 
-static void add_branch(struct follower *follower, const Fly__V1__App *app, int64_t now_ms)
+/* Returns the app's branch, which it adds if necessary. */
+static struct branch *add_branch(struct follower *follower, const Fly__V1__App *app, int64_t now_ms)
 {
     for (struct fly_list *at = follower->branches.next; at != &follower->branches; at = at->next) {
         if (strcmp(branch_at(at)->app, app->name) == 0 &&
             strcmp(branch_at(at)->owner, app->owner) == 0) {
-            return;
+            return branch_at(at);
         }
     }
     struct branch *b = calloc(1, sizeof *b);
@@ -258,6 +269,22 @@ static void add_branch(struct follower *follower, const Fly__V1__App *app, int64
     /* after a restart, the node first learns what was revoked in the meantime */
     b->due_ms = now_ms + (b->since_ms < follower->began_wall_ms ? POLL_MS : 0);
     fly_list_append(&follower->branches, &b->link);
+    return b;
+}
+
+bool follower_wake(struct front *f, const Fly__V1__App *app)
+{
+    struct follower *follower = deploys_state(f)->follower;
+    const int64_t now_ms = host_now().boot_ms;
+
+    if (!is_followed(f, app)) {
+        return false;
+    }
+    struct branch *b = add_branch(follower, app, now_ms);
+    /* A webhook does not shorten the wait for revocations after a restart. */
+    b->woken = b->began_ms != 0 || b->due_ms <= now_ms;
+    follower->due_ms = follower->look_ms = now_ms;
+    return true;
 }
 
 static void look(struct front *f, struct owner_now now)
@@ -269,7 +296,7 @@ static void look(struct front *f, struct owner_now now)
         follower->version = apps_version(f) + 1;
         for (size_t i = 0; i < apps_count(f); i++) {
             if (is_followed(f, apps_at(f, i))) {
-                add_branch(follower, apps_at(f, i), now.boot_ms);
+                (void)add_branch(follower, apps_at(f, i), now.boot_ms);
             }
         }
     }

@@ -8,6 +8,7 @@
 #ifndef FLY_NODE_APPS_DEPLOYS_FOLLOWER_H
 #define FLY_NODE_APPS_DEPLOYS_FOLLOWER_H
 
+#include "fly/v1/apps.pb-c.h"
 #include "node/server/method.h"
 
 struct follower;
@@ -16,5 +17,8 @@ struct follower *follower_create(void);
 void follower_destroy(struct follower *follower);
 void follower_turn(struct front *f, struct owner_now now);
 int64_t follower_deadline(const struct front *f);
+/* Makes the next check of the app's branch due now, or as soon as a running one has ended. False:
+ * following is paused. */
+bool follower_wake(struct front *f, const Fly__V1__App *app);
 
 #endif

@@ -111,6 +111,9 @@ static void drop_input(struct deploy_job *job)
     if (job->request != NULL) {
         wipe_values(job->request->env, job->request->n_env);
         wipe_values(job->request->secrets, job->request->n_secrets);
+        for (size_t i = 0; i < job->request->n_edits; i++) {
+            sodium_memzero(job->request->edits[i]->text, strlen(job->request->edits[i]->text));
+        }
     }
     if (job->archive >= 0) {
         (void)close(job->archive);
@@ -233,7 +236,7 @@ static void advance(struct front *f, struct deploy_job *job, int64_t now_ms)
 }
 
 void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinaryData part,
-                        int64_t now_ms)
+                        bool last, int64_t now_ms)
 {
     struct fly_error error;
 
@@ -246,7 +249,8 @@ void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinary
     }
     job->received += part.len;
     job->deadline_ms = now_ms + UPLOAD_IDLE_MS;
-    if (job->received == job->archive_size && run_request(f, job, now_ms, &error) != FLY_OK) {
+    const bool complete = job->pushed ? last : job->received == job->archive_size;
+    if (complete && run_request(f, job, now_ms, &error) != FLY_OK) {
         end(f, job, EXIT_TRY_AGAIN, error.text, now_ms);
     }
 }
@@ -306,6 +310,7 @@ static struct deploy_job *job_create(struct front *f, const struct front_request
     job->request = message_copy(&q->base);
     job->plans = q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
     (void)fly_copy_string(job->app, sizeof job->app, job->plans ? "" : q->app);
+    job->pushed = q->git_push;
     job->archive = -1;
     job->archive_size = q->archive_size;
     job->deadline_ms = in->now.boot_ms + UPLOAD_IDLE_MS;

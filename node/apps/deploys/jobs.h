@@ -37,6 +37,7 @@ struct deploy_job {
     bool cancelled;
     bool timed_out;
     bool plans;  /* it changes nothing, so it has failed if its result is lost */
+    bool pushed; /* the archive is a git push, and `archive_size` is only its limit */
     int archive; /* -1: none */
     uint64_t archive_size;
     uint64_t received;
@@ -61,9 +62,9 @@ struct deploy_job *deploy_job_start(struct front *f, const struct front_request 
                                     struct fly_error *error);
 /* NULL: the subject has no such job on this edge. */
 struct deploy_job *deploy_job_find(const struct front *f, const char *id, const char *subject);
-/* Appends the next part of the archive, which must fit. */
+/* Appends the next part of the archive, which must fit. `last`: as in UploadDeployRequest. */
 void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinaryData part,
-                        int64_t now_ms);
+                        bool last, int64_t now_ms);
 void deploy_job_cancel(struct front *f, struct deploy_job *job, int64_t now_ms);
 void deploy_job_reply(const struct deploy_job *job, struct rpc_call *call, uint64_t from_line);
 /* Replies once the job has such a line or has ended, and at `until_ms` at the latest. */

@@ -50,6 +50,11 @@ static void start(struct front *f, const struct front_request *in)
                         error.text);
         return;
     }
+    if (q->database != NULL && app_access_database(f, in->user, q->app, &error) != FLY_OK) {
+        front_turn_away(in->call, error.status, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                        "ask the app's owner", "%s", error.text);
+        return;
+    }
     const struct deploy_job *job = deploy_job_start(f, in, &error);
     if (job == NULL) {
         const bool busy = error.status == FLY_UNAVAILABLE;
@@ -134,10 +139,12 @@ static void upload(struct front *f, const struct front_request *in)
         refuse_input(in->call, "a part of an archive is limited to 512 KiB");
     } else if (q->offset > job->archive_size || q->data.len > job->archive_size - q->offset) {
         refuse_input(in->call, "the part ends beyond the archive_size of this deploy");
+    } else if (q->last && !job->pushed) {
+        refuse_input(in->call, "last applies only to a deploy with git_push");
     } else {
         if (job->state == FLY__V1__DEPLOY_STATE__DEPLOY_STATE_UPLOADING &&
-            q->offset == job->received && q->data.len > 0) {
-            deploy_job_receive(f, job, q->data, in->now.boot_ms);
+            q->offset == job->received && (q->data.len > 0 || q->last)) {
+            deploy_job_receive(f, job, q->data, q->last, in->now.boot_ms);
         }
         deploy_job_reply(job, in->call, 0);
     }

@@ -11,11 +11,11 @@
 #include "proto/model/git_source.h"
 #include "proto/model/mounts.h"
 
-enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16 };
+enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16, EDITS_MAX = 32 };
 enum { TEXT_MAX = 1000, OTHER_ARGUMENTS_MAX = 64 };
 
 _Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MAX + SETTINGS_MAX +
-                       2 * COMPOSE_VALUES_MAX + OTHER_ARGUMENTS_MAX <=
+                       2 * COMPOSE_VALUES_MAX + 2 * EDITS_MAX + OTHER_ARGUMENTS_MAX <=
                    EDGE_WORKER_ARGUMENTS_MAX,
                "the command takes every request that passes the checks");
 
@@ -24,13 +24,13 @@ _Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MA
 #define SETTINGS                                                                                   \
     " archive_size image git_url branch env secrets volumes count cores memory_bytes port health"  \
     " region failover command worker millicores allow_downtime compose_files profiles"             \
-    " public_ports "
+    " public_ports pull source_version edits "
 
 static const struct action {
     const char *fields; /* that it accepts, besides `action` and `app` */
     const char *needs;  /* NULL: it works without any of them */
 } actions[] = {
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {SETTINGS "follow ", NULL},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {SETTINGS "follow git_push ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {SETTINGS, NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] =
         {" release restore_env with_data allow_downtime ", NULL},
@@ -47,6 +47,9 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] =
         {" settings process allow_downtime public_ports ", "settings"},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {" trash_id trash_name ", NULL},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CHECK_IMAGES] = {"", NULL},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ADD_DATABASE] =
+        {" database image process allow_downtime ", NULL},
 };
 
 static bool has_source(const Fly__V1__StartDeployRequest *q)
@@ -111,12 +114,39 @@ static enum fly_status check_fields(const Fly__V1__StartDeployRequest *q, struct
                          q->base.unknown_fields[0].tag);
 }
 
+static enum fly_status check_redeploy(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    const bool redeploys = q->source_version[0] != '\0';
+
+    if (redeploys && (q->app[0] == '\0' || q->follow)) {
+        return INVALID("source_version needs the app's name, and cannot be combined with follow");
+    }
+    if (q->n_edits > 0 &&
+        (!redeploys || q->git_url[0] != '\0' || q->image[0] != '\0' || q->archive_size != 0)) {
+        return INVALID("edits need source_version, and cannot be combined with a source");
+    }
+    return q->n_edits <= EDITS_MAX ? FLY_OK : INVALID("edits: the limit is %d files", EDITS_MAX);
+}
+
+/* `flyrpc add` checks the rest before it changes anything. */
+static enum fly_status check_database(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    const char *kind = q->database != NULL ? q->database->kind : "";
+
+    if (strcmp(kind, "postgres") != 0 && strcmp(kind, "mariadb") != 0 &&
+        strcmp(kind, "redis") != 0) {
+        return INVALID("the database's kind must be postgres, mariadb or redis");
+    }
+    return FLY_OK;
+}
+
 static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
 {
     const bool git = q->git_url[0] != '\0';
     const bool image = q->image[0] != '\0';
+    const int sources = git + image + (q->archive_size != 0);
 
-    if (git + image + (q->archive_size != 0) != 1) {
+    if (sources > 1 || (sources == 0 && q->source_version[0] == '\0')) {
         return INVALID("give exactly one source: an archive, an image or a git URL");
     }
     if (q->archive_size > DEPLOY_ARCHIVE_MAX) {
@@ -127,10 +157,14 @@ static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct
                   strstr(q->image, "..") != NULL || strstr(q->image, "//") != NULL)) {
         return INVALID("image must name an image in a registry, such as nginx:1.27");
     }
-    if (git && !git_url_is_public(q->git_url)) {
-        return INVALID("the git URL must be an https URL without a user name or password");
+    if (git && !git_url_is_allowed(q->git_url)) {
+        return INVALID("the git URL must be an https URL without a user name or password, or an "
+                       "SSH address; `flyrpc credentials set` stores a token or deploy key");
     }
-    if (q->branch[0] != '\0' && (!git || !git_branch_ok(q->branch))) {
+    if (q->git_push && (q->archive_size == 0 || !git_branch_ok(q->branch) || q->follow)) {
+        return INVALID("git_push needs archive_size and a branch, and excludes follow");
+    }
+    if (q->branch[0] != '\0' && !q->git_push && (!git || !git_branch_ok(q->branch))) {
         return INVALID("%s", git ? "branch is not a valid branch name" : "branch needs a git URL");
     }
     if (q->n_compose_files > COMPOSE_VALUES_MAX || q->n_profiles > COMPOSE_VALUES_MAX) {
@@ -144,6 +178,12 @@ static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct
     }
     if (q->follow && q->n_compose_files + q->n_profiles > 0) {
         return INVALID("follow cannot be combined with compose_files or profiles");
+    }
+    if (q->pull[0] != '\0' && strcmp(q->pull, "always") != 0 && strcmp(q->pull, "missing") != 0) {
+        return INVALID("pull must be always or missing");
+    }
+    if (q->follow && q->pull[0] != '\0') {
+        return INVALID("follow cannot be combined with pull");
     }
     if (q->follow && q->branch[0] == '\0') {
         return INVALID("follow needs a git URL and a branch");
@@ -232,6 +272,10 @@ enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struc
     }
     enum fly_status status = check_fields(q, error);
     status = status == FLY_OK ? check_sizes(q, error) : status;
+    status = status == FLY_OK ? check_redeploy(q, error) : status;
+    if (status == FLY_OK && q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ADD_DATABASE) {
+        status = check_database(q, error);
+    }
     status = status == FLY_OK && has_source(q) ? check_source(q, error) : status;
     status = status == FLY_OK ? check_variables("env", q->env, q->n_env, error) : status;
     status =
@@ -246,6 +290,9 @@ uint32_t deploy_request_scopes(const Fly__V1__StartDeployRequest *q)
 {
     if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART) {
         return TOKEN_SCOPE_RUN;
+    }
+    if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CHECK_IMAGES) {
+        return TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ;
     }
     return q->git_url[0] != '\0' ? EDGE_WORKER_GIT_SCOPES
                                  : TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ;

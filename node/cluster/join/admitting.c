@@ -135,6 +135,15 @@ static enum fly_status confirm(void *user, const struct admission_request *reque
     return status == FLY_OK ? key_store_check(store, &request->node, "", error) : status;
 }
 
+static void probe(void *user, const struct join_probe *request, struct join_probe_result *result)
+{
+    const struct admitting *a = user;
+
+    key_store_unlock(a->config.store);
+    join_probe_run(request, result);
+    key_store_lock(a->config.store);
+}
+
 /* --- calls, on the thread and under the store's lock --- */
 
 static struct join_now now(void)
@@ -200,7 +209,12 @@ static void admit(struct admitting *a, struct rpc_call *call)
     at.remote = rpc_call_remote(call);
     look(a);
     if (join_server_admit(a->server, (const Fly__V1__JoinAdmitRequest *)rpc_call_request(call), at,
-                          answer, &error) == FLY_OK) {
+                          answer, &error) != FLY_OK) {
+        log_refused(a, &error, call);
+        refuse(call, &error);
+    } else if (answer->probed) {
+        rpc_call_reply(call, &answer->message.base);
+    } else {
         node_id_format(&answer->credential.id, id);
         node_roles_format(answer->credential.roles, ',', roles);
         slice_format(answer->credential.slice_tag, slice);
@@ -208,9 +222,6 @@ static void admit(struct admitting *a, struct rpc_call *call)
                                            F_STR("roles", roles), F_STR("slice", slice)};
         call_log(FLY_LOG_INFO, "join.admitted", fields, FLY_ARRAY_COUNT(fields), call);
         rpc_call_reply(call, &answer->message.base);
-    } else {
-        log_refused(a, &error, call);
-        refuse(call, &error);
     }
     free(answer);
 }
@@ -398,7 +409,8 @@ struct admitting *admitting_create(const struct admitting_config *config)
                                      .name_taken = name_taken,
                                      .seeds = seeds,
                                      .check = check,
-                                     .confirm = confirm};
+                                     .confirm = confirm,
+                                     .probe = probe};
     a->server = join_server_create(key_store_identity(config->store), a->book, &hooks);
     a->worker = worker_create(run_call, a, "too many nodes are joining: try again");
     return a;

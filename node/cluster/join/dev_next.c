@@ -49,6 +49,7 @@ static void say_invite(const char *state, const char *rpc)
 void founding_say_dev(const char *state, const char *rpc, const char *dashboard)
 {
     char *whole = realpath(state, NULL);
+    const bool is_root = geteuid() == 0;
 
     (void)fputs("\nPress Ctrl-C to stop the node. In another shell:\n\n", stderr);
     say_path();
@@ -56,10 +57,16 @@ void founding_say_dev(const char *state, const char *rpc, const char *dashboard)
                   "  export FLYRPC_EDGE=%s\n"
                   "  export FLYRPC_TOKEN=$(flyrpc token create --state '%s' --ttl 30d \\\n"
                   "    --scope regions,launch,run,exec,read,destroy,watch,admin)\n"
+                  "%s"
                   "  flyrpc regions\n"
                   "  flyrpc launch --region SIN --memory 6 --cores 4\n"
                   "  flyrpc top\n\n",
-                  rpc, whole != NULL ? whole : state);
+                  rpc, whole != NULL ? whole : state, is_root ? "  flyrpc deploy DIRECTORY\n" : "");
+    if (!is_root) {
+        (void)fputs("To deploy apps, start the node as root. Without root, VMs only reserve "
+                    "capacity.\n\n",
+                    stderr);
+    }
     say_invite(state, rpc);
     if (dashboard != NULL) {
         (void)fprintf(stderr,

@@ -4,11 +4,59 @@
 #include <string.h>
 
 #include "node/cluster/join/founding_parts.h"
+#include "node/cluster/peers/own_address.h"
+#include "node/cluster/peers/own_name.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 
 enum { EXIT_UNREACHABLE = 69, EXIT_REFUSED = 77 };
+
+void founding_take_address(struct argp_state *state, const char *option, const char *text,
+                           struct node_settings *settings)
+{
+    static const struct settings_found none;
+    struct settings_found *found = &settings->found;
+    struct config_address address;
+    struct config_address other;
+    struct host_name parts;
+    struct fly_error error;
+
+    if (host_name_split(text, &parts) && strcmp(parts.name, text) == 0) {
+        if (own_name_resolve(text, &none, found, &error) != FLY_OK) {
+            argp_error(state, "invalid %s: %s", option, error.text);
+        }
+    } else if (config_address_parse(text, 1, &address) && config_address_parse(text, 2, &other) &&
+               address.port != other.port && !address.any) {
+        *found = none;
+        (void)fly_copy_string(found->address, sizeof found->address, address.host);
+    } else {
+        argp_error(state,
+                   "invalid %s '%.64s': must be an IP address or host name that other nodes can "
+                   "reach, without a port",
+                   option, text);
+    }
+    found->nat = !own_address_is_local(found->address);
+    memcpy(settings->advertise, found->address, sizeof settings->advertise);
+    memcpy(settings->advertise_name, found->name, sizeof settings->advertise_name);
+}
+
+void founding_say_address(const struct node_settings *settings)
+{
+    const struct settings_found *found = &settings->found;
+
+    if (found->guessed) {
+        fly_program_say("note: %s resolves only to a loopback address here, so the node advertises "
+                        "this machine's address %s",
+                        found->name, found->address);
+    }
+    if (found->nat) {
+        fly_program_say("note: %s is on no interface of this machine, so the node listens on its "
+                        "own address and expects NAT to forward the ports unchanged, as cloud "
+                        "providers do",
+                        found->address);
+    }
+}
 
 error_t founding_parse(int key, const char *value, struct argp_state *state,
                        struct founding_args *args)
@@ -31,6 +79,9 @@ error_t founding_parse(int key, const char *value, struct argp_state *state,
                        "invalid --region '%.40s': must be a region code (2 to 8 letters or digits)",
                        value);
         }
+        return 0;
+    case OPTION_ADVERTISE:
+        founding_take_address(state, "--advertise", value, &args->settings);
         return 0;
     case OPTION_JSON:
         args->json = true;
@@ -113,6 +164,7 @@ json_t *founding_json(const struct identity *identity, const char *state)
     founding_put(root, "node", json_string(node));
     founding_put(root, "name", json_string(identity->credential.name));
     founding_put(root, "region", json_string(identity->settings.region));
+    founding_put(root, "advertise", json_string(identity->settings.advertise));
     founding_put(root, "roles", founding_roles(identity->credential.roles));
     founding_put(root, "slice", json_string(slice));
     founding_put(root, "expires_at", json_string(until));

@@ -6,12 +6,13 @@
 
 #include <argp.h>
 #include <jansson.h>
+#include <stdio.h>
 
 #include "node/cluster/join/join.h"
 #include "proto/base/time.h"
 #include "proto/model/invite.h"
 
-enum { FOUNDING_NEXT_SIZE = 4352 };
+enum { FOUNDING_NEXT_SIZE = 8704 };
 
 /* The state folder: `told` by --state, or an absolute one of the settings; else argp_error. */
 const char *founding_state(struct argp_state *state, const char *told);
@@ -24,7 +25,7 @@ struct founding_service {
 };
 
 /* What both are told: 's', 'n', 'r' and these keys. Those of one of them begin at OPTION_OWN. */
-enum { OPTION_JSON = 0x100, OPTION_NO_START, OPTION_HOST, OPTION_OWN };
+enum { OPTION_JSON = 0x100, OPTION_NO_START, OPTION_HOST, OPTION_ADVERTISE, OPTION_OWN };
 struct founding_args {
     const char *state;
     struct node_settings settings;
@@ -35,10 +36,21 @@ struct founding_args {
 error_t founding_parse(int key, const char *value, struct argp_state *state,
                        struct founding_args *args);
 
+/* Sets the advertised address in *settings to an IP address, or to a host name with its present
+ * address. argp_error, which names `option`, if `text` is neither. */
+void founding_take_address(struct argp_state *state, const char *option, const char *text,
+                           struct node_settings *settings);
+/* Tells standard error if the address is translated or was guessed. */
+void founding_say_address(const struct node_settings *settings);
+
 /* In that folder root acts as its owner from here to founding_end. FAILED_PRECONDITION: it is that
  * folder, and we are neither its owner nor root. */
 enum fly_status founding_begin(const char *dir, bool no_start, struct founding_service *out,
                                struct fly_error *error);
+/* "sudo " if the user has run this command with sudo, or else "". */
+const char *founding_sudo(void);
+/* Prints the name of one of our programs, with its directory if $PATH lacks that. */
+void founding_put_program(FILE *out, const char *name);
 /* The command that a person types next on this machine; a peer brings it to the cluster. */
 void founding_next(const struct founding_service *service, const char *dir, bool peer,
                    char out[static FOUNDING_NEXT_SIZE]);

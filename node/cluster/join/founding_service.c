@@ -2,7 +2,9 @@
  * founding_service - makes a node where the Debian package's service runs it (deploy/debian).
  */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -64,20 +66,43 @@ enum fly_status founding_begin(const char *dir, bool no_start, struct founding_s
     return FLY_OK;
 }
 
+const char *founding_sudo(void)
+{
+    return getuid() == 0 && getenv("SUDO_UID") != NULL ? "sudo " : "";
+}
+
+/* The shell has found this program in $PATH unless the user typed a directory. */
+void founding_put_program(FILE *out, const char *name)
+{
+    char path[PATH_MAX + NAME_MAX];
+
+    if (strchr(program_invocation_name, '/') != NULL && realpath("/proc/self/exe", path) != NULL &&
+        strcmp(path, "/usr/bin/flynode") != 0) {
+        (void)snprintf(strrchr(path, '/') + 1, NAME_MAX, "%s", name);
+        text_put_shell_word(out, path);
+    } else {
+        (void)fputs(name, out);
+    }
+}
+
 void founding_next(const struct founding_service *service, const char *dir, bool peer,
                    char out[static FOUNDING_NEXT_SIZE])
 {
+    const char *sudo = founding_sudo();
+
     if (!service->owned) {
         FILE *step = fmemopen(out, FOUNDING_NEXT_SIZE, "w");
         FLY_CHECK(step != NULL);
-        (void)fputs("flynode run --state ", step);
+        (void)fputs(sudo, step);
+        founding_put_program(step, "flynode");
+        (void)fputs(" run --state ", step);
         text_put_shell_word(step, dir);
         (void)fputs(peer ? " --host" : "", step);
         (void)fclose(step);
     } else if (!service->systemd) {
-        (void)snprintf(out, FOUNDING_NEXT_SIZE, "runuser -u flylight -- flynode run");
+        (void)snprintf(out, FOUNDING_NEXT_SIZE, "%srunuser -u flylight -- flynode run", sudo);
     } else {
-        (void)snprintf(out, FOUNDING_NEXT_SIZE, "systemctl %s flynode",
+        (void)snprintf(out, FOUNDING_NEXT_SIZE, "%ssystemctl %s flynode", sudo,
                        service->start ? "status" : "start");
     }
 }

@@ -6,12 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <sodium.h>
 
 #include "node/cluster/join/founding.h"
 #include "node/cluster/join/founding_parts.h"
 #include "node/cluster/keys/import.h"
+#include "node/cluster/peers/own_name.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/help.h"
@@ -24,19 +26,11 @@ enum { USES_DEFAULT = 16 };
 static const int64_t life_default_ms = 3600000;
 static const char roles_default[] = "peer,edge,dash,admit";
 
-enum {
-    OPTION_RPC = OPTION_OWN,
-    OPTION_ADVERTISE,
-    OPTION_ROLES,
-    OPTION_USES,
-    OPTION_TTL,
-    OPTION_KEYS
-};
+enum { OPTION_RPC = OPTION_OWN, OPTION_ROLES, OPTION_USES, OPTION_TTL, OPTION_KEYS };
 
 struct init_args {
     struct founding_args node;
     const char *rpc;
-    const char *advertise;
     const char *keys; /* NULL: generate new ones */
     uint32_t join_roles;
     uint32_t uses;
@@ -52,7 +46,9 @@ static const struct argp_option options[] = {
     {"name", 'n', "NAME", 0, "node name: a-z, 0-9, - [the hostname]", 0},
     {"region", 'r', "CODE", 0, "region of this node, such as SIN [LAN]", 0},
     {"advertise", OPTION_ADVERTISE, "ADDR", 0,
-     "address at which other machines reach this node [127.0.0.1: only this machine]", 0},
+     "IP address or host name at which other machines reach this node [127.0.0.1: only this "
+     "machine]",
+     0},
     {"rpc", OPTION_RPC, "ADDR:PORT", 0, "RPC listen address [the advertised address, 7401]", 0},
     {"roles-for-join", OPTION_ROLES, "LIST", 0,
      "roles that the first join token grants: peer, edge, dash, admit [all]", 0},
@@ -100,40 +96,41 @@ static void parse_join_option(int key, const char *value, struct argp_state *sta
     }
 }
 
-/* A numeric address and nothing behind it. */
-static void take_advertise(const char *text, struct argp_state *state, struct config_address *out)
+/* Returns --rpc with an address in the place of a host name. */
+static const char *resolve_rpc(struct init_args *args, struct argp_state *state,
+                               char out[static CONFIG_TEXT_SIZE])
 {
-    struct config_address other;
+    struct node_settings *settings = &args->node.settings;
+    struct node_settings other = {.host = false};
+    struct node_settings *named = settings->advertise[0] == '\0' ? settings : &other;
+    struct host_name parts;
 
-    if (!config_address_parse(text, 1, out) || !config_address_parse(text, 2, &other) ||
-        out->port == other.port || out->any) {
-        argp_error(state,
-                   "invalid --advertise '%.64s': must be an IP address that other nodes can reach, "
-                   "without a port",
-                   text);
+    if (!host_name_split(args->rpc, &parts)) {
+        return args->rpc;
     }
+    founding_take_address(state, "--rpc", parts.name, named);
+    host_name_replace(&parts, named->advertise, out);
+    return out;
 }
 
 /* The token carries the address that others dial: the advertised one, with rpc's port. */
 static void take_addresses(struct init_args *args, struct argp_state *state)
 {
-    const char *rpc = args->rpc != NULL         ? args->rpc
-                      : args->advertise != NULL ? args->advertise
-                                                : "127.0.0.1";
-    struct config_address told;
-    struct config_address bind;
+    struct node_settings *settings = &args->node.settings;
+    char resolved[CONFIG_TEXT_SIZE];
+    const char *rpc = args->rpc != NULL                ? resolve_rpc(args, state, resolved)
+                      : settings->advertise[0] != '\0' ? settings->advertise
+                                                       : "127.0.0.1";
+    struct config_address bind = {.port = 0};
 
-    if (args->advertise != NULL) {
-        take_advertise(args->advertise, state, &told);
-    }
     if (!config_address_parse(rpc, CONFIG_RPC_PORT, &bind) || bind.port == 0) {
-        argp_error(state, "invalid --rpc '%.64s': must be ADDR or ADDR:PORT with an IP address",
+        argp_error(state,
+                   "invalid --rpc '%.64s': must be ADDR or ADDR:PORT with an IP address or host "
+                   "name",
                    rpc);
     }
-    if (args->advertise == NULL) {
-        told = bind;
-    }
-    told.port = bind.port;
+    struct config_address told = bind;
+    FLY_CHECK(settings->advertise[0] == '\0' || config_host_parse(settings->advertise, &told));
     if (!join_address_from(&told, &args->address)) {
         argp_error(
             state,
@@ -144,9 +141,8 @@ static void take_addresses(struct init_args *args, struct argp_state *state)
         argp_error(state, "--rpc %s and --advertise %s: one is on loopback, the other is not",
                    bind.host, told.host);
     }
-    (void)fly_copy_string(args->node.settings.advertise, sizeof args->node.settings.advertise,
-                          told.host);
-    config_address_format(bind.host, bind.port, args->node.settings.rpc);
+    (void)fly_copy_string(settings->advertise, sizeof settings->advertise, told.host);
+    config_address_format(bind.host, bind.port, settings->rpc);
 }
 
 static error_t parse(int key, char *value, struct argp_state *state)
@@ -156,9 +152,6 @@ static error_t parse(int key, char *value, struct argp_state *state)
     switch (key) {
     case OPTION_RPC:
         args->rpc = value;
-        return 0;
-    case OPTION_ADVERTISE:
-        args->advertise = value;
         return 0;
     case OPTION_KEYS:
         args->keys = value;
@@ -222,55 +215,76 @@ static enum fly_status make_token(const struct identity *identity, const struct 
     return status;
 }
 
+/* A name comes first, so that a signed-in client follows it to another address. */
+static void list_edges(const struct init_args *args, char out[static INVITE_EDGES_SIZE])
+{
+    const struct settings_found *found = &args->node.settings.found;
+    char url[JOIN_URL_SIZE];
+
+    join_address_url(&args->address, url);
+    if (found->name[0] == '\0' || found->guessed || !args->address.tls ||
+        snprintf(out, INVITE_EDGES_SIZE, "tls+tcp://%s:%u,%s", found->name, args->address.port,
+                 url) >= INVITE_EDGES_SIZE) {
+        (void)fly_copy_string(out, INVITE_EDGES_SIZE, url);
+    }
+}
+
 static void print_local_steps(const struct init_args *args)
 {
+    const char *sudo = founding_sudo();
     char next[FOUNDING_NEXT_SIZE];
 
     founding_next(&args->service, args->node.state, true, next);
-    (void)printf("Next, here:\n  %s\nthen, in another shell:\n", next);
+    (void)printf("Next, here:\n  %s\nthen, in another shell:\n  %s", next, sudo);
     if (!args->service.owned) {
         char *state = realpath(args->node.state, NULL);
-        (void)printf("  export FLYNODE_STATE=");
+        (void)printf("%s FLYNODE_STATE=", sudo[0] != '\0' ? "env" : "export");
         text_put_shell_word(stdout, state != NULL ? state : args->node.state);
-        (void)printf("\n");
+        (void)fputs(sudo[0] != '\0' ? " " : "\n  ", stdout);
         free(state);
     }
-    (void)printf("  %sflyrpc members\n", args->service.owned ? "sudo " : "");
+    founding_put_program(stdout, "flyrpc");
+    (void)printf(" members\n\n");
 }
 
-/* The other machines become hosts in this node's region, if the token allows it. */
-static void print_join_steps(const struct init_args *args)
+/* The other machines become hosts in this node's region, if the token allows it. Scripts search
+ * for the token, so it appears once, and for the package on a line of its own. */
+static void print_join_steps(const struct init_args *args, const struct join_token *token,
+                             const char *text)
 {
     const char *host = (args->join_roles & NODE_ROLE_PEER) != 0 ? " --host" : "";
     const char *region = args->node.settings.region;
+    const char *sudo = args->service.owned && access("/usr/bin/sudo", X_OK) == 0 ? "sudo " : "";
+    char roles[NODE_ROLES_TEXT_SIZE];
+    char until[FLY_TIME_TEXT_SIZE];
 
-    (void)printf("and on each other machine:\n  %s%s%s%s TOKEN\n",
-                 args->service.owned ? "sudo flynode join" : "flynode join --state DIR", host,
-                 region[0] != '\0' ? " --region " : "", region);
+    node_roles_format(token->roles, ',', roles);
+    fly_time_format(token->expires_ms, until);
+    (void)printf(
+        "To add a machine over SSH, sign in and run 'flyrpc machines add USER@HOST'.\n"
+        "Or install Flylight on that machine, and join it with this token\n"
+        "(roles %s, for %u nodes, until %s):\n"
+        "  %sflynode join%s%s%s%s %s%s\n",
+        roles, (unsigned)args->uses, until, sudo, args->service.owned ? "" : " --state DIR", host,
+        region[0] != '\0' ? " --region " : "", region, args->service.owned ? "\\\n" : "", text);
     if (!args->service.owned) {
-        (void)printf("  flynode run --state DIR%s\n", host);
+        (void)printf("  flynode run --state DIR%s\n"
+                     "DIR is a new directory for that node's keys and data.\n",
+                     host);
     }
 }
 
 static void print_text(const struct identity *identity, const struct init_args *args,
                        const struct join_token *token, const char *text, const char *invite)
 {
-    char roles[NODE_ROLES_TEXT_SIZE];
-    char until[FLY_TIME_TEXT_SIZE];
-
-    node_roles_format(token->roles, ',', roles);
-    fly_time_format(token->expires_ms, until);
-    (void)printf("Cluster %s was created; this node is %s, its keys are in %s.\n\n"
-                 "Join token (roles %s, for %u nodes, until %s):\n\n"
-                 "%s\n\n",
-                 identity->record.id, identity->settings.name, args->node.state, roles,
-                 (unsigned)args->uses, until, text);
+    (void)printf("Cluster %s was created; this node is %s, its keys are in %s.\n\n",
+                 identity->record.id, identity->settings.name, args->node.state);
     print_local_steps(args);
-    print_join_steps(args);
-    (void)printf("To sign in from another computer, use this one-time invite code by tomorrow:\n\n"
+    (void)printf("To sign in from %s computer, use this one-time invite code by tomorrow:\n\n"
                  "flyrpc login %s\n\n"
-                 "To create an invite code for another user, run 'flyrpc invite NAME'.\n",
-                 invite);
+                 "To create an invite code for another user, run 'flyrpc invite NAME'.\n\n",
+                 args->address.tls ? "another" : "this", invite);
+    print_join_steps(args, token, text);
     if (!args->address.tls) {
         (void)printf(
             "\n"
@@ -318,7 +332,7 @@ int init_run(int argc, char **argv)
     struct fly_error error = {.text = ""};
     char text[JOIN_TOKEN_TEXT_MAX];
     char invite[INVITE_TEXT_MAX];
-    char url[JOIN_URL_SIZE];
+    char edges[INVITE_EDGES_SIZE];
     int64_t now_ms = fly_clock_wall_ms();
 
     FLY_CHECK(node_roles_parse(roles_default, &args.join_roles));
@@ -336,8 +350,9 @@ int init_run(int argc, char **argv)
                     identity.record.id, args.node.state, args.node.state);
     status = make_token(&identity, &args, now_ms, text, &token, &error);
     if (status == FLY_OK) {
-        join_address_url(&args.address, url);
-        status = founding_invite(&identity, url, now_ms, invite, &error);
+        list_edges(&args, edges);
+        founding_say_address(&args.node.settings);
+        status = founding_invite(&identity, edges, now_ms, invite, &error);
     }
     int code = 0;
     if (status != FLY_OK) {

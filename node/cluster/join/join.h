@@ -24,6 +24,7 @@
 #include <stdint.h>
 
 #include "fly/v1/join.pb-c.h"
+#include "node/cluster/join/join_reach.h"
 #include "node/cluster/keys/admission.h"
 #include "node/cluster/keys/contacts.h"
 #include "node/config/config.h"
@@ -90,6 +91,8 @@ struct join_hooks {
     /* The book has counted a use. The node is admitted only if this succeeds. */
     enum fly_status (*confirm)(void *user, const struct admission_request *request,
                                struct fly_error *error);
+    /* Calls join_probe_run for the bearer of a valid token. */
+    void (*probe)(void *user, const struct join_probe *probe, struct join_probe_result *result);
 };
 
 /* Answers; `message` points into its struct and lives with it. */
@@ -104,6 +107,7 @@ struct join_admit_answer {
     Fly__V1__JoinAdmitReply message;
     uint8_t sealed[JOIN_WELCOME_MAX + JOIN_SEAL_OVERHEAD];
     struct credential credential; /* of who was admitted: for the log */
+    bool probed;                  /* the call asked only for a probe, so nobody was admitted */
 };
 
 /* identity (with has_admission) and book are lent until destroy. */
@@ -137,6 +141,7 @@ struct join_client {
     uint8_t sealed[JOIN_SECRET_MAX + JOIN_SEAL_OVERHEAD];
     struct credential server; /* of the admitting node, verified */
     char server_url[JOIN_URL_SIZE];
+    const struct join_probe *probe; /* lent; not NULL: join_client_admit asks only for this */
 };
 
 /* PERMISSION_DENIED: the token does not give these roles, or has expired. */
@@ -166,12 +171,14 @@ struct join_options {
     struct node_settings settings; /* name told; seeds come with the welcome */
     int64_t timeout_ms;            /* for each address */
     struct contact *admitter;      /* not NULL: receives the node that answered */
+    struct join_reach *reach;      /* not NULL: checks first that the cluster reaches the node */
 };
 
 /* Tries the token's addresses in turn until one answers, and saves what it gives. A folder whose
  * node's credential has run out stays what it is, with name, roles and slice. *identity holds the
  * folder's lock afterwards: identity_close. UNAVAILABLE, DEADLINE_EXCEEDED: nobody reached;
- * PERMISSION_DENIED, UNAUTHENTICATED: refused; the rest as of the folder and the two calls. Blocks.
+ * PERMISSION_DENIED, UNAUTHENTICATED: refused; FAILED_PRECONDITION: also if `reach` fails; the rest
+ * as of the folder and the two calls. Blocks.
  */
 enum fly_status join_call(const struct join_options *options, struct identity *identity,
                           struct fly_error *error);

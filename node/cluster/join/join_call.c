@@ -1,17 +1,16 @@
 /*
  * join_call - join.h's joining side over RPC: the token's addresses in turn.
  */
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "fly/v1/join.rpc.h"
 #include "node/cluster/join/join.h"
+#include "node/cluster/peers/own_address.h"
 #include "node/statedir/identity_keys.h"
 #include "node/statedir/renewal.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/rpc/channel.h"
 #include "proto/rpc/method.h"
@@ -26,98 +25,139 @@ static enum fly_status ended(const struct rpc_reply *reply, const char *url,
                          reply->text[0] != '\0' ? reply->text : fly_status_name(reply->status));
 }
 
-static enum fly_status admit(struct rpc_channel *channel, struct join_client *client,
-                             const struct rpc_reply *begun, const char *url, int64_t timeout_ms,
+/* One connection to an admitting node. */
+struct session {
+    struct rpc_channel *channel;
+    struct join_client *client;
+    int64_t timeout_ms;
+    bool probed; /* the node has answered the last probe with `result` */
+    struct join_probe_result result;
+};
+
+static enum fly_status admit(struct session *s, const Fly__V1__JoinBeginReply *begun,
                              struct fly_error *error)
 {
-    const struct rpc_call_options options = {.timeout_ms = timeout_ms};
+    struct join_client *client = s->client;
+    const struct rpc_call_options options = {
+        .timeout_ms = s->timeout_ms + (client->probe != NULL ? PORT_PROBE_MS : 0)};
     Fly__V1__JoinAdmitRequest request;
     struct rpc_reply reply = {.status = FLY_OK};
-    enum fly_status status =
-        join_client_admit(client, (const Fly__V1__JoinBeginReply *)begun->message,
-                          fly_clock_wall_ms(), &request, error);
+    enum fly_status status = join_client_admit(client, begun, fly_clock_wall_ms(), &request, error);
 
     if (status != FLY_OK) {
-        return fly_error_wrap(error, "%s", url);
+        return fly_error_wrap(error, "%s", client->server_url);
     }
-    if (rpc_channel_call(channel, &rpc_join_admit, &request.base, &options, &reply) != FLY_OK) {
-        status = ended(&reply, url, error);
+    status = rpc_channel_call(s->channel, &rpc_join_admit, &request.base, &options, &reply);
+    const Fly__V1__JoinAdmitReply *answer = (const Fly__V1__JoinAdmitReply *)reply.message;
+    if (status != FLY_OK) {
+        status = ended(&reply, client->server_url, error);
+    } else if (client->probe != NULL) {
+        status =
+            join_probe_open(answer, client->reply_box, client->reply_secret, &s->result, error);
+        s->probed = status == FLY_OK;
     } else {
-        status = join_client_welcome(client, (const Fly__V1__JoinAdmitReply *)reply.message,
-                                     fly_clock_wall_ms(), error);
+        status = join_client_welcome(client, answer, fly_clock_wall_ms(), error);
     }
     rpc_reply_fini(&reply);
     return status;
 }
 
-static enum fly_status ask(struct join_client *client, const char *url, int64_t timeout_ms,
-                           struct fly_error *error)
+/* A node before 0.14.0 would ignore a probe and admit the caller, so it gets none. */
+static enum fly_status begin_and_admit(struct session *s, struct fly_error *error)
+{
+    const struct rpc_call_options options = {.timeout_ms = s->timeout_ms};
+    struct rpc_reply reply = {.status = FLY_OK};
+    Fly__V1__JoinBeginRequest request;
+
+    s->probed = false;
+    join_client_begin(s->client, &request);
+    enum fly_status status =
+        rpc_channel_call(s->channel, &rpc_join_begin, &request.base, &options, &reply);
+    const Fly__V1__JoinBeginReply *begun = (const Fly__V1__JoinBeginReply *)reply.message;
+    if (status != FLY_OK) {
+        status = ended(&reply, s->client->server_url, error);
+    } else if (s->client->probe == NULL || begun->probes) {
+        status = admit(s, begun, error);
+    }
+    rpc_reply_fini(&reply);
+    return status;
+}
+
+static enum fly_status check_reach(struct session *s, struct join_reach *reach, const char *own,
+                                   struct fly_error *error)
+{
+    enum fly_status status = FLY_OK;
+
+    if (!join_reach_open(reach, own)) {
+        return FLY_OK;
+    }
+    s->client->probe = &reach->probe;
+    do {
+        status = begin_and_admit(s, error);
+    } while (s->probed && join_reach_next(reach, s->client->server.name, &s->result));
+    s->client->probe = NULL;
+    join_reach_close(reach);
+    if (status == FLY_OK && join_reach_refuses(reach)) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "this machine has not joined, and the join token was not used");
+    }
+    return status;
+}
+
+/* `own` is this machine's address on the way to the node; "": that way stays on loopback. */
+static enum fly_status ask(struct join_client *client, struct join_reach *reach, const char *own,
+                           int64_t timeout_ms, struct fly_error *error)
 {
     /* not looked at: the exchange is sealed and proven by itself (join.h) */
     const struct rpc_tls tls = {.verify_peer = false};
     const struct rpc_channel_config config = {
-        .url = url, .tls = &tls, .connect_timeout_ms = timeout_ms};
-    const struct rpc_call_options options = {.timeout_ms = timeout_ms};
-    struct rpc_channel *channel = NULL;
-    struct rpc_reply reply = {.status = FLY_OK};
-    Fly__V1__JoinBeginRequest request;
-    enum fly_status status = rpc_channel_open(&channel, &config, error);
+        .url = client->server_url, .tls = &tls, .connect_timeout_ms = timeout_ms};
+    struct session s = {.client = client, .timeout_ms = timeout_ms};
+    enum fly_status status = rpc_channel_open(&s.channel, &config, error);
 
     if (status != FLY_OK) {
-        return fly_error_wrap(error, "%s", url);
+        return fly_error_wrap(error, "%s", client->server_url);
     }
-    join_client_begin(client, &request);
-    if (rpc_channel_call(channel, &rpc_join_begin, &request.base, &options, &reply) != FLY_OK) {
-        status = ended(&reply, url, error);
-    } else {
-        status = admit(channel, client, &reply, url, timeout_ms, error);
+    if (reach != NULL && own[0] != '\0') {
+        status = check_reach(&s, reach, own, error);
     }
-    rpc_reply_fini(&reply);
-    rpc_channel_close(channel);
+    status = status == FLY_OK ? begin_and_admit(&s, error) : status;
+    rpc_channel_close(s.channel);
     return status;
 }
 
-/* The address of this host on the way to that one, as the kernel would choose it; nothing is sent.
- * Nothing is told of a way that stays on this host. */
-static void own_address(const struct join_address *to, char out[static SETTINGS_ADDRESS_SIZE])
+/* For a node that was given no address. */
+static void take_address(struct node_settings *settings, const struct join_reach *reach,
+                         const char *own)
 {
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-    bool v4 = memcmp(to->ip, mapped, sizeof mapped) == 0;
-    struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(to->port)};
-    struct sockaddr_in6 in6 = {.sin6_family = AF_INET6, .sin6_port = htons(to->port)};
-    struct sockaddr *at = v4 ? (struct sockaddr *)&in : (struct sockaddr *)&in6;
-    socklen_t size = v4 ? sizeof in : sizeof in6;
-    struct config_address parsed;
-    int fd = socket(at->sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    const bool nat = reach != NULL && reach->verdict == JOIN_REACHED_AT_SOURCE;
 
-    memcpy(&in.sin_addr, to->ip + sizeof mapped, sizeof in.sin_addr);
-    memcpy(&in6.sin6_addr, to->ip, sizeof in6.sin6_addr);
-    bool known = fd >= 0 && connect(fd, at, size) == 0 && getsockname(fd, at, &size) == 0 &&
-                 inet_ntop(at->sa_family, v4 ? (void *)&in.sin_addr : (void *)&in6.sin6_addr, out,
-                           SETTINGS_ADDRESS_SIZE) != NULL;
-    if (!known || !config_address_parse(out, 1, &parsed) || parsed.any || parsed.loopback) {
-        out[0] = '\0';
-    }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    (void)fly_copy_string(settings->advertise, sizeof settings->advertise,
+                          nat ? reach->source : own);
+    settings->found = (struct settings_found){.nat = nat};
+    memcpy(settings->found.address, settings->advertise, sizeof settings->found.address);
 }
 
 /* Until one answers. A refusal by a node of the cluster is the answer: the others cannot know the
  * token better. */
-static enum fly_status ask_all(struct join_client *client, int64_t timeout_ms,
-                               struct fly_error *error)
+static enum fly_status ask_all(struct join_client *client, struct join_reach *reach,
+                               int64_t timeout_ms, struct fly_error *error)
 {
     const struct join_token *token = client->token;
     enum fly_status status = FLY_UNAVAILABLE;
     bool answered = false;
 
     for (size_t i = 0; i < token->address_count && !answered; i++) {
+        struct config_address to;
+        char own[CONFIG_HOST_SIZE] = "";
         join_address_url(&token->addresses[i], client->server_url);
+        if (config_address_parse(client->server_url, CONFIG_RPC_PORT, &to)) {
+            (void)own_address_toward(to.host, own);
+        }
         client->asked = false;
-        status = ask(client, client->server_url, timeout_ms, error);
+        status = ask(client, reach, own, timeout_ms, error);
         if (status == FLY_OK && client->identity->settings.advertise[0] == '\0') {
-            own_address(&token->addresses[i], client->identity->settings.advertise);
+            take_address(&client->identity->settings, reach, own);
         }
         answered = status == FLY_OK ||
                    (client->asked && status != FLY_UNAVAILABLE && status != FLY_DEADLINE_EXCEEDED);
@@ -146,6 +186,13 @@ static enum fly_status take_folder(struct join_client *client, const struct join
 
     if (status == FLY_ALREADY_EXISTS) {
         status = renewal_begin(options->dir, fly_clock_wall_ms(), identity, error);
+        if (status == FLY_OK && options->settings.advertise[0] != '\0') {
+            struct node_settings *kept = &identity->settings;
+            memcpy(kept->advertise, options->settings.advertise, sizeof kept->advertise);
+            memcpy(kept->advertise_name, options->settings.advertise_name,
+                   sizeof kept->advertise_name);
+            kept->found = options->settings.found;
+        }
         return status == FLY_OK ? init_again(client, options->token, identity, error) : status;
     }
     identity->settings = options->settings;
@@ -167,7 +214,7 @@ enum fly_status join_call(const struct join_options *options, struct identity *i
     }
     status = take_folder(&client, options, identity, error);
     if (status == FLY_OK) {
-        status = ask_all(&client, timeout_ms, error);
+        status = ask_all(&client, client.again ? NULL : options->reach, timeout_ms, error);
     }
     if (status == FLY_OK) {
         status = identity_join_save(identity, fly_clock_wall_ms(), error);
@@ -199,7 +246,7 @@ static enum fly_status ask_again(struct identity *identity, uint32_t more_roles,
     enum fly_status status = init_again(&client, &none, identity, error);
     client.roles |= more_roles;
     if (status == FLY_OK) {
-        status = ask_all(&client, timeout_ms, error);
+        status = ask_all(&client, NULL, timeout_ms, error);
     }
     join_client_fini(&client);
     return status;

@@ -136,6 +136,8 @@ static enum fly_status seal_secret(struct join_client *c, const uint8_t *box, si
     if (c->again) {
         secret.credential = binary(held, credential_encode(&c->held, held));
     }
+    struct join_probe_message probe;
+    secret.probe = c->probe != NULL ? join_probe_write(c->probe, &probe) : NULL;
     size = fly__v1__join_secret__get_packed_size(&secret);
     FLY_CHECK(size <= sizeof packed);
     (void)fly__v1__join_secret__pack(&secret, packed);

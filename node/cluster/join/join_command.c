@@ -5,12 +5,14 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <sodium.h>
 
 #include "node/cluster/join/founding.h"
 #include "node/cluster/join/founding_parts.h"
 #include "node/cluster/keys/sync.h"
+#include "node/cluster/peers/own_name.h"
 #include "proto/base/check.h"
 #include "proto/base/help.h"
 #include "proto/base/program.h"
@@ -23,8 +25,8 @@ struct join_args {
     uint32_t roles; /* 0: not told: all that the token gives */
     int64_t timeout_ms;
     struct founding_service service;
-    bool has_via;
-    struct join_address via;
+    uint8_t via_count;
+    struct join_address via[JOIN_TOKEN_ADDRESSES_MAX];
     bool has_token;
     struct join_token token;
 };
@@ -33,6 +35,8 @@ static const struct argp_option options[] = {
     {"state", 's', "DIR", 0, "state directory to create [as for flynode run]", 0},
     {"name", 'n', "NAME", 0, "node name: a-z, 0-9, - [the hostname]", 0},
     {"region", 'r', "CODE", 0, "region of this node, such as SIN [LAN]", 0},
+    {"advertise", OPTION_ADVERTISE, "ADDR", 0,
+     "IP address or host name at which other machines reach this node [detected]", 0},
     {"roles", OPTION_ROLES, "LIST", 0, "any of peer, edge, dash, admit [all that the token grants]",
      0},
     {"via", OPTION_VIA, "ADDR[:PORT]", 0,
@@ -40,7 +44,10 @@ static const struct argp_option options[] = {
     {"timeout", OPTION_TIMEOUT, "TIME", 0, "timeout for each address [10s]", 0},
     {"json", OPTION_JSON, NULL, 0, "print one JSON object", 0},
     {"host", OPTION_HOST, NULL, 0, "add this machine to the cluster as a host for VMs", 0},
-    {"no-start", OPTION_NO_START, NULL, 0, "do not start the installed service", 0},
+    {"no-start", OPTION_NO_START, NULL, 0,
+     "do not start the installed service, and join even if the cluster cannot reach this machine "
+     "yet",
+     0},
     {0},
 };
 
@@ -90,6 +97,32 @@ static void take_token(struct argp_state *state, char *value)
     sodium_memzero(value, size);
 }
 
+static void take_via(struct argp_state *state, const char *value)
+{
+    struct join_args *args = state->input;
+    struct host_addresses all = {.count = 0};
+    struct host_name parts;
+    struct fly_error error;
+    char text[CONFIG_TEXT_SIZE];
+
+    args->via_count = join_address_parse(value, &args->via[0]) ? 1 : 0;
+    if (host_name_split(value, &parts) && host_name_resolve(parts.name, &all, &error) != FLY_OK) {
+        argp_error(state, "invalid --via: %s", error.text);
+    }
+    for (size_t i = 0; i < all.count && args->via_count < JOIN_TOKEN_ADDRESSES_MAX; i++) {
+        host_name_replace(&parts, all.items[i].host, text);
+        if (join_address_parse(text, &args->via[args->via_count])) {
+            args->via_count++;
+        }
+    }
+    if (args->via_count == 0) {
+        argp_error(state,
+                   "invalid --via '%.64s': must be ADDR or ADDR:PORT with an IP address or host "
+                   "name",
+                   value);
+    }
+}
+
 static error_t parse(int key, char *value, struct argp_state *state)
 {
     struct join_args *args = state->input;
@@ -102,11 +135,7 @@ static error_t parse(int key, char *value, struct argp_state *state)
         }
         return 0;
     case OPTION_VIA:
-        args->has_via = join_address_parse(value, &args->via);
-        if (!args->has_via) {
-            argp_error(state, "invalid --via '%.64s': must be ADDR or ADDR:PORT with an IP address",
-                       value);
-        }
+        take_via(state, value);
         return 0;
     case OPTION_TIMEOUT:
         if (!fly_duration_parse(value, &args->timeout_ms)) {
@@ -178,23 +207,58 @@ static void fetch_keys(const struct identity *identity, const struct contact *ad
     }
 }
 
+/* Takes the address and ports that `flynode run` will use. False: they are unknown, or on loopback.
+ */
+static bool plan_reach(const struct join_args *args, uint32_t roles, struct join_reach *out)
+{
+    static struct node_config config;
+    static struct config_run run;
+    struct settings_found found;
+    struct fly_error error;
+
+    if (config_load_run(&config, &error) != FLY_OK ||
+        (args->node.settings.host && config_set(&config, "host", "on", &error) != FLY_OK) ||
+        own_name_resolve_settings(&config, &(struct node_settings){.host = false}, &found,
+                                  &error) != FLY_OK ||
+        config_check_run(&config, &run, &error) != FLY_OK) {
+        return false;
+    }
+    const bool configured = config.advertise[0] != '\0' || config.rpc[0] != '\0';
+    struct config_address told = {.loopback = false};
+    *out = (struct join_reach){.probe = {.ports = {run.gossip.port, run.rpc.port, run.pub.port},
+                                         .count = (roles & NODE_ROLE_PEER) != 0 ? 3 : 2},
+                               .only_warns = args->node.no_start,
+                               .unattended = !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)};
+    (void)fly_copy_string(out->told, sizeof out->told,
+                          configured ? run.advertise : args->node.settings.advertise);
+    (void)config_host_parse(out->told, &told);
+    return !told.loopback && run.rpc.port != 0 && run.pub.port != 0 && run.gossip.port != 0;
+}
+
 static enum fly_status join(struct join_args *args, struct identity *identity,
                             struct fly_error *error)
 {
+    const uint32_t roles = args->roles != 0 ? args->roles : args->token.roles;
     struct contact admitter;
+    struct join_reach reach = {.verdict = JOIN_UNCHECKED};
     const struct join_options how = {.dir = args->node.state,
                                      .token = &args->token,
-                                     .roles = args->roles != 0 ? args->roles : args->token.roles,
+                                     .roles = roles,
                                      .settings = args->node.settings,
                                      .timeout_ms = args->timeout_ms,
-                                     .admitter = &admitter};
+                                     .admitter = &admitter,
+                                     .reach = plan_reach(args, roles, &reach) ? &reach : NULL};
 
-    if (args->has_via) {
-        args->token.addresses[0] = args->via;
-        args->token.address_count = 1;
+    if (args->via_count > 0) {
+        memcpy(args->token.addresses, args->via, sizeof args->via);
+        args->token.address_count = args->via_count;
     }
     const enum fly_status status = join_call(&how, identity, error);
+    if (reach.verdict == JOIN_UNREACHED) {
+        join_reach_explain(&reach);
+    }
     if (status == FLY_OK) {
+        founding_say_address(&identity->settings);
         fetch_keys(identity, &admitter);
     }
     return status;
@@ -207,7 +271,8 @@ int join_run(int argc, char **argv)
         .parser = parse,
         .args_doc = "TOKEN",
         .doc = "Joins this machine to a cluster, using a join token.\vA node with the admit role "
-               "must be running at one of the token's addresses, or at --via. If TOKEN is \"-\", "
+               "must be running at one of the token's addresses, or at --via. It first tests "
+               "whether it can connect back to this machine. If TOKEN is \"-\", "
                "the token is read from "
                "standard input. Exit code 64: usage error; 69: no response; 77: refused.",
     };
@@ -229,7 +294,7 @@ int join_run(int argc, char **argv)
     sodium_memzero(&args.token, sizeof args.token);
     if (status != FLY_OK) {
         const int code = founding_fail(status, &error);
-        if (!args.has_via && (status == FLY_UNAVAILABLE || status == FLY_DEADLINE_EXCEEDED)) {
+        if (args.via_count == 0 && (status == FLY_UNAVAILABLE || status == FLY_DEADLINE_EXCEEDED)) {
             fly_program_say("if that node is gone, name another key holder with --via ADDR");
         }
         return code;

@@ -33,32 +33,6 @@ struct join_server {
     int64_t refilled_ms;
 };
 
-enum fly_status join_token_issue(const struct identity *identity, struct admission_book *book,
-                                 uint32_t roles, int64_t life_ms, uint32_t uses,
-                                 const struct join_address *addresses, uint8_t address_count,
-                                 int64_t now_ms, struct join_token *out, struct fly_error *error)
-{
-    struct join_token token = {.address_count = address_count};
-
-    FLY_CHECK(address_count >= 1 && address_count <= JOIN_TOKEN_ADDRESSES_MAX);
-    if (!identity->has_admission || (roles & ~identity->admission.record.roles) != 0 ||
-        ((roles & NODE_ROLE_ADMIT) != 0 && !identity->has_ca)) {
-        return fly_error_set(error, FLY_PERMISSION_DENIED,
-                             identity->has_admission
-                                 ? "only a node with ca.key and tls-ca.key can grant the role admit"
-                                 : "this node does not admit other nodes");
-    }
-    enum fly_status status = admission_book_make(book, roles, life_ms, uses, now_ms, &token, error);
-    if (status == FLY_OK) {
-        (void)fly_copy_string(token.cluster, sizeof token.cluster, identity->record.id);
-        join_token_ca_hash(identity->record.ca, token.ca_hash);
-        memcpy(token.addresses, addresses, address_count * sizeof addresses[0]);
-        *out = token;
-    }
-    sodium_memzero(&token, sizeof token);
-    return status;
-}
-
 /* --- the server --- */
 
 struct join_server *join_server_create(const struct identity *identity, struct admission_book *book,
@@ -198,6 +172,7 @@ enum fly_status join_server_begin(struct join_server *server,
     size_t size = join_begin_message(request->nonce.data, answer->box, id->record.id, message);
     node_sign(&id->keys, JOIN_BEGIN_DOMAIN, (struct fly_bytes){message, size}, answer->signature);
     fly__v1__join_begin_reply__init(&answer->message);
+    answer->message.probes = server->hooks.probe != NULL;
     answer->message.ca = (ProtobufCBinaryData){sizeof answer->ca, answer->ca};
     answer->message.credential = (ProtobufCBinaryData){credential_size, answer->credential};
     answer->message.box = (ProtobufCBinaryData){sizeof answer->box, answer->box};
@@ -217,6 +192,8 @@ struct wish {
     bool admits;
     uint8_t admission_key[NODE_KEY_SIZE];
     struct x509_spki tls_issuer;
+    bool probes; /* it asks only for `probe` */
+    struct join_probe probe;
 };
 
 static bool take(const ProtobufCBinaryData *from, void *out, size_t size)
@@ -302,6 +279,10 @@ static enum fly_status take_wish(struct join_server *s, const struct box *box,
     if (!node_signed(out->grant.key, JOIN_ADMIT_DOMAIN, (struct fly_bytes){message, size},
                      signature)) {
         return malformed(error, "the node key's signature");
+    }
+    out->probes = secret->probe != NULL;
+    if (out->probes && (s->hooks.probe == NULL || !join_probe_read(secret->probe, &out->probe))) {
+        return malformed(error, "the probe");
     }
     out->request.roles = out->grant.roles;
     out->request.node = node_id_of(out->grant.key);
@@ -474,6 +455,22 @@ static enum fly_status use_token(struct join_server *s, struct wish *wish, int64
                                     : FLY_OK;
 }
 
+static enum fly_status probe(struct join_server *s, const struct wish *wish, int64_t now_ms,
+                             struct join_admit_answer *answer, struct fly_error *error)
+{
+    struct join_probe_result result = {.source = ""};
+
+    if (admission_book_check(s->book, &wish->request, now_ms, error) != ADMISSION_OK) {
+        return FLY_PERMISSION_DENIED;
+    }
+    s->hooks.probe(s->hooks.user, &wish->probe, &result);
+    (void)fly_copy_string(result.source, sizeof result.source, wish->grant.address);
+    fly__v1__join_admit_reply__init(&answer->message);
+    answer->message.sealed.data = answer->sealed;
+    answer->message.sealed.len = join_probe_seal(&result, wish->reply_box, answer->sealed);
+    return answer->message.sealed.len > 0 ? FLY_OK : malformed(error, "the response key");
+}
+
 static enum fly_status admit(struct join_server *s, struct wish *wish, struct join_now now,
                              struct join_admit_answer *answer, struct fly_error *error)
 {
@@ -485,6 +482,10 @@ static enum fly_status admit(struct join_server *s, struct wish *wish, struct jo
                                  : FLY_OK;
 
     status = status == FLY_OK ? may_give(s, wish, now.wall_ms, error) : status;
+    answer->probed = wish->probes;
+    if (status == FLY_OK && wish->probes) {
+        return probe(s, wish, now.wall_ms, answer, error);
+    }
     wish->request.slice_tag = wish->held.slice_tag;
     if (status == FLY_OK && renews(wish, granted, now.wall_ms)) {
         wish->grant.slice_tag = wish->held.slice_tag;

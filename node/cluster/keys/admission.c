@@ -407,9 +407,6 @@ static enum admission_outcome take_use(struct admission_book *book, struct admis
         *tag = request->slice_tag != 0 ? request->slice_tag : bearer->slice_tag;
         return ADMISSION_OK;
     }
-    if (token->bearer_count >= token->uses) {
-        return refuse(error, ADMISSION_USED_UP, "the join token is used up; ask for a new one");
-    }
     uint32_t fresh = request->slice_tag != 0 ? request->slice_tag : allot(book, tags);
     if (fresh == 0) {
         (void)fly_error_set(error, FLY_INTERNAL, "no slice tag is free");
@@ -425,10 +422,9 @@ static enum admission_outcome take_use(struct admission_book *book, struct admis
     return ADMISSION_OK;
 }
 
-enum admission_outcome admission_book_admit(struct admission_book *book,
-                                            const struct admission_request *request,
-                                            const struct admission_tags *tags, int64_t now_ms,
-                                            uint32_t *tag, struct fly_error *error)
+enum admission_outcome admission_book_check(struct admission_book *book,
+                                            const struct admission_request *request, int64_t now_ms,
+                                            struct fly_error *error)
 {
     struct admission_token *token = admission_book_find(book, request->id);
     uint8_t hash[32];
@@ -455,5 +451,21 @@ enum admission_outcome admission_book_admit(struct admission_book *book,
         (void)snprintf(words, sizeof words, "the join token grants only these roles: %s", roles);
         return refuse(error, ADMISSION_ROLE, words);
     }
-    return take_use(book, token, request, tags, tag, error);
+    if ((find_bearer(token, &request->node) == NULL || token->overdrawn) &&
+        token->bearer_count >= token->uses) {
+        return refuse(error, ADMISSION_USED_UP, "the join token is used up; ask for a new one");
+    }
+    return ADMISSION_OK;
+}
+
+enum admission_outcome admission_book_admit(struct admission_book *book,
+                                            const struct admission_request *request,
+                                            const struct admission_tags *tags, int64_t now_ms,
+                                            uint32_t *tag, struct fly_error *error)
+{
+    const enum admission_outcome outcome = admission_book_check(book, request, now_ms, error);
+
+    return outcome == ADMISSION_OK
+               ? take_use(book, admission_book_find(book, request->id), request, tags, tag, error)
+               : outcome;
 }

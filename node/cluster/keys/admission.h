@@ -97,6 +97,10 @@ const struct admission_token *admission_book_at(const struct admission_book *boo
 enum fly_status admission_book_revoke(struct admission_book *book, const char *id, int64_t now_ms,
                                       struct fly_error *error);
 
+/* Judges as admission_book_admit does, but takes no use. */
+enum admission_outcome admission_book_check(struct admission_book *book,
+                                            const struct admission_request *request, int64_t now_ms,
+                                            struct fly_error *error);
 /* Lets a node in or says exactly why not; takes a use and writes it down before it says OK. `*tag`
  * is the slice tag allotted to the node. `error` has PERMISSION_DENIED and the words, or INTERNAL
  * with FAILED. */

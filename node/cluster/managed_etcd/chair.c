@@ -24,6 +24,23 @@ static size_t absent(const struct directory *d)
     return count;
 }
 
+/* After all nodes were off, gossip never hears of one that stays off. An admin gives such a node up
+ * by revoking it or by forgetting its slice, and only gossip could say which slice is whose. */
+static size_t missing(const struct seating *s)
+{
+    size_t members = 0;
+    size_t slices = 0;
+
+    for (size_t i = 0; i < s->member_count; i++) {
+        members += s->config.is_missing(s->config.user, &s->members[i].node);
+    }
+    for (uint32_t i = 0; members > 0 && i < seen_count(s->config.seen); i++) {
+        const struct seen_slice *slice = seen_at(s->config.seen, i);
+        slices += !slice->forgotten && directory_host(s->config.directory, slice->tag) == NULL;
+    }
+    return members < slices ? members : slices;
+}
+
 static bool root_is_orphan(const struct seating *s)
 {
     const struct gossip_member *host = directory_host(s->config.directory, s->config.root_tag);
@@ -41,6 +58,7 @@ static struct council_view look(struct seating *s, int64_t now_ms)
                                  .member_count = s->member_count,
                                  .wanted = council_is_local(s->choice) ? 0 : s->config.members,
                                  .absent = absent(s->config.directory),
+                                 .missing = missing(s),
                                  .now_ms = now_ms,
                                  .began_ms = s->began_ms,
                                  .strange_ms = s->strange_ms,

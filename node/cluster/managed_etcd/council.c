@@ -314,7 +314,7 @@ static bool wants_home(const struct council_view *v)
 
 bool council_suspends(const struct council_view *v)
 {
-    return v->wanted == 0 || are_few(v, nodes(v));
+    return v->wanted == 0 || are_few(v, nodes(v) + v->missing);
 }
 
 bool council_inherits(const struct council_view *v)

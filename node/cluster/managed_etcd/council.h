@@ -81,6 +81,7 @@ struct council_view {
     const struct council_member *members; /* none: nobody has founded it */
     size_t member_count;
     size_t absent;   /* slices that are led for a node of which gossip knows nothing */
+    size_t missing;  /* members whose node gossip does not list, and that no admin has given up */
     uint32_t wanted; /* members, odd; 0: none, and logs stay at home */
     int64_t now_ms;
     int64_t began_ms;   /* who decides has run since then */

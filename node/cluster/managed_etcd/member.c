@@ -14,13 +14,14 @@
 
 #include "node/cluster/managed_etcd/doors.h"
 #include "node/cluster/managed_etcd/member_disk.h"
+#include "node/cluster/managed_etcd/member_program.h"
 #include "node/cluster/managed_etcd/roster.h"
+#include "node/cluster/managed_etcd/seat_file.h"
 #include "node/cluster/managed_etcd/sync_probe.h"
 #include "node/statedir/folder.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
-#define SEAT_FILE "seat"
 #define FOUNDED_FILE "founded"
 
 enum {
@@ -30,13 +31,7 @@ enum {
     GOOD_MS = 30000,   /* pauses begin anew, and so does the count of ends */
     FAILS = 4,         /* ends in a row, until a process outlives the last one … */
     STARTED_MS = 3000, /* … by so much */
-    FILE_MAX = ROSTER_TEXT_SIZE + 128,
 };
-
-/* How its process begins. */
-enum member_way { JOINS, FOUNDS, RESCUED };
-
-static const char *const ways[] = {[JOINS] = "existing", [FOUNDS] = "new", [RESCUED] = "rescued"};
 
 struct member {
     struct member_config config;
@@ -56,6 +51,8 @@ struct member {
     uint32_t election_ms; /* of the next process */
     uint32_t running_election_ms;
     bool founds_slowly; /* it has led from the beginning, with a slow disk */
+    off_t log_from;     /* where the output of the last process begins */
+    bool too_old;       /* the cluster refused that process, and there is no newer program */
     struct sync_probe probe;
     struct doors *doors;
     unsigned open; /* handles */
@@ -157,8 +154,14 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     if (!m->stopped && m->seat != 0) {
         m->lived_ms = (int64_t)uv_now(m->config.loop) - m->began_ms;
         m->ends = m->lived_ms < GOOD_MS ? m->ends + 1 : 0;
-        fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
-                     F_STR("log", m->dir));
+        m->too_old = member_program_was_refused(m->folder.fd, m->log_from);
+        if (m->too_old && member_program_use_packaged(&m->folder)) {
+            m->too_old = false;
+            fly_log_info("member.packaged", F_STR("cause", "the system's etcd is too old"));
+        } else {
+            fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
+                         F_STR("log", m->dir));
+        }
     }
     uv_close((uv_handle_t *)process, on_process_closed);
 }
@@ -181,6 +184,7 @@ static int run(struct member *m, int log)
     char client[ROSTER_URL_SIZE + 8];
     char election[16];
     char node[16];
+    char program[PATH_MAX];
 
     (void)snprintf(node, sizeof node, "%d", (int)getpid());
     m->running_election_ms = m->election_ms;
@@ -193,7 +197,7 @@ static int run(struct member *m, int log)
     /* clang-format off */
     const char *const arguments[] = {
         "sh", "-c", script, "flylight-member", name, node,
-        m->seat != 0 ? "etcd" : NULL,
+        m->seat != 0 ? member_program(&m->folder, program) : NULL,
         "--name", name, "--data-dir", name,
         "--listen-peer-urls", url, "--initial-advertise-peer-urls", url,
         "--listen-client-urls", client, "--advertise-client-urls", client,
@@ -229,6 +233,7 @@ static void start(struct member *m)
         (void)unlinkat(m->folder.fd, socket, 0); /* one that was killed left them */
     }
     m->began_ms = (int64_t)uv_now(m->config.loop);
+    m->log_from = member_program_log_size(log);
     m->process.data = m;
     m->runs = true;
     m->stopped = false;
@@ -320,6 +325,11 @@ bool member_fails(const struct member *m)
            (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < m->lived_ms + STARTED_MS);
 }
 
+bool member_is_too_old(const struct member *m)
+{
+    return m->too_old && (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < GOOD_MS);
+}
+
 bool member_founded(const struct member *m)
 {
     return folder_has(&m->folder, FOUNDED_FILE);
@@ -328,15 +338,8 @@ bool member_founded(const struct member *m)
 static enum fly_status write_seat(struct member *m, uint32_t seat, const char *members,
                                   enum member_way way, struct fly_error *error)
 {
-    char text[FILE_MAX];
-    int size = snprintf(text, sizeof text, "flylight-seat 1\nseat %" PRIx32 " %s\nmembers %s\n",
-                        seat, ways[way], members);
+    const enum fly_status status = seat_file_write(&m->folder, seat, way, members, error);
 
-    if (size < 0 || (size_t)size >= sizeof text || strpbrk(members, " \n") != NULL ||
-        (seat != 0 && members[0] == '\0')) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid etcd member list");
-    }
-    enum fly_status status = folder_write(&m->folder, SEAT_FILE, text, (size_t)size, error);
     if (status == FLY_OK) {
         m->seat = seat;
         m->way = way;
@@ -366,6 +369,7 @@ enum fly_status member_sit(struct member *m, uint32_t seat, const char *members,
         status = write_seat(m, seat, members, founds ? FOUNDS : JOINS, error);
     }
     if (status == FLY_OK) {
+        member_program_use_system(&m->folder);
         m->founds_slowly = founds && m->probe.sync_ms != 0;
         begin_anew(m);
     }
@@ -408,30 +412,6 @@ enum fly_status member_settled(struct member *m, struct fly_error *error)
     return m->way == JOINS ? FLY_OK : write_seat(m, m->seat, members, JOINS, error);
 }
 
-static enum fly_status read_seat(struct member *m, struct fly_error *error)
-{
-    char text[FILE_MAX];
-    char state[16] = "";
-    ssize_t size = -1;
-    enum fly_status status =
-        folder_read(&m->folder, SEAT_FILE, text, sizeof text - 1, &size, error);
-
-    if (status != FLY_OK || size < 0) {
-        return status;
-    }
-    text[size] = '\0';
-    m->members[0] = '\0';
-    if (sscanf(text, "flylight-seat 1 seat %" SCNx32 " %15s members %511s", &m->seat, state,
-               m->members) < 2) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%.200s/" SEAT_FILE ": invalid file format",
-                             m->dir);
-    }
-    for (enum member_way way = JOINS; way <= RESCUED; way++) {
-        m->way = strcmp(state, ways[way]) == 0 ? way : m->way;
-    }
-    return FLY_OK;
-}
-
 enum fly_status member_create(struct member **out, const struct member_config *config,
                               struct fly_error *error)
 {
@@ -447,7 +427,7 @@ enum fly_status member_create(struct member **out, const struct member_config *c
         return status;
     }
     m->folder = folder_part(m->dir);
-    enum fly_status status = read_seat(m, error);
+    enum fly_status status = seat_file_read(&m->folder, &m->seat, &m->way, m->members, error);
     if (status != FLY_OK) {
         folder_close(&m->folder);
         free(m);

@@ -40,6 +40,9 @@ void member_close(struct member *m, void (*closed)(void *user), void *user);
 uint32_t member_seat(const struct member *m);
 /* Its process ends each time it is started (damaged data, a full disk), or a signal stopped it. */
 bool member_fails(const struct member *m);
+/* The cluster has refused its etcd's version. This stays true after the member has lost its seat.
+ */
+bool member_is_too_old(const struct member *m);
 /* This node founds the etcd, or did so ever: only once. */
 bool member_founded(const struct member *m);
 /* Begins anew with this seat; `members`: roster_text. `founds`: it is the only one. 0: its data

@@ -28,6 +28,7 @@ struct replicas_message {
     char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
     char without[NAMES_SIZE]; /* nodes that could have none */
     char old[NAMES_SIZE];     /* nodes whose version has none */
+    char refused[NAMES_SIZE]; /* nodes whose etcd is older than the members */
     char alone[NAMES_SIZE];   /* living nodes whose slices have no copy */
     char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
     char off[NAMES_SIZE];     /* nodes that are shut down or missing */
@@ -44,11 +45,14 @@ void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name)
 
 static void add_member(struct replicas_message *m, const struct gossip_member *from, uint32_t era)
 {
-    const bool up = seats_lives(from) && !from->meta.member_fails;
+    const bool up = seats_lives(from) && !from->meta.member_fails && !from->meta.etcd_too_old;
 
     if (seats_count(from) && up && !from->meta.may_sit) {
         replicas_add_name(from->meta.software < SOFTWARE_SEATS ? m->old : m->without,
                           from->credential.name);
+    }
+    if (seats_lives(from) && from->meta.etcd_too_old) {
+        replicas_add_name(m->refused, from->credential.name);
     }
     if (from->meta.seat == 0 || council_era(from->meta.seat) != era || from->state == GOSSIP_LEFT ||
         m->pb.n_replicas > COUNCIL_SEATS_MAX) {
@@ -168,6 +172,18 @@ static void name_last_member(struct replicas_message *m)
     }
 }
 
+static void name_refused(struct replicas_message *m)
+{
+    const size_t used = strlen(m->summary);
+
+    if (m->refused[0] != '\0' && m->up < COUNCIL_LEAST) {
+        (void)snprintf(m->summary + used, sizeof m->summary - used,
+                       " The etcd on %s is older than the other members, and cannot join them: "
+                       "install Flylight's package or a newer etcd there.",
+                       m->refused);
+    }
+}
+
 /* To be freed. */
 static struct replicas_message *gather(const struct directory *directory, const char *missing)
 {
@@ -184,6 +200,7 @@ static struct replicas_message *gather(const struct directory *directory, const 
     }
     sum_up(m);
     name_last_member(m);
+    name_refused(m);
     m->pb.summary = m->summary;
     return m;
 }

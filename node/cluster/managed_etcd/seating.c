@@ -294,6 +294,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
 
         meta->may_sit = s->may_sit && (s->unfit_ms == 0 || host_now().boot_ms >= s->unfit_ms);
         meta->member_fails = member_fails(s->member);
+        meta->etcd_too_old = member_is_too_old(s->member);
         meta->member_learns = member_learns(s);
         meta->hands_over = s->hands_over;
         meta->sync_ms = (uint16_t)member_sync_ms(s->member);

@@ -33,6 +33,9 @@ struct seating_config {
     const struct seen *seen;
     /* This node leads the root slice. */
     bool (*leads_root)(void *user);
+    /* The node of this member was in the cluster and is not revoked, but gossip does not list it.
+     */
+    bool (*is_missing)(void *user, const struct node_id *half);
     /* The members began anew: logs there may end earlier than they did. */
     void (*read_again)(void *user);
     /* All nodes run at least this version. */

@@ -334,6 +334,35 @@ void directory_rpc_url(const struct gossip_member *m, char out[static DIRECTORY_
                    m->meta.rpc_port);
 }
 
+static void put_url_host(char out[static DIRECTORY_HOST_SIZE], const char *host)
+{
+    (void)snprintf(out, DIRECTORY_HOST_SIZE, strchr(host, ':') != NULL ? "[%s]" : "%s", host);
+}
+
+void directory_set_nat(struct directory *d, const char *advertised, const char *local)
+{
+    if (strcmp(advertised, local) != 0) {
+        put_url_host(d->nat_outside, advertised);
+        put_url_host(d->nat_inside, local);
+    }
+}
+
+const char *directory_dial_host(const struct directory *d, const char *host)
+{
+    return strcmp(host, d->nat_outside) == 0 ? d->nat_inside : host;
+}
+
+void directory_dial_url(const struct directory *d, const struct gossip_member *m,
+                        char out[static DIRECTORY_URL_SIZE])
+{
+    if (m->self && d->nat_inside[0] != '\0') {
+        (void)snprintf(out, DIRECTORY_URL_SIZE, "%s://%s:%u", m->meta.tls ? "tls+tcp" : "tcp",
+                       d->nat_inside, m->meta.rpc_port);
+    } else {
+        directory_rpc_url(m, out);
+    }
+}
+
 void directory_pub_url(const struct gossip_member *m, char out[static DIRECTORY_URL_SIZE])
 {
     char host[64];

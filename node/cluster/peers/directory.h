@@ -17,6 +17,7 @@ enum {
     DIRECTORY_MEMBERS_MAX = 1024,
     DIRECTORY_SLICES_MAX = 256,
     DIRECTORY_URL_SIZE = 96,
+    DIRECTORY_HOST_SIZE = 50,
     DIRECTORY_CLOCK_SIZE = 96,
     DIRECTORY_CLOCK_APART_S = 10, /* what nobody need know of */
 };
@@ -38,10 +39,21 @@ struct directory {
     uint32_t clocks;      /* of living members, this node's among them, that are compared */
     int64_t own_clock_ms; /* clocks are told less this node's boot clock (gossip.h) */
     int64_t clock_ms;     /* the cluster's: the middle one of three or more, else this node's */
+    /* Behind NAT, this node's advertised and local address as they stand in a URL; else "". */
+    char nat_outside[DIRECTORY_HOST_SIZE];
+    char nat_inside[DIRECTORY_HOST_SIZE];
 };
 
 void directory_init(struct directory *d);
 void directory_fini(struct directory *d);
+/* Both addresses are numeric, and equal without NAT. */
+void directory_set_nat(struct directory *d, const char *advertised, const char *local);
+/* The host to which this machine connects in order to reach `host`, both as they stand in a URL.
+ * Many routers do not lead a machine back to its own translated address. */
+const char *directory_dial_host(const struct directory *d, const char *host);
+/* directory_rpc_url for a connection from this machine. */
+void directory_dial_url(const struct directory *d, const struct gossip_member *m,
+                        char out[static DIRECTORY_URL_SIZE]);
 /* d->members[0..count) was filled anew: finds the slices' leaders. */
 void directory_update(struct directory *d, uint32_t count);
 /* Time passed: this node's own clock may have been set. Nearly free. */

@@ -18,8 +18,8 @@
 
 enum {
     LOG_PAGE_SIZE = 32768,
-    LOG_PAGE_WAIT_MS = 5000, /* for something new */
-    LOG_PAGE_LINES_MAX = 10000,
+    LOG_PAGE_WAIT_MS = 5000,      /* for something new */
+    LOG_PAGE_LINES_MAX = 1000000, /* more than a log holds */
 };
 
 struct log_pages;

@@ -6,6 +6,7 @@
 bool allowance_is_needed(const Fly__V1__DomainRecord *previous, const Fly__V1__DomainRecord *next)
 {
     return next->removed_ms == 0 && domain_uses_acme(next) &&
+           (next->certificate == NULL || next->order_wanted || next->attempts > 0) &&
            (previous == NULL || previous->revision != next->revision);
 }
 

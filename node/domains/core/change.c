@@ -1,31 +1,11 @@
 #include "node/domains/core/change.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "node/domains/core/provider.h"
 
 #define METHOD(name) FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_##name
 #define CHANGE(name) FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_##name
-
-__attribute__((format(printf, 4, 5))) static bool
-refuse(struct domain_refusal *r, enum fly_status status, const char *hint, const char *format, ...)
-{
-    va_list arguments;
-
-    r->status = status;
-    r->reason = status == FLY_INVALID_ARGUMENT    ? FLY__V1__REASON__REASON_INVALID_SPEC
-                : status == FLY_PERMISSION_DENIED ? FLY__V1__REASON__REASON_SCOPE_MISSING
-                : status == FLY_ALREADY_EXISTS    ? FLY__V1__REASON__REASON_NAME_TAKEN
-                : status == FLY_NOT_FOUND         ? FLY__V1__REASON__REASON_NOT_FOUND
-                                                  : FLY__V1__REASON__REASON_NONE;
-    r->hint = hint;
-    va_start(arguments, format);
-    (void)vsnprintf(r->text, sizeof r->text, format, arguments);
-    va_end(arguments);
-    return false;
-}
 
 static bool check_provider(const Fly__V1__ChangeDomainRequest *q, bool admin,
                            struct domain_refusal *r)
@@ -34,18 +14,23 @@ static bool check_provider(const Fly__V1__ChangeDomainRequest *q, bool admin,
     const char *credentials = provider_credentials(q->dns_provider);
 
     if (malformed != NULL) {
-        return refuse(r, FLY_INVALID_ARGUMENT, NULL, "%s", malformed);
+        return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL, "%s", malformed);
     }
     if (admin || provider_is_open(q->dns_provider, q->dns_env, q->n_dns_env)) {
         return true;
     }
     if (credentials == NULL) {
-        return refuse(r, FLY_PERMISSION_DENIED, "ask an admin to add the domain to your app",
-                      "only an admin may use the DNS provider %s", q->dns_provider);
+        return domain_refuse(r, FLY_PERMISSION_DENIED, "ask an admin to add the domain to your app",
+                             "only an admin may use the DNS provider %s", q->dns_provider);
     }
-    return refuse(r, FLY_PERMISSION_DENIED, "only an admin may set other variables",
-                  "the DNS provider %s needs exactly these variables: %s", q->dns_provider,
-                  credentials);
+    return domain_refuse(r, FLY_PERMISSION_DENIED, "only an admin may set other variables",
+                         "the DNS provider %s needs exactly these variables: %s", q->dns_provider,
+                         credentials);
+}
+
+bool domain_change_adds(const Fly__V1__ChangeDomainRequest *q)
+{
+    return q->change == CHANGE(ADD) || q->change == CHANGE(ADD_ROUTE);
 }
 
 bool domain_change_check(const Fly__V1__ChangeDomainRequest *q, bool admin,
@@ -56,22 +41,32 @@ bool domain_change_check(const Fly__V1__ChangeDomainRequest *q, bool admin,
     const bool has_certificate = q->certificate[0] != '\0' || q->key[0] != '\0';
 
     if (invalid != NULL) {
-        return refuse(r, FLY_INVALID_ARGUMENT, NULL, "invalid domain: %s", invalid);
+        return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL, "invalid domain: %s", invalid);
     }
-    if (q->change < CHANGE(ADD) || q->change > CHANGE(RENEW) || q->id == 0 ||
+    if (q->change < CHANGE(ADD) || q->change > CHANGE(REMOVE_ROUTE) || q->id == 0 ||
         (unsigned)q->method > METHOD(NONE) ||
-        (q->change != CHANGE(ADD) && q->method != METHOD(DEFAULT))) {
-        return refuse(r, FLY_INVALID_ARGUMENT, NULL, "`change`, `id` or `method` is invalid");
+        (!domain_change_adds(q) && q->method != METHOD(DEFAULT))) {
+        return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL,
+                             "`change`, `id` or `method` is invalid");
     }
     if (has_dns != (q->method == METHOD(DNS))) {
-        return refuse(r, FLY_INVALID_ARGUMENT, NULL,
-                      "the method dns needs a DNS provider, and no other method takes one");
+        return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL,
+                             "the method dns needs a DNS provider, and no other method takes one");
     }
     if (has_certificate != (q->method == METHOD(CUSTOM))) {
-        return refuse(r, FLY_INVALID_ARGUMENT, NULL,
-                      "the method custom needs a certificate, and no other method takes one");
+        return domain_refuse(
+            r, FLY_INVALID_ARGUMENT, NULL,
+            "the method custom needs a certificate, and no other method takes one");
     }
-    return !has_dns || check_provider(q, admin, r);
+    if (q->dashboard && !admin) {
+        return domain_refuse(r, FLY_PERMISSION_DENIED, NULL,
+                             "only an admin may change the dashboard's domains");
+    }
+    if (q->dashboard && (q->method == METHOD(NONE) || domain_is_wildcard(name))) {
+        return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL,
+                             "the dashboard's domain needs HTTPS, and cannot be a wildcard");
+    }
+    return route_change_check(q, r) && (!has_dns || check_provider(q, admin, r));
 }
 
 /* Makes `r`, which copies the previous version if there is one, a new version by the user. */
@@ -94,17 +89,30 @@ static void sign(Fly__V1__DomainRecord *r, const struct domain_request *request)
 static bool refuse_conflict(const Fly__V1__DomainRecord *other, const Fly__V1__DomainRecord *claim,
                             struct domain_refusal *r)
 {
+    if (domain_is_dashboard(other)) {
+        return domain_refuse(r, FLY_ALREADY_EXISTS,
+                             "an admin can remove that domain, or add one beside it for you",
+                             "%s is the dashboard's domain", other->name);
+    }
     if (strcmp(other->owner, claim->owner) == 0) {
-        return refuse(r, FLY_ALREADY_EXISTS, "remove it there first with `flyrpc domains remove`",
-                      "%s already belongs to the app %s", claim->name, other->app);
+        size_t at = 0;
+        while (at + 1 < route_count(claim) &&
+               route_find(other, route_at(claim, at)->path) == NULL) {
+            at++;
+        }
+        const char *path = route_at(claim, at)->path;
+        return domain_refuse(r, FLY_ALREADY_EXISTS,
+                             "remove it there first with `flyrpc domains remove`",
+                             "%s%s already belongs to the app %s", claim->name,
+                             path[1] != '\0' ? path : "", other->app);
     }
     if (strcmp(other->name, claim->name) == 0) {
-        return refuse(r, FLY_ALREADY_EXISTS, "that user or an admin can remove it",
-                      "%s belongs to %s's app %s", claim->name, other->owner, other->app);
+        return domain_refuse(r, FLY_ALREADY_EXISTS, "that user or an admin can remove it",
+                             "%s belongs to %s's app %s", claim->name, other->owner, other->app);
     }
-    return refuse(r, FLY_ALREADY_EXISTS, "an admin can add it for you",
-                  "%s overlaps %s, which belongs to %s's app %s", claim->name, other->name,
-                  other->owner, other->app);
+    return domain_refuse(r, FLY_ALREADY_EXISTS, "an admin can add it for you",
+                         "%s overlaps %s, which belongs to %s's app %s", claim->name, other->name,
+                         other->owner, other->app);
 }
 
 /* Begins a claim that is newer than all known ones. `previous` has the same key, or is NULL. */
@@ -129,19 +137,16 @@ static bool claim(const struct domain_set *set, const struct domain_request *req
         if (!other->live || other == previous) {
             continue;
         }
-        if (domain_conflicts(other->record, out)) {
-            return refuse_conflict(other->record, out, r);
-        }
         if (other->record->claimed_ms >= out->claimed_ms) {
             out->claimed_ms = other->record->claimed_ms + 1;
         }
     }
     if (previous == NULL &&
         (set->count >= DOMAIN_RECORDS_MAX || owned >= DOMAIN_OWNER_RECORDS_MAX)) {
-        return refuse(r, FLY_RESOURCE_EXHAUSTED, NULL,
-                      "a user is limited to %d domains and a cluster to %d, including those "
-                      "removed in the last 180 days",
-                      DOMAIN_OWNER_RECORDS_MAX, DOMAIN_RECORDS_MAX);
+        return domain_refuse(r, FLY_RESOURCE_EXHAUSTED, NULL,
+                             "a user is limited to %d domains and a cluster to %d, including those "
+                             "removed in the last 180 days",
+                             DOMAIN_OWNER_RECORDS_MAX, DOMAIN_RECORDS_MAX);
     }
     return true;
 }
@@ -181,25 +186,69 @@ static void take_settings(Fly__V1__DomainRecord *out, const struct domain_reques
     }
 }
 
+/* Makes `out` the name's lead. */
+static void take_lead(Fly__V1__DomainRecord *out, const Fly__V1__DomainRecord *lead)
+{
+    const uint64_t passed = lead != NULL ? lead->settings_revision + 1 : 0;
+
+    out->settings_revision = passed > out->revision ? passed : out->revision;
+}
+
+/* A claim that is in effect is checked only against the other paths of its name. */
+static bool is_free(const struct domain_set *set, const struct domain_entry *own, bool is_new,
+                    const Fly__V1__DomainRecord *next, struct domain_refusal *r)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const struct domain_entry *other = &set->entries[i];
+        const bool counts =
+            is_new ? other->live : domain_in_effect(other) && domain_is_at(set, i, next->name);
+        if (other != own && counts && domain_conflicts(other->record, next)) {
+            return refuse_conflict(other->record, next, r);
+        }
+    }
+    return true;
+}
+
 static bool add(const struct domain_set *set, const struct domain_request *request,
                 const struct domain_entry *entry, Fly__V1__DomainRecord *out,
                 struct domain_refusal *r)
 {
     const bool is_new = entry == NULL || !domain_in_effect(entry);
+    const Fly__V1__DomainRecord *lead = domain_lead(set, request->name);
+    const struct route_request routes = {set, request->q, request->app,
+                                         is_new ? NULL : entry->record, request->draft};
+    bool routes_differ = false;
 
     if (is_new && !claim(set, request, entry, out, r)) {
         return false;
     }
-    if (is_new || changes_settings(out, request->q)) {
-        take_settings(out, request);
-    } else if (request->ordering || out->attempts == 0) {
+    if (lead != NULL && strcmp(lead->owner, out->owner) != 0) {
+        return refuse_conflict(lead, out, r);
+    }
+    if (!route_change_add(&routes, out, &routes_differ, r) ||
+        !is_free(set, entry, is_new, out, r)) {
+        return false;
+    }
+    const bool sets = lead == NULL || changes_settings(lead, request->q);
+    const bool retries = lead != NULL && lead->attempts > 0 && !request->ordering;
+    if (!sets && !retries && !routes_differ) {
         return true;
     }
+    if (lead != NULL && lead != routes.present) {
+        domain_copy_settings(out, lead);
+        out->attempts = retries ? lead->attempts : 0;
+    }
+    if (sets) {
+        take_settings(out, request);
+    }
     if (out->method == METHOD(HTTP) && domain_is_wildcard(out->name)) {
-        return refuse(r, FLY_INVALID_ARGUMENT, "use --dns PROVIDER, or --cert FILE",
-                      "a wildcard needs the DNS-01 challenge or your own certificate");
+        return domain_refuse(r, FLY_INVALID_ARGUMENT, "use --dns PROVIDER, or --cert FILE",
+                             "a wildcard needs the DNS-01 challenge or your own certificate");
     }
     sign(out, request);
+    if (sets || retries) {
+        take_lead(out, lead);
+    }
     return true;
 }
 
@@ -209,15 +258,20 @@ static bool renew(const struct domain_request *request, const struct domain_entr
     if (entry->overruled_by != NULL) {
         return refuse_conflict(entry->overruled_by, out, r);
     }
-    if (!domain_uses_acme(out)) {
-        return refuse(r, FLY_FAILED_PRECONDITION,
-                      "give a new certificate with `flyrpc domains add --cert FILE`",
-                      "%s does not get its certificate through ACME", out->name);
+    if (!domain_uses_acme(domain_lead_of(entry))) {
+        return domain_refuse(r, FLY_FAILED_PRECONDITION,
+                             "give a new certificate with `flyrpc domains add --cert FILE`",
+                             "%s does not get its certificate through ACME", out->name);
     }
-    if (!request->ordering) {
-        out->order_wanted = true;
-        sign(out, request);
+    if (request->ordering) {
+        return true;
     }
+    if (entry->follows != NULL) {
+        domain_copy_settings(out, entry->follows);
+    }
+    out->order_wanted = true;
+    sign(out, request);
+    take_lead(out, domain_lead_of(entry));
     return true;
 }
 
@@ -233,17 +287,25 @@ bool domain_change(const struct domain_set *set, const struct domain_request *re
             return true;
         }
     }
-    if (request->q->change == CHANGE(ADD)) {
+    if (domain_change_adds(request->q)) {
         return add(set, request, entry, out, refusal);
     }
     if (entry == NULL || !entry->live) {
-        return refuse(refusal, FLY_NOT_FOUND, "list domains with `flyrpc domains list`",
-                      "the app %s has no domain %s", app->name, request->name);
+        return domain_refuse(refusal, FLY_NOT_FOUND, "list domains with `flyrpc domains list`",
+                             "the app %s has no domain %s", app->name, request->name);
     }
     if (request->q->change == CHANGE(RENEW)) {
         return renew(request, entry, out, refusal);
     }
+    const struct route_request routes = {set, request->q, app, entry->record, request->draft};
+    bool is_gone = true;
+    if (request->q->change == CHANGE(REMOVE_ROUTE) &&
+        !route_change_remove(&routes, out, &is_gone, refusal)) {
+        return false;
+    }
     sign(out, request);
-    *out = domain_tombstone(out, request->wall_ms);
+    if (is_gone) {
+        *out = domain_tombstone(out, request->wall_ms);
+    }
     return true;
 }

@@ -48,8 +48,11 @@ const char *domain_name_parse(const char *text, char out[static DOMAIN_NAME_SIZE
     if (other == '*') {
         return "a wildcard must be the whole first label, as in *.example.org";
     }
-    if (other == ':' || other == '/') {
-        return "give only the host name, without a scheme, port or path";
+    if (other == ':') {
+        return "give the host name without a scheme or port";
+    }
+    if (other == '/') {
+        return "give only the host name here, without a path";
     }
     if ((unsigned char)other >= 0x80) {
         return "write an international name in its xn-- form";

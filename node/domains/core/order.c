@@ -82,8 +82,9 @@ const Fly__V1__DomainRecord *order_next(const struct domain_set *set, const stru
         const Fly__V1__DomainRecord *r = set->entries[i].record;
         const int64_t due_ms = order_due_ms(r);
         size_t of_owner = 0;
-        if (!domain_in_effect(&set->entries[i]) || due_ms > v->wall_ms ||
-            (next != NULL && due_ms >= order_due_ms(next)) || order_is_running(r, v)) {
+        if (!domain_in_effect(&set->entries[i]) || set->entries[i].follows != NULL ||
+            due_ms > v->wall_ms || (next != NULL && due_ms >= order_due_ms(next)) ||
+            order_is_running(r, v)) {
             continue;
         }
         for (size_t k = 0; k < count; k++) {

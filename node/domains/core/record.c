@@ -45,7 +45,8 @@ bool domain_record_valid(const Fly__V1__DomainRecord *r)
            is_time(r->removed_ms) && is_time(r->claimed_ms) && is_time(r->retry_ms) &&
            is_time(r->order_ms) && certificate_valid(r) && fits(r->error, DOMAIN_TEXT_SIZE) &&
            fits(r->order_node, FLY_NAME_SIZE) && fits(r->thumbprint, DOMAIN_THUMBPRINT_SIZE) &&
-           r->thumbprint[strspn(r->thumbprint, base64url)] == '\0' &&
+           r->thumbprint[strspn(r->thumbprint, base64url)] == '\0' && routes_valid(r) &&
+           r->settings_revision < (uint64_t)TIME_MAX_MS &&
            (r->method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DNS ||
             provider_check_form(r->dns_provider, r->dns_env, r->n_dns_env) == NULL);
 }
@@ -81,6 +82,11 @@ bool domain_uses_acme(const Fly__V1__DomainRecord *r)
            r->method == FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DNS;
 }
 
+bool domain_is_dashboard(const Fly__V1__DomainRecord *r)
+{
+    return strcmp(r->app, DOMAIN_DASHBOARD) == 0;
+}
+
 Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t wall_ms)
 {
     Fly__V1__DomainRecord out = FLY__V1__DOMAIN_RECORD__INIT;
@@ -91,6 +97,7 @@ Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t w
     out.app_generation = r->app_generation;
     out.revision = r->revision;
     out.change_id = r->change_id;
+    out.last_passwords = routes_password_digest(r);
     out.removed_ms = wall_ms != 0 ? wall_ms : 1;
     out.step_id = (uint64_t)out.removed_ms; /* two nodes may remove the same version */
     return out;
@@ -103,9 +110,17 @@ bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, int64_t wall_ms)
 
 bool domain_conflicts(const Fly__V1__DomainRecord *older, const Fly__V1__DomainRecord *newer)
 {
-    return strcmp(older->name, newer->name) == 0 ||
-           (!newer->by_admin && strcmp(older->owner, newer->owner) != 0 &&
-            domain_is_related(older->name, newer->name));
+    const bool same_name = strcmp(older->name, newer->name) == 0;
+
+    if (strcmp(older->owner, newer->owner) != 0) {
+        return same_name || (!newer->by_admin && domain_is_related(older->name, newer->name));
+    }
+    for (size_t i = 0; same_name && i < route_count(newer); i++) {
+        if (route_find(older, route_at(newer, i)->path) != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int compare_key(const Fly__V1__DomainRecord *r, const char *name, const char *owner,
@@ -132,6 +147,11 @@ size_t domain_seek(const struct domain_set *set, const char *name, const char *o
         }
     }
     return low;
+}
+
+bool domain_is_at(const struct domain_set *set, size_t index, const char *name)
+{
+    return index < set->count && strcmp(set->entries[index].record->name, name) == 0;
 }
 
 struct domain_entry *domain_find(const struct domain_set *set, const char *name, const char *owner,
@@ -189,9 +209,77 @@ void domain_resolve(const struct domain_set *set, domain_app_finder *find_app, c
             contest(set, entry, wildcard);
         }
     }
+    for (size_t i = 0; i < set->count; i++) {
+        struct domain_entry *entry = &set->entries[i];
+        const Fly__V1__DomainRecord *lead =
+            domain_in_effect(entry) ? domain_lead(set, entry->record->name) : NULL;
+        entry->follows = lead != entry->record ? lead : NULL;
+    }
 }
 
 bool domain_in_effect(const struct domain_entry *entry)
 {
     return entry->live && entry->overruled_by == NULL;
+}
+
+const Fly__V1__DomainRecord *domain_lead_of(const struct domain_entry *entry)
+{
+    return entry->follows != NULL ? entry->follows : entry->record;
+}
+
+const Fly__V1__DomainRecord *domain_lead(const struct domain_set *set, const char *name)
+{
+    const Fly__V1__DomainRecord *lead = NULL;
+
+    for (size_t i = domain_seek(set, name, "", ""); domain_is_at(set, i, name); i++) {
+        const Fly__V1__DomainRecord *r = set->entries[i].record;
+        if (domain_in_effect(&set->entries[i]) &&
+            (lead == NULL || r->settings_revision > lead->settings_revision ||
+             (r->settings_revision == lead->settings_revision &&
+              r->claimed_ms < lead->claimed_ms))) {
+            lead = r;
+        }
+    }
+    return lead;
+}
+
+void domain_copy_settings(Fly__V1__DomainRecord *r, const Fly__V1__DomainRecord *lead)
+{
+    r->method = lead->method;
+    r->dns_provider = lead->dns_provider;
+    r->dns_env = lead->dns_env;
+    r->n_dns_env = lead->n_dns_env;
+    r->certificate = lead->certificate;
+    r->pem = lead->pem;
+    r->thumbprint = lead->thumbprint;
+    r->order_wanted = lead->order_wanted;
+    r->attempts = 0;
+    r->retry_ms = 0;
+    r->error = r->order_node = "";
+}
+
+bool domain_follow(const struct domain_entry *entry, Fly__V1__DomainRecord *out)
+{
+    const Fly__V1__DomainRecord *r = entry->record;
+    const Fly__V1__DomainRecord *lead = entry->follows;
+
+    if (lead == NULL) {
+        return false;
+    }
+    bool same = r->method == lead->method && r->order_wanted == lead->order_wanted &&
+                strcmp(r->pem, lead->pem) == 0 && r->n_dns_env == lead->n_dns_env &&
+                strcmp(r->dns_provider, lead->dns_provider) == 0;
+
+    for (size_t i = 0; same && i < r->n_dns_env; i++) {
+        same = strcmp(r->dns_env[i], lead->dns_env[i]) == 0;
+    }
+    if (same) {
+        return false;
+    }
+    *out = *r;
+    domain_copy_settings(out, lead);
+    out->revision++; /* a step would lose against the record's own, newer certificate */
+    out->step = 0;
+    out->step_id = lead->change_id ^ lead->step_id; /* two nodes may copy different versions */
+    return true;
 }

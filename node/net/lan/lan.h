@@ -13,7 +13,7 @@ struct lan;
 
 struct lan_config {
     const struct directory *directory; /* borrowed */
-    const char *address;               /* this node's advertised address */
+    const char *address;               /* this node's address on an interface */
     bool mdns;
     const char *floating; /* an IPv4 address; "": none */
 };

@@ -2,15 +2,17 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "node/cluster/peers/own_address.h"
 #include "node/net/ports/listener.h"
 #include "node/runtime/keeper/net/lan_clients.h"
 
 enum { EARLY_FDS = 256 };
 
-static int bind_to(const char *host, struct app_claim claim)
+static int bind_address(const char *host, struct app_claim claim, bool may_be_absent)
 {
     union ip_address at = {.v4 = {.sin_family = AF_INET, .sin_port = htons(claim.port)}};
     const bool ipv6 = inet_pton(AF_INET, host, &at.v4.sin_addr) != 1;
@@ -29,6 +31,9 @@ static int bind_to(const char *host, struct app_claim claim)
     if (ipv6) {
         (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     }
+    if (may_be_absent) {
+        (void)setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
+    }
     if (claim.udp) { /* SO_REUSEADDR would share a UDP port with another program */
         (void)setsockopt(fd, ipv6 ? IPPROTO_IPV6 : IPPROTO_IP, ipv6 ? IPV6_RECVPKTINFO : IP_PKTINFO,
                          &on, sizeof on);
@@ -44,8 +49,32 @@ static int bind_to(const char *host, struct app_claim claim)
     return fd;
 }
 
-int listen_bind(const struct ports_config *config, struct app_claim claim)
+static int bind_to(const char *host, struct app_claim claim)
 {
+    return bind_address(host, claim, false);
+}
+
+static int bind_each_address(const struct ports_config *config, struct app_claim claim,
+                             int *floating)
+{
+    const int fd = bind_to(config->local, claim);
+
+    if (fd < 0 || config->floating[0] == '\0') {
+        return fd;
+    }
+    *floating = bind_address(config->floating, claim, true); /* another edge may hold it now */
+    if (*floating < 0) {
+        const int error = errno;
+        (void)close(fd);
+        errno = error;
+        return -1;
+    }
+    return fd;
+}
+
+int listen_bind(const struct ports_config *config, struct app_claim claim, int *floating)
+{
+    *floating = -1;
     if (config->loopback) {
         return bind_to(claim.stable ? directory_vm_host(config->address) : config->address, claim);
     }
@@ -62,7 +91,7 @@ int listen_bind(const struct ports_config *config, struct app_claim claim)
         return -1;
     }
     (void)close(fd);
-    return bind_to(config->address, claim);
+    return bind_each_address(config, claim, floating);
 }
 
 bool listen_is_own(struct app_claim claim)
@@ -88,8 +117,9 @@ void listen_public_address(const struct ports_config *config, char out[static IN
     const bool has_ipv6 = strchr(config->address, ':') != NULL;
     struct ifaddrs *all = NULL;
 
-    out[0] = '\0';
-    if (getifaddrs(&all) != 0) {
+    (void)snprintf(out, INET6_ADDRSTRLEN, "%s",
+                   own_address_is_public(config->address) ? config->address : "");
+    if (out[0] != '\0' || getifaddrs(&all) != 0) {
         return;
     }
     for (const struct ifaddrs *one = all; one != NULL && out[0] == '\0'; one = one->ifa_next) {

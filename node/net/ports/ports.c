@@ -36,6 +36,7 @@ struct ports {
     char public_address[INET6_ADDRSTRLEN];
     int64_t addresses_ms; /* when `public_address` is outdated */
     struct paths paths;
+    struct sockets sockets;
 };
 
 struct ports *ports_create(const struct ports_config *config)
@@ -93,10 +94,32 @@ static bool is_shared(const struct ports *p, const struct listener *l)
 
 static void on_ready(struct end *end)
 {
-    struct listener *l = FLY_CONTAINER(end, struct listener, end);
+    struct listener *l = FLY_CONTAINER(end->of, struct listener, ends);
 
-    (l->service.claim.udp ? udp_receive : tcp_accept)(l);
+    (l->service.claim.udp ? udp_receive : tcp_accept)(l, end);
     end_wait(end, l->paused ? 0 : UV_READABLE);
+}
+
+static void wait_for_clients(const struct ports *p, struct listener *l)
+{
+    end_wait(&l->end, p->accepts ? UV_READABLE : 0);
+    end_wait(&l->floating, p->accepts ? UV_READABLE : 0);
+}
+
+static void close_sockets(int fd, int floating)
+{
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (floating >= 0) {
+        (void)close(floating);
+    }
+}
+
+/* Returns 0 or an errno value. */
+static int start_listening(int fd, struct app_claim claim)
+{
+    return !descriptors_spare(fd) ? EMFILE : !claim.udp && listen(fd, SOMAXCONN) != 0 ? errno : 0;
 }
 
 static void on_gone(struct ends *ends)
@@ -108,21 +131,21 @@ static void try_to_listen(struct ports *p, struct listener *l)
 {
     const struct app_claim claim = l->service.claim;
     const int before = l->error;
-    const int fd = listen_bind(&p->config, claim);
+    int floating = -1;
+    const int fd = listen_bind(&p->config, claim, &floating);
     char cause[PORTS_CAUSE_SIZE];
 
-    l->error = fd < 0                                     ? errno
-               : !descriptors_spare(fd)                   ? EMFILE
-               : !claim.udp && listen(fd, SOMAXCONN) != 0 ? errno
-                                                          : 0;
+    l->error = fd < 0 ? errno : start_listening(fd, claim);
+    if (l->error == 0 && floating >= 0) {
+        l->error = start_listening(floating, claim);
+    }
     if (l->error == 0) {
         end_open(&l->end, fd);
-        end_wait(&l->end, p->accepts ? UV_READABLE : 0);
+        end_open(&l->floating, floating);
+        wait_for_clients(p, l);
         return;
     }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    close_sockets(fd, floating);
     if (l->error != before && !is_shared(p, l)) {
         explain(p, claim, l->error, cause);
         fly_log_warn("ports.refused", F_STR("app", l->service.name), F_U64("port", claim.port),
@@ -141,6 +164,7 @@ static struct listener *open_listener(struct ports *p, const Fly__V1__App *app,
     (void)fly_copy_string(l->service.owner, sizeof l->service.owner, app->owner);
     l->ends = (struct ends){.loop = p->config.loop, .gone = on_gone};
     l->end = (struct end){.of = &l->ends, .ready = on_ready, .fd = -1};
+    l->floating = l->end;
     l->retry_ms = &p->retry_ms;
     fly_list_init(&l->channels);
     try_to_listen(p, l);
@@ -154,6 +178,7 @@ static void close_listener(struct listener *l)
 {
     udp_close_channels(l);
     end_close(&l->end);
+    end_close(&l->floating);
     ends_leave(&l->ends);
 }
 
@@ -258,7 +283,7 @@ static void retry(struct ports *p, int64_t now_ms)
             try_to_listen(p, l);
         }
         l->paused = false;
-        end_wait(&l->end, p->accepts ? UV_READABLE : 0);
+        wait_for_clients(p, l);
         failed += l->error != 0;
     }
     p->retry_ms = failed > 0 ? now_ms + RETRY_MS + failed : INT64_MAX;
@@ -278,6 +303,7 @@ void ports_tick(struct ports *p, int64_t now_ms)
     if (now_ms >= p->retry_ms) {
         retry(p, now_ms);
     }
+    sockets_tick(&p->sockets, &p->config, p->accepts, now_ms);
     if (p->count > 0) {
         paths_tick(&p->paths, now_ms);
     } else {
@@ -293,7 +319,9 @@ int64_t ports_deadline(const struct ports *p)
     if (p->version != p->config.apps.version(*p->config.apps.front)) {
         return 0;
     }
-    const int64_t due_ms = !p->accepts && p->accept_ms < p->retry_ms ? p->accept_ms : p->retry_ms;
+    const int64_t sockets_ms = sockets_deadline(&p->sockets, &p->config);
+    const int64_t retry_ms = sockets_ms < p->retry_ms ? sockets_ms : p->retry_ms;
+    const int64_t due_ms = !p->accepts && p->accept_ms < retry_ms ? p->accept_ms : retry_ms;
     return p->count > 0 && p->paths.due_ms < due_ms ? p->paths.due_ms : due_ms;
 }
 
@@ -303,6 +331,7 @@ void ports_stop(struct ports *p)
         return;
     }
     p->stopped = true;
+    sockets_stop(&p->sockets);
     paths_clear(&p->paths);
     while (p->count > 0) {
         close_listener(p->listeners[--p->count]);
@@ -348,12 +377,13 @@ bool ports_probe(const struct ports *p, uint16_t port, bool udp,
         explain(p, claim, EADDRINUSE, cause);
         return false;
     }
-    const int fd = listen_bind(&p->config, claim);
+    int floating = -1;
+    const int fd = listen_bind(&p->config, claim, &floating);
     if (fd < 0) {
         explain(p, claim, errno, cause);
         return false;
     }
-    (void)close(fd);
+    close_sockets(fd, floating);
     return true;
 }
 

@@ -32,6 +32,8 @@ struct ports_config {
     struct app_source apps;
     const char *node;         /* its name */
     const char *address;      /* its advertised address */
+    const char *local;        /* the same, except behind NAT */
+    const char *floating;     /* the floating address; "": none */
     const char *lan_networks; /* the node setting */
     bool loopback;            /* that is a loopback address, and nothing listens elsewhere */
     bool stable;              /* it also serves stable ports */

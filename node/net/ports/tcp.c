@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "node/net/ports/listener.h"
+#include "node/net/proxy/haproxy_parts.h"
 #include "node/net/tunnel/tunnel.h"
 #include "node/runtime/keeper/net/lan_clients.h"
 #include "node/runtime/keeper/net/relay.h"
@@ -20,12 +21,33 @@ struct client {
     uint32_t turn;
     uint64_t tried[TRIES_MAX];
     size_t tried_count;
+    /* A request of the proxy waits for a node that restarts. */
+    struct sockets *sockets; /* NULL: it is another client */
+    int64_t until_ms;
+    bool refused; /* by a replica, so that waiting would not help */
+    int fd;       /* these two: while it waits */
+    struct client *next;
 };
 
 static void refuse(int fd)
 {
     relay_spoil(fd);
     (void)close(fd);
+}
+
+static bool begin_waiting(struct client *client, int fd)
+{
+    struct sockets *s = client->sockets;
+    const int64_t due_ms = fly_clock_boot_ms() + PAUSE_MS;
+
+    if (s == NULL || s->stopped || client->refused || due_ms > client->until_ms) {
+        return false;
+    }
+    client->fd = fd;
+    client->next = s->waiting;
+    s->waiting = client;
+    s->retry_ms = due_ms < s->retry_ms ? due_ms : s->retry_ms;
+    return true;
 }
 
 /* Also makes the first attempt. `fd` -1: the connection stands. */
@@ -35,7 +57,8 @@ static void try_replica(void *user, uint64_t context, int fd, const struct fly_e
     struct route route = {0};
 
     (void)context;
-    (void)error;
+    client->refused =
+        client->refused || (fd >= 0 && error != NULL && error->status != FLY_UNAVAILABLE);
     if (fd >= 0 && client->tried_count < TRIES_MAX &&
         route_in_turn(&client->service, client->turn, client->tried, client->tried_count, &route)) {
         const struct tunnel_entry entry = {.vm = route.vm,
@@ -47,10 +70,26 @@ static void try_replica(void *user, uint64_t context, int fd, const struct fly_e
         tunnels_carry(client->service.config->tunnels, &entry, fd);
         return;
     }
+    if (fd >= 0 && begin_waiting(client, fd)) {
+        return;
+    }
     if (fd >= 0) {
         refuse(fd);
     }
     free(client);
+}
+
+void tcp_resume(struct sockets *s)
+{
+    struct client *next = s->waiting;
+
+    s->waiting = NULL;
+    while (next != NULL) {
+        struct client *client = next;
+        next = client->next;
+        client->tried_count = s->stopped ? TRIES_MAX : 0;
+        try_replica(client, 0, client->fd, NULL);
+    }
 }
 
 /* Browsers send the cookies of a dashboard on 127.0.0.1 or ::1 to every port of that address. */
@@ -85,13 +124,14 @@ static void pause_accepting(struct listener *listener)
 
     listener->paused = true;
     end_wait(&listener->end, 0);
+    end_wait(&listener->floating, 0);
     *listener->retry_ms = due_ms < *listener->retry_ms ? due_ms : *listener->retry_ms;
 }
 
-void tcp_accept(struct listener *listener)
+void tcp_accept(struct listener *listener, const struct end *end)
 {
     for (int i = 0; i < ACCEPTS_MAX; i++) {
-        const int fd = accept4(listener->end.fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        const int fd = accept4(end->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
         if (fd < 0) {
             if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
                 pause_accepting(listener);
@@ -105,7 +145,10 @@ void tcp_accept(struct listener *listener)
         }
         struct client *client = malloc(sizeof *client);
         FLY_CHECK(client != NULL);
-        *client = (struct client){.service = listener->service, .turn = listener->turn++};
+        *client = (struct client){.service = listener->service,
+                                  .turn = listener->turn++,
+                                  .sockets = listener->sockets,
+                                  .until_ms = fly_clock_boot_ms() + HAPROXY_CONNECT_MS};
         relay_prepare(fd);
         try_replica(client, 0, fd, NULL);
     }

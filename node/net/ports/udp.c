@@ -18,6 +18,7 @@ enum { DATAGRAMS_MAX = 128 }; /* in one turn of the loop */
 
 /* The address that a datagram was sent to. */
 struct local_address {
+    int fd;    /* the listener's socket that received it */
     bool ipv6; /* the socket's family */
     struct in_pktinfo v4;
     struct in6_pktinfo v6;
@@ -30,7 +31,6 @@ union control {
 
 struct channel {
     struct fly_list link;
-    struct listener *listener;
     struct route route;
     struct local_address local;
     struct ends ends;
@@ -89,7 +89,7 @@ static void reply(const struct channel *channel, const struct datagram *datagram
     control.header.cmsg_level = local->ipv6 ? IPPROTO_IPV6 : IPPROTO_IP;
     control.header.cmsg_type = local->ipv6 ? IPV6_PKTINFO : IP_PKTINFO;
     memcpy(control.bytes + CMSG_LEN(0), local->ipv6 ? (const void *)&local->v6 : &local->v4, size);
-    (void)sendmsg(channel->listener->end.fd, &message, MSG_DONTWAIT);
+    (void)sendmsg(local->fd, &message, MSG_DONTWAIT);
 }
 
 static void watch(struct channel *channel)
@@ -152,7 +152,6 @@ static struct channel *open_channel(struct listener *listener, struct route rout
     }
     struct channel *channel = calloc(1, sizeof *channel);
     FLY_CHECK(channel != NULL);
-    channel->listener = listener;
     channel->route = route;
     channel->local = *local;
     channel->ends = (struct ends){.loop = service->config->loop, .gone = on_gone};
@@ -180,9 +179,9 @@ static struct channel *channel_for(struct listener *listener, struct route route
 }
 
 /* Only a link-local address fixes the interface of the reply. */
-static struct local_address local_address_of(const union control *control)
+static struct local_address local_address_of(int fd, const union control *control)
 {
-    struct local_address local = {.ipv6 = control->header.cmsg_level == IPPROTO_IPV6};
+    struct local_address local = {.fd = fd, .ipv6 = control->header.cmsg_level == IPPROTO_IPV6};
 
     if (local.ipv6) {
         memcpy(&local.v6, control->bytes + CMSG_LEN(0), sizeof local.v6);
@@ -206,7 +205,7 @@ static uint64_t hash_of(const union ip_address *peer)
     return hash;
 }
 
-void udp_receive(struct listener *listener)
+void udp_receive(struct listener *listener, const struct end *end)
 {
     static uint8_t bytes[DATAGRAM_MAX]; /* the loop's thread only */
 
@@ -221,12 +220,12 @@ void udp_receive(struct listener *listener)
                                  .msg_control = &control,
                                  .msg_controllen = sizeof control};
         struct route route = {0};
-        const ssize_t size = recvmsg(listener->end.fd, &message, MSG_DONTWAIT);
+        const ssize_t size = recvmsg(end->fd, &message, MSG_DONTWAIT);
         if (size < 0) {
             return;
         }
         datagram.size = (size_t)size;
-        const struct local_address local = local_address_of(&control);
+        const struct local_address local = local_address_of(end->fd, &control);
         struct channel *channel = route_by_hash(&listener->service, hash_of(&datagram.peer), &route)
                                       ? channel_for(listener, route, &local)
                                       : NULL;

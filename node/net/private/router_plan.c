@@ -114,6 +114,9 @@ static void add_published(Fly__V1__NetworkCallers *c, size_t group, const Fly__V
             add_port(c, group, to->publish[i]->target, to->publish[i]->udp);
         }
     }
+    for (size_t i = 0; to->service != NULL && i < to->service->n_link_ports; i++) {
+        add_port(c, group, to->service->link_ports[i], false);
+    }
     if (to->port != 0 && scope_publishes(to, to->port, false)) {
         add_port(c, group, to->port, false);
     }

@@ -15,6 +15,7 @@ static void free_routes(struct domain_routes *r)
             explicit_bzero(r->routes[i].pem, strlen(r->routes[i].pem));
         }
         free(r->routes[i].pem);
+        free(r->routes[i].paths);
     }
     if (r != NULL) {
         free(r->routes);
@@ -29,6 +30,7 @@ struct domain_proxy *domain_proxy_create(const struct haproxy_config *config, in
 
     FLY_CHECK(d != NULL && pthread_mutex_init(&d->mutex, NULL) == 0);
     d->config = config;
+    d->targets.config = config;
     d->wake = wake;
     d->routes = calloc(1, sizeof *d->routes);
     FLY_CHECK(d->routes != NULL);
@@ -39,6 +41,7 @@ void domain_proxy_destroy(struct domain_proxy *d)
 {
     free_routes(d->next);
     free_routes(d->routes);
+    proxy_targets_clear(&d->targets);
     free(d->served);
     free(d->loaded);
     free(d->map);
@@ -100,10 +103,12 @@ static void describe_ports(const struct domain_proxy *d, struct domain_proxy_sta
 {
     bool wants_https = false;
     bool has_challenges = false;
+    bool has_dashboard = false;
 
     for (size_t i = 0; i < d->routes->count; i++) {
         wants_https = wants_https || d->routes->routes[i].wants_https;
         has_challenges = has_challenges || d->routes->routes[i].thumbprint[0] != '\0';
+        has_dashboard = has_dashboard || d->routes->routes[i].dashboard;
     }
     *out = (struct domain_proxy_status){.http_port = d->http_port, .https_port = d->https.port};
     if (wants_https && d->https_error != 0) {
@@ -117,6 +122,9 @@ static void describe_ports(const struct domain_proxy *d, struct domain_proxy_sta
                        "port 80 is unavailable (%s), so HTTP-01 works only if port 80 is forwarded "
                        "to port %u",
                        strerror(d->http_error), d->http_port);
+    } else if (has_dashboard && d->config->dashboard.port == 0) {
+        (void)snprintf(out->problem, sizeof out->problem,
+                       "no dashboard runs, so the dashboard's domain must point to another edge");
     }
 }
 
@@ -131,7 +139,8 @@ void domain_proxy_publish(struct domain_proxy *d)
         const struct domain_route *route = &d->routes->routes[i];
         const struct loaded_certificate *loaded = domain_proxy_loaded(d, route->name);
         const bool https = route->certificate != 0;
-        if (https && (loaded == NULL || loaded->id != route->certificate)) {
+        if ((https && (loaded == NULL || loaded->id != route->certificate)) ||
+            (route->dashboard && d->config->dashboard.port == 0)) {
             continue;
         }
         struct served_route *s = &served[count++];
@@ -140,7 +149,10 @@ void domain_proxy_publish(struct domain_proxy *d)
         memcpy(s->owner, route->owner, sizeof s->owner);
         memcpy(s->name, route->name, sizeof s->name);
         s->https = https;
-        s->is_address = !domain_is_wildcard(route->name) && (https || !route->wants_https);
+        s->is_name = route->path_count == 0 || (strcmp(route->paths[0].path, "/") == 0 &&
+                                                strcmp(route->paths[0].backend, route->app) == 0);
+        s->is_address =
+            s->is_name && !domain_is_wildcard(route->name) && (https || !route->wants_https);
         s->claimed_ms = route->claimed_ms;
     }
     qsort(served, count, sizeof *served, compare_served);
@@ -165,6 +177,11 @@ void domain_proxy_want(struct domain_proxy *d, struct domain_routes *routes)
     (void)pthread_mutex_unlock(&d->mutex);
     free_routes(skipped);
     domain_proxy_wake(d);
+}
+
+struct proxy_targets *domain_proxy_targets(struct domain_proxy *d)
+{
+    return d != NULL ? &d->targets : NULL;
 }
 
 bool domain_proxy_has_settled(struct domain_proxy *d, uint64_t version)
@@ -251,7 +268,7 @@ void domain_proxy_each(struct domain_proxy *d, const char *app, const char *owne
     (void)pthread_mutex_lock(&d->mutex);
     for (size_t i = seek_app(d, app); i < d->served_count && strcmp(d->served[i].app, app) == 0;
          i++) {
-        if (strcmp(d->served[i].owner, owner) == 0) {
+        if (d->served[i].is_name && strcmp(d->served[i].owner, owner) == 0) {
             each(user, d->served[i].name);
         }
     }

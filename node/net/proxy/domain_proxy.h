@@ -12,10 +12,21 @@
 #include "node/config/config.h"
 #include "node/domains/core/name.h"
 #include "node/domains/core/record.h"
+#include "node/net/proxy/targets.h"
 #include "proto/model/placement.h"
 
 struct domain_proxy;
 
+struct domain_path {
+    char path[ROUTE_PATH_MAX + 1];
+    char backend[FLY_NAME_SIZE]; /* the app's name, or a proxy_target's; "": it redirects */
+    char redirect[ROUTE_REDIRECT_MAX + 1];
+    bool has_password;
+    uint8_t salt[ROUTE_SALT_SIZE];
+    uint8_t password_hash[ROUTE_HASH_SIZE];
+};
+
+/* One app's claim. The claims to one name agree on its certificate. */
 struct domain_route {
     char name[DOMAIN_NAME_SIZE];
     char app[FLY_NAME_SIZE];
@@ -26,6 +37,9 @@ struct domain_route {
     uint64_t id;          /* for domain_proxy_serves */
     uint64_t certificate; /* identifies `pem`; 0: there is none */
     char *pem;
+    bool dashboard;
+    struct domain_path *paths; /* none: "/" leads to the app's name */
+    size_t path_count;
 };
 
 /* All of it is from malloc. */
@@ -39,6 +53,8 @@ struct domain_routes {
 
 /* Takes `routes` over. */
 void domain_proxy_want(struct domain_proxy *d, struct domain_routes *routes);
+/* The targets that the routes name. NULL if `d` is NULL. */
+struct proxy_targets *domain_proxy_targets(struct domain_proxy *d);
 /* Whether HAProxy has this version of the routes, or is in a state in which it will not soon. */
 bool domain_proxy_has_settled(struct domain_proxy *d, uint64_t version);
 /* Whether HAProxy serves the route, with its certificate if it has one. */
@@ -59,7 +75,7 @@ void domain_proxy_format_url(const struct domain_proxy_status *status, const cha
 /* The address of the app's preferred domain. False: it has none that is ready. `d` may be NULL. */
 bool domain_proxy_url(struct domain_proxy *d, const char *app, const char *owner, char *out,
                       size_t max);
-/* Calls `each` with the domains of the app that the proxy serves. `d` may be NULL. */
+/* Calls `each` with the served domains whose "/" leads to the app's address. `d` may be NULL. */
 void domain_proxy_each(struct domain_proxy *d, const char *app, const char *owner,
                        void (*each)(void *user, const char *domain), void *user);
 

@@ -1,9 +1,5 @@
 /*
  * domain_proxy_file - the map, the certificates and the HTTPS port with which HAProxy starts.
- *
- * A line of the map is `KEY BACKEND:SCHEME:THUMBPRINT`. The key is a host name, `ZONE/ANY` for a
- * wildcard, or `LABEL/NODE` for a first label that no wildcard matches. txn.host is in lower case,
- * so a visitor cannot send the last two.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -48,64 +44,6 @@ static bool write_file(int dir, const char *name, const char *text)
     }
     (void)fputs(text, file);
     return finish(file);
-}
-
-/* --- the map --- */
-
-/* The backend that has the app's replicas and no others; -1: none. Another user may have the name
- * while the app has no replica. */
-static int64_t find_backend(const struct plan *plan, const struct domain_route *route)
-{
-    uint32_t count = 0;
-    const struct plan_entry *entries = plan_entries(plan, &count);
-    uint32_t low = 0;
-    int64_t backend = -1;
-
-    for (uint32_t high = count; low < high;) {
-        const uint32_t middle = (low + high) / 2;
-        if (strcmp(entries[middle].copy.name, route->app) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    for (uint32_t i = low; i < count && strcmp(entries[i].copy.name, route->app) == 0; i++) {
-        const struct plan_entry *e = &entries[i];
-        const bool own = strcmp(e->copy.subject, route->owner) == 0;
-        if (!own && (e->wanted || e->told == PLAN_SERVES)) {
-            return -1;
-        }
-        backend = own && e->wanted && plan->backends[e->backend].mapped ? e->backend : backend;
-    }
-    return backend;
-}
-
-char *domain_proxy_map(const struct domain_proxy *d, const struct plan *plan)
-{
-    const struct domain_routes *r = d->routes;
-    char *text = NULL;
-    size_t size = 0;
-    FILE *out = open_memstream(&text, &size);
-
-    FLY_CHECK(out != NULL);
-    for (size_t i = 0; i < r->count; i++) {
-        const struct domain_route *route = &r->routes[i];
-        const struct loaded_certificate *loaded = domain_proxy_loaded(d, route->name);
-        const int64_t backend = find_backend(plan, route);
-        char pool[24] = "nobody";
-        if (backend >= 0) {
-            (void)snprintf(pool, sizeof pool, "b%u", (unsigned)backend);
-        }
-        const bool https = route->certificate != 0 && loaded != NULL && loaded->id != 0;
-        (void)fprintf(out, "%s%s %s:%s:%s\n", domain_base(route->name),
-                      domain_is_wildcard(route->name) ? "/ANY" : "", pool, https ? "https" : "http",
-                      route->thumbprint);
-    }
-    for (size_t i = 0; i < r->node_count; i++) {
-        (void)fprintf(out, "%s/NODE -\n", r->nodes[i]);
-    }
-    FLY_CHECK(fclose(out) == 0);
-    return text;
 }
 
 /* --- certificates --- */
@@ -183,7 +121,7 @@ static bool write_certificates(struct domain_proxy *d, int dir)
     FLY_CHECK(loaded != NULL);
     (void)fputs("names.pem\n", list); /* the first one is for all other names */
     for (size_t i = 0; i < d->routes->count && d->https.port != 0 && written; i++) {
-        if (d->routes->routes[i].certificate != 0) {
+        if (d->routes->routes[i].certificate != 0 && domain_proxy_is_first(d->routes, i)) {
             written = write_certificate(d, dir, list, &d->routes->routes[i], &loaded[count++]);
         }
     }

@@ -27,6 +27,7 @@ struct served_route {
     char owner[FLY_SUBJECT_SIZE];
     char name[DOMAIN_NAME_SIZE];
     bool https;
+    bool is_name;    /* "/" leads to the app's address */
     bool is_address; /* users may be sent there */
     int64_t claimed_ms;
 };
@@ -34,6 +35,7 @@ struct served_route {
 struct domain_proxy {
     const struct haproxy_config *config;
     int wake;
+    struct proxy_targets targets; /* the loop's */
 
     pthread_mutex_t mutex; /* for this group */
     struct domain_routes *next;
@@ -70,6 +72,10 @@ const struct loaded_certificate *domain_proxy_loaded(const struct domain_proxy *
 
 /* domain_proxy_file.c */
 void domain_proxy_path(const char *name, char out[static DOMAIN_PATH_SIZE]);
+
+/* domain_proxy_map.c */
+/* Whether this is the first claim to its name. */
+bool domain_proxy_is_first(const struct domain_routes *routes, size_t index);
 /* The map's lines, from malloc. */
 char *domain_proxy_map(const struct domain_proxy *d, const struct plan *plan);
 

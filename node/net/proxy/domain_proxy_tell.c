@@ -101,7 +101,7 @@ static struct loaded_certificate *load_all(struct domain_proxy *d, struct exchan
     for (size_t i = 0; i < d->routes->count && d->https.port != 0; i++) {
         const struct domain_route *route = &d->routes->routes[i];
         const struct loaded_certificate *before = domain_proxy_loaded(d, route->name);
-        if (route->certificate == 0) {
+        if (route->certificate == 0 || !domain_proxy_is_first(d->routes, i)) {
             continue;
         }
         struct loaded_certificate *loaded = &all[(*count)++];

@@ -40,7 +40,12 @@ struct haproxy_config {
     char lan_host[CONFIG_HOST_SIZE]; /* the advertised address; "": it is a loopback address */
     uint16_t vm_port_min;
     uint16_t vm_port_max;
+    struct config_address dashboard; /* where this node's dashboard listens; port 0: nowhere */
+    bool dashboard_https;
 };
+
+/* Whether NAME.localhost leads to this address. */
+bool haproxy_is_localhost(const struct config_address *at);
 
 /* INTERNAL: the system refused a folder or a descriptor. */
 enum fly_status haproxy_create(struct haproxy **out, const struct haproxy_config *config,

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "node/net/proxy/haproxy_parts.h"
+#include "proto/base/check.h"
 
 enum { ANSWER_S = 1 };
 
@@ -99,4 +100,15 @@ bool haproxy_is_ours(const struct config_address *at, const char *cluster)
         (void)close(fd);
     }
     return strstr(answer, cluster) != NULL;
+}
+
+bool haproxy_is_localhost(const struct config_address *at)
+{
+    static const char *const hosts[] = {"127.0.0.1", "0.0.0.0", "::1", "::"};
+    bool is = false;
+
+    for (size_t k = 0; k < FLY_ARRAY_COUNT(hosts); k++) {
+        is |= strcmp(at->host, hosts[k]) == 0;
+    }
+    return is;
 }

@@ -172,6 +172,15 @@ void haproxy_server(const struct plan_copy *c, char out[static HAPROXY_SERVER_SI
                                             : (c->http2 ? " proto h2" : "");
     char check[64] = "";
 
+    if (c->way == PLAN_SOCKET) { /* the node chooses a replica for each connection */
+        (void)snprintf(out, HAPROXY_SERVER_SIZE, "unix@%s pool-max-conn 0", c->name);
+        return;
+    }
+    if (c->way == PLAN_LOCAL_TLS) { /* its certificate may be a user's own */
+        (void)snprintf(out, HAPROXY_SERVER_SIZE, "%s:%u ssl verify none pool-purge-delay 1s",
+                       c->host, port);
+        return;
+    }
     if (!c->local) {
         (void)snprintf(check, sizeof check, " check port %u inter 2s fall 2 rise 1", port);
     }

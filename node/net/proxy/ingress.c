@@ -24,6 +24,7 @@ struct ingress {
     struct haproxy *haproxy;
     uint64_t version; /* of the table, that HAProxy has */
     uint64_t apps_version;
+    uint64_t targets_version;
     uint64_t *http2_vms; /* of the last collect() */
     uint32_t http2_count;
     bool begun;
@@ -98,22 +99,22 @@ static int by_name(const void *a, const void *b)
 static bool fill(const struct directory *d, const struct named_vm *vm, struct plan_copy *out)
 {
     const struct gossip_member *owner = directory_host(d, vmid_tag(vm->id));
+    char host[DIRECTORY_HOST_SIZE];
 
     *out = (struct plan_copy){
         .vm = vm->id, .port = vm->port, .healthy = vm->healthy && vm->state == VM_STARTED};
     out->local = owner == NULL || owner->self;
     memcpy(out->name, vm->name, sizeof out->name);
     memcpy(out->subject, vm->subject, sizeof out->subject);
-    if (owner != NULL && !owner->self) {
-        out->suspected = owner->state != GOSSIP_ALIVE;
-        out->rtt_ms = (uint32_t)(owner->rtt_us / 1000);
-    }
-    if (owner != NULL && !owner->self && owner->meta.names_port != 0) {
+    out->suspected = !out->local && owner->state != GOSSIP_ALIVE;
+    out->rtt_ms = out->local ? 0 : (uint32_t)(owner->rtt_us / 1000);
+    if (!out->local && owner->meta.names_port != 0) {
         out->tls_port = owner->meta.names_port;
         directory_host_text(owner, out->host, sizeof out->host);
         return true;
     }
-    return directory_vm_address(d, vmid_tag(vm->id), out->host, sizeof out->host);
+    return directory_vm_address(d, vmid_tag(vm->id), host, sizeof host) &&
+           fly_copy_string(out->host, sizeof out->host, directory_dial_host(d, host));
 }
 
 /* A replica of the previous release may outlive its entry in the record. */
@@ -237,7 +238,8 @@ static bool is_outdated(const struct ingress *i)
     const struct app_source *apps = &i->config.apps;
 
     return i->moved || names_version(registry_names(i->config.registry)) != i->version ||
-           apps->version(*apps->front) != i->apps_version;
+           apps->version(*apps->front) != i->apps_version ||
+           proxy_targets_version(ingress_targets(i)) != i->targets_version;
 }
 
 void ingress_tick(struct ingress *i, int64_t now_ms)
@@ -259,11 +261,14 @@ void ingress_tick(struct ingress *i, int64_t now_ms)
     i->begun = true;
     i->version = names_version(registry_names(i->config.registry));
     i->apps_version = i->config.apps.version(*i->config.apps.front);
+    i->targets_version = proxy_targets_version(ingress_targets(i));
     i->tell_ms = now_ms + CHANGE_MS;
     i->moved = false;
     struct plan_copy *copies = names ? collect(i, &count) : NULL;
     remember_http2(i, copies, count);
     publish_on_lan(i, copies, count);
+    copies = proxy_targets_extend(ingress_targets(i), registry_names(i->config.registry),
+                                  &i->config.apps, copies, &count);
     haproxy_want(i->haproxy, copies, count);
 }
 
@@ -285,6 +290,11 @@ void ingress_members(struct ingress *i)
 struct domain_proxy *ingress_domains(const struct ingress *i)
 {
     return i != NULL ? haproxy_domains(i->haproxy) : NULL;
+}
+
+const struct proxy_targets *ingress_targets(const struct ingress *i)
+{
+    return domain_proxy_targets(ingress_domains(i));
 }
 
 uint16_t ingress_hosts_port(const struct ingress *i)
@@ -319,7 +329,7 @@ struct ingress_fault ingress_fault(const struct ingress *i)
 void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user)
 {
     if (i != NULL) {
-        traffic_log_take(haproxy_traffic(i->haproxy), each, user);
+        proxy_targets_take_traffic(ingress_targets(i), haproxy_traffic(i->haproxy), each, user);
     }
 }
 
@@ -342,18 +352,6 @@ const char *ingress_other(const struct ingress *i, const char *name, const char 
         return reserved;
     }
     return holder->subject;
-}
-
-/* NAME.localhost leads there. */
-static bool is_localhost(const struct config_address *at)
-{
-    static const char *const hosts[] = {"127.0.0.1", "0.0.0.0", "::1", "::"};
-    bool is = false;
-
-    for (size_t k = 0; k < FLY_ARRAY_COUNT(hosts); k++) {
-        is |= strcmp(at->host, hosts[k]) == 0;
-    }
-    return is;
 }
 
 static void format_url(char *out, size_t max, bool tls, const char *name, const char *domain,
@@ -392,7 +390,7 @@ void ingress_urls(const struct ingress *i, const char *name, const char *subject
     const int error = haproxy_http_error(i->haproxy);
 
     if ((state == HAPROXY_STARTS || state == HAPROXY_SERVES || state == HAPROXY_SHARED) &&
-        (names->domain_count > 0 || is_localhost(&names->address))) {
+        (names->domain_count > 0 || haproxy_is_localhost(&names->address))) {
         put_url(i, name, out->url, sizeof out->url);
     }
     (void)domain_proxy_url(ingress_domains(i), name, subject, out->url, sizeof out->url);
@@ -460,7 +458,7 @@ void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_p
         return;
     }
     config_address_format(names->address.host, names->address.port, address);
-    if (names->domain_count == 0 && !is_localhost(&names->address)) {
+    if (names->domain_count == 0 && !haproxy_is_localhost(&names->address)) {
         (void)snprintf(
             out->lack, sizeof out->lack,
             "%s serves names at %s: set a domain that resolves to it with `flynode run --domain D`",

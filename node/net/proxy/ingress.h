@@ -17,6 +17,7 @@
 
 struct ingress;
 struct lan;
+struct proxy_targets;
 
 struct ingress_config {
     const struct registry *registry; /* borrowed, as are the next three */
@@ -41,6 +42,8 @@ int64_t ingress_deadline(const struct ingress *i);
 void ingress_members(struct ingress *i);
 /* As haproxy_domains; NULL: this node serves no names. */
 struct domain_proxy *ingress_domains(const struct ingress *i);
+/* As domain_proxy_targets. */
+const struct proxy_targets *ingress_targets(const struct ingress *i);
 /* As haproxy_hosts_port. */
 uint16_t ingress_hosts_port(const struct ingress *i);
 /* As haproxy_hosts_problem. */

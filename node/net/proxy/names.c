@@ -120,8 +120,9 @@ static void see(struct named_vm *vm, enum vm_state state, uint32_t turn, const s
                 uint64_t seq)
 {
     bool moving = state == VM_CREATING || state == VM_STOPPING;
+    const bool first = state == VM_CREATING && turn <= 1 && seen->restarts == 0;
 
-    vm->new = state == VM_CREATING &&turn <= 1 && seen->restarts == 0;
+    vm->new = first || (moving && vm->new);
     vm->state = state;
     vm->healthy = seen->healthy;
     vm->port = seen->port != 0 || !moving ? seen->port : vm->port;

@@ -2,9 +2,9 @@
  * names - the VMs of the whole cluster in which something runs, by their names.
  *
  * A name belongs to one user: to the owner of the oldest living VM that has it and a port (by the
- * time of its creation, then by its id). One that is being made has it too, since its port may
- * still come. All VMs of that user with the name are its copies. Every node finds the same in its
- * own table, and asks nobody.
+ * time of its creation, then by its id). One that has been starting or restarting since its
+ * creation has it too, since its port may still come. All VMs of that user with the name are its
+ * copies. Every node finds the same in its own table, and asks nobody.
  *
  * Events of the slices keep the table; a list of a slice's VMs fills it where events alone would
  * leave gaps, and may come in pages while further events arrive: of each VM the latest word counts.

@@ -35,6 +35,12 @@ enum {
     PLAN_AGAIN_MS = 2000,
 };
 
+enum plan_way {
+    PLAN_PORT,
+    PLAN_SOCKET,    /* the Unix socket that is named like the copy (targets.h) */
+    PLAN_LOCAL_TLS, /* a port of this machine that speaks TLS */
+};
+
 /* A VM that has a port, as the table of names tells it. */
 struct plan_copy {
     char name[FLY_NAME_SIZE];
@@ -48,6 +54,7 @@ struct plan_copy {
     bool http2;        /* it expects HTTP/2 without TLS */
     bool suspected;    /* gossip does not consider its host's node alive */
     uint32_t rtt_ms;   /* to that node; 0: unknown */
+    enum plan_way way;
 };
 
 enum plan_told { PLAN_NOTHING, PLAN_SERVES, PLAN_DRAINS };

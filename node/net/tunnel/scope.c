@@ -50,6 +50,11 @@ bool scope_publishes(const Fly__V1__AppProcess *p, uint32_t port, bool udp)
             return true;
         }
     }
+    for (size_t i = 0; p->service != NULL && i < p->service->n_link_ports; i++) {
+        if (port == 0 || (p->service->link_ports[i] == port && !udp)) {
+            return true;
+        }
+    }
     return p->web && !p->unpublished && (port == 0 || (port == p->port && !udp));
 }
 

@@ -2,7 +2,7 @@
  * scope - the names and ports that the services of Compose projects have for each other. Pure.
  *
  * A service reaches every port of the services that share a network with it. Everyone else reaches
- * only the ports that a service publishes.
+ * only the ports that a service publishes, and its `link_ports`.
  */
 #ifndef FLY_NODE_NET_TUNNEL_SCOPE_H
 #define FLY_NODE_NET_TUNNEL_SCOPE_H

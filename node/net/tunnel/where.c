@@ -223,7 +223,12 @@ bool where_is_served(const struct tunnels_config *node, const struct tunnel_targ
     struct local_vm local;
     struct fly_error error;
 
-    return find_local(node, target->vm, false, &local, &error) &&
-           strcmp(local.subject, target->subject) == 0 &&
-           scope_edges_serve(find_app(node, local.subject, local.app), local.process, port, udp);
+    if (!find_local(node, target->vm, false, &local, &error) ||
+        strcmp(local.subject, target->subject) != 0) {
+        return false;
+    }
+    const Fly__V1__App *app = find_app(node, local.subject, local.app);
+    return scope_edges_serve(app, local.process, port, udp) ||
+           (!udp && app != NULL && node->has_route != NULL &&
+            node->has_route(node->user, app, local.process, port));
 }

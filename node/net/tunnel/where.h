@@ -39,7 +39,8 @@ json_t *where_identity(const struct tunnels_config *node, uint64_t vm, struct fl
 /* Whether the VM is here; `stranger`: it is not the subject's. */
 enum fly_status where_is(const struct tunnels_config *node, uint64_t vm, const char *subject,
                          bool *stranger, struct fly_error *error);
-/* Whether the VM is here and is the subject's, and a port of the edges leads to this port of it. */
+/* Whether the VM is here and is the subject's, and a port or a domain of the edges leads to this
+ * port of it. */
 bool where_is_served(const struct tunnels_config *node, const struct tunnel_target *target,
                      uint32_t port, bool udp);
 

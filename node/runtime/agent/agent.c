@@ -87,6 +87,7 @@ static void on_sweep(struct loop_timer *timer)
         folders_sweep(a);
         layers_sweep(a);
         images_sweep(a);
+        build_caches_sweep(a);
     }
     retained_logs_expire(&a->logs);
     loop_set(&a->loop, timer, AGENT_UNUSED_S * 1000);
@@ -115,6 +116,8 @@ static void answer(struct agent *a, const struct job *job)
         lan_limit_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_NETWORK) {
         network_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_BUILD_CACHES || job->question == AGENT_BUILD_CACHES_DELETE) {
+        build_caches_answer(a, job->upload.bytes, job->question != AGENT_BUILD_CACHES, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {
@@ -189,12 +192,14 @@ static void *run(void *user)
     struct agent *a = user;
 
     volumes_begin(a);
+    build_caches_start(a);
     trash_start(a);
     local_scan(a);
     loop_set(&a->loop, &a->sweep, AGENT_UNUSED_S * 1000);
     loop_run(&a->loop);
     databases_close(a);
     trash_stop(a);
+    loop_close(&a->loop, &a->deletes_caches.watch);
     return NULL;
 }
 

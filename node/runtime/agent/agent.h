@@ -87,9 +87,12 @@ enum agent_question {
      * VMs whose keepers are too old to obey it. */
     AGENT_LAN_LIMIT,
     AGENT_NETWORK, /* `bytes`: a packed fly.v1.NetworkPlan */
+    /* `bytes`: the name of a user; none: all users. The answer is a fly.v1.BuildCachesReply. */
+    AGENT_BUILD_CACHES,
+    AGENT_BUILD_CACHES_DELETE,
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_NETWORK,
+    AGENT_QUESTION_LAST = AGENT_BUILD_CACHES_DELETE,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,

@@ -24,8 +24,6 @@
 
 /* --- programs.c --- */
 
-/* Beside this program, or where it is installed. */
-bool agent_find_program(const char *name, char out[static PATH_MAX]);
 /* Sets a->keeper, and a->config.useless unless it is given. */
 enum fly_status programs_find(struct agent *a, const struct agent_config *given,
                               struct fly_error *error);
@@ -64,6 +62,7 @@ struct vm_file {
     uint32_t ids;         /* 0: there is no file */
     /* OWNER/APP, whose VMs with the same text share `ids`; "": the range is this VM's alone. */
     char ids_shared_by[2 * FLY_NAME_SIZE];
+    char builds_for[FLY_SUBJECT_SIZE]; /* the user whose build cache it mounts; "": none */
     bool once;
     bool remove;
     uint32_t ttl_s;
@@ -163,6 +162,7 @@ struct agent {
     struct repack *repacks[REPACKS_MAX]; /* the most recently used first */
     struct layers layers;
     struct volumes volumes;
+    struct child_run deletes_caches;
     struct retained_logs logs;
     struct standbys *standbys; /* NULL until they are first needed */
     struct network *network;   /* likewise */
@@ -312,6 +312,20 @@ bool layers_remove(struct agent *a, const char *hex);
 void images_answer(struct agent *a, bool prune, uint64_t ticket);
 /* Removes layers that nobody needed for a week, and others when the disk gets full. */
 void images_sweep(struct agent *a);
+
+/* --- build_caches.c: the disks on which builders keep layers --- */
+
+/* Below the state directory. OWNER/disk is a file system like that of a volume. */
+#define BUILD_CACHES_DIRECTORY "build-caches"
+
+void build_caches_start(struct agent *a);
+/* AGENT_BUILD_CACHES and AGENT_BUILD_CACHES_DELETE */
+void build_caches_answer(struct agent *a, struct fly_bytes owner, bool deletes, uint64_t ticket);
+/* Deletes the caches that have expired. */
+void build_caches_sweep(struct agent *a);
+uint64_t build_caches_idle_bytes(struct agent *a);
+/* Deletes idle caches, the oldest first, until `bytes` are free. Returns the freed bytes. */
+uint64_t build_caches_evict(struct agent *a, uint64_t bytes);
 
 /* --- releases.c: what stays of apps --- */
 

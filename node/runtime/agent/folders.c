@@ -73,14 +73,20 @@ bool folders_sent(struct agent *a, const char *subject, const struct fly_workloa
     return sent && utimensat(a->folders.dir.fd, name, NULL, 0) == 0;
 }
 
-/* Whether the trash has given back what the disk lacks for `size`. */
-static bool takes_from_trash(const struct agent *a, const struct host_space *host, uint64_t size)
+/* Whether build caches and the trash have given back what the disk lacks for `size`. */
+static bool takes_from_trash(struct agent *a, const struct host_space *host, uint64_t size)
 {
     const uint64_t overdrawn =
         host->free_bytes < host->reserve_bytes ? host->reserve_bytes - host->free_bytes : 0;
+    const uint64_t lacking = size - host->spare_bytes + overdrawn;
+    const uint64_t cached = build_caches_idle_bytes(a);
 
-    return trash_make_room_at(a->volumes.dir.fd, TRASH_DIRECTORY,
-                              size - host->spare_bytes + overdrawn);
+    if (cached < lacking &&
+        !trash_make_room_at(a->volumes.dir.fd, TRASH_DIRECTORY, lacking - cached)) {
+        return false;
+    }
+    (void)build_caches_evict(a, lacking);
+    return true;
 }
 
 /* For the rest of a folder, or a VM's disk: others come in at the same time. */

@@ -24,6 +24,7 @@
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/sibling.h"
 #include "proto/model/archive.h"
 #include "proto/model/workload.h"
 
@@ -225,7 +226,7 @@ static void begin(struct agent *a, const char *hex, uint64_t size, uint64_t tick
     const char *const argv[] = {"sh", "-c", unpack, program, root, hex, blob, folders, pid, NULL};
     struct fly_error error;
 
-    if (!agent_find_program("flylayer", program)) {
+    if (!fly_find_sibling("flylayer", program)) {
         (void)fly_error_set(&error, FLY_UNIMPLEMENTED,
                             "flylayer is missing on the host: install it beside flynode");
         tell(a, ticket, 0, false, &error);

@@ -254,6 +254,8 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
                         error) != FLY_OK) {
         return fly_error_wrap(error, "the host does not allow the host access");
     }
+    (void)fly_copy_string(l->file.builds_for, sizeof l->file.builds_for,
+                          workload->builder ? workload->owner : "");
     l->file.turn = step->vm.turn;
     l->file.obeys_lan_limit = true;
     l->file.restarts = step->seen.restarts;

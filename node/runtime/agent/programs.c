@@ -13,25 +13,8 @@
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/sibling.h"
 #include "proto/model/workload.h"
-
-bool agent_find_program(const char *name, char out[static PATH_MAX])
-{
-    static const char *const places[] = {"", "../libexec/flylight/"};
-    char self[PATH_MAX];
-    char path[PATH_MAX + 64];
-    ssize_t size = readlink("/proc/self/exe", self, sizeof self - 1);
-
-    self[size > 0 ? size : 0] = '\0';
-    const char *end = strrchr(self, '/');
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(places) && end != NULL; i++) {
-        (void)snprintf(path, sizeof path, "%.*s/%s%s", (int)(end - self), self, places[i], name);
-        if (access(path, X_OK) == 0 && fly_copy_string(out, PATH_MAX, path)) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static bool can_run(const char *path)
 {
@@ -181,7 +164,7 @@ enum fly_status programs_find(struct agent *a, const struct agent_config *given,
     if (missing != NULL) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s", missing);
     }
-    if (given->useless == NULL && agent_find_program("flyuseless", useless)) {
+    if (given->useless == NULL && fly_find_sibling("flyuseless", useless)) {
         a->config.useless = strdup(useless);
         FLY_CHECK(a->config.useless != NULL);
     }
@@ -191,7 +174,7 @@ enum fly_status programs_find(struct agent *a, const struct agent_config *given,
                    : fly_error_set(error, FLY_INVALID_ARGUMENT,
                                    "the path to flykeeper is too long");
     }
-    return agent_find_program("flykeeper", a->keeper)
+    return fly_find_sibling("flykeeper", a->keeper)
                ? FLY_OK
                : fly_error_set(error, FLY_FAILED_PRECONDITION,
                                "flykeeper, which runs VMs, is missing: install it beside flynode");

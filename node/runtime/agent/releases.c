@@ -302,6 +302,10 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
     if (software < SOFTWARE_ADDRESSES) { /* such a client sets no AppProcess.subnet either */
         w->subnet = 0;
     }
+    if (software < SOFTWARE_DATA_SAFETY) {
+        w->release->image_manifest = w->release->image_tag_digest = w->release->image_config =
+            (char *)(uintptr_t) "";
+    }
     if (software < SOFTWARE_GRACEFUL_STOP) {
         w->stop_timeout_ms = 0;
         w->stop_signal = 0;

@@ -36,12 +36,19 @@ bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes)
     char unit[64];
     char weight[16];
     const bool scoped = geteuid() == 0 && access("/run/systemd/system", F_OK) == 0;
-    const char *const before[] = {"sh", "-c", volumes_script(), tool, "ready", l->name, all};
+    const bool builds = l->file.builds_for[0] != '\0';
+    const char *const before[] = {"sh",
+                                  "-c",
+                                  volumes_script(),
+                                  tool,
+                                  builds ? "cache" : "ready",
+                                  builds ? l->file.builds_for : l->name,
+                                  all};
     const char *const scope[] = {"sh", "-c", in_scope, unit};
     const char *argv[WORDS_MAX] = {NULL};
     size_t count = 0;
 
-    for (size_t i = 0; volumes && i < sizeof before / sizeof before[0]; i++) {
+    for (size_t i = 0; (volumes || builds) && i < sizeof before / sizeof before[0]; i++) {
         argv[count++] = before[i];
     }
     if (scoped) {
@@ -56,7 +63,7 @@ bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes)
     (void)snprintf(weight, sizeof weight, "%u", shares_cpu_weight(vm->cores, vm->reservation));
     (void)snprintf(dir, sizeof dir, "%s/vms/%s", a->dir, l->name);
     (void)snprintf(words, sizeof words, "%s/start.err", dir);
-    (void)snprintf(all, sizeof all, "%s/volumes", a->dir);
+    (void)snprintf(all, sizeof all, "%s/%s", a->dir, builds ? BUILD_CACHES_DIRECTORY : "volumes");
     (void)snprintf(unit, sizeof unit, "fly-%s", l->name);
     return child_run(&l->child, argv, words);
 }

@@ -14,6 +14,7 @@
 #include "node/runtime/agent/standbys.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/sibling.h"
 
 enum { PATH_SIZE = PATH_MAX + 256, PAGE_COPIES = 64, ANSWER_MAX = 16384, RUNS_MAX = 64 };
 enum { SNAPSHOTS_MAX = 512 };         /* of a copy, so that it fits into a page */
@@ -144,7 +145,7 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
     char program[PATH_MAX];
     char path[PATH_SIZE];
 
-    if (!agent_find_program("flyvolume", program)) {
+    if (!fly_find_sibling("flyvolume", program)) {
         tell_error(a, ticket, "flyvolume", "not found: install it beside flynode");
         return;
     }

@@ -149,7 +149,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     if (w->image != NULL) {
         (void)json_object_set_new(all, "image", encode_image(dir, w->image));
     }
-    if (w->n_volumes + w->n_files > 0) {
+    (void)json_object_update_new(all,
+                                 json_pack("{s:s*}", "builds_for", w->builder ? w->owner : NULL));
+    if (w->n_volumes + w->n_files > 0 || w->builder) {
         (void)json_object_set_new(all, "volumes", volumes_encode(dir, w));
     }
     if (w->n_links > 0) {
@@ -215,6 +217,8 @@ void vm_file_decode(const char *text, struct vm_file *out)
         const char *app = json_string_value(json_object_get(all, "ids_shared_by"));
         (void)fly_copy_string(out->ids_shared_by, sizeof out->ids_shared_by,
                               app != NULL ? app : "");
+        const char *user = json_string_value(json_object_get(all, "builds_for"));
+        (void)fly_copy_string(out->builds_for, sizeof out->builds_for, user != NULL ? user : "");
     }
     json_decref(all);
 }

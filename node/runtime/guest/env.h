@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 #define ENV_FILE "/run/flyenv"
-/* With Docker's settings, /run belongs to the image and may be covered by a mount. */
+/* With an image, /run belongs to the program, which may change its owner or mount over it. */
 #define ENV_FILE_IN_DEV "/dev/.fly/env"
 
 /* See proto/model/container/env_names.h, which programs in a VM may not include. */

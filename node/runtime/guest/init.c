@@ -5,6 +5,7 @@
  *   flyinit [OPTION...] PROGRAM [ARGUMENT...]
  *                                started by flykeeper, with descriptors 3 and 4 (told.h); options.h
  *   flyinit --guard              outside the VM: guard.h
+ *   flyinit --exec-in, --copy-files   for an exec session: helper.h
  *
  * As any other process of the VM it stands over one more program there: session.h.
  *
@@ -24,6 +25,7 @@
 #include <unistd.h>
 
 #include "node/runtime/guest/guard.h"
+#include "node/runtime/guest/helper.h"
 #include "node/runtime/guest/options.h"
 #include "node/runtime/guest/session.h"
 #include "node/runtime/guest/told.h"
@@ -174,6 +176,12 @@ int main(int argc, char **argv)
     }
     if (argc == 2 && strcmp(argv[1], GUARD_OPTION) == 0) {
         return guard_run();
+    }
+    if (argc > 3 && strcmp(argv[1], HELPER_EXEC_OPTION) == 0) {
+        return helper_exec(argv[2], argv + 3);
+    }
+    if (strcmp(argv[1], HELPER_COPY_OPTION) == 0) {
+        return helper_copy(argv + 2);
     }
     (void)fcntl(TOLD_FD, F_SETFD, FD_CLOEXEC);
     options_take(argv + 1, &options);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "node/runtime/guest/env.h"
@@ -29,14 +30,29 @@ static void add_group(const char *name, int index, struct user *user)
     }
 }
 
+/* runc sets this limit from outside while its Go runtime changes it, and sometimes loses the race.
+ */
+static void limit_files(const char *pair)
+{
+    char *rest = NULL;
+    struct rlimit limit = {.rlim_cur = strtoull(pair, &rest, 10)};
+
+    limit.rlim_max = strtoull(rest + (*rest == ':'), NULL, 10);
+    if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
+        (void)fprintf(stderr, "cannot set the limit of open files: %s\n", strerror(errno));
+    }
+}
+
 void options_take(char **arguments, struct options *out)
 {
     const char *user = arguments[1] != NULL ? value_of(arguments[0], "--user=") : NULL;
     const bool container = user != NULL && strcmp(arguments[1], "--container") == 0;
     int groups = 0;
 
+    /* A keeper of 0.13 outlives an upgrade, and uses /dev only with Docker's settings. */
+    const bool in_dev = container || access(ENV_FILE_IN_DEV, F_OK) == 0;
     /* a session's TERM describes the caller's terminal */
-    if (!env_take(container ? ENV_FILE_IN_DEV : ENV_FILE, getpid() != 1, arguments)) {
+    if (!env_take(in_dev ? ENV_FILE_IN_DEV : ENV_FILE, getpid() != 1, arguments)) {
         told_refuse(errno);
     }
     out->command = arguments;
@@ -53,6 +69,7 @@ void options_take(char **arguments, struct options *out)
         const char *option = *out->command++;
         const char *group = value_of(option, "--group=");
         const char *surplus = value_of(option, "--surplus=");
+        const char *files = value_of(option, "--files=");
         if (strcmp(option, "--") == 0) {
             return;
         }
@@ -61,6 +78,9 @@ void options_take(char **arguments, struct options *out)
         }
         if (surplus != NULL) {
             out->found.surplus = strtoull(surplus, NULL, 16);
+        }
+        if (files != NULL) {
+            limit_files(files);
         }
         out->pid1 = out->pid1 || strcmp(option, "--pid1") == 0;
         out->null_input = out->null_input || strcmp(option, "--null-input") == 0;

@@ -3,9 +3,10 @@
  * only in a VM with Docker's settings, in this order.
  *
  *   --user=USER      user.h
- *   --container      the variables are in ENV_FILE_IN_DEV (env.h)
+ *   --container      the options below follow, up to --
  *   --group=GROUP    a supplementary group; may be repeated
  *   --surplus=HEX    capabilities to drop with the change of user
+ *   --files=SOFT:HARD  the limit of open files
  *   --pid1           process 1 becomes the program instead of supervising it
  *   --null-input     process 1 replaces its standard input with the VM's own /dev/null
  *   --               ends the options; required

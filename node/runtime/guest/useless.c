@@ -32,7 +32,8 @@ enum {
 };
 
 /* node/runtime/guest/useless.html, with {{NAME}} wherever a fact goes */
-__asm__(".section .rodata\nuseless_page:\n.incbin \"" FLY_USELESS_PAGE "\"\n.byte 0\n.previous");
+__asm__(".section .rodata\n.global useless_page\nuseless_page:\n"
+        ".incbin \"" FLY_USELESS_PAGE "\"\n.byte 0\n.previous");
 extern const char useless_page[];
 
 struct life {

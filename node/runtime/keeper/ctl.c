@@ -172,7 +172,7 @@ static void obey(struct ctl_client *client, const json_t *request)
         ctl_dial(client, client->ctl->vm->port);
     } else if (strcmp(what, "link") == 0 || strcmp(what, "link_udp") == 0) {
         ctl_link(client, request);
-    } else if (strcmp(what, "exec") == 0) {
+    } else if (strcmp(what, "exec") == 0 || strcmp(what, "exec_with") == 0) {
         ctl_exec(client, request);
     } else if (strcmp(what, "stats") == 0) {
         tell_stats(client);
@@ -181,7 +181,7 @@ static void obey(struct ctl_client *client, const json_t *request)
     } else {
         ctl_refuse(client,
                    "\"do\" must be watch, stop, kill, start, restart, end, lease, log, delete_log, "
-                   "dial, link, link_udp, exec, size, signal or stats");
+                   "dial, link, link_udp, exec, exec_with, size, signal or stats");
     }
 }
 

@@ -13,11 +13,10 @@
 #include "node/runtime/guest/session.h"
 #include "node/runtime/guest/told.h"
 #include "node/runtime/keeper/ctl_parts.h"
-#include "node/runtime/keeper/oci/bundle.h"
 #include "node/runtime/keeper/oci/dev_null.h"
+#include "node/runtime/keeper/oci/exec_process.h"
 #include "node/runtime/keeper/oci/shares.h"
 #include "proto/base/check.h"
-#include "proto/base/start_script.h"
 
 enum { EXIT_SIGNAL = 128, LOST_MS = 1000 };
 
@@ -150,14 +149,11 @@ void ctl_end_lost(struct loop_timer *timer)
     }
 }
 
-static const char *find_fault(const struct ctl_client *client, const json_t *command, bool terminal)
+static const char *find_fault(const struct ctl_client *client, const json_t *request, bool terminal)
 {
-    size_t count = json_array_size(command);
+    const char *fault = exec_process_fault(client->ctl->vm, request);
 
-    for (size_t i = 0; i < count; i++) {
-        count = json_is_string(json_array_get(command, i)) ? count : 0;
-    }
-    return count == 0 ? "command must be a list of strings, starting with the program"
+    return fault != NULL                         ? fault
            : client->program.pid != 0            ? "a connection can run only one program at a time"
            : !client->ctl->vm_lives(client->ctl) ? "the VM is not running"
            : client->fds[0] == 0 || (!terminal && (client->fds[1] == 0 || client->fds[2] == 0))
@@ -210,24 +206,8 @@ static void withhold_devices(struct ctl_client *client)
     }
 }
 
-/* In a deployed directory, a command gets the working directory and the environment that the start
- * script gives the app. Returns a new reference. */
-static json_t *like_the_app(const struct vm *vm, const json_t *command)
-{
-    size_t size = 0;
-    const char *script = json_string_value(json_array_get(vm->command, 2));
-    const char *steps = vm->layers == NULL ? start_script_environment(script, &size) : NULL;
-    json_t *all = steps == NULL ? json_array()
-                                : json_pack("[s, s, s+%, s]", "/bin/sh", "-c", START_SCRIPT_PREFIX,
-                                            steps, size, "sh");
-
-    FLY_CHECK(all != NULL && json_array_extend(all, (json_t *)command) == 0);
-    return all;
-}
-
 static void start_command(struct ctl_client *client, const json_t *request)
 {
-    const json_t *command = json_object_get(request, "command");
     const char *terminal = json_string_value(json_object_get(request, "terminal"));
     const char *log = json_string_value(json_object_get(request, "log"));
     int ends[2] = {-1, -1};
@@ -236,16 +216,13 @@ static void start_command(struct ctl_client *client, const json_t *request)
         join_log(client, log);
     }
     withhold_devices(client);
-    const char *fault = find_fault(client, command, terminal != NULL);
+    const char *fault = find_fault(client, request, terminal != NULL);
     if (fault != NULL) {
         ctl_close_fds(client);
         ctl_refuse(client, "%s", fault);
         return;
     }
-    /* a cron command, whose output goes to the log, sets the environment itself */
-    json_t *wrapped = log == NULL ? like_the_app(client->ctl->vm, command) : NULL;
-    char *text = bundle_process(client->ctl->vm, wrapped != NULL ? wrapped : command, terminal);
-    json_decref(wrapped);
+    char *text = exec_process_describe(client->ctl->vm, request);
     int process = memfd_create("process", MFD_CLOEXEC);
     bool ok = process >= 0 && write(process, text, strlen(text)) == (ssize_t)strlen(text) &&
               socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;

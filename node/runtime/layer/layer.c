@@ -287,11 +287,16 @@ static void choose_attributes(struct archive_entry *entry)
     const char *name = NULL;
     const void *value = NULL;
     size_t size = 0;
+    /* Linux allows user attributes only on these. A hard link has those of its target. */
+    const bool takes_user =
+        archive_entry_hardlink(entry) == NULL &&
+        (archive_entry_filetype(entry) == AE_IFREG || archive_entry_filetype(entry) == AE_IFDIR);
 
     archive_entry_xattr_clear(entry);
     (void)archive_entry_xattr_reset(all);
     while (archive_entry_xattr_next(all, &name, &value, &size) == ARCHIVE_OK) {
-        if (strncmp(name, kept[0], strlen(kept[0])) == 0 || strcmp(name, kept[1]) == 0) {
+        if ((takes_user && strncmp(name, kept[0], strlen(kept[0])) == 0) ||
+            strcmp(name, kept[1]) == 0) {
             archive_entry_xattr_add_entry(entry, name, value, size);
         }
     }

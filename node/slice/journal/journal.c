@@ -252,6 +252,7 @@ static void close_finish(struct journal *j)
     if (j->mark_fd >= 0) {
         close(j->mark_fd); /* lets go of the lock */
     }
+    free(j->adapter);
     free(j);
     if (closed != NULL) {
         closed(user);
@@ -444,8 +445,10 @@ static enum fly_status open_raft(struct journal *j, bool found_anew, uint64_t te
     raft_uv_set_segment_size(&j->io, j->config.segment_bytes);
     raft_uv_set_auto_recovery(&j->io, false);
     (void)raft_uv_set_snapshot_compression(&j->io, false);
+    code = journal_adapter_install(j);
     journal_io_wrap(j);
-    enum fly_status status = start(j, found_anew, term, last_index, error);
+    enum fly_status status = code == 0 ? start(j, found_anew, term, last_index, error)
+                                       : raft_error(j, code, "open", error);
     if (status != FLY_OK && !j->raft_open) {
         raft_uv_close(&j->io);
     }

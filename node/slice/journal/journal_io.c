@@ -38,7 +38,7 @@ static void write_done(struct raft_io_append *request, int status)
     struct journal_write *write = request->data;
     struct journal *j = write->journal;
     j->answered_ms = uv_now(j->config.loop);
-    if (j->closing && j->raft.state == RAFT_UNAVAILABLE) {
+    if (j->closing) {
         write_finish(write);
         return;
     }
@@ -55,15 +55,6 @@ static void write_done(struct raft_io_append *request, int status)
     write_finish(write);
 }
 
-/* An append that libraft 0.15 returns an error for was refused whole when the new segment could not
- * be set up: it has forgotten the request, and its close will end. Every other error may come after
- * it took the request, which it then keeps, unanswered for ever; and so must we. */
-static bool refused(const struct raft_io *io)
-{
-    static const char words[] = "setup writer for ";
-    return strncmp(io->errmsg, words, sizeof words - 1) == 0;
-}
-
 static int wrap_append(struct raft_io *io, struct raft_io_append *request,
                        const struct raft_entry entries[], unsigned n, raft_io_append_cb callback)
 {
@@ -78,7 +69,7 @@ static int wrap_append(struct raft_io *io, struct raft_io_append *request,
     write->request.data = write;
     io->errmsg[0] = '\0';
     int code = j->io_append(io, &write->request, entries, n, write_done);
-    if (code != 0 && refused(io)) {
+    if (code != 0 && journal_append_was_refused(io)) {
         free(write);
     } else if (code != 0) {
         j->stuck = true;
@@ -144,7 +135,8 @@ static int wrap_snapshot_put(struct raft_io *io, unsigned trailing,
                                  : j->io_snapshot_put(io, trailing, &j->put, snapshot, put_done);
 }
 
-/* libraft 0.15 forgets the descriptor of a new segment that it could not set up after all. */
+/* libraft 0.15 forgets the descriptor of a new segment that it could not set up after all.
+ * 0.22 also forgets those of a cancelled snapshot's unnamed files, which /proc shows as #INODE. */
 enum fly_status journal_io_forgotten(const struct journal *j, struct fly_error *error)
 {
     char own[32], path[PATH_MAX], folder[PATH_MAX];
@@ -159,7 +151,7 @@ enum fly_status journal_io_forgotten(const struct journal *j, struct fly_error *
     while (size > 0 && (entry = readdir(mine)) != NULL) {
         ssize_t length = readlinkat(dirfd(mine), entry->d_name, path, sizeof path);
         if (length > size + 5 && memcmp(path, folder, (size_t)size) == 0 &&
-            memcmp(path + size, "open-", 5) == 0) {
+            (memcmp(path + size, "open-", 5) == 0 || (j->adapter != NULL && path[size] == '#'))) {
             close((int)strtol(entry->d_name, NULL, 10));
         }
     }
@@ -181,7 +173,11 @@ static void close_settle(uv_idle_t *handle)
     uv_walk(handle->loop, closing_seen, &seen);
     j->close_turns++;
     if (j->close_turns >= CLOSE_TURNS_MAX || (j->close_turns >= CLOSE_TURNS_MIN && !seen)) {
+        struct fly_error ignored;
         uv_idle_stop(handle);
+        if (j->adapter != NULL) {
+            (void)journal_io_forgotten(j, &ignored); /* unnamed files hold disk space */
+        }
         j->io_close_callback(&j->io);
     }
 }

@@ -13,6 +13,7 @@
 
 #include <raft.h>
 #include <raft/uv.h>
+#include <string.h>
 #include <uv.h>
 
 /* An append waiting for the end of the loop's turn. */
@@ -54,6 +55,7 @@ struct journal {
     struct raft_io io;
     struct raft_fsm fsm;
     struct raft_uv_transport transport;
+    struct journal_adapter *adapter; /* NULL with libraft 0.15 */
     /* the disk's own functions, behind ours */
     int (*io_append)(struct raft_io *, struct raft_io_append *, const struct raft_entry[], unsigned,
                      raft_io_append_cb);
@@ -122,6 +124,18 @@ enum fly_status journal_mark_write(struct journal *j, bool sync, struct fly_erro
  * hold, a founding that did not finish is undone. */
 enum fly_status journal_repair(struct journal *j, struct journal_scan *scan,
                                struct fly_error *error);
+
+/* An append that libraft returns an error for was refused whole when the new segment could not
+ * be set up: it has forgotten the request, and its close will end. Every other error may come after
+ * it took the request, which it then keeps, unanswered for ever; and so must we. */
+static inline bool journal_append_was_refused(const struct raft_io *io)
+{
+    static const char words[] = "setup writer for ";
+    return strncmp(io->errmsg, words, sizeof words - 1) == 0;
+}
+
+/* journal_adapter.c. Call it before journal_io_wrap. Returns a libraft error code. */
+int journal_adapter_install(struct journal *j);
 
 /* journal_io.c */
 void journal_io_wrap(struct journal *j);

@@ -16,6 +16,7 @@ struct execs {
     struct fly_list live;
     struct fly_list ended;
     uint32_t count; /* of those that live */
+    uint32_t ports; /* how many of these are forwarded connections */
     uint64_t next_id;
 };
 
@@ -47,6 +48,7 @@ void exec_over(struct exec *x)
 {
     x->call = NULL;
     x->all->count--;
+    x->all->ports -= x->forwards;
     fly_list_drop(&x->link);
     fly_list_append(&x->all->ended, &x->link);
     x->all->config.ring(x->all->config.user);
@@ -178,14 +180,17 @@ static bool take_in(struct execs *e, struct exec *x, struct rpc_call *call)
 {
     struct refusal r;
 
-    if (e->count == EXECS_MAX) {
+    if (x->forwards ? e->ports == EXEC_PORTS_MAX : e->count - e->ports == EXECS_MAX) {
         refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
                     "try again when another session has ended",
-                    "this node has reached its limit of %d exec sessions", EXECS_MAX);
+                    "this node has reached its limit of %d %s",
+                    x->forwards ? EXEC_PORTS_MAX : EXECS_MAX,
+                    x->forwards ? "forwarded connections" : "exec sessions");
         refusal_turn_away(call, &r);
         return false;
     }
     e->count++;
+    e->ports += x->forwards;
     x->all = e;
     x->id = ++e->next_id;
     x->call = call;
@@ -195,8 +200,24 @@ static bool take_in(struct execs *e, struct exec *x, struct rpc_call *call)
     return true;
 }
 
+bool exec_wants_port(const struct rpc_reply *first)
+{
+    const Fly__V1__ExecStart *start = request_in(first->message)->start;
+
+    return start != NULL && start->port != 0;
+}
+
+void exec_open_keeper(struct exec *x, uint64_t vm)
+{
+    if (!x->all->config.open(x->all->config.user, vm, x->id)) {
+        exec_fail(x, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED,
+                  "this host's agent is restarting or busy: try again");
+    }
+}
+
 bool exec_begin(struct execs *e, struct exec *x, struct rpc_call *call, struct rpc_reply *first)
 {
+    x->forwards = first != NULL && exec_wants_port(first);
     if (!take_in(e, x, call)) {
         return false;
     }

@@ -2,9 +2,9 @@
  * exec - programs that users start in VMs that run, each for as long as its call lives.
  *
  * A call brings the program's input and takes its output. The other side is the VM's keeper on this
- * machine (exec_here.c), or the node that has it (exec_away.c). Nothing is read that the next one
- * cannot take yet, so whoever is slow holds up the program, and nobody else. Shell; the loop's
- * thread.
+ * machine (exec_here.c, and exec_port.c for a forwarded port), or the node that has it
+ * (exec_away.c). Nothing is read that the next one cannot take yet, so whoever is slow holds up the
+ * program, and nobody else. Shell; the loop's thread.
  */
 #ifndef FLY_NODE_VMS_EXEC_EXEC_H
 #define FLY_NODE_VMS_EXEC_EXEC_H
@@ -19,6 +19,7 @@
 
 enum {
     EXECS_MAX = 64,
+    EXEC_PORTS_MAX = 256, /* forwarded connections, besides those */
     EXEC_WORDS_MAX = 256, /* of a command */
     EXEC_COMMAND_MAX = 32768,
 };

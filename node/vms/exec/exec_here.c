@@ -49,7 +49,8 @@ static void take_line(struct exec_here *h, const char *line)
     if (code != NULL || fault != NULL) {
         h->ended = true;
         h->exit_code = (uint32_t)json_integer_value(code);
-        (void)fly_copy_string(h->fault, sizeof h->fault, fault != NULL ? fault : "");
+        (void)fly_copy_string(h->fault, sizeof h->fault,
+                              fault != NULL ? exec_keeper_error(fault) : "");
     }
     json_decref(all);
 }
@@ -255,7 +256,8 @@ static void on_opened(struct exec *x, int fd, const struct fly_error *error)
     exec_pump(x);
 }
 
-void execs_begin_here(struct execs *e, struct rpc_call *call, uint64_t vm, struct rpc_reply *first)
+static void begin_program(struct execs *e, struct rpc_call *call, uint64_t vm,
+                          struct rpc_reply *first)
 {
     static const struct exec_way way = {
         .take = take, .give = give, .opened = on_opened, .end = end};
@@ -272,8 +274,12 @@ void execs_begin_here(struct execs *e, struct rpc_call *call, uint64_t vm, struc
         free(h);
     } else if (exec_check(h->x.said->start, &error) != FLY_OK) {
         exec_fail(&h->x, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, "%s", error.text);
-    } else if (!exec_config(&h->x)->open(exec_config(&h->x)->user, vm, h->x.id)) {
-        exec_fail(&h->x, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED,
-                  "this host's agent is restarting or busy: try again");
+    } else {
+        exec_open_keeper(&h->x, vm);
     }
+}
+
+void execs_begin_here(struct execs *e, struct rpc_call *call, uint64_t vm, struct rpc_reply *first)
+{
+    (exec_wants_port(first) ? exec_port_begin : begin_program)(e, call, vm, first);
 }

@@ -33,12 +33,19 @@ struct exec {
     const Fly__V1__ExecRequest *said; /* in it; NULL: nothing is held */
     bool silent;                      /* the caller says no more */
     bool begun;                       /* the program may run, or have run */
+    bool forwards;                    /* it is a connection to a port */
 };
 
 const struct execs_config *exec_config(const struct exec *x);
 /* x is all zero but for `way`. `first` is moved; NULL: nothing was said yet.
  * False: refused here, x is the caller's to free. */
 bool exec_begin(struct execs *e, struct exec *x, struct rpc_call *call, struct rpc_reply *first);
+/* Whether the first message of a call asks for a connection to a port. */
+bool exec_wants_port(const struct rpc_reply *first);
+/* Asks for a connection to the VM's keeper, which `opened` gets, or else fails the call. */
+void exec_open_keeper(struct exec *x, uint64_t vm);
+/* exec_port.c: execs_begin_here for such a call. */
+void exec_port_begin(struct execs *e, struct rpc_call *call, uint64_t vm, struct rpc_reply *first);
 /* Moves on what can be moved. */
 void exec_pump(struct exec *x);
 /* The call was answered: `end` follows in the next turn. */

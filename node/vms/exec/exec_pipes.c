@@ -18,22 +18,76 @@
 
 enum { ENDS_MAX = 3 };
 
-enum fly_status exec_check(const Fly__V1__ExecStart *start, struct fly_error *error)
+/* The settings of a session with a program, wherever the request has them. */
+static Fly__V1__ExecProgram program_of(const Fly__V1__ExecStart *start)
 {
-    size_t size = 0;
+    Fly__V1__ExecProgram plain = FLY__V1__EXEC_PROGRAM__INIT;
 
-    if (start == NULL || start->n_command == 0 || start->command[0][0] == '\0') {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a command is required");
+    plain.command = start->command;
+    plain.n_command = start->n_command;
+    return start->program != NULL ? *start->program : plain;
+}
+
+static enum fly_status check_program(const Fly__V1__ExecProgram *p, struct fly_error *error)
+{
+    size_t size = strlen(p->user) + strlen(p->directory);
+
+    for (size_t i = 0; i < p->n_command; i++) {
+        size += strlen(p->command[i]) + 1;
     }
-    for (size_t i = 0; i < start->n_command; i++) {
-        size += strlen(start->command[i]) + 1;
+    for (size_t i = 0; i < p->n_env; i++) {
+        if (p->env[i][0] == '=' || strchr(p->env[i], '=') == NULL) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "a variable must be NAME=VALUE");
+        }
+        size += strlen(p->env[i]) + 1;
     }
-    if (start->n_command > EXEC_WORDS_MAX || size > EXEC_COMMAND_MAX) {
+    if (p->n_command + p->n_env > EXEC_WORDS_MAX || size > EXEC_COMMAND_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "a command is limited to %d arguments and %d bytes: use a script file",
                              EXEC_WORDS_MAX, EXEC_COMMAND_MAX);
     }
+    if (p->directory[0] != '\0' && p->directory[0] != '/') {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the working directory must be an absolute path");
+    }
     return FLY_OK;
+}
+
+enum fly_status exec_check(const Fly__V1__ExecStart *start, struct fly_error *error)
+{
+    static const Fly__V1__ExecStart nothing = FLY__V1__EXEC_START__INIT;
+
+    start = start != NULL ? start : &nothing;
+    const Fly__V1__ExecProgram p = program_of(start);
+    const bool runs_command = start->port == 0 && !start->copy;
+    if (start->base.n_unknown_fields + p.base.n_unknown_fields != 0) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "the VM's node is too old for an option: upgrade the node");
+    }
+    if (runs_command && (p.n_command == 0 || p.command[0][0] == '\0')) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a command is required");
+    }
+    if ((start->program != NULL && start->n_command > 0) ||
+        (start->port != 0 && (start->copy || start->program != NULL)) ||
+        (!runs_command &&
+         (p.n_command + p.n_env > 0 || p.directory[0] != '\0' || start->terminal[0] != '\0'))) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "give only one of command, program, port and copy; a copy may have "
+                             "program.user");
+    }
+    if (start->port > UINT16_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the port must be 1 to 65535");
+    }
+    return check_program(&p, error);
+}
+
+const char *exec_keeper_error(const char *error)
+{
+    static const char unknown_request[] = "\"do\" must be";
+
+    return strncmp(error, unknown_request, strlen(unknown_request)) == 0
+               ? "the VM was started before its host was upgraded: restart it with 'flyrpc restart'"
+               : error;
 }
 
 static bool set_size(int terminal, const Fly__V1__TerminalSize *size)
@@ -83,14 +137,27 @@ static bool open_pipes(struct exec_pipes *pipes, int theirs[static ENDS_MAX])
     return true;
 }
 
+static json_t *list_of(char *const *texts, size_t count)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(list, json_string(texts[i]));
+    }
+    return list;
+}
+
+/* A keeper of 0.13 would ignore the new members, but refuses the new verb. */
 static char *line_of(const Fly__V1__ExecStart *start)
 {
-    json_t *command = json_array();
+    const Fly__V1__ExecProgram p = program_of(start);
+    json_t *command = list_of(p.command, p.n_command);
+    json_t *all = start->program == NULL && !start->copy
+                      ? json_pack("{s:s, s:o}", "do", "exec", "command", command)
+                      : json_pack("{s:s, s:o, s:s, s:o, s:s, s:b}", "do", "exec_with", "command",
+                                  command, "user", p.user, "env", list_of(p.env, p.n_env),
+                                  "directory", p.directory, "copy", start->copy);
 
-    for (size_t i = 0; i < start->n_command; i++) {
-        (void)json_array_append_new(command, json_string(start->command[i]));
-    }
-    json_t *all = json_pack("{s:s, s:o}", "do", "exec", "command", command);
     if (start->terminal[0] != '\0') {
         (void)json_object_set_new(all, "terminal", json_string(start->terminal));
     }

@@ -10,6 +10,7 @@
 
 #define ENV_SERVICE_RECORD "FLYLIGHT_SERVICE" /* client/deploy/kept/filled.h */
 #define ENV_SECRETS_RECORD "FLYLIGHT_SECRETS" /* client/deploy/kept/service_secrets.h */
+#define ENV_SOURCE_RECORD "FLYLIGHT_SOURCE"   /* client/lib/app_source.h */
 
 /* These hold the secret parts of a service's command and files. Since SOFTWARE_ACCESS_ENDS. The
  * keeper and flyinit have their own copies of the names, in node/runtime/guest/env.h. */
@@ -32,7 +33,8 @@ static inline bool env_is_sealed(const char *name)
 
 static inline bool env_is_withheld(const char *name)
 {
-    return strcmp(name, ENV_SERVICE_RECORD) == 0 || strcmp(name, ENV_SECRETS_RECORD) == 0;
+    return strcmp(name, ENV_SERVICE_RECORD) == 0 || strcmp(name, ENV_SECRETS_RECORD) == 0 ||
+           strcmp(name, ENV_SOURCE_RECORD) == 0;
 }
 
 #endif

@@ -61,6 +61,11 @@ static void report_domains(const struct comparison *c)
         summary_report(c, SUMMARY_ENTRY(SUMMARY_REMOVED, "setting", app->trashed->domains[i]),
                        "the app loses the domain %s", app->trashed->domains[i]);
     }
+    for (size_t i = 0; i < app->trashed->n_routes; i++) {
+        const Fly__V1__AppRoute *route = app->trashed->routes[i];
+        summary_report(c, SUMMARY_ENTRY(SUMMARY_REMOVED, "setting", route->domain),
+                       "the app loses the domain %s%s", route->domain, route->path);
+    }
 }
 
 /* --- protection --- */

@@ -22,6 +22,17 @@ up() {
     if [ "$side" = flylight ]; then stack_deploy "$tmp/$1"; else expect_exit 0 compose "$tmp/$1" up -d; fi
 }
 
+# On a host, or with the same buildah alone
+build_image() {
+    if [ "$side" = flylight ]; then
+        stack_deploy "$tmp/rebuild" --builder host --worker
+    else
+        expect_exit 0 at "$laptop" buildah --root "$tmp/layers" --runroot "$tmp/layers.run" --storage-driver overlay \
+            --storage-opt overlay.skip_mount_home=true bud --isolation chroot --layers --format docker \
+            --pull=missing "$tmp/rebuild"
+    fi
+}
+
 has_no_replica() { ! pgrep -fx 'sleep 86400' >/dev/null; }
 down() {
     if [ "$side" = flylight ]; then expect_exit 0 fly apps destroy "$1"; else expect_exit 0 compose "$tmp/$1" down; fi
@@ -116,10 +127,13 @@ set_up() {
     docker_up
     make_image
     start_lan_servers
-    for each in near far many; do
+    for each in near far many five; do
         mkdir "$tmp/$each"
         cp "$here/$each.yaml" "$tmp/$each/compose.yaml"
     done
+    mkdir "$tmp/rebuild"
+    cp "$here/rebuild.Dockerfile" "$tmp/rebuild/Dockerfile"
+    touch "$tmp/rebuild/source"
     printf 'LAN=%s\nREPLICAS=%s\n' "$lan" "$replicas" >"$tmp/many/.env"
 
     use_side control
@@ -136,6 +150,8 @@ set_up() {
     await outside "$address" 7480
     for each in control flylight; do
         use_side "$each"
+        ! chosen unchanged || up five
+        ! chosen rebuild || build_image
         await inside redis 6379
         await inside web 80
         await outside "$address" 8080

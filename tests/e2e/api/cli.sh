@@ -71,6 +71,29 @@ lanuch launch
 create launch
 rm destroy
 nodes members
+up deploy
+certs domains
+END
+while IFS='|' read -r typed advice; do
+    # shellcheck disable=SC2086
+    expect_exit 64 flyrpc $typed
+    expect_text "$err" "$advice"
+done <<'END'
+rm|'flyrpc apps destroy APP' destroys an app
+down|'flyrpc stop' stops an app
+apps create shop|the first 'flyrpc deploy' creates an app
+apps shwo shop|did you mean 'show'?
+volume rm data|did you mean 'remove'?
+secrets import|did you mean 'set'?
+-a shop logs|options go after the command
+launch|use 'flyrpc deploy'
+deploy --image nginx|give the image as the argument
+deploy --replicas=2|did you mean '--count'?
+destroy -a shop|'flyrpc apps destroy APP'
+ps -addr x|did you mean '--addr'?
+ps -a|option '-a' needs a value
+ps -a shop blog|the app is already shop
+run shop ls -l|give the program after --, as in -- ls
 END
 expect_exit 64 flynode nonsense
 expect_exit 64 flynode dev --nonsense

@@ -3,14 +3,17 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/grpc.sh"
 needs python3:grpc python3:google.protobuf grpc_python_plugin
-[ -d /usr/share/grpc-proto ] || skip "needs the package grpc-proto"
+. "$root/tests/unpacked.sh"
+unpack_once grpc-proto
+protos=$(find "$unpacked_root" -path '*/grpc/health/v1/health.proto' -print -quit)
+protos=${protos%/health/v1/*}
 
 step "stubs for Flylight's services, and for gRPC's own from the package grpc-proto"
 make_stubs
 stubs() { expect_exit 0 protoc --python_out="$tmp/stubs" --grpc_out="$tmp/stubs" \
     --plugin=protoc-gen-grpc=/usr/bin/grpc_python_plugin -I "$@"; }
-stubs /usr/share/grpc-proto/grpc/health/v1 health.proto
-stubs /usr/share/grpc-proto/grpc/reflection v1/reflection.proto v1alpha/reflection.proto
+stubs "$protos/health/v1" health.proto
+stubs "$protos/reflection" v1/reflection.proto v1alpha/reflection.proto
 echo 'syntax = "proto3"; package google.rpc; import "google/protobuf/any.proto";
     message Status { int32 code = 1; string message = 2; repeated google.protobuf.Any details = 3; }' >"$tmp/status.proto"
 stubs "$tmp" status.proto

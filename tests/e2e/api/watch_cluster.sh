@@ -198,9 +198,10 @@ wait_for "$ready_s" "both edges to know the slices" whole
 kill9_node p4 2>/dev/null
 wait_for "$ready_s" "both edges to know the slices" whole
 list_slices || fail "no list of slices"
+# The list may still show p4 as serving, and edges rightly believe what p4's credentials say about p4's own slice.
 # shellcheck disable=SC2046
 fly_liar --state "$tmp/p4/state" --url "tcp://127.0.0.1:${node_pub[p4]}" \
-    $(jq -r '.[] | select(.state == "serving") | "\(.slice):\(.incarnation):\(.seq)"' \
+    $(jq -r '.[] | select(.state == "serving" and .owner != "p4") | "\(.slice):\(.incarnation):\(.seq)"' \
         "$tmp/slices") >"$tmp/liar" 2>"$tmp/liar.err" </dev/null &
 liar=$!
 echo "go $((2 * each))" >&"$load_in"

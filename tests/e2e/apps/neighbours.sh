@@ -7,8 +7,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/database_images.sh"
 needs umoci
-for library in libicuuc.so.72 libxml2.so.2; do # PostgreSQL loads them
-    [[ $(ldconfig -p) == *"$library "* ]] || skip "needs $library"
+for library in libicuuc.so libxml2.so; do # PostgreSQL loads them
+    [[ $(ldconfig -p) == *"$library."* ]] || skip "needs $library"
 done
 
 export XDG_CACHE_HOME=$tmp/cache

@@ -76,6 +76,11 @@ ends shell 77 "no longer shares"
 ends log 77 bob
 [ ! -e "$tmp/events.code" ] || fail "the events ended too"
 
+FLYRPC_TOKEN=$bob expect_exit 77 flyrpc releases shop
+expect_text "$err" "belongs to"
+expect_exit 64 flyrpc history blog
+expect_text "$err" "no app or VM has the name 'blog'"
+
 step "a revocation ends the rest"
 expect_exit 0 flyrpc apps share shop bob
 opens shell2 begun flyrpc exec shop -- sh -c 'echo begun; sleep 1000'
@@ -86,6 +91,7 @@ call POST /v1/session --json "{\"token\":\"$bob\"}" -c "$tmp/cookies"
 call GET /v1/members -b "$tmp/cookies"
 http_is 200
 expect_exit 0 flyrpc token revoke --subject bob
+expect_text "$err" "bob remains a collaborator of shop"
 ends shell2 77 revoked
 ends events 0 UNAUTHENTICATED
 ends live 0 "no longer valid"

@@ -47,6 +47,12 @@ FLYRPC_ADDR=127.0.0.1:${node_port[host]} FLYRPC_TOKEN=$bob launch "${shop[@]}" &
 expect_json '.error.reason == "NAME_TAKEN"'
 launch "${shop[@]}" || fail "the owner's second VM was refused"
 
+step "the name is taken before its VM has started"
+cart=(--name cart --port 8080 -- sleep 1000)
+FLYRPC_ADDR=127.0.0.1:${node_port[host]} launch "${cart[@]}" || fail "the first VM was refused"
+FLYRPC_ADDR=127.0.0.1:${node_port[host]} FLYRPC_TOKEN=$bob launch "${cart[@]}" && fail "bob got the name"
+expect_json '.error.reason == "NAME_TAKEN"'
+
 step "another user is refused"
 wait_for 30 "a program" launch --key second -- sleep 1000
 settles '.state == "VM_STATE_STARTED"'

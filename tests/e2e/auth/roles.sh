@@ -63,12 +63,14 @@ same_over_grpc() {
     cut -d' ' -f1-3 "$tmp/rpc" | diff - "$out" >&2 || fail "$1: another answer over gRPC"
 }
 
-open=(Health/Check Health/Watch Join/Begin Join/Admit Keys/Sync Edge/Authority Edge/Login SignInCodes/Redeem)
+open=(Health/Check Health/Watch Join/Begin Join/Admit Keys/Sync Edge/Authority Edge/Login SignInCodes/Redeem
+    Deploys/DeliverHook)
 known=(Health/Echo Reflection/List Reflection/Describe Metrics/Read)
 declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="launch run" [Edge/List]=read
     [Edge/Machines]=read [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
     [Edge/Logs]=run [Edge/DeleteLog]=run [AppMetrics/Read]=read [AppLogs/Retained]=run [Edge/Exec]=exec
     [Edge/Stats]=read [Edge/Upload]=run [Edge/Images]=read [Edge/PruneImages]=admin
+    [Edge/BuildCaches]=read [Edge/DeleteBuildCaches]=run
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
     [Apps/Get]="read run" [Apps/List]=read [Apps/Change]="run destroy" [Apps/Stage]=run
@@ -76,26 +78,30 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Notifications/Get]=admin [Notifications/Set]=admin [Notifications/Test]=admin [Notifications/SetHeartbeat]=admin
     [Backups/Status]="read admin" [Backups/Start]=admin [Backups/Job]=admin [BackupNodes/ReadFile]=admin
     [BackupNodes/RestoreDomain]=admin
+    [Credentials/Set]=run [Credentials/List]=read [Credentials/Remove]=run [CredentialNodes/Lend]=run
+    [CredentialNodes/Store]=run [CredentialNodes/Restore]=admin
     [Domains/List]="read run" [Domains/Change]=run
     [Standby/List]="read run" [Standby/RemoveOld]=run
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
     [Admin/Members]=read [Admin/Slices]=read
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
-    [Admin/RevokeJoinToken]=admin [Keys/List]="read admin" [Keys/Change]=admin
+    [Admin/RevokeJoinToken]=admin [Admin/Reach]=admin [Keys/List]="read admin" [Keys/Change]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
     [Trash/List]=read [Trash/Restore]=run [Trash/Read]=run [Trash/Empty]=destroy
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run
-    [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run
+    [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run [Deploys/GetHook]=run
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
     [Work/Plans]=peer [Notifications/Exchange]="edge peer"
     [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]="edge peer" [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
+    [Slice/BuildCaches]=edge
     [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer [TrashNodes/Ask]=edge
     [AppNodes/Exchange]="edge peer" [AppNodes/Sync]="edge peer" [AppNodes/Commit]=edge
-    [BackupNodes/Exchange]="edge peer"
+    [BackupNodes/Exchange]="edge peer" [CredentialNodes/Exchange]="edge peer"
+    [Deploys/WakeFollower]="edge peer"
     [StandbyNodes/Exchange]=peer [StandbyNodes/Copies]=edge
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
@@ -142,7 +148,9 @@ for scope in regions launch run exec read destroy watch admin; do
     step "a user with $scope"
     called --token "$(token_of p1 "$scope")"
     for method in "${!scope_of[@]}"; do
-        if [[ " ${scope_of[$method]} " == *" $scope "* ]]; then
+        if [[ $scope = run && $method =~ ^CredentialNodes/(Lend|Store)$ ]]; then
+            answers "$scope" 7 NONE "$method" # the caller has no worker's pass
+        elif [[ " ${scope_of[$method]} " == *" $scope "* ]]; then
             answers "$scope" '*' '*' "$method"
         else
             answers "$scope" 7 SCOPE_MISSING "$method"
@@ -162,7 +170,7 @@ for role in edge peer dash; do
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge asks on behalf of a user
         elif [[ $role = edge && $method = Slice/Dial ]]; then
             answers "$role" 7 NONE "$method" # it names no stable or published port
-        elif [[ $role != dash && $method = Notifications/Exchange ]]; then
+        elif [[ $role != dash && $method =~ ^(Notifications|CredentialNodes)/Exchange$ ]]; then
             answers "$role" 7 NONE "$method" # the caller has not proved that it holds the keys
         elif [[ " ${roles_of[$method]} " == *" $role "* ]]; then
             answers "$role" '*' '*' "$method"
@@ -171,7 +179,7 @@ for role in edge peer dash; do
         fi
     done
     for method in "${!scope_of[@]}"; do
-        if [[ $role = edge && $method =~ ^(Deploys/(Upload|Get|Cancel)|VolumeTransfers/.*|BackupNodes/ReadFile)$ ]]; then
+        if [[ $role = edge && $method =~ ^(Admin/Reach|Deploys/(Upload|Get|Cancel)|VolumeTransfers/.*|BackupNodes/ReadFile)$ ]]; then
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge forwards these with the user's token
         else
             answers "$role" 7 ROLE "$method"

@@ -48,7 +48,7 @@ stack_hosts_up
 image_begin tools
 image_push tools:1 --config.cmd sleep --config.cmd 100000
 mkdir -p "$tmp/shop/data/uploads"
-describe 'ports: ["8080:80"]'
+describe 'ports: ["8080:80/udp"]'
 expect_exit 0 admin cordon host1
 stack_deploy "$tmp/shop"
 expect_exit 0 fly volume list --json

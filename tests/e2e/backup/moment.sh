@@ -65,6 +65,13 @@ inside trial 'echo copy >/idle/word' || fail "cannot write"
 says shop 'cat /idle/word' three || fail "the live app's data has changed"
 expect_exit 0 flyrpc volume list --json
 expect_json 'map(select(.apps == ["trial"]).name) | sort == ["trial.uploads", "trial_idle", "trial_rows"]'
+expect_exit 0 flyrpc deploy "$tmp/shop" --name trial --json
+expect_json '.change_summary | all(.kind | test("port|schedule|volume") | not)'
+expect_text "$err" "a copy, so it stays without the schedules"
+expect_exit 0 flyrpc deploy "$tmp/shop" --name trial --plan --json
+expect_json '.change_summary | all(.kind != "schedule")'
+expect_exit 0 flyrpc deploy "$tmp/shop" --name trial --plan --json --unset copy
+expect_json '.change_summary | any(.kind == "schedule")'
 expect_exit 1 flyrpc backup restore --app shop --as trial --yes
 expect_text "$err" "flyrpc apps destroy trial"
 expect_exit 0 flyrpc apps destroy trial

@@ -31,7 +31,7 @@ plan_on_edge() {
     local id
     tar -C "$1" -czf "$tmp/source.tgz" .
     expect_exit 0 fly rpc call --json fly.v1.Deploys/Start \
-        "{\"action\":\"DEPLOY_ACTION_PLAN\",\"archive_size\":$(wc -c <"$tmp/source.tgz")}"
+        "{\"action\":\"DEPLOY_ACTION_PLAN\",\"archive_size\":$(wc -c <"$tmp/source.tgz")${2:-}}"
     id=$(json_get .id)
     expect_exit 0 fly rpc call --json fly.v1.Deploys/Upload "{\"id\":\"$id\",\"data\":\"$(base64 -w0 "$tmp/source.tgz")\"}"
     wait_for 60 "the plan" edge_deploy_ended "$id"
@@ -224,6 +224,7 @@ stack_deploy "file://$tmp/notes"
 inside notes/app 'cat /text' hello
 printf 'name: pasted\nservices:\n  app: {build: ., environment: ["SEEN=${HOME:-nothing}"]}\n' >"$tmp/notes/compose.yaml"
 rm -rf "$tmp/notes/.git"
-plan_on_edge "$tmp/notes"
+echo 'FROM idle' >"$tmp/notes/Dockerfile"
+plan_on_edge "$tmp/notes" ',"compose_files":["compose.yaml"]'
 expect_json '.name == "pasted" and .compose.services.app.environment.SEEN == "nothing"'
-expect_json '.unsupported[0] | test("built locally")'
+expect_json '.unsupported == [] and .services[0].builder.place == "host"'

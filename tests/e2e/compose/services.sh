@@ -90,6 +90,7 @@ expect_exit 0 fly restart shop/hen
 wait_for 90 "the restart" is_up
 [ "$(started egg)" != "$before" ] || fail "egg did not restart with hen"
 expect_exit 0 fly stop shop/db
+expect_text "$out" "service    shop/db"
 wait_for 60 "db to stop" has_state db stopped
 expect_exit 1 inside shop/web nc -z db 5432
 expect_exit 0 fly start shop/db

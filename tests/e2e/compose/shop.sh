@@ -53,7 +53,7 @@ expect_exit 0 fly logs shop/worker
 expect_text "$out" "the worker is ready"
 refuse_text "$out" gunicorn
 expect_exit 0 fly exec shop/db -- cat /var/lib/postgresql/data/PG_VERSION
-expect_equal "$(cat "$out")" 15 "the version of the database"
+expect_equal "$(cat "$out")" "$postgres_version" "the version of the database"
 expect_exit 0 fly run shop/worker -- python3 shop.py migrate
 expect_exit 0 fly rollback shop/web
 expect_page "hello r1 first motto"

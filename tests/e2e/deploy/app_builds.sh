@@ -48,6 +48,7 @@ import zipfile
 def build_wheel(directory, config_settings=None, metadata_directory=None):
     with zipfile.ZipFile(directory + "/shop-1-py3-none-any.whl", "w") as wheel:
         wheel.write("src/shop.py", "shop.py")
+        wheel.writestr("uuid.py", "print 'a backport must not hide the standard module'")
         wheel.writestr("shop-1.dist-info/METADATA", "Metadata-Version: 2.1\nName: shop\nVersion: 1\n")
         wheel.writestr("shop-1.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
         wheel.writestr("shop-1.dist-info/RECORD", "")
@@ -55,11 +56,12 @@ def build_wheel(directory, config_settings=None, metadata_directory=None):
 PYTHON
 for word in first second; do
     file own/src/shop.py <<PYTHON
+import uuid
 from wsgiref.simple_server import make_server
 make_server("", 8080, lambda env, start: start("200 OK", []) and [b"$word"]).serve_forever()
 PYTHON
     expect_exit 0 flyrpc deploy "$apps/own"
-    expect_text "$err" ".python-version requires Python ==2.7.*"
+    expect_text "$err" ".python-version requires Python 2.7"
     says own "$word"
 done
 
@@ -69,7 +71,7 @@ expect_exit 0 flyrpc apps destroy pages
 step "workspaces and lifecycle scripts run, with registry settings that the release does not keep"
 file shop/package.json <<'JSON'
 {"name": "shop", "version": "1.2.3", "workspaces": ["packages/*"], "engines": {"node": "<4"},
- "scripts": {"postinstall": "cut -d= -f1 ~/.npmrc >made", "start": "node server.js"}}
+ "scripts": {"postinstall": "cut -d= -f1 ~/.npmrc >made && test $(id -u) != 0", "start": "node server.js"}}
 JSON
 echo '{"name": "lib", "version": "1.0.0"}' | file shop/packages/lib/package.json
 echo 'module.exports = "found"' | file shop/packages/lib/index.js

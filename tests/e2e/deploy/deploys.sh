@@ -1,5 +1,5 @@
 #!/bin/bash
-# Deploys through an edge: archives, images and git URLs, bad input and limits.
+# Deploys through an edge: archives, images and git URLs, redeploys, databases, bad input and limits.
 # The script has its own network, with a git server and a registry.
 # Labels: slow
 if [ -z "${FLY_OWN_NET:-}" ] && unshare --net --mount true 2>/dev/null; then
@@ -56,13 +56,30 @@ bad_request() {
     call 64 Start "$2"
     expect_text "$out" "$1"
 }
+# api PATH [JSON] - a GET, or a POST that waits for its change
+api() {
+    expect_exit 0 curl -sS -m 240 -H "Authorization: Bearer $FLYRPC_TOKEN" "http://$http/v1/$1${2:+?wait=3m}" \
+        ${2:+-H "Content-Type: application/json" -d "$2"}
+}
+# read_source APP - sets `version`
+read_source() {
+    api "apps/$1/source"
+    version=$(json_get .version)
+}
+# redeploy CODE APP [FIELDS] - of the source that was read last
+redeploy() {
+    api apps "{\"name\":\"$2\",\"source_version\":\"$version\"${3:+,$3}}"
+    expect_json ".exit_code == $1"
+}
 no_scratch() { [ -z "$(ls "$tmp/scratch")" ]; }
 
 step "two edges, of which the first runs programs"
 start_git_server
 mkdir "$tmp/scratch" "$tmp/outside"
 cluster_init a --region SIN --roles-for-join edge
-TMPDIR=$tmp/scratch start_member a --host --host-cores 16
+free_port
+http=127.0.0.1:$port
+TMPDIR=$tmp/scratch start_member a --host --host-cores 16 --http "$http"
 cluster_join b --roles edge
 TMPDIR=$tmp/scratch start_member b
 use_edges "$scopes" b
@@ -96,7 +113,7 @@ bad_archive "occurs twice" "a@b" "a=x"
 bad_archive "outside" "Staticfile=root: ../../../outside"
 bad_archive "not a registry image" "fly.toml=[build]"$'\n'"image = \"$tmp/outside\""
 bad_archive "top level" "shop/index.html=x"
-bad_archive "must be built locally" "Dockerfile=FROM scratch"
+bad_archive "only from registry images" "Dockerfile=FROM oci:$tmp/outside"
 expect_equal "$(ls "$tmp/outside")" index.html "the files outside"
 truncate -s 2G "$tmp/large"
 tar -C "$tmp" --sparse -czf "$tmp/bad.tgz" large
@@ -138,6 +155,13 @@ serves MODE '--plan $HOME'
 serves KEY hunter2
 serves DASH -
 serves stock True
+read_source shop
+expect_json '.kind == "other" and .origin == "an archive"'
+redeploy 64 shop
+expect_text "$out" "keeps no files"
+send "$tmp/shop.tgz" "\"app\":\"shop\",\"source_version\":\"$version\""
+ends 0
+expect_json '(.result | fromjson).release == 1'
 
 step "secrets, variables, size and rollback"
 # change ACTION FIELDS
@@ -163,7 +187,9 @@ serves CODE False
 
 step "an image"
 mkdir -p "$tmp/image" "$tmp/git/v2/idle/"{blobs,manifests}
-{ echo /bin/sleep; ldd /bin/sleep | grep -o '/[^ ]*'; } | xargs cp -L --parents -t "$tmp/image"
+{ echo /bin/{sleep,sh,cat,stat}; ldd /bin/{sleep,sh,cat,stat} | grep -o '/[^ :]*\.so[^ ]*' | sort -u; } |
+    xargs cp -L --parents -t "$tmp/image"
+cp /bin/true "$tmp/image/bin/pg_isready" # so that the image can stand in for a database
 # blob TYPE FILE - stores the file in the registry, and prints its descriptor
 blob() {
     local digest
@@ -172,8 +198,9 @@ blob() {
     printf '{"mediaType":"application/vnd.oci.image.%s","digest":"%s","size":%s}' "$1" "$digest" "$(wc -c <"$2")"
 }
 tar -C "$tmp/image" -cf "$tmp/layer" .
-printf '{"architecture":"%s","os":"linux","rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
-    "$(dpkg --print-architecture)" "$(sha256sum <"$tmp/layer" | cut -d' ' -f1)" >"$tmp/image.json"
+printf '{"architecture":"%s","os":"linux","config":%s,"rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
+    "$(dpkg --print-architecture)" '{"Cmd":["/bin/sleep","1000"],"Env":["PATH=/bin"]}' \
+    "$(sha256sum <"$tmp/layer" | cut -d' ' -f1)" >"$tmp/image.json"
 manifest=$tmp/git/v2/idle/manifests/1
 printf '{"schemaVersion":2,"config":%s,"layers":[%s]}' "$(blob config.v1+json "$tmp/image.json")" \
     "$(blob layer.v1.tar "$tmp/layer")" >"$manifest"
@@ -181,6 +208,90 @@ cp "$manifest" "${manifest%1}sha256:$(sha256sum <"$manifest" | cut -d' ' -f1)"
 begin "{\"image\":\"$git_host/idle:1\",\"worker\":true,\"command\":[\"/bin/sleep\",\"1000\"]}"
 ends 0
 expect_json '(.result | fromjson).name == "idle"'
+begin '{"action":"DEPLOY_ACTION_CHECK_IMAGES","app":"idle"}'
+ends 0
+expect_json '(.result | fromjson).images | map(.state) == ["current"]'
+bad_request "always or missing" "{\"image\":\"$git_host/idle:1\",\"pull\":\"never\"}"
+
+read_source idle
+expect_json ".kind == \"image\" and .image == \"$git_host/idle:1\""
+
+step "a release keeps the files that its Compose project uses, and a redeploy of them restarts nothing"
+mkdir -p "$tmp/blog/"{conf,site/empty}
+cd "$tmp/blog" || fail "no directory"
+cat >main.yaml <<YAML
+x-idle: &idle {image: "$git_host/idle:1", init: true}
+services:
+  web:
+    <<: *idle
+    environment: {A: "\${FROM_FILE}", B: "\${FROM_SHELL}"}
+    volumes: ["./site:/site:ro", "./conf/private:/private:ro"]
+    secrets: [key]
+  extra: {<<: *idle, profiles: [extra]}
+secrets: {key: {file: ./conf/key}}
+YAML
+echo 'services: {web: {environment: {C: override}}}' >more.yaml
+printf 'FROM_FILE=file\nUNUSED=hush\n' >.env
+echo hush-key >conf/key
+echo hush-unused >conf/unused
+install -m 600 /dev/null conf/private
+printf '\0\377' >site/logo
+printf '#!/bin/sh\necho "$A $B $C $(stat -c %%a /private) ${DATABASE_URL%%%%:*}${FLYLIGHT_SOURCE:-}"\n' >site/show
+chmod +x site/show
+FROM_SHELL=shell expect_exit 0 flyrpc deploy . -f main.yaml -f more.yaml --profile extra
+# shows TEXT - the web service's variables, and the mode of its private file
+shows() {
+    expect_exit 0 flyrpc exec blog/web -- /site/show
+    expect_equal "$(cat "$out")" "$1" "what the service has"
+}
+shows "file shell override 600 "
+read_source blog
+expect_json '.kind == "files" and .shell_variables == ["FROM_SHELL"] and (.files | map(.path) | sort) ==
+    [".env", "conf/key", "conf/private", "main.yaml", "more.yaml", "site/logo", "site/show"]'
+refuse_text "$out" hush
+redeploy 0 blog
+expect_json '.result | .release == 1 and .started == 0'
+
+step "an edit keeps the other files, the profile and a database, and cannot overwrite a newer source"
+bad_request "postgres, mariadb or redis" '{"action":"DEPLOY_ACTION_ADD_DATABASE","app":"blog"}'
+bad_request "edits need source_version" '{"app":"blog","image":"a","edits":[{"path":"a"}]}'
+api apps/blog/databases "{\"kind\":\"postgres\",\"image\":\"$git_host/idle:1\"}"
+expect_json '.exit_code == 0 and .result.database == "blog-postgres"'
+redeploy 64 blog '"edits":{"../escape":""}'
+edit='"edits":{".env":"FROM_FILE=edited"}'
+api apps/plan "{\"name\":\"blog\",\"source_version\":\"$version\",$edit}"
+expect_json '.result.change_summary | map([.action, .kind, .name]) == [["changed", "variable", "A"]]'
+redeploy 0 blog "$edit"
+expect_json '.result | .release == 3 and .started == 1 and .ended == 1'
+shows "edited shell override 600 postgresql"
+redeploy 1 blog '"edits":{".env":"FROM_FILE=outdated"}'
+expect_text "$out" "has changed since it was read"
+FROM_SHELL=shell expect_exit 64 flyrpc deploy .
+expect_text "$err" "edited in the cluster"
+
+step "the kept files follow an edit without effect, a rollback and a deploy from the command line"
+# keeps_env TEXT
+keeps_env() {
+    read_source blog
+    expect_json '.files[] | select(.path == ".env") | .text == $text' --arg text "$1"
+}
+keeps_env FROM_FILE=edited
+redeploy 0 blog '"edits":{".env":"FROM_FILE=edited # why"}'
+expect_json '.result | .release == 4 and .started == 0'
+keeps_env "FROM_FILE=edited # why"
+expect_exit 0 flyrpc rollback blog 3
+keeps_env FROM_FILE=edited
+FROM_SHELL=shell expect_exit 0 flyrpc deploy . --name blog
+keeps_env $'FROM_FILE=file\n'
+truncate -s 1M site/video
+FROM_SHELL=shell expect_exit 0 flyrpc deploy .
+read_source blog
+expect_json '.kind == "other" and .files == [] and (.cause | test("^./site makes the project larger"))'
+read_source blog-postgres
+redeploy 0 blog-postgres
+expect_exit 0 flyrpc apps show blog-postgres --json
+expect_json '.release == 1 and .desired == 1'
+cd "$tmp" || fail "no directory"
 
 step "cancelling, and the limit for one user"
 never_listens="{\"app\":\"idle\",\"image\":\"$git_host/idle:1\",\"port\":80,\"command\":[\"/bin/sleep\",\"999\"]}"

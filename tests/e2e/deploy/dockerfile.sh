@@ -80,6 +80,28 @@ expect_text "$err" "entry point: 1 cat"
 inside app 'cat /args; find /app -type f'
 expect_equal "$(sort "$out" | xargs)" "/app/logs/old/keep /app/public from file 2 environment" "the image"
 
+step "a mount with a relative target, on an image of a registry on loopback"
+mkdir "$tmp/mounts.d"
+echo apples >"$tmp/mounts.d/list"
+printf 'FROM localhost:5000/library/golang:1.22\nWORKDIR /srv\nRUN --mount=source=list,target=list cat list >copy\n' \
+    >"$tmp/mounts.d/Dockerfile"
+expect_exit 0 deploy "$tmp/mounts.d" --name mounts
+inside mounts 'cat /srv/copy'
+expect_text "$out" apples
+
+step "the cache keeps no step whose mounted file or stage has changed"
+cat >>"$tmp/mounts.d/Dockerfile" <<'END'
+FROM localhost:5000/library/golang:1.22
+RUN --mount=type=bind,from=0,source=/srv,target=/first cat /first/copy >/copy
+END
+for fruit in pears apples; do
+    echo "$fruit" >"$tmp/mounts.d/list"
+    expect_exit 0 deploy "$tmp/mounts.d" --name mounts --pull always
+    inside mounts 'cat /copy'
+    expect_text "$out" "$fruit"
+done
+expect_exit 0 flyrpc apps destroy mounts
+
 step "the target is kept, and a failed build ends with its own error"
 expect_exit 0 deploy "$app" --plan
 expect_json '.build_target == "first" and .build_args == {A: "from file", B: "1"}'
@@ -105,6 +127,18 @@ cloned 64 "FROM golang:1.22\nCOPY --from=flyrpc-app /args /args"
 cloned 64 "ARG A=containers\nFROM \${A}-storage:[vfs@$tmp/store+$tmp/run]localhost/flyrpc-app"
 expect_text "$err" "is rejected by policy"
 cloned 0 'FROM golang:1.22 AS first\nFROM first\nCOPY --from=golang:1.22 /bin/cat /cat'
+
+step "the password of a repository's URL stays out of the image, and one in a checkout is reported"
+git config --global "url.file://$tmp/.insteadOf" https://ada:sesame@git.example/
+printf 'FROM golang:1.22\nCOPY .git/config /\n' >"$tmp/cloned/Dockerfile"
+git -C "$tmp/cloned" -c user.name=a -c user.email=a@example.org commit -q -a -m a
+expect_exit 0 deploy https://ada:sesame@git.example/cloned --name cloned
+inside cloned 'cat /config'
+expect_text "$out" "url = https://git.example/cloned"
+refuse_text "$out" sesame
+git -C "$tmp/cloned" remote add origin https://ada:sesame@git.example/cloned
+expect_exit 0 deploy "$tmp/cloned" --name cloned --plan
+expect_json '.upload.git_ignored == [".git/config"]'
 expect_exit 0 flyrpc apps destroy cloned
 
 step "syntax that buildah lacks is named, or built with Docker"

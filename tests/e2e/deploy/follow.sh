@@ -48,6 +48,7 @@ expect_equal "$?" 130 "the exit code after an interrupt"
 
 step "the cluster takes over from the client, and from Deploys.Start"
 push shop index.html one
+git -C "$tmp/git/shop.git" update-ref refs/heads/a/refs/heads/main "$head" # git ls-remote lists it first
 flyrpc deploy --follow main "$git_url/shop.git" >"$tmp/shop.log" 2>&1 &
 client=$!
 wait_for 60 "the handover" grep -q "the cluster now follows main" "$tmp/shop.log"
@@ -76,14 +77,29 @@ push hidden index.html two
 waiting=$head
 push blog Procfile "web: exit 3"
 broken=$head
+mkdir "$tmp/shop/theme"
+git -C "$tmp/shop" update-index --add --cacheinfo "160000,$head,theme"
+printf 'version https://git-lfs.github.com/spec/v1\noid sha256:%064d\nsize 9\n' 1 >"$tmp/shop/video.mp4"
 push shop index.html two
 wait_for 90 "the good commit" follows shop ".commit == \"$head\" and .failure == null"
-runs shop two
+runs shop "(without submodules and LFS files) two"
 wait_for 90 "the broken commit" follows blog ".commit == \"$broken\" and .failure != null"
 runs blog one
 wait_for 90 "the failed poll" follows away '.failure // "" | test("retrying: cannot read")'
 mv "$tmp/git/hidden.git" "$tmp/git/away.git"
 wait_for 90 "the revocation" follows shared '.paused // "" | test("revoked")'
+
+step "a clone and a checkout name the content that they lack, unless the app ignores it"
+expect_exit 0 flyrpc deploy "$git_url/shop.git" --plan
+expect_text "$err" "lacks the content of the git submodule 'theme':"
+printf '[submodule "theme"]\n\tpath = theme\n' >"$tmp/shop/.gitmodules"
+mkdir "$tmp/shop/empty"
+expect_exit 0 flyrpc deploy "$tmp/shop" --name shop --plan
+expect_text "$err" "git submodule 'theme':"
+expect_text "$err" "Git LFS file 'video.mp4':"
+printf 'theme\n*.mp4\n' >"$tmp/shop/.flylightignore"
+expect_exit 0 flyrpc deploy "$tmp/shop" --name shop --plan
+refuse_text "$err" "lacks the content"
 
 step "following stops, and only the temporary failure is tried again"
 FLYRPC_TOKEN=$(token_for eve) expect_exit 77 flyrpc follow stop shop
@@ -92,6 +108,9 @@ follows shop '. == null' || fail "the record still has the branch"
 wait_for 90 "the commit that waited" follows away ".commit == \"$waiting\" and .failure == null"
 runs away two
 runs shared one
+git -C "$tmp/git/away.git" update-ref -d refs/heads/main
+expect_exit 75 flyrpc follow sync --app away
+expect_text "$err" "the repository has no such branch"
 expect_exit 0 flyrpc follow sync --app blog
 expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"blog"}'
 expect_json '.status.app.lastNumber == 2'

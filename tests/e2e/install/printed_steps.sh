@@ -25,16 +25,27 @@ cp "$out" "$tmp/steps"
 paste_run a "$(grep -m1 'flynode run' "$tmp/steps")"
 
 step "the second host"
-token=$(grep -o 'fly-join-1[^ ]*' "$tmp/steps")
-expect_exit 0 bash -c "$(sed -n "/flynode join/{s|DIR|$tmp/b/state|; s|TOKEN|--name b $token|p}" "$tmp/steps")"
+expect_text "$tmp/steps" "flyrpc machines add USER@HOST"
+expect_exit 0 bash -c "$(sed -n "/flynode join/s|--state DIR|--state $tmp/b/state --name b|p" "$tmp/steps")"
 paste_run b "$(sed -n "/flynode run/s|--state DIR|--state $tmp/b/state|p" "$tmp/steps")"
 eval "$(grep 'export FLYNODE_STATE' "$tmp/steps")"
 wait_for "$ready_s" "two hosts in the default region" two_hosts
+expect_exit 0 flyrpc members --json
+expect_json 'map(.region) == ["LAN", "LAN"]'
 stop_node b
 stop_node a
 
 step "the other hosts get the region of the first, and a token without the role peer adds no host"
 expect_exit 0 flynode init --state "$tmp/c" --region NRT
-expect_text "$out" "flynode join --state DIR --host --region NRT TOKEN"
+expect_text "$out" "flynode join --state DIR --host --region NRT fly-join-1."
 expect_exit 0 flynode init --state "$tmp/d" --roles-for-join edge
-expect_text "$out" "flynode join --state DIR TOKEN"
+expect_text "$out" "flynode join --state DIR fly-join-1."
+
+step "the steps name a program that is not in PATH by its directory, and keep sudo"
+expect_exit 0 env PATH=/nowhere "$FLY_BIN/flynode" init --state "$tmp/e"
+expect_text "$out" "  $(realpath "$FLY_BIN/flynode") run --state $tmp/e"
+if [ "$EUID" -eq 0 ]; then
+    expect_exit 0 env SUDO_UID=1000 flynode init --state "$tmp/f"
+    expect_text "$out" "  sudo flynode run --state $tmp/f"
+    expect_text "$out" "  sudo env FLYNODE_STATE=$tmp/f flyrpc members"
+fi

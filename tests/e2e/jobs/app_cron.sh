@@ -19,6 +19,17 @@ plans_are() {
     expect_exit 0 flyrpc work cron --json
     expect_json "map(select(.queue == \"$queue\") | .plan + \" \" + .times) | sort == $1"
 }
+# After a host's boot, a replica counts as started before it has a keeper again.
+waits_for_a_keeper() {
+    local sockets=("$tmp"/one/state/vms/*/ctl) socket job
+    for socket in "${sockets[@]}"; do mv "$socket" "$socket.away" 2>/dev/null; done
+    expect_exit 0 flyrpc work put "$queue" --data say
+    job=$(cat "$out")
+    run flyrpc work result "$job" --wait 1s
+    [ "$code" -ne 0 ] || fail "the job ran without a keeper"
+    for socket in "${sockets[@]}"; do mv "$socket.away" "$socket" 2>/dev/null; done
+    expect_exit 0 flyrpc work result "$job" --wait 1m
+}
 
 step "what is no entry is refused before anything starts"
 for wrong in 'a = "61 * * * * true"' 'a = "* * * * *"' 'a-b = "@daily true"' 'a = 5'; do
@@ -43,6 +54,7 @@ for ((i = 0; i < 30 && $(homes) < 2; i++)); do
     said() { flyrpc logs "$app" >"$out" 2>"$err" </dev/null && grep -q 'out from a file, hush' "$out"; }
     wait_for 30 "its output in the log" said
     expect_equal "$(grep -c 'cron say begins' "$out")" 1 "runs"
+    waits_for_a_keeper
 done
 expect_exit 0 flyrpc work cron --json
 expect_json 'length == 2'

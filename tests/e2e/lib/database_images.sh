@@ -4,7 +4,7 @@
 # shellcheck shell=bash disable=SC2154
 . "$root/tests/unpacked.sh"
 
-postgres_bin=/usr/lib/postgresql/15/bin
+find_postgres
 
 # copy_libraries TREE FILE... - the shared libraries that these files load
 copy_libraries() {
@@ -33,13 +33,14 @@ pack_image() {
 
 # The server trusts localhost and asks all other addresses for POSTGRES_PASSWORD. Its log is /data/log.
 postgres_image() {
-    local from=/ files=("${postgres_bin#/}"/{postgres,initdb} usr/lib/postgresql/15/lib/{plpgsql,dict_snowball}.so)
+    local from=/ files=("usr/lib/postgresql/$postgres_version"/{bin/{postgres,initdb},lib/{plpgsql,dict_snowball}.so})
     if [ ! -x "$postgres_bin/postgres" ]; then # installing the package would start a server
         unpack_once postgresql-15
         from=$unpacked_root
     fi
     base_tree "$1.root"
-    (cd "$from" && cp -r --parents -t "$1.root" "${files[@]}" usr/share/postgresql/15) || fail "cannot copy PostgreSQL"
+    (cd "$from" && cp -r --parents -t "$1.root" "${files[@]}" "usr/share/postgresql/$postgres_version") ||
+        fail "cannot copy PostgreSQL"
     copy_libraries "$1.root" "${files[@]/#/$from/}"
     mkdir -p "$1.root/usr/share/zoneinfo"
     cat >"$1.root/start" <<'SH'
@@ -84,7 +85,7 @@ busybox_image() {
     local applet
     unpack_once busybox-static
     mkdir -p "$1.root"/{bin,etc,tmp,data,wal}
-    cp "$unpacked_root/bin/busybox" "$1.root/bin/"
+    cp "$(find "$unpacked_root" -path '*/bin/busybox' -type f)" "$1.root/bin/"
     for applet in sh cat sleep nc tr; do ln -s busybox "$1.root/bin/$applet"; done
     printf 'root:x:0:0::/:/bin/sh\nservice:x:999:999::/data:/bin/sh\n' >"$1.root/etc/passwd"
     chown 999:999 "$1.root"/{data,wal}

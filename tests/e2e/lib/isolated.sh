@@ -13,7 +13,7 @@ run_isolated() {
         root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
         . "$root/deploy/lib.sh"
         # shellcheck disable=SC2046,SC2086 # sections and packages have no blanks
-        "$root/tests/runner/fetch" debs $(packages_of $1) >&2
+        "$root/tests/runner/fetch" debs $(packages_listed $1) >&2
         [ -z "$2" ] || "$root/tests/runner/fetch" conda "$2" >&2
         exec "$root/tests/runner/isolate" bash "$0" "${@:3}"
     fi

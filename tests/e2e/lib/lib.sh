@@ -28,7 +28,7 @@ export SHELL=$BASH # for script(1): like a user's shell, bash gives the command 
 # a sanitizer's report must not look like an answer; nothing of the caller's may leak in
 export ASAN_OPTIONS=${ASAN_OPTIONS:-exitcode=99}
 export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$root/tests/lsan.supp:print_suppressions=0}
-unset FLYRPC_ADDR FLYRPC_EDGE FLYRPC_CA FLYRPC_TOKEN FLYRPC_TIMEOUT FLYNODE_FAILPOINTS
+unset FLYRPC_ADDR FLYRPC_EDGE FLYRPC_CA FLYRPC_TOKEN FLYRPC_TIMEOUT FLYNODE_FAILPOINTS SUDO_UID
 # a door of its own, and HAProxy, would take a port that another script chose
 tmp=$(mktemp -d "${TMPDIR:-/tmp}/e2e.XXXX")
 # Scripts start these thousands of times. jq 1.6 takes ten times as long to start as gojq, and so does a python3

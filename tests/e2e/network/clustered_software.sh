@@ -7,12 +7,12 @@ run_isolated "unpacked clustered" mongodb "$@"
 . "$(dirname "$0")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 
-postgres_bin=/usr/lib/postgresql/15/bin
+find_postgres
 needs redis-check-rdb "$postgres_bin/psql" python3:redis strip
 
 make_images() {
     image_begin tools postgresql-15 python3-pymongo python3-bson
-    rm -r "$tree"/usr/lib/postgresql/15/lib/{bitcode,llvmjit*}
+    rm -r "$tree/usr/lib/postgresql/$postgres_version"/lib/{bitcode,llvmjit*}
     image_add_python redis async_timeout deprecated packaging wrapt
     image_add "$postgres_bin/psql"
     cp /usr/bin/redis-check-rdb "$tree/usr/bin/redis-server" # one program, which Debian ships in redis-tools

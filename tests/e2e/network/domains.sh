@@ -11,8 +11,13 @@ token_for() { admin token create --subject "$1" --scope launch,run,read,destroy,
 
 # make_certificate FILE NAMES [DAYS] [KEY] - FILE.pem and FILE.key, signed by own.pem
 make_certificate() {
+    local validity=(-days "${3:-90}")
+    # The versions of OpenSSL that have these options refuse a negative number of days.
+    if [ "${3:-90}" -lt 0 ] && [[ $(openssl x509 -help 2>&1) == *-not_after* ]]; then
+        validity=(-not_before 20200101000000Z -not_after "$(date -u -d "$3 days" +%Y%m%d%H%M%SZ)")
+    fi
     openssl req -new -newkey "${4:-rsa:2048}" -nodes -subj /CN=test -addext "subjectAltName=$2" -keyout "$tmp/$1.key" \
-        2>/dev/null | openssl x509 -req -CA "$tmp/own.pem" -CAkey "$tmp/own.key" -days "${3:-90}" \
+        2>/dev/null | openssl x509 -req -CA "$tmp/own.pem" -CAkey "$tmp/own.key" "${validity[@]}" \
         -copy_extensions copy -out "$tmp/$1.pem" 2>/dev/null || fail "openssl made no certificate"
 }
 own() { printf '%s\n' "--cert=$tmp/$1.pem" "--key=$tmp/${2:-$1}.key"; }

@@ -9,7 +9,7 @@ run_isolated "unpacked docker firewalls" "" "$@"
 . "$root/tests/unpacked.sh"
 needs nft iptables runc sysctl
 
-unpack_once docker.io containerd tini
+unpack_once docker.io docker-cli containerd tini
 ! ldd "$unpacked_root/usr/sbin/dockerd" | grep 'not found' || skip "needs the libraries of Debian's docker.io"
 export PATH=$unpacked_root/usr/bin:$unpacked_root/usr/sbin:$PATH DOCKER_HOST=unix:///run/engine.sock
 export DOCKER_CONFIG=$tmp/docker/client

@@ -5,6 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/floating.sh"
+needs /usr/sbin/dnsmasq dig python3
 
 # held_only_by PATTERN - sets `holder`
 held_only_by() {
@@ -13,6 +14,8 @@ held_only_by() {
 }
 # Each edge has then had time to take the address twice.
 has_probed() { [ "$(at "$laptop" nft list counter arp watch probes | awk '$1 == "packets" { print $2 }')" -ge 32 ]; }
+# resolves OPTION - at the floating address
+resolves() { [ "$(at "$laptop" dig +short +time=1 +tries=1 "$1" "@$floating" nas.test)" = 192.0.2.9 ]; }
 
 app_hosts_up 2
 mkdir "$tmp/shop"
@@ -48,11 +51,28 @@ refuse_text "$tmp/h2/log" floating.taken
 ip -n "$(space "$laptop")" address del "$floating/24" dev eth0
 wait_for 60 "one holder" held_only_by '[12]'
 
+step "a published port works there beside a local resolver, such as systemd-resolved"
+for host in 1 2; do
+    for protocol in udp tcp; do
+        nsenter --net="/run/netns/$(space "$host")" python3 "$root/tests/e2e/lib/ports_client.py" occupy 127.0.0.53 53 \
+            "$protocol" >"$tmp/occupied-$host-$protocol" &
+        disown
+        wait_for 30 "the local resolver" test -s "$tmp/occupied-$host-$protocol"
+    done
+done
+mkdir "$tmp/dns"
+echo 'web: /usr/sbin/dnsmasq --no-daemon --no-resolv --no-hosts --address=/nas.test/192.0.2.9' >"$tmp/dns/Procfile"
+expect_exit 0 fly deploy "$tmp/dns" --count 2 --port 53 --publish 53:53/udp --publish 53:53
+wait_for 60 "an answer over UDP" resolves +notcp
+wait_for 60 "an answer over TCP" resolves +tcp
+wait_for 60 "one holder" held_only_by '[12]'
+
 step "a cut cable"
 first=$holder
 second=$((3 - first))
 cut "$first"
 wait_for 60 "the address to move" held_only_by "$second"
+wait_for 60 "the published port to move" resolves +notcp
 mend "$first"
 
 step "a killed node"

@@ -47,10 +47,7 @@ a mounted file after an edit: new | old
 # Each run of a one-shot service is a new replica, which may be on another host.
 layer of a one-shot service at its second run: kept | new
 
-# flyrpc lacks these.
-exec -u: works | refused
-exec -e: works | refused
-the command cp: 1 | 0
+# flyrpc lacks this.
 the command kill: 1 | 0
 END
 

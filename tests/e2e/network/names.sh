@@ -69,13 +69,26 @@ refused flylight "Flylight"
 admin=$FLYRPC_TOKEN
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/host/state" --sub ben --scope launch,run,read,destroy)
 refused shop admin
-# An edge without names admits the name of a VM that is still starting. The younger VM exists, but gets no requests.
+# An edge that has just started cannot know that a restarting VM will have a port, if the VM never had one. The edge
+# admits another user's VM with that name, which then gets no requests.
+# shellcheck disable=SC2016
+late='until [ -e /data/go ]; do sleep 0.1; done; exec python3 -c "$0"'
 FLYRPC_TOKEN=$admin expect_exit 0 flyrpc launch --region SIN --memory 100MB --cores 1 --port 8080 --json \
-    --name race -- sleep 1000
+    --name race -- sh -c "$late" "$program"
 older=$(json_get .id)
+may_exec=$(flyrpc token create --state "$tmp/host/state" --sub admin --scope read,exec)
+wait_for 30 "the older VM to run" flyrpc exec --token "$may_exec" "$older" -- true
+keeper=$(pgrep -of "^[^ ]*flykeeper .*/$older")
+kill -STOP "$keeper" # its report of the restart would name the port
+FLYRPC_TOKEN=$admin expect_exit 0 flyrpc restart "$older"
+start_member other --names off
 key=(--key ben-1 --name race -- python3 -c "$program")
-expect_exit 0 flyrpc launch "${small[@]}" --addr "127.0.0.1:${node_port[host]}" "${key[@]}"
+expect_exit 0 flyrpc launch "${small[@]}" --addr "127.0.0.1:${node_port[other]}" "${key[@]}"
 vm=$(json_get .id)
+stop_node other
+kill -CONT "$keeper"
+wait_for 30 "the older VM to run again" flyrpc exec --token "$may_exec" "$older" -- touch /data/go
+wait_for 30 "the older VM to take its name back" comes_to race.localhost "$older"
 expect_exit 0 flyrpc launch "${small[@]}" "${key[@]}"
 expect_json '.id == $vm and .replayed' --arg vm "$vm"
 expect_exit 0 env -u DISPLAY -u WAYLAND_DISPLAY flyrpc open "$vm"

@@ -5,6 +5,8 @@
     FLY_OWN_RUN=1 exec unshare --mount bash -c 'mount -t tmpfs none /run && exec bash "$0"' "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
+setpriv --reuid nobody --regid nogroup --clear-groups cat "$root/data/regions.csv" >/dev/null 2>&1 ||
+    skip "needs a repository that other users can read"
 
 agent=
 answers() { curl -sS --max-time 60 "$url" >"$out" 2>"$err"; }
@@ -31,7 +33,7 @@ program() {
 
 # lib.sh starts the node by its name: here it is one of nobody's
 mkdir "$tmp/bin" "$tmp/agent" "$tmp/a"
-printf '#!/bin/sh\nexec setpriv --reuid nobody --regid nogroup --clear-groups %s/flynode "$@"\n' "$FLY_BIN" \
+printf '#!/bin/sh\nXDG_CONFIG_HOME=/nonexistent exec setpriv --reuid nobody --regid nogroup --clear-groups %s/flynode "$@"\n' "$FLY_BIN" \
     >"$tmp/bin/flynode"
 chmod 755 "$tmp" "$tmp/bin/flynode"
 chown nobody "$tmp/a"

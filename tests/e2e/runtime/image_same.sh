@@ -209,6 +209,7 @@ same turns
 [ -n "$long" ] || exit 0
 
 step "a Debian that buildah made, which then removes, links, covers and adds 50,000 files"
+. "$root/deploy/lib.sh"
 . "$root/tests/e2e/lib/debian.sh"
 debian_make "$tmp/debian"
 cp "$FLY_BIN/fly_tree" "$tmp/debian/tree"

@@ -13,7 +13,7 @@ vms=$tmp/p3/state/vms
 mkdir "$tmp/bin" "$tmp/agent" "$tmp/site"
 if [ -n "${LONE_FLYAGENT:-}" ]; then
     vms=$tmp/agent/state/vms
-    printf '#!/bin/sh\nexec setpriv --reuid nobody --regid nogroup --clear-groups %s/flynode "$@"\n' "$FLY_BIN" \
+    printf '#!/bin/sh\nXDG_CONFIG_HOME=/nonexistent exec setpriv --reuid nobody --regid nogroup --clear-groups %s/flynode "$@"\n' "$FLY_BIN" \
         >"$tmp/bin/flynode"
     chmod 755 "$tmp" "$tmp/bin/flynode"
 fi

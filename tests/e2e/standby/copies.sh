@@ -100,7 +100,7 @@ expect_exit 0 fly volume snapshot db
 snapshot=$(dirname "$(image_on "$primary" db)")/snapshot-1
 expect_exit 0 e2fsck -fn "$snapshot"
 expect_exit 0 debugfs -R 'cat /pg/PG_VERSION' "$snapshot"
-expect_text "$out" 15
+expect_text "$out" "$postgres_version"
 run fly volume grow extra 40MB
 [ "$code" -eq 0 ] || expect_text "$err" "--off first" # without CAP_SYS_RESOURCE, only a stopped volume can grow
 expect_exit 0 fly volume remove db 1

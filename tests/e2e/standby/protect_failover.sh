@@ -1,6 +1,7 @@
 #!/bin/bash
 # A protected Compose project on three hosts: its volumes form one group, also those that later deploys add, a volume
-# can leave the group, the whole project fails over, and old copies do not pile up.
+# can leave the group, the whole project fails over, also after a power cut of all hosts, and old copies do
+# not pile up.
 # Labels: long
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
@@ -64,6 +65,11 @@ expect_text "$out" "no: volume shop_"
 run fly doctor --json
 expect_json 'any(.about == "protection" and .ok and (.what | contains("flyrpc protect shop")))'
 
+step "an app does not survive while an app that it links to does not"
+expect_exit 0 fly deploy tools:1 --name caller --worker --link shop --stop-timeout 1s
+expect_exit 75 fly protect caller
+expect_text "$err" "it links to shop"
+
 step "protect copies all volumes as one group, and restarts their services once"
 expect_exit 0 fly protect shop --interval 1s --json
 expect_json '.host_loss.survives and .host_loss.note == null and .protection.interval_ms == 1000'
@@ -72,6 +78,8 @@ expect_starts db 2
 expect_starts web 2
 expect_exit 0 fly protect shop
 expect_starts db 2
+expect_exit 0 fly protect caller
+expect_exit 0 fly apps destroy caller
 
 step "a deploy renames a service and adds a volume"
 project db:db site:uploads extra:more
@@ -130,4 +138,17 @@ wait_for 120 "the protection" survives
 await_group '(.volumes | length) == 2'
 expect_starts site $((starts + 1))
 await_copy
+expect_word db four
+
+step "all hosts lose power, and the primary stays off"
+wait_for 120 "the protection" survives
+from=$primary
+for i in 1 2 3; do power_off "$i"; done
+for i in 1 2 3; do reboot_mounts "$i"; done
+for i in "$standby" $((6 - primary - standby)); do
+    launch_host "$i"
+done
+sleep 35 # part of the event: a node waits 30 s for the others before it counts the peers
+for i in "$standby" $((6 - primary - standby)); do mend "$i"; done
+await_group ".primary != \"host$from\" and .primary != \"unknown\" and .writable"
 expect_word db four

@@ -154,6 +154,8 @@ def rollback(t):
     app = t.pick_app()
     named = not (app.previous_deploy and t.chance("without_number", 2))
     number = earlier_release(t, app) if named else app.previous_deploy
+    # After the restore of an older backup, only the services that return get the database's secret again.
+    t.require(app.has_database or not app.releases[number].has_database)
     uncertain = restore_release(app, number)
     t.start_app()
     allow_open_ports(t, uncertain)
@@ -185,6 +187,8 @@ def share_or_unshare(t):
     user = next(user for user in USERS if user != app.owner)
     adds = user not in app.collaborators
     app.collaborators ^= {user}
+    if app.follow and app.follow.by == user:
+        t.model.end_following(app)
     for backup in t.model.backups if not adds else ():
         if app.name in backup.apps:  # no restore may undo this
             backup.apps[app.name].collaborators.discard(user)
@@ -197,7 +201,7 @@ def share_or_unshare(t):
 def destroy(t):
     app, purges = t.pick_app(), t.chance("purge", 6)
     del t.model.apps[app.name]
-    app.public = False
+    app.public, app.follow, app.route = False, None, None
     if not purges:
         t.model.trash.append(Entry("app", app.name, app.owner, app))
     t.send(["apps", "destroy", app.name, *["--purge"] * purges],

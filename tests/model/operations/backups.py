@@ -89,15 +89,21 @@ def restore_app(t):
     app.forget_releases()
     for name in volumes:
         t.model.replace_data(name, backup.volumes[name])
-    if live:  # access and stops are today's decisions
+    if live and live.route:
+        app.route = live.route
+    elif app.route:  # a restore refuses a domain that has had a later password
+        t.require(app.route.step == t.model.route_steps[app.name])
+    if live:  # access, the followed branch and stops are today's decisions
         app.collaborators, app.releases, app.public = live.collaborators, live.releases, live.public
-        app.protection_s = live.protection_s
+        app.protection_s, app.follow = live.protection_s, live.follow
         app.stopped = live.stopped & app.services.keys()
         if live.stopped == live.services.keys():  # the user has stopped either the app or each service
             t.may_stay_stopped = app.services.keys() - app.stopped
-    elif app.collaborators:  # the history may be too short to show that they still had access
+    elif app.collaborators or app.follow:  # the history may be too short to show that they still had access
         t.outcomes.append(deepcopy(t.model))
-        t.outcomes[-1].apps[app.name].collaborators = set()
+        t.outcomes[-1].apps[app.name].collaborators, t.outcomes[-1].apps[app.name].follow = set(), None
+        if app.follow:  # a later commit would replace the restored release at once
+            t.cluster.private.set_branch(app.name, app.follow.branch, app.follow.commit)
     words = ["backup", "restore", "--app", app.name, "--from", backup.id]
     if len(volumes) > 1 and t.cluster.user == "root" and t.chance("break_off", 3):
         t.plan, t.only_plan = t.command([*words, "--dry-run"]), True

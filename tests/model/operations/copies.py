@@ -14,6 +14,7 @@ def expected_copy(backup, name):
     """Has the names of the original."""
     app = deepcopy(backup.apps[name])
     app.schedules, app.collaborators, app.protection_s, app.public = {}, set(), 0, False
+    app.reaches_database, app.follow = False, None
     app.stopped = app.stopped if app.is_project else set()  # a copy starts, except for its stopped services
     for service in app.services.values():
         service.ports = {}
@@ -76,6 +77,7 @@ def restore_copy(t):
     app = t.app = backup.apps[t.pick("app", backup.apps)]
     # The model cannot tell a project that is stopped from one whose services are all stopped.
     t.require(not app.is_project or app.stopped != app.services.keys())
+    t.require(not (app.name in t.model.apps and t.model.apps[app.name].follow))  # a poll may change its record
     has_domain = app.name in t.alarms.visitors and t.chance("domain", 3)
     backup = with_domain(t) if has_domain else backup
     name, expected, t.explicit = t.fresh(f"{app.name}-copy"), expected_copy(backup, app.name), True

@@ -18,6 +18,10 @@ def write_file(t):
         files[name] = t.fresh("written")
         action = ["write", f"{path}/{name}", files[name]]
     t.explicit = True
+    if action[0] == "write" and app.name != "site" and t.chance("cp", 3):
+        (t.cluster.directory / "copied").write_text(files[name])
+        t.send(["cp", "copied", f"{app.name}/{service}:{path}/{name}"], allowed=t.may_change())
+        return
     t.send(["exec", f"{app.name}/{service}", "--", *program(app.name), *action], allowed=t.may_change())
 
 

@@ -47,14 +47,18 @@ def fits_replicas(app):
     return app.is_project or app.counts["web"] < 2 or not app.mounts("web")
 
 
-def deploy_program(t, source, body, files, services, options=()):
-    """Keeps the mounts and ports, and drops the variables of --env."""
-    app, words = t.app, [source, *options]
-    web = services["web"]
+def keep_ports_and_mounts(app, web):
     if app.services:
         live = deepcopy(app.services["web"])
         web.mounts, web.sizes, web.ports = live.mounts, live.sizes, live.ports
-    option = t.pick("option", [None] * 3 + ["volume", *CHANGES])
+
+
+def deploy_program(t, source, body, files, services, options=(), allowed=True):
+    """Keeps the mounts and ports, and drops the variables of --env. `source` None: only through HTTP."""
+    app, words = t.app, [source, *options]
+    web = services["web"]
+    keep_ports_and_mounts(app, web)
+    option = t.pick("option", [None] * 3 + ["volume", *(CHANGES if source else ())])
     if option:
         words += [f"--{option}", CHANGES[option][0](t, web)]
         body["volumes"] = words[-1:]
@@ -66,27 +70,35 @@ def deploy_program(t, source, body, files, services, options=()):
             service.environment = dict(body["env"])
     app.replace_release(Release(services))
     add_secret(t, words, body)
-    finish_deploy(t, words, body if option in (None, "volume") and not options else None, files, crashes,
-                  fits_replicas(app))
+    finish_deploy(t, source and words, body if option in (None, "volume") and not options else None, files, crashes,
+                  allowed and fits_replicas(app))
+
+
+def store_service(tag):
+    return Service(f"store:{tag}", mounts={IMAGE_VOLUME: derived_volume("cache" + IMAGE_VOLUME)})
 
 
 @operation(weight=8)
 def deploy_image(t, options=()):
     begin_deploy(t, "cache")
-    image = "store:" + t.pick("tag", TAGS)
-    web = Service(image, mounts={IMAGE_VOLUME: derived_volume("cache" + IMAGE_VOLUME)})
-    deploy_program(t, f"{ADDRESS}/{image}", {"image": f"{ADDRESS}/{image}"}, None, {"web": web}, options)
+    web = store_service(t.pick("tag", TAGS))
+    deploy_program(t, f"{ADDRESS}/{web.image}", {"image": f"{ADDRESS}/{web.image}"}, None, {"web": web}, options)
+
+
+def edit_site(t):
+    """Returns the services of the new version."""
+    t.sources.version = t.sources.version if t.chance("same_code", 3) else t.fresh("version")
+    t.sources.has_worker ^= t.chance("toggle_worker", 5)
+    names = ["web", "worker"][:1 + t.sources.has_worker]
+    t.log(f"# site has the version {t.sources.version}, and the processes {', '.join(names)}")
+    return {name: Service(files={"version": t.sources.version}) for name in names}
 
 
 @operation(weight=8)
 def deploy_directory(t, options=()):
     begin_deploy(t, "site")
-    t.sources.version = t.sources.version if t.chance("same_code", 3) else t.fresh("version")
-    t.sources.has_worker ^= t.chance("toggle_worker", 5)
-    names = ["web", "worker"][:1 + t.sources.has_worker]
-    t.log(f"# site has the version {t.sources.version}, and the processes {', '.join(names)}")
-    deploy_program(t, "site", {}, t.sources.site_files(),
-                   {name: Service(files={"version": t.sources.version}) for name in names}, options)
+    services = edit_site(t)
+    deploy_program(t, "site", {}, t.sources.site_files(), services, options)
 
 
 @operation(weight=0)

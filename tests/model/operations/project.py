@@ -1,8 +1,10 @@
 """Edits and deploys the Compose project."""
 import functools
+import json
 from copy import deepcopy
 
 from driver import Request
+from failure import Violation
 from model import SECRETS, UPLOADS, WHOLE_APP, App, Entry, Service, derived_volume
 from operations.audience import choose_public
 from sources import CONFIG, PORTS, PROFILE, check_out, pack
@@ -10,6 +12,7 @@ from turn import operation
 
 NAMES = ("web", "db", "jobs", "front", "store", "mail")
 VOLUMES = ("rows", "queue", "shared")
+EDITS = {}  # functions by name
 
 
 def begin_deploy(t, name):
@@ -31,25 +34,31 @@ def add_secret(t, words, body):
 
 
 def finish_deploy(t, words, body, files, crashes, allowed=True):
-    """`body` None: the HTTP API has no such deploy. `files` None: the source is an image."""
-    archive, number = b"", t.app.number
+    """`words` or `body` None: flyrpc or the HTTP API has no such deploy. `files` None: the source is an image."""
+    archive = b""
     public = t.pick("public", [None] * 8 + [True, True, False])
     if public is not None:
         option, may_choose = choose_public(t, public, {} if body is None else body)
-        words, allowed = [*words, *option], allowed and may_choose
+        words, allowed = words and [*words, *option], allowed and may_choose
     if files:
         check_out(t.cluster.directory / t.app.name, files)
         archive = pack(t.cluster.directory / t.app.name)
     request = body is not None and Request("POST", "apps", {"name": t.app.name, **body,
                                                             **({"archive_size": len(archive)} if files else {})},
                                            archive)
-    words = ["deploy", *words, "--name", t.app.name]
-    if allowed and t.may_release() and t.chance("plan", 4):
+    words = words and ["deploy", *words, "--name", t.app.name]
+    if words and allowed and t.may_release() and t.chance("plan", 4):
         t.plan = t.command([*words, "--plan"])
         t.expect(True)
-    t.app.previous_deploy = number if differs_in_code(t.before.apps.get(t.app.name), t.app) else 0
-    expect_snapshots(t, t.before.apps.get(t.app.name), t.app)
+    expect_deploy(t)
     t.roll_out(words, request, allowed, crashes)
+
+
+def expect_deploy(t):
+    """After the app has got its new release."""
+    old = t.before.apps.get(t.app.name)
+    t.app.previous_deploy = t.app.number if differs_in_code(old, t.app) else 0
+    expect_snapshots(t, old, t.app)
 
 
 def expect_snapshots(t, old, new):
@@ -81,8 +90,7 @@ def deploy_project(t):
         words, body = [*words, "--profile", PROFILE], {"profiles": [PROFILE]}
     elif profile is False:
         words += ["--unset", "profile"]
-    release = t.sources.project_release(app.release.profile if profile is None else profile)
-    app.replace_release(release, inactive=t.sources.services.keys() - release.services.keys())
+    app.replace_project(t.sources, app.release.profile if profile is None else profile)
     add_secret(t, words, body)
     crashing = t.pick("crashing", [None] * 25 + [name for name in app.services if app.runs(name)])
     if crashing:
@@ -90,9 +98,31 @@ def deploy_project(t):
     finish_deploy(t, words, None if profile is False else body, t.sources.project_files(crashing), bool(crashing))
 
 
+@operation(weight=0)
+def edit_kept_files(t):
+    """The dashboard's editor, and its redeploy without an edit. The user's own directory stays as it is."""
+    app = t.pick_app("shop")
+    source, sources = t.driver.get(app.owner, "apps/shop/source"), deepcopy(app.release.sources)
+    if (source["kind"] == "files") != bool(sources):
+        raise Violation("a release has another kind of source than the model", json.dumps(source))
+    t.require(sources)
+    kept, before = {file["path"]: file["text"] for file in source["files"]}, sources.project_files()
+    if "compose.yaml" not in kept or any(before.get(path) != text for path, text in kept.items()):
+        raise Violation("a release keeps other files than its own", json.dumps(kept), json.dumps(before))
+    name = t.pick("edit", ["edit_environment", "rename_service", "edit_image", "edit_ports", None])
+    if name:
+        t.log("# edit: " + EDITS[name](t, sources.services))
+    edits = {path: text for path, text in sources.project_files().items() if text != before[path]}
+    app.replace_project(sources, app.release.profile)
+    expect_deploy(t)
+    t.roll_out([], Request("POST", "apps", {"name": "shop", "source_version": source["version"], "edits": edits}))
+
+
 def edit(weight):
     """Registers a function that edits the project and describes the edit. Most edits are deployed at once."""
     def register(function):
+        EDITS[function.__name__] = function
+
         @operation(weight)
         @functools.wraps(function)
         def edit_and_deploy(t):

@@ -18,8 +18,11 @@ def protect(t):
     app.protection_s = t.pick("interval", INTERVALS_S)
     words, before = ["protect", app.name, "--interval", f"{app.protection_s}s"], replicas(t)
     runs = all(map(app.runs, app.services))
-    if not t.may_change() or (len(t.cluster.hosts) > 1 and runs):
-        t.send(words, allowed=t.may_change())
+    if not t.may_change():
+        t.send(words, allowed=False)
+    elif len(t.cluster.hosts) > 1 and runs:
+        if t.command(words).code != 75 or "it links to" not in t.result.text:  # the model does not follow links
+            t.expect(True)
     elif t.command(words).code != 75:
         t.expect(True)
         if len(t.cluster.hosts) == 1 and any(map(app.runs, app.services)):

@@ -141,6 +141,10 @@ static void check_deployed(struct world *w, int app, const Fly__V1__App *made,
         warned = warned || (made->history[i]->release == b->release.number &&
                             made->history[i]->warning[0] != '\0');
     }
+    REQUIRE(w,
+            b->flaw != FLAW_HTTP || intent->current != NULL || !undisturbed ||
+                b->rollout.baseline == 0,
+            "the first release of %s was deployed although it answers 500", made->name);
     /* A fault can hide how the previous release answers. */
     REQUIRE(w,
             b->flaw == FLAW_NONE ||

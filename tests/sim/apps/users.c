@@ -1,6 +1,7 @@
 /* users - clients that change the apps concurrently, and repeat requests with unknown outcomes. */
 #include <stdio.h>
 
+#include "proto/model/first_answer.h"
 #include "tests/sim/apps/parts.h"
 
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
@@ -65,6 +66,7 @@ static bool prepare_deploy(struct world *w, struct user *u, int edge, const stru
 
     build_shape(w, b, chance(w, 800) ? current : NULL);
     b->flaw = chance(w, 350) ? (enum flaw)between(w, FLAW_CRASH, FLAWS - 1) : FLAW_NONE;
+    b->rollout.baseline = w->build_count % 2 == 0 ? FIRST_ANSWER_NO_ERROR : FIRST_ANSWER_UNTESTED;
     b->migrates = b->flaw == FLAW_NONE && w->seed % 3 == 0 && w->build_count % 2 == 0;
     b->rollout.allow_downtime = w->host_cores < HOST_CORES && chance(w, 400);
     b->processes[0].checked = b->processes[0].checked || b->flaw == FLAW_HANG;

@@ -234,8 +234,13 @@ bool cluster_change(struct node *n, size_t app, const Fly__V1__ChangeDomainReque
 {
     const struct order_view v = view_of(n);
     char name[DOMAIN_NAME_SIZE];
-    struct domain_request request = {
-        .q = q, .name = name, .app = &n->apps[app], .admin = admin, .wall_ms = v.wall_ms};
+    struct route_draft draft;
+    struct domain_request request = {.q = q,
+                                     .name = name,
+                                     .app = &n->apps[app],
+                                     .admin = admin,
+                                     .wall_ms = v.wall_ms,
+                                     .draft = &draft};
     struct domain_refusal why;
     Fly__V1__DomainRecord next;
 

@@ -11,7 +11,9 @@
 
 enum { BUSY_TURN_MS = 20000, COVERING_SEEDS = 40 };
 
-static Fly__V1__AppRelease release = FLY__V1__APP_RELEASE__INIT;
+static Fly__V1__AppProcess web = {.name = "web", .web = true};
+static Fly__V1__AppProcess *processes[] = {&web};
+static Fly__V1__AppRelease release = {.processes = processes, .n_processes = 1};
 
 static uint64_t pick(struct world *w, uint64_t bound)
 {

@@ -23,6 +23,18 @@ static enum council_leases leases_of(const struct cluster *c, int node)
                                 worker != NULL && leases_on_replicas(worker), p->m.together);
 }
 
+static bool has_member(const struct cluster *c, int node)
+{
+    const struct node_id id = id_of(node);
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        if (council_is_node(&c->members[i].node, &id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The view lasts until the next call. */
 static struct council_view look(const struct cluster *c, int node)
 {
@@ -46,6 +58,7 @@ static struct council_view look(const struct cluster *c, int node)
             nodes[v.node_count++] = m->rumors[i].node;
         } else {
             v.absent += c->peers[i].leader != NOBODY && connected(c, node, c->peers[i].leader);
+            v.missing += c->peers[i].member && !c->peers[i].forgotten && has_member(c, i);
         }
     }
     return v;

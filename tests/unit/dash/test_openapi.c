@@ -16,6 +16,7 @@ static const struct api_route server_routes[] = {
     {HTTP_POST, "/v1/session", 0, "signIn", NULL},
     {HTTP_DELETE, "/v1/session", 0, "signOut", NULL},
     {HTTP_POST, "/v1/login", 0, "useInvite", NULL},
+    {HTTP_POST, "/v1/hooks/{name}", 0, "deliverAppWebhook", NULL},
     {HTTP_GET, "/v1/fleet", TOKEN_SCOPE_READ, "getFleet", NULL},
     {HTTP_GET, "/v1/live", TOKEN_SCOPE_READ, "getLive", NULL},
     {HTTP_OTHER, NULL, 0, NULL, NULL},
@@ -82,8 +83,11 @@ static size_t check_routes(const json_t *doc, const struct api_route *routes)
         token_scopes_format(r->scope, ' ', scope);
         const char *told = json_string_value(json_object_get(operation, "x-scope"));
         assert_string_equal(told != NULL ? told : "", scope);
-        assert_non_null(json_object_get(json_object_get(operation, "responses"),
-                                        r->scope != 0 ? "403" : "401"));
+        const bool hides = strcmp(r->path, "/v1/hooks/{name}") == 0;
+        assert_non_null(json_object_get(json_object_get(operation, "responses"), hides ? "404"
+                                                                                 : r->scope != 0
+                                                                                     ? "403"
+                                                                                     : "401"));
     }
     return count;
 }
@@ -228,6 +232,8 @@ static const struct sample samples[] = {
     {"/v1/history", HTTP_GET, "GET /v1/history?type=vm_startd", "", "400"},
     {"/v1/members", HTTP_GET, "GET /v1/members", "", "200"},
     {"/v1/limits", HTTP_GET, "GET /v1/limits", "", "200"},
+    {"/v1/release", HTTP_GET, "GET /v1/release", "", "200"},
+    {"/v1/release.tar", HTTP_GET, "GET /v1/release.tar", "", "404"},
     {"/v1/session", HTTP_GET, "GET /v1/session", "", "200"},
 };
 
@@ -382,6 +388,11 @@ static void test_domains(void **state)
     reply.domains = (Fly__V1__Domain *[]){&domain};
     reply.edges = (Fly__V1__DomainEdge *[]){&edge};
     json_t *page = shape_domain_page(&reply.base);
+    Fly__V1__DomainRoute route = FLY__V1__DOMAIN_ROUTE__INIT;
+    route.port = 8000;
+    route.open_addresses = (char *[]){"shop.local (lan)"};
+    domain.routes = (Fly__V1__DomainRoute *[]){&route};
+    domain.n_routes = route.n_open_addresses = 1;
     domain.certificate = &certificate;
     domain.ordering_node = "n1";
     json_t *details = shape_domain_details(&reply.base);

@@ -400,6 +400,24 @@ static void test_subnet(void **state)
     expect("on the host's network", &w, "cannot have a subnet");
 }
 
+static void test_builder(void **state)
+{
+    uint8_t digest[FLY_WORKLOAD_SIZE] = {1};
+    Fly__V1__Workload w = make();
+
+    (void)state;
+    w.builder = true;
+    w.ttl_s = 60;
+    expect("with a port", &w, "a builder");
+    w.port = 0;
+    expect("alone", &w, NULL);
+    w.folder = (ProtobufCBinaryData){sizeof digest, digest};
+    expect("with a directory", &w, "a builder");
+    w.folder.len = 0;
+    w.ttl_s = 0;
+    expect("without an end", &w, "a builder");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -413,6 +431,7 @@ int main(void)
         cmocka_unit_test(test_bytes),
         cmocka_unit_test(test_digest),
         cmocka_unit_test(test_subnet),
+        cmocka_unit_test(test_builder),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -109,7 +109,10 @@ static bool follow(const struct change *c)
         return true;
     }
     if (!is_follow_progress(c->q)) {
+        /* following another branch keeps the webhook's secret */
+        const uint64_t salt = old != NULL ? old->hook_salt : c->q->id;
         d->follow = *given;
+        d->follow.hook_salt = salt;
         d->follow.by = (char *)(uintptr_t)c->caller->subject;
         d->follow.token = (char *)(uintptr_t)c->caller->token;
         d->follow.region = (char *)(uintptr_t)c->caller->region;
@@ -129,6 +132,22 @@ static bool follow(const struct change *c)
                           "%s no longer follows that branch", d->app.name);
     }
     d->app.follow = &d->follow;
+    return true;
+}
+
+static bool rotate_hook(const struct change *c)
+{
+    struct app_draft *d = c->d;
+
+    if (d->app.follow == NULL) {
+        return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, NULL,
+                          "%s follows no branch", d->app.name);
+    }
+    const Fly__V1__AppFollow old = *d->app.follow;
+    d->follow = old;
+    d->follow.hook_salt = c->q->id;
+    d->app.follow = &d->follow;
+    (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, "rotated the webhook's secret");
     return true;
 }
 
@@ -166,6 +185,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTART] = {change_restart, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE] = {change_restoring, false, true, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC] = {change_public, false, false, false},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_ROTATE_HOOK] = {rotate_hook, false, false, false},
 };
 
 static bool permits(const struct change *c, const struct rule *rule)

@@ -190,7 +190,7 @@ static void take_rollout(const struct change *c)
 
     draft_set_rollout(d, c->q->rollout);
     d->rollout.stops_first = d->rollout.in_place = d->rollout.compares = d->next.pb.adopted = false;
-    d->rollout.baseline = 0;
+    d->rollout.baseline = d->app.current == NULL ? d->rollout.baseline : 0; /* first_answer.h */
     d->rollout.becomes_public = c->q->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
     d->rollout.extended = d->rollout.undoes = false;
     d->rollout.warning = (char *)(uintptr_t) "";

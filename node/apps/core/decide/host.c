@@ -145,6 +145,17 @@ static void keep_service(const struct app_share *s, const Fly__V1__AppProcess *p
     }
 }
 
+/* A keeper gives up a VM whose first start the host refuses, which lets a rollout fail quickly. The
+ * current release is known to start, so the cause is in the host and may pass. */
+static bool deserves_retry(const struct app_share *s, const Fly__V1__AppProcess *p,
+                           const Fly__V1__Vm *vm)
+{
+    return vm->state == FLY__V1__VM_STATE__VM_STATE_FAILED &&
+           vm->want == FLY__V1__VM_WANT__VM_WANT_RUN &&
+           vm->reason == FLY__V1__VM_REASON__VM_REASON_RUNTIME &&
+           app_release_of(s->app, p) == s->app->current && !p->waiting && !p->one_off;
+}
+
 static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
                  const Fly__V1__AppReplica *r, struct app_actions *out)
 {
@@ -160,6 +171,8 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
             (void)add(out, APP_STOP, p, r);
         }
         out->busy = out->busy || !app_vm_exited(r->vm);
+    } else if (s->retries && deserves_retry(s, p, r->vm)) {
+        (void)add(out, APP_RESTART, p, r);
     } else if (p->service != NULL) {
         keep_service(s, p, r, out);
     } else if (s->revives &&
@@ -167,6 +180,7 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
                                state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING))) {
         (void)add(out, APP_RESTART, p, r);
     }
+    out->refused = out->refused || (!app_is_stopped(s->app, p) && deserves_retry(s, p, r->vm));
 }
 
 static Fly__V1__AppSnapshotResult result_of(const struct app_share *s,
@@ -309,7 +323,7 @@ void app_host_step(const struct app_share *s, struct app_actions *out)
     struct room room = {s->millicores_free, s->memory_free_bytes, APP_LAUNCHES_MAX};
 
     out->count = out->order_count = 0;
-    out->busy = out->retires = out->attention = false;
+    out->busy = out->retires = out->refused = out->attention = false;
     out->revived = !s->standby;
     if (app_is_unmanaged(s->app)) {
         out->attention = s->replica_count > 0;

@@ -24,6 +24,7 @@ struct app_share {
     int64_t away_ms; /* for how long */
     bool serves;  /* the host's agent is running its programs, and the host is not shutting down */
     bool revives; /* see app_host_revives */
+    bool retries; /* the pause after app_actions.refused has ended */
     uint32_t millicores_free;
     uint64_t memory_free_bytes;
     enum app_stock (*stock)(void *user, const Fly__V1__AppProcess *p);
@@ -69,6 +70,7 @@ struct app_actions {
     bool busy;      /* the share does not match the record yet, and the host is working on it */
     bool retires;   /* a surplus replica remains */
     bool revived;   /* `revives` is done once these actions have succeeded */
+    bool refused;   /* the host could not start a replica of the current release, and will retry */
     bool attention; /* the coordinator has something to decide */
 };
 

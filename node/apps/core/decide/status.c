@@ -24,7 +24,7 @@ static enum app_replica_state explain_host(const Fly__V1__App *app, const struct
         (void)snprintf(cause, CAUSE_SIZE, "machine %s %s", host->name, refusal->cause);
         return APP_REPLICA_FAILED;
     }
-    (void)snprintf(cause, CAUSE_SIZE, "machine %s is %s", host->name,
+    (void)snprintf(cause, CAUSE_SIZE, "node %s is %s", host->name,
                    host->report != NULL && host->report->fetching ? "fetching the release"
                                                                   : "about to start a replica");
     return APP_REPLICA_STARTING;

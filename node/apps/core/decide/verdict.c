@@ -6,6 +6,7 @@
 #include "node/apps/core/in_place.h"
 #include "node/apps/core/services/depends.h"
 #include "node/apps/core/services/verdict_services.h"
+#include "proto/model/first_answer.h"
 
 enum {
     WARM_UP_MS = 10000,   /* for 502 and 503, which servers send while they start */
@@ -164,12 +165,43 @@ static void fail_overdue(const struct tally *t, int64_t waited_ms, struct verdic
     }
 }
 
+/* judge_http for an app's first release. With 501, a server only says that it has no GET. */
+static bool judge_first_http(struct app_draft *d, const struct tally *t, int64_t healthy_for_ms,
+                             struct verdict *out)
+{
+    const uint32_t status = t->worst->http_status;
+    const bool rejects_host = status == 400 && d->rollout.baseline == FIRST_ANSWER_KNOWN_HOST;
+    const int64_t warm_up_ms =
+        (int64_t)app_probed(&d->app)->start_period_ms + VERDICT_FIRST_ANSWER_MS;
+
+    if (status == 400 && !rejects_host) {
+        (void)snprintf(d->warning, sizeof d->warning,
+                       "replica %s answers GET / with 400; if the app checks host names, as Django "
+                       "does, allow the name of its address",
+                       t->worst->vm->id);
+    }
+    if (!rejects_host && (status < 500 || status == 501)) {
+        return status != 0 || healthy_for_ms >= VERDICT_FIRST_ANSWER_MS + PROBE_MS;
+    }
+    if (rejects_host || healthy_for_ms >= warm_up_ms) {
+        out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_HTTP;
+        out->vm = t->worst->vm->id;
+        (void)snprintf(out->cause, sizeof out->cause, "the app answers GET / with %u%s", status,
+                       rejects_host ? ", because it does not accept its host name" : "");
+    }
+    return false;
+}
+
 /* Returns whether the answers to GET / allow the release. */
 static bool judge_http(struct app_draft *d, const struct app_view *v, const struct tally *t,
                        int64_t healthy_for_ms, struct verdict *out)
 {
     const uint32_t status = t->worst->http_status;
     Fly__V1__AppRollout *rollout = &d->rollout;
+
+    if (d->app.current == NULL) {
+        return judge_first_http(d, t, healthy_for_ms, out);
+    }
 
     if (status < 500) {
         return status != 0 || healthy_for_ms >= PROBE_MS;
@@ -257,10 +289,11 @@ void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdu
     const struct tally t = count_all(d, v);
     const bool complete = t.present >= t.desired;
     const bool relapsed = timers->healthy_ms != 0 && complete && t.restarts > timers->restarts;
+    const Fly__V1__Vm *hopeless = verdict_hopeless(&d->app, v, complete, timers);
 
     *out = (struct verdict){.vm = "", .lacks_replicas = !complete, .waits = t.held != NULL};
-    if (t.crashed != NULL) {
-        fail_for(out, crash, t.crashed, "");
+    if (t.crashed != NULL || hopeless != NULL) {
+        fail_for(out, crash, t.crashed != NULL ? t.crashed : hopeless, "");
     } else if (relapsed && (d->next.processes[0].service == NULL || overdue_ms > 0)) {
         fail_for(out, crash, t.restarted, " right after its start");
     } else if (t.good < t.desired) {

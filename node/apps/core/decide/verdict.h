@@ -9,6 +9,8 @@
 #include "node/apps/core/view.h"
 
 enum { VERDICT_NO_RESPONSE = 1 }; /* as in AppReplica.http_status */
+/* For a first release to answer GET / well. A server may listen before it has loaded the app. */
+enum { VERDICT_FIRST_ANSWER_MS = 10000 };
 
 struct verdict {
     bool deployed;       /* all replicas that were due are good */

@@ -15,6 +15,7 @@ enum { BEHIND_INTERVALS = 3, BEHIND_MIN_MS = 30000, QUORUM_PEERS = 3 };
  * afterwards, so that a client can wait for it. */
 enum rank {
     RANK_NONE,
+    RANK_LINK,
     RANK_REPLICA,
     RANK_DATA,
     RANK_RETRYING,
@@ -243,8 +244,8 @@ static void note_moments(const struct judge *j, const Fly__V1__AppStandby *a,
 Fly__V1__AppSurvival *survival_judge(struct app_survival *out, const Fly__V1__App *app,
                                      const struct app_view *v)
 {
-    static const char *const activities[] = {
-        "", "", "", "retrying", "copying", "preparing", "failing over"};
+    static const char *const activities[] = {"",         "",        "",          "",
+                                             "retrying", "copying", "preparing", "failing over"};
     const struct judge j = {out, app, v};
     const Fly__V1__AppStandby *first = NULL;
 
@@ -274,4 +275,28 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, const Fly__V1__Ap
     out->pb.note = out->note;
     out->pb.activity = (char *)(uintptr_t)activities[out->rank];
     return &out->pb;
+}
+
+static bool fails_over(const Fly__V1__App *app, const char *volume)
+{
+    const Fly__V1__AppStandby *entry = groups_entry_of(app, volume);
+
+    return entry != NULL && entry->standby != 0 && entry->failover_s != 0 && !entry->suspended;
+}
+
+void survival_judge_link(struct app_survival *out, const Fly__V1__App *target)
+{
+    const struct judge j = {.out = out};
+
+    for (size_t i = 0; target->current != NULL && i < target->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = target->current->processes[i];
+        for (size_t k = 0; p->count > 0 && k < p->n_volumes; k++) {
+            if (!fails_over(target, p->volumes[k])) {
+                object(&j, RANK_LINK,
+                       "it links to %s, whose volume would not fail over: `flyrpc protect %s`",
+                       target->name, target->name);
+            }
+        }
+    }
+    out->pb.survives = out->rank == RANK_NONE;
 }

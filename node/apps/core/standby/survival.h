@@ -18,5 +18,8 @@ struct app_survival {
 /* Returns &out->pb, or NULL if the app has no live release. */
 Fly__V1__AppSurvival *survival_judge(struct app_survival *out, const Fly__V1__App *app,
                                      const struct app_view *v);
+/* Adds the objection that the app links to `target`, whose volumes would not fail over. It reads
+ * only the target's record. `out` is a result of survival_judge. */
+void survival_judge_link(struct app_survival *out, const Fly__V1__App *target);
 
 #endif

@@ -114,8 +114,11 @@ void trash_check(struct agent *a)
     struct agent_trash *t = a->trash;
     const int64_t now_ms = fly_clock_boot_ms();
     int64_t next_ms = DISK_SPACE_INTERVAL_MAX_MS; /* other processes add entries too */
+    const int64_t shortfall = measure_shortfall(a);
 
-    if (has_entries(trash_dir(a))) {
+    if (shortfall > 0 && build_caches_evict(a, (uint64_t)shortfall) > 0) { /* they hold no data */
+        next_ms = SETTLE_MS;
+    } else if (has_entries(trash_dir(a))) {
         if (now_ms >= t->expire_ms) {
             const bool first = t->expire_ms == 0; /* an earlier agent may have been killed */
             t->expire_ms = now_ms + EXPIRE_MS;

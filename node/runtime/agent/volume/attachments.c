@@ -176,7 +176,7 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
     struct volume_holder holder;
     enum fly_status status = workload_check(description, &arena, &w, NULL, error);
 
-    if (status != FLY_OK || (w->n_volumes == 0 && w->release == NULL)) {
+    if (status != FLY_OK || (w->n_volumes == 0 && w->release == NULL && !w->builder)) {
         return status;
     }
     if (strcmp(w->owner, subject) != 0) {

@@ -5,6 +5,7 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/id.h"
+#include "proto/model/builder.h"
 #include "proto/model/key.h"
 
 static json_t *project_directory(const char *dir, const Fly__V1__Workload *w)
@@ -49,6 +50,12 @@ json_t *volumes_encode(const char *dir, const Fly__V1__Workload *w)
                                                     f->source, "path", f->path, "read_only", 1,
                                                     "project", 1, "mode", (int)f->mode, "uid",
                                                     (int)f->uid, "gid", (int)f->gid));
+    }
+    if (w->builder) {
+        (void)json_array_append_new(
+            list, json_pack("{s:o, s:s, s:b, s:b}", "source",
+                            json_sprintf("%s/" BUILD_CACHES_DIRECTORY "/%s/disk", dir, w->owner),
+                            "path", BUILDER_CACHE_PATH, "read_only", 0, "shared", 1));
     }
     return list;
 }

@@ -3,12 +3,14 @@
 #include <string.h>
 
 #include "node/runtime/agent/volume/volume.h"
+#include "proto/base/sibling.h"
 #include "proto/base/text.h"
 
 enum { FIXED_ARGUMENTS = 6, MORE_MAX = 4, PATH_SIZE = PATH_MAX + VOLUME_PATH_SIZE };
 
-__asm__(".section .rodata\nfly_volumes_script:\n.incbin \"" FLY_UPGRADES_SCRIPT
-        "\"\n.incbin \"" FLY_VOLUMES_SCRIPT "\"\n.byte 0\n.previous");
+__asm__(".section .rodata\n.global fly_volumes_script\nfly_volumes_script:\n"
+        ".incbin \"" FLY_UPGRADES_SCRIPT "\"\n.incbin \"" FLY_VOLUMES_SCRIPT
+        "\"\n.byte 0\n.previous");
 extern const char fly_volumes_script[] __asm__("fly_volumes_script");
 
 const char *volumes_script(void)
@@ -18,7 +20,7 @@ const char *volumes_script(void)
 
 void volumes_find_tool(char out[static PATH_MAX])
 {
-    if (!agent_find_program("flylayer", out)) {
+    if (!fly_find_sibling("flylayer", out)) {
         (void)snprintf(out, PATH_MAX, "flylayer"); /* the shell then reports it as missing */
     }
 }

@@ -294,6 +294,14 @@ prepare() {
     fi
 }
 
+# prepare_cache - of half the host's disk. A host without thin disks reserves all blocks, and so takes less.
+prepare_cache() {
+    size=$(($(host_size) / 2)) kind=fly-thin
+    size=$((size < 40000000000 ? size : 40000000000))
+    [ -w /sys/dev/block ] || size=$((size / 4)) kind=fly-nested
+    prepare "$PWD" "$size" "$kind"
+}
+
 # --- transfers: the stream is on stdin and stdout ---
 
 # export_tar - of `new`, which disappears with this process
@@ -363,6 +371,13 @@ ready) # VM ALL PROGRAM [ARGUMENT...] - once its volumes exist; the keeper waits
         (prepare "${holder%/*}" "$size" "${kind#-}" "$patience") || [ -e "${holder%/*}/disk" ] || exit 1
         rm -f "${holder%/*}/for-$vm"
     done
+    exec "$@"
+    ;;
+cache) # OWNER ALL PROGRAM [ARGUMENT...] - once the owner's build cache exists (../build_caches.c)
+    cache=$2/$1
+    shift 2
+    (umask 077 && mkdir -p "$cache" && touch "$cache") || fail "cannot create the build cache"
+    [ -e "$cache/disk" ] || (cd "$cache" && prepare_cache) || exit 1
     exec "$@"
     ;;
 snapshot) # FOLDER NUMBER

@@ -39,10 +39,14 @@ static bool place_fds(const int fds[static CHILD_FDS])
     return true;
 }
 
+/* Newer versions of crun still write to the mount point, which systemd has made read-only. */
 static bool hide_unified(void)
 {
+    static const char path[] = "/sys/fs/cgroup/unified";
+
     return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
-           umount2("/sys/fs/cgroup/unified", MNT_DETACH) == 0;
+           umount2(path, MNT_DETACH) == 0 &&
+           (access(path, W_OK) == 0 || mount("unified", path, "tmpfs", 0, "mode=755") == 0);
 }
 
 /* A runtime must be where a VM cannot write to it through /proc. crun sees to that itself, and

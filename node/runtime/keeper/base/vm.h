@@ -13,7 +13,7 @@
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
  * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep,
- * container (vm_container.h), app, address.
+ * container (vm_container.h), app, address, builds_for.
  * Members that are not known here are left to newer keepers.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_BASE_VM_H
@@ -85,6 +85,7 @@ struct vm {
     const char *runtime;
     bool out;
     uint32_t address;       /* of eth0, in host byte order; 0: keepers relay its connections */
+    bool builder;           /* as Workload.builder; its only volume is the cache */
     bool private_localhost; /* it is a Compose service with an address */
 };
 

@@ -4,9 +4,11 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -108,6 +110,15 @@ bool thin_has_failed(const struct thin *thin)
     return read_setting(thin, "errors_count", &errors) && errors > thin->errors;
 }
 
+/* A build must stop before it leaves apps short of space, or makes the host evict its trash. */
+static uint64_t left_by_caches(const char *host_path)
+{
+    struct statvfs fs;
+
+    return statvfs(host_path, &fs) == 0 ? disk_space_margin((uint64_t)fs.f_blocks * fs.f_frsize)
+                                        : 0;
+}
+
 int64_t thin_limit(struct thin *thin)
 {
     const char *const host_path = "."; /* a volume's image may be a mount point */
@@ -126,8 +137,8 @@ int64_t thin_limit(struct thin *thin)
         return DISK_SPACE_INTERVAL_MAX_MS;
     }
     /* A keeper that is late has not published what its VM wrote, but that is within its share. */
-    const uint64_t spare =
-        host.spare_bytes > host.share_bytes ? host.spare_bytes - host.share_bytes : 0;
+    const uint64_t taken = host.share_bytes + (thin->yields ? left_by_caches(host_path) : 0);
+    const uint64_t spare = host.spare_bytes > taken ? host.spare_bytes - taken : 0;
     const struct disk_allowance allowance =
         disk_space_allowance(&(struct disk_demand){.spare_bytes = spare,
                                                    .disks = host.disks,
@@ -150,4 +161,14 @@ void thin_release(struct thin *thin)
 {
     withhold(thin, 0);
     host_space_release(thin->loop);
+}
+
+void thin_trim(const struct thin *thin, int mount_fd)
+{
+    struct fstrim_range all = {.len = UINT64_MAX, .minlen = 1 << 20};
+
+    if (thin->open && thin->yields) {
+        (void)ioctl(mount_fd, FITRIM, &all);
+        host_space_release(thin->loop); /* another builder renews the claim at its next check */
+    }
 }

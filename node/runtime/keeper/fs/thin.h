@@ -16,6 +16,7 @@ struct thin {
     const char *image;
     char mount[64];
     bool shared; /* other keepers limit it too, by the same rule */
+    bool yields; /* it is a build cache, which leaves more of the spare space to others */
     bool open;
     uint32_t loop;            /* number of the loop device */
     uint64_t default_blocks;  /* that ext4 withholds by itself */
@@ -39,5 +40,9 @@ int64_t thin_limit(struct thin *thin);
 /* Withholds nothing while no program runs, as after thin_open: overlayfs needs a few blocks, and
  * without them it mounts read-only. */
 void thin_release(struct thin *thin);
+/* Returns a build cache's free blocks and its claim to the host, after a sync of `mount_fd`. A
+ * builder trims its cache just before the unmount, at which ext4 drops the discards that are still
+ * queued. */
+void thin_trim(const struct thin *thin, int mount_fd);
 
 #endif

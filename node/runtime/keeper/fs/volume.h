@@ -22,6 +22,7 @@
 #define VOLUME_UNSERVED "unserved"
 #define VOLUME_SERVED "served-"
 #define VOLUME_RESTORING "restoring"
+#define VOLUME_STANDBY "standby"
 
 /* Returns a descriptor to keep open until the volume is unmounted, or -1 with errno. EAGAIN, EBUSY:
  * the previous holder has not ended yet, or the image is being copied or restored. */

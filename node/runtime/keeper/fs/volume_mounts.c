@@ -109,6 +109,18 @@ static bool attach(struct volume_mounts *m, const json_t *entry)
            (!image.thin || thin_open_shared(&v->thin, v->image, path));
 }
 
+/* The image of a volume with a standby is an export, which ends whenever the host's lease does. A
+ * failure here would be final for a new VM, such as the one that a failover starts. Keeps errno. */
+static bool lacks_export(const char *image, int cause)
+{
+    char path[PATH_MAX];
+    const bool lacks = (cause == ENOENT || cause == ENOTCONN || cause == ECONNABORTED) &&
+                       access(volume_beside(image, VOLUME_STANDBY, path), F_OK) == 0;
+
+    errno = cause;
+    return lacks;
+}
+
 enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *vm,
                                      struct fly_error *error)
 {
@@ -124,9 +136,17 @@ enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *v
     for (size_t i = 0; i < entries; i++) {
         const json_t *entry = json_array_get(vm->volumes, i);
         const char *source = text_of(entry, "source");
-        if (stat(source, &info) != 0 || S_ISDIR(info.st_mode) || find(m, source) != NULL ||
-            attach(m, entry)) {
+        const bool exists = stat(source, &info) == 0;
+        if (exists && (S_ISDIR(info.st_mode) || find(m, source) != NULL || attach(m, entry))) {
             continue;
+        }
+        if (lacks_export(source, errno)) {
+            return fly_error_set(error, FLY_ABORTED,
+                                 "waiting for volume %s: its standby's tracker is restarting",
+                                 text_of(entry, "path"));
+        }
+        if (!exists && errno == ENOENT) {
+            continue; /* volume_bind names what is missing */
         }
         if (errno != EAGAIN && errno != EBUSY) {
             return fly_error_set(error, FLY_UNAVAILABLE, "a volume cannot be mounted: %s",
@@ -136,6 +156,9 @@ enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *v
             error, FLY_ABORTED,
             "waiting for volume %s: its previous VM is still stopping, or it is being copied",
             text_of(entry, "path"));
+    }
+    for (size_t i = 0; i < m->count; i++) {
+        m->list[i].thin.yields = vm->builder;
     }
     return FLY_OK;
 }
@@ -268,6 +291,7 @@ void volume_mounts_flush(struct volume_mounts *m)
         const int fd = open(path, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
         if (fd >= 0) {
             (void)syncfs(fd);
+            thin_trim(&m->list[i].thin, fd);
             (void)close(fd);
         }
     }

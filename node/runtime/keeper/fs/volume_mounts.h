@@ -41,7 +41,7 @@ struct volume_mounts {
 
 void volume_mounts_init(struct volume_mounts *m, struct loop *loop, struct fly_list *children,
                         struct output *output, const struct life *life);
-/* Mounts the images. ABORTED: one is still in use. */
+/* Mounts the images. ABORTED: one is still in use, or is not exported yet. */
 enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *vm,
                                      struct fly_error *error);
 /* Limits thin volumes and publishes usage, from now until the program has ended. */

@@ -241,7 +241,7 @@ static json_t *mounts_of(const struct vm *vm, const struct bundle_host *host)
     }
     add_mount(mounts, "bind", host->init, process_init_path(vm), bind_read_only);
     if (vm->env_file != NULL) { /* a remount must keep the noexec of the host's /run */
-        add_mount(mounts, "bind", vm->env_file, vm->container.given ? ENV_FILE_IN_DEV : ENV_FILE,
+        add_mount(mounts, "bind", vm->env_file, vm->layers != NULL ? ENV_FILE_IN_DEV : ENV_FILE,
                   "rbind,ro,nosuid,nodev,noexec");
     }
     if (vm->layers == NULL) {
@@ -351,8 +351,9 @@ static json_t *confinement(const struct vm *vm)
     static const char *const read_only[] = {
         "/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger", NULL};
     json_t *capabilities = process_capabilities(vm);
-    json_t *all = json_pack("{s:o, s:o, s:o}", "seccomp", seccomp_profile(capabilities),
-                            "maskedPaths", strings(masked), "readonlyPaths", strings(read_only));
+    json_t *all =
+        json_pack("{s:o, s:o, s:o}", "seccomp", seccomp_profile(capabilities, vm->builder),
+                  "maskedPaths", strings(masked), "readonlyPaths", strings(read_only));
 
     json_decref(capabilities);
     return all;

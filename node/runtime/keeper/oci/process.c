@@ -51,12 +51,19 @@ json_t *process_capabilities(const struct vm *vm)
     if (vm->container.capabilities != NULL) {
         return json_deep_copy(vm->container.capabilities);
     }
-    return vm->layers == NULL
-               ? json_array()
-               : json_pack("[ssssssssssssss]", "CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER",
-                           "CAP_FSETID", "CAP_KILL", "CAP_SETGID", "CAP_SETUID", "CAP_SETPCAP",
-                           "CAP_NET_BIND_SERVICE", "CAP_NET_RAW", "CAP_SYS_CHROOT", "CAP_MKNOD",
-                           "CAP_AUDIT_WRITE", "CAP_SETFCAP");
+    const char *script = json_string_value(json_array_get(vm->command, 2));
+    if (vm->layers == NULL && script != NULL &&
+        strncmp(script, START_SCRIPT_BUILD, strlen(START_SCRIPT_BUILD)) == 0) {
+        return json_pack("[sssss]", "CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SETGID",
+                         "CAP_SETUID");
+    }
+    if (vm->layers == NULL && !vm->builder) {
+        return json_array();
+    }
+    return json_pack("[sssssssssssssss*]", "CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER",
+                     "CAP_FSETID", "CAP_KILL", "CAP_SETGID", "CAP_SETUID", "CAP_SETPCAP",
+                     "CAP_NET_BIND_SERVICE", "CAP_NET_RAW", "CAP_SYS_CHROOT", "CAP_MKNOD",
+                     "CAP_AUDIT_WRITE", "CAP_SETFCAP", vm->builder ? "CAP_SYS_ADMIN" : NULL);
 }
 
 /* Adds what flyinit needs to become the image's user, and returns the added ones as bits. */
@@ -136,6 +143,13 @@ static json_int_t requested(const json_t *pair, size_t which)
     return value < 0 ? PROCESS_UNLIMITED : value;
 }
 
+static json_int_t granted(const json_t *pair, size_t resource, size_t which)
+{
+    const json_int_t most = ceiling(resource);
+
+    return requested(pair, which) < most ? requested(pair, which) : most;
+}
+
 static json_t *limits(const struct vm *vm)
 {
     json_t *list = json_array();
@@ -150,12 +164,9 @@ static json_t *limits(const struct vm *vm)
         for (char *at = type; *at != '\0'; at++) {
             *at = (char)toupper((unsigned char)*at);
         }
-        const json_int_t most = ceiling(i);
-        const json_int_t soft = requested(pair, 0);
-        const json_int_t hard = requested(pair, 1);
-        (void)json_array_append_new(list, json_pack("{s:s, s:I, s:I}", "type", type, "soft",
-                                                    soft < most ? soft : most, "hard",
-                                                    hard < most ? hard : most));
+        (void)json_array_append_new(list,
+                                    json_pack("{s:s, s:I, s:I}", "type", type, "soft",
+                                              granted(pair, i, 0), "hard", granted(pair, i, 1)));
     }
     return list;
 }
@@ -179,7 +190,7 @@ bool process_limits_lowered(const struct vm *vm, char *note, size_t size)
 
 const char *process_init_path(const struct vm *vm)
 {
-    return vm->container.given ? "/dev/.fly/init" : "/run/flyinit";
+    return vm->layers != NULL ? "/dev/.fly/init" : "/run/flyinit";
 }
 
 static const char *begins_in(const struct vm *vm)
@@ -192,6 +203,8 @@ static const char *begins_in(const struct vm *vm)
 
 static void add_container_options(json_t *args, const struct vm_container *c, uint64_t surplus)
 {
+    const json_t *files = json_object_get(c->ulimits, limit_names[RLIMIT_NOFILE]);
+
     (void)json_array_append_new(args, json_string("--container"));
     for (size_t i = 0; i < json_array_size(c->groups); i++) {
         (void)json_array_append_new(
@@ -199,6 +212,11 @@ static void add_container_options(json_t *args, const struct vm_container *c, ui
     }
     if (surplus != 0) {
         (void)json_array_append_new(args, json_sprintf("--surplus=%" PRIx64, surplus));
+    }
+    if (files != NULL) {
+        (void)json_array_append_new(args, json_sprintf("--files=%lld:%lld",
+                                                       granted(files, RLIMIT_NOFILE, 0),
+                                                       granted(files, RLIMIT_NOFILE, 1)));
     }
     if (c->pid1) {
         (void)json_array_append_new(args, json_string("--pid1"));

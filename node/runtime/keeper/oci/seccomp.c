@@ -108,6 +108,10 @@ static const struct {
     {"CAP_SYS_TTY_CONFIG", "vhangup"},
 };
 
+/* What buildah needs for its layers and for the root of a RUN step. */
+static const char for_builders[] = "unshare setns mount umount umount2 mount_setattr move_mount "
+                                   "open_tree fsopen fsconfig fsmount pivot_root sethostname";
+
 /* These exist, and no capability allows them. */
 static const char never[] =
     "add_key request_key keyctl io_uring_setup io_uring_enter io_uring_register userfaultfd "
@@ -193,7 +197,7 @@ static void forbid_namespaces(json_t *rules)
     add_rule(rules, "clone", 0, "SCMP_CMP_MASKED_EQ", all, 0);
 }
 
-json_t *seccomp_profile(const json_t *capabilities)
+json_t *seccomp_profile(const json_t *capabilities, bool builder)
 {
     json_t *allowed = json_array();
     json_t *refused = json_array();
@@ -206,13 +210,14 @@ json_t *seccomp_profile(const json_t *capabilities)
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(privileged); i++) {
         if (has(capabilities, privileged[i].capability)) {
-            add_names(allowed, privileged[i].calls, allowed);
+            const bool narrow = builder && strcmp(privileged[i].capability, "CAP_SYS_ADMIN") == 0;
+            add_names(allowed, narrow ? for_builders : privileged[i].calls, allowed);
         }
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(privileged); i++) {
         add_names(refused, privileged[i].calls, allowed);
     }
-    add_names(refused, never, NULL);
+    add_names(refused, never, allowed);
     add_argument_rules(rules);
     if (has(capabilities, "CAP_SYS_ADMIN")) {
         add_names(allowed, "clone clone3", NULL);

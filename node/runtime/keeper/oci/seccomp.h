@@ -6,8 +6,10 @@
 #define FLY_NODE_RUNTIME_KEEPER_OCI_SECCOMP_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
-/* `linux.seccomp` of an OCI config.json; the caller's. `capabilities`: names such as "CAP_KILL". */
-json_t *seccomp_profile(const json_t *capabilities);
+/* `linux.seccomp` of an OCI config.json; the caller's. `capabilities`: names such as "CAP_KILL".
+ * For a `builder`, CAP_SYS_ADMIN allows only mounts and namespaces. */
+json_t *seccomp_profile(const json_t *capabilities, bool builder);
 
 #endif

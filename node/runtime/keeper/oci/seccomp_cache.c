@@ -29,7 +29,7 @@ static bool name_entry(const struct vm *vm, char out[static PATH_SIZE])
         return false;
     }
     json_t *capabilities = process_capabilities(vm);
-    json_t *profile = seccomp_profile(capabilities);
+    json_t *profile = seccomp_profile(capabilities, vm->builder);
     char *text = json_dumps(profile, JSON_COMPACT);
     FLY_CHECK(text != NULL);
     for (const char *at = text; *at != '\0'; at++) {

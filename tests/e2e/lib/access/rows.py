@@ -20,6 +20,9 @@ OWNER = ("ada",)
 ADMIN = ("admin",)
 NODES = ()
 
+UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
+           "Sec-WebSocket-Key": "A" * 22 + "=="}
+
 # Each value of these fields needs a row.
 VARIANTS = {"Apps/Change": "change", "Deploys/Start": "action", "Edge/ChangeVolume": "change",
             "Domains/Change": "change"}
@@ -101,11 +104,25 @@ rpc("""AppLogs/HostRetained AppMetrics/NodeRead AppNodes/Exchange AppNodes/Sync 
     Work/Plans Slice/Present Slice/Call Slice/Run Slice/Upload Slice/Layer Slice/Images Slice/Volumes Slice/Releases
     Slice/Stage Slice/CopyRelease Slice/Folder Slice/Logs Slice/DeleteLog Slice/Stats Slice/Exec Slice/Dial
     Slice/Replay Slice/Machines Slice/Host Slice/List Slice/Seen Slice/Forget Slice/Cordon Slice/Lead Slice/Trace
-    Slice/Past Slice/Uses Slice/TokenNotes""", NODES)
+    Slice/BuildCaches Slice/Past Slice/Uses Slice/TokenNotes""", NODES)
+
+# --- stored credentials: only a worker with a pass reads or writes a secret ---
+rpc("CredentialNodes/Exchange CredentialNodes/Lend CredentialNodes/Store", NODES)
+rpc("CredentialNodes/Restore", ADMIN, unmet="incomplete")
+LOGIN = {"target": "registry.example.org", "user": "me", "secret": "word", "skip_verification": True}
+rpc("Credentials/Set", USERS, LOGIN)
+rpc("Credentials/List", OWNER, {"all": lambda w: not w.credential()}, hidden=PRIVATE)
+rpc("Credentials/List", ADMIN, {"all": True})
+rpc("Credentials/Remove", OWNER, {"owner": "ada", "target": "{credential}"})
+http("PUT /v1/credentials", USERS, body=LOGIN)
+http("GET /v1/credentials", OWNER, lambda w: w.credential() and "/v1/credentials", hidden=PRIVATE)
+http("GET /v1/credentials", ADMIN, "/v1/credentials?all=true")
+http("DELETE /v1/credentials", OWNER, "/v1/credentials?subject=ada&target={credential}")
 
 # --- administration ---
 rpc("Admin/ListJoinTokens Edge/PruneImages Edge/Tokens Notifications/Get Notifications/Set Notifications/SetHeartbeat",
     ADMIN)
+rpc("Admin/Reach", ADMIN)
 rpc("Admin/CreateJoinToken", ADMIN, {"roles": ["edge"]})
 rpc("Edge/Invite", ADMIN, {"subject": "new", "scope": "read"})
 rpc("Edge/CreateToken", ADMIN, {"subject": "somebody", "scope": "read"})
@@ -122,7 +139,16 @@ http("DELETE /v1/webhook", ADMIN)
 http("POST /v1/webhook/test", ADMIN, unmet="webhook")
 http("PUT /v1/heartbeat", ADMIN, body={}, unmet="url")
 http("DELETE /v1/heartbeat", ADMIN)
+http("POST /v1/join-tokens", ADMIN, body={"roles": ["edge"]})
+http("POST /v1/invites", ADMIN, body={"subject": "new", "scope": "read"})
 http("POST /v1/backups", ADMIN, unmet="backup")
+http("PUT /v1/backups", ADMIN, body={}, unmet="backup")
+http("DELETE /v1/backups", ADMIN)
+http("POST /v1/backups/list", ADMIN, unmet="backup")
+http("POST /v1/backups/check", ADMIN, unmet="backup")
+http("POST /v1/backups/restore", ADMIN, body={"app": "shop"}, unmet="backup")
+for method in "GET", "DELETE":
+    http(method + " /v1/backups/jobs/{id}", ADMIN, "/v1/backups/jobs/0?node=a", unmet="no such backup job")
 
 # --- the cluster, and the lists that every user may read ---
 rpc("""Admin/Members Admin/Slices Apps/List Backups/Status Council/Replicas Edge/History Edge/Images Edge/List
@@ -141,15 +167,17 @@ rpc("AppMetrics/Read", USERS, {"apps": [{"name": "shop", "owner": "ada"}]})
 rpc("Checks/Get", USERS)
 rpc("Edge/Renew", USERS, unmet="cannot be renewed")
 http("DELETE /v1/session", USERS)
-for path in "apps checks fleet history limits machines members regions session vms".split():
+http("GET /v1/release", USERS)
+http("GET /v1/release.tar", USERS, unmet="no release")
+http("GET /v1/release/{name}", USERS, "/v1/release/SHA256SUMS", unmet="no release")
+for path in "apps backups checks fleet history limits machines members regions session vms".split():
     http("GET /v1/" + path, USERS)
 http("GET /v1/apps", USERS, "/v1/apps?events=20")
 http("GET /v1/candidates", USERS, "/v1/candidates?cores=1&memory=10000000")
 http("GET /v1/metrics", USERS, "/v1/metrics?apps=shop")
 http("GET /v1/vms/{id}", USERS, "/v1/vms/{vm}")
 http("GET /v1/events", USERS, holds={})
-http("GET /v1/live", USERS, holds={}, headers={"Connection": "Upgrade", "Upgrade": "websocket",
-                                               "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "=="})
+http("GET /v1/live", USERS, holds={}, headers=UPGRADE)
 app("GET", USERS, "shop")
 app("GET /metrics", USERS, "shop")
 
@@ -165,8 +193,12 @@ http("POST /v1/vms", USERS, body={"region": "SIN", "cores": 1, "memory": 10**7})
 # --- the replicas of an app ---
 rpc("Edge/Logs", SHARED, {"vm": "{logged_vm}"}, holds={"follow": True})
 rpc("Edge/Exec", SHARED, {"start": {"vm": "{vm}", "command": ["sh"]}}, holds={})
+rpc("Edge/Exec", SHARED, {"start": {"vm": "{vm}", "program": {"command": ["sh"], "env": ["A=1"]}}}, holds={})
+rpc("Edge/Exec", SHARED, {"start": {"vm": "{vm}", "copy": True}}, holds={})
+rpc("Edge/Exec", SHARED, {"start": {"vm": "{vm}", "port": 8081}}, unmet="cannot connect")
 rpc("Edge/Stats", SHARED, {"vm": "{vm}"})
 rpc("Edge/Want", SHARED, {"vm": "{vm}", "want": "VM_WANT_RUN"})
+http("GET /v1/vms/{id}/terminal", SHARED, "/v1/vms/{vm}/terminal", holds={}, headers=UPGRADE)
 http("GET /v1/vms/{id}/logs", SHARED, "/v1/vms/{logged_vm}/logs", holds={"url": "/v1/vms/{vm}/logs?follow=true"})
 http("GET /v1/vms/{id}/stats", SHARED, "/v1/vms/{vm}/stats")
 app("GET /logs", SHARED, "shop")
@@ -183,6 +215,7 @@ rpc("Edge/Releases", SHARED, {"app": "idle", "subject": "ada", "number": "{relea
     hidden=PRIVATE)
 app("GET /releases", SHARED, "idle")
 app("GET /config", SHARED, "idle")
+app("GET /source", SHARED, "idle")
 app("GET /diff", SHARED, "idle", query="?from={release}&to={release}")
 STAGED = {"slice": "{slice}", "owner": "ada"}
 RELEASE = {"app": "idle", "number": 900, "digest": "aa"}
@@ -222,6 +255,9 @@ deploy("SET_SECRETS", SHARED, {"secrets": VARIABLE})
 deploy("UNSET_SECRETS", SHARED, {"names": ["A"]}, unmet="")
 deploy("ROLLBACK", SHARED)
 deploy("SCALE", SHARED, {"count": [0]})
+deploy("CHECK_IMAGES", SHARED)
+deploy("ADD_DATABASE", OWNER, {"database": {"kind": "redis", "name": "shop"}}, unmet="not a database")
+deploy("DEPLOY", SHARED, {"source_version": "outdated"}, unmet="has changed")
 deploy("RESTART", SHARED, unmet="no replica")
 deploy("CONFIGURE", SHARED, {"settings": {"schedule": ["report=0 4 1 1 * true {number}"]}})
 deploy("CONFIGURE", OWNER, {"settings": {"volume": ["extra:/extra:10MB"]}})
@@ -231,6 +267,7 @@ rpc("Deploys/Cancel", OWNER, {"id": "{upload}"}, hidden="")
 
 ARCHIVE = {"name": "idle", "archive_size": lambda w: len(w.archive())}
 http("POST /v1/apps", SHARED, body=ARCHIVE)
+http("POST /v1/apps", SHARED, body=ARCHIVE | {"source_version": "{source_version}"})
 http("POST /v1/apps", OWNER, body=ARCHIVE | {"volumes": ["more:/more:10MB"]})
 http("POST /v1/apps/plan", SHARED, body=ARCHIVE, hidden="cold")
 app("PUT /archive", SHARED, "idle", "{archive}",
@@ -249,6 +286,8 @@ app("POST /rollback", SHARED, "idle", {})
 app("POST /scale", SHARED, "idle", {"copies": 0})
 app("POST /stop", SHARED, "idle")
 app("POST /start", SHARED, "idle")
+app("POST /databases", OWNER, "idle", {"kind": "redis", "name": "shop"}, unmet="not a database")
+app("POST /outdated", SHARED, "idle")
 app("POST /restart", SHARED, "idle", unmet="no replica")
 app("POST /cancel", SHARED, "idle", unmet="rollout")
 app("POST /protection", SHARED, "idle", {"enabled": True}, unmet="host")
@@ -257,6 +296,25 @@ app("POST /standby", SHARED, "idle", {"volume": "cold", "action": "on"}, unmet="
 app("POST /standby", OWNER, "idle", {"volume": "cold", "action": "off"}, unmet="no standby")
 app("POST /collaborators", OWNER, "idle", {"remove": ["carol"]})
 
+# --- git pushes, and the webhooks of followed branches ---
+PUSH = b"0" * 40 + b" " + b"1" * 40 + b" refs/heads/main\0report-status"
+http("GET /git/{name}/info/refs", SHARED, "/git/idle.git/info/refs?service=git-receive-pack")
+http("POST /git/{name}/git-receive-pack", SHARED, "/git/idle.git/git-receive-pack",
+     b"%04x%s0000" % (len(PUSH) + 4, PUSH), {"Content-Type": "application/x-git-receive-pack-request"})
+http("POST /git/{name}/info/lfs/objects/batch", USERS, "/git/idle.git/info/lfs/objects/batch", unmet="LFS")
+http("POST /v1/deploy-tokens", USERS)
+http("GET /v1/ca.pem", USERS, unmet="no certificate")
+rpc("Deploys/GetHook", SHARED, {"app": "blog", "with_secret": True})
+rpc("Deploys/GetHook", SHARED, {"app": "idle", "with_secret": True}, unmet="follows no branch")
+app("GET /webhook", SHARED, "blog")
+change("ROTATE_HOOK", SHARED, name="blog")
+app("POST /webhook", SHARED, "blog")
+rpc("Deploys/DeliverHook", PUBLIC, {"app": "blog", "secret": "{hook_secret}"})
+http("POST /v1/hooks/{name}", PUBLIC, "/v1/hooks/blog", headers={"X-Gitlab-Token": "{hook_secret}"})
+rpc("Deploys/DeliverHook", PUBLIC, {"app": "blog", "secret": "wrong"}, unmet="no such webhook")
+http("POST /v1/hooks/{name}", PUBLIC, "/v1/hooks/blog", headers={"X-Gitlab-Token": "wrong"}, unmet="no such webhook")
+rpc("Deploys/WakeFollower", NODES)
+
 # --- domains ---
 NAMED = {"app": "shop", "owner": "ada", "id": "{number}"}
 rpc("Domains/List", SHARED, {"name": "{domain}"}, hidden="shop")
@@ -264,6 +322,13 @@ rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD", "name": "w
                                        "method": "DOMAIN_METHOD_NONE"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_RENEW", "name": "{domain}"}, unmet="certificate")
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE", "name": "{domain}"})
+rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD_ROUTE", "name": "r." + DOMAIN, "path": "/admin",
+                                       "password": PRIVATE + "-password"})
+rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE_ROUTE", "name": "{domain}", "path": "/"})
+rpc("Domains/Change", ADMIN, {"change": "DOMAIN_CHANGE_ADD_ROUTE", "name": "dash.example.net", "dashboard": True,
+                              "id": "{number}", "method": "DOMAIN_METHOD_CUSTOM", "certificate": "none"},
+    unmet="certificate")
+http("POST /v1/domains", ADMIN, body={"name": "dash.example.net", "certificate": "none"}, unmet="certificate")
 app("POST /domains", SHARED, "shop", {"name": "b." + DOMAIN, "method": "none"})
 app("GET /domains", SHARED, "shop")
 http("GET /v1/domains", SHARED, hidden=DOMAIN)
@@ -288,6 +353,12 @@ app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "snapshot"})
 app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "restore", "snapshot": "{snapshot}"})
 app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "delete_snapshot", "snapshot": "{snapshot}"})
 app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "grow", "size_mb": "{larger_mb}"})
+
+# --- build caches: each user reaches only their own ---
+rpc("Edge/BuildCaches Edge/DeleteBuildCaches", USERS)
+rpc("Edge/BuildCaches Edge/DeleteBuildCaches", ADMIN, {"all": True})
+http("GET /v1/build-caches", USERS)
+http("DELETE /v1/build-caches", USERS)
 
 # --- the trash ---
 rpc("Trash/List", OWNER, {"subject": "ada"})

@@ -136,7 +136,7 @@ def check_unshare():
     streams = [row for row in rows if row.holds is not None and transport(row).streams(row.entry)]
     held = hold(world.tokens["bob"], streams)
     upload = world.ask("Deploys/Start", "bob", app="idle", archive_size=len(world.archive()))["id"]
-    for name in "shop", "idle":
+    for name in "shop", "idle", "blog":
         world.flyrpc("ada", "apps", "unshare", name, "bob")
     check_ended(held, DENIED, "an unshare")
     wait_for("the upload to end", lambda: "state" in world.ask("Deploys/Get", "bob", id=upload))

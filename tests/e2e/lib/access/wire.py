@@ -137,11 +137,28 @@ class Http:
         assert self.send("", "GET", {"url": "/v1/members", "headers": headers}).outcome == OK
         return headers
 
+    def read_websocket(self, stream, to_end):
+        """Reads up to the close frame, or else the first message that is no error. A close code is 4000 + a status."""
+        while head := stream.read(2):
+            kind, size = head[0] & 15, head[1]
+            data = stream.read(size if size < 126 else int.from_bytes(stream.read(2 if size == 126 else 8), "big"))
+            if kind == 8:
+                code = int.from_bytes(data[:2], "big")
+                return Answer(self.OUTCOMES.get(code - 4000, f"close code {code}"), data)
+            if not to_end and kind in (1, 2) and not data.startswith(b'{"t":"error"'):
+                return Answer(OK, b"")
+        return Answer("no close frame", b"")
+
     def send(self, token, entry, request):
         """Of a stream, returns only the status."""
         connection = self.start(token, entry, request)
         response = connection.getresponse()
-        endless = response.status == 101 or "event-stream" in response.getheader("Content-Type", "")
+        if response.status == 101:
+            answer = self.read_websocket(response.fp, False)
+            response.close()
+            connection.close()
+            return answer
+        endless = "event-stream" in response.getheader("Content-Type", "")
         data = b"" if endless else response.read()
         connection.close()
         value = json.loads(data) if data and "json" in response.getheader("Content-Type", "") else None
@@ -149,22 +166,27 @@ class Http:
         return Answer(UNMET if b'"FAILED_PRECONDITION"' in data and outcome != OK else outcome, data, value)
 
     def hold(self, token, entry, request):
-        """Like Rpc.hold. A stream has sent its status long before its end, and so has no outcome."""
+        """Like Rpc.hold. An event stream has sent its status long before its end, and so has no outcome."""
         connection = self.start(token, entry, request)
         stream = connection.sock.makefile("rb")
         begins = self.streams(entry) or "Expect" in request.get("headers", {})
         if begins:
             status = stream.readline()
             assert status.split()[1] in (b"100", b"101", b"200"), f"{entry}: {status}"
+        upgraded = begins and status.split()[1] == b"101"
+        if upgraded:
+            http.client.parse_headers(stream)
+            assert self.read_websocket(stream, False).outcome == OK, entry
 
         def end():
             with stream:
                 if not begins:
                     status = int(stream.readline().split()[1])
                     return self.OUTCOMES.get(status, f"HTTP {status}")
+                if upgraded:
+                    return self.read_websocket(stream, True).outcome
                 data = b""
-                # The last chunk of a response, or a WebSocket's close frame with the code 4401.
-                while not data.endswith(b"\r\n0\r\n\r\n") and b"\x11\x31the token" not in data:
+                while not data.endswith(b"\r\n0\r\n\r\n"):  # the last chunk
                     part = stream.read1()
                     if not part:
                         break

@@ -1,7 +1,8 @@
 """What the rows refer to. A public method of World is a placeholder: "{vm}" in a request becomes the result of vm().
 
 ada owns everything, and shares her apps with bob. The app `shop` runs. The app `idle` has no replicas, so its releases
-are cheap. A placeholder for something that a request can use up creates it again when necessary.
+are cheap. The app `blog` follows a branch, but is stopped, so the cluster never asks for that branch. A placeholder for
+something that a request can use up creates it again when necessary.
 """
 import base64
 import io
@@ -50,6 +51,10 @@ class World:
         self._deploy("shop", "--volume", "data:/store:20MB", "--port", "8080", "--health", "none", *settings)
         self._deploy("idle", "--volume", "cold:/store:20MB", *settings)
         self.flyrpc("ada", "scale", "idle", "0")
+        self._deploy("blog")
+        self.flyrpc("ada", "stop", "blog")
+        self.ask("Apps/Change", name="blog", change="APP_CHANGE_FOLLOW", id=self.number(), any_revision=True,
+                 follow={"url": "https://git.invalid/blog.git", "branch": "main"})
         self.flyrpc("ada", "apps", "set", "shop", "--schedule", f"clean=0 3 1 1 * echo {PRIVATE}")
 
     # --- for the walk ---
@@ -100,6 +105,7 @@ class World:
                 [(vm["id"], vm.get("turn")) for vm in self.ask("Edge/List", name_prefix="shop").get("vms", [])],
                 [(v["name"], v["size_bytes"], len(v.get("snapshots", []))) for v in self._volumes()],
                 [(d["name"], d["revision"]) for d in self.ask("Domains/List").get("domains", [])],
+                [(c["target"], c["changed_ms"]) for c in self.ask("Credentials/List").get("credentials", [])],
                 sorted(entry["id"] for entry in self._trash()),
                 len(self.ask("Edge/Releases")["releases"]))
 
@@ -191,6 +197,17 @@ class World:
             self.ask("Domains/Change", change="DOMAIN_CHANGE_ADD", app="shop", name=DOMAIN, id=self.number(),
                      method="DOMAIN_METHOD_NONE")
         return DOMAIN
+
+    def credential(self):
+        if not any(c["target"] == DOMAIN for c in self.ask("Credentials/List").get("credentials", [])):
+            self.ask("Credentials/Set", target=DOMAIN, user="ada", secret="word", skip_verification=True)
+        return DOMAIN
+
+    def hook_secret(self):
+        return self.ask("Deploys/GetHook", app="blog", with_secret=True)["secret"]
+
+    def source_version(self):
+        return self.http.send(self.tokens["ada"], "GET", {"url": "/v1/apps/idle/source"}).value["version"]
 
     def archive(self):
         packed = io.BytesIO()

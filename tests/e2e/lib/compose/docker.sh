@@ -7,7 +7,7 @@
 #   expect_exit 0 compose "$tmp/shop" up -d
 # shellcheck shell=bash disable=SC2034,SC2154
 needs runc iptables
-unpack_once docker.io containerd tini
+unpack_once docker.io docker-cli containerd tini
 docker_path=$unpacked_root/usr/bin:$unpacked_root/usr/sbin
 said=$("$root/tests/runner/fetch" conda docker-compose) || skip "${said##*skipped: }"
 docker_path+=:$root/build/conda/docker-compose/bin

@@ -1,12 +1,12 @@
 # shop_images.sh - the images postgres:15, redis:7 and python:3, made of Debian's packages. After stack.sh.
 # shellcheck shell=bash disable=SC2154
-postgres_bin=/usr/lib/postgresql/15/bin
+find_postgres
 needs "$postgres_bin/pg_isready" redis-check-rdb python3:gunicorn python3:psycopg2 python3:redis
 
 # Like the public images, these two start as root, and run their servers as another user.
 push_postgres() {
     image_begin postgres postgresql-15
-    rm -rf "$tree"/usr/lib/postgresql/15/lib/{bitcode,llvmjit*}
+    rm -rf "$tree/usr/lib/postgresql/$postgres_version"/lib/{bitcode,llvmjit*}
     image_add "$postgres_bin/pg_isready"
     image_user postgres 999
     mkdir -p "$tree"/{usr/share/zoneinfo,var/lib/postgresql/data}
@@ -41,10 +41,11 @@ push_redis() {
 }
 
 push_python() {
+    local module
     image_begin python
-    image_add /usr/bin/python3 /usr/lib/python3.11 \
-        /usr/lib/python3/dist-packages/{async_timeout,gunicorn,packaging,pkg_resources,psycopg2,redis}
-    image_add /usr/lib/python3/dist-packages/{deprecated,wrapt}
-    rm -rf "$tree"/usr/lib/python3.11/{config-*,test,lib2to3,pydoc_data}
+    image_add_python gunicorn packaging psycopg2 redis
+    for module in async_timeout deprecated pkg_resources wrapt; do # only some versions import these
+        [ ! -e "/usr/lib/python3/dist-packages/$module" ] || image_add "/usr/lib/python3/dist-packages/$module"
+    done
     image_push python:3
 }

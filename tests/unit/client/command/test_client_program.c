@@ -421,7 +421,7 @@ static void test_old_edge(void **state)
     world.old = true;
     edge.version = "0.4.0";
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
-        expect(&edge, 1, commands[i], "runs Flylight 0.4.0, which does not support this request");
+        expect(&edge, 75, commands[i], "runs Flylight 0.4.0, which does not support this request");
     }
     stop(&edge);
 }

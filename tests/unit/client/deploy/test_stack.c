@@ -45,7 +45,6 @@ static struct stack *translate(const char *yaml)
     }
     stack->app = "shop";
     stack->directory = directory;
-    stack->builds = true;
     stack_translate(stack);
     return stack;
 }
@@ -64,6 +63,36 @@ static bool contains(const json_t *sentences, const char *text)
         }
     }
     return false;
+}
+
+static void test_a_copy_stays_apart(void **state)
+{
+    struct stack *stack = translate("services:\n  web:\n    image: x\n    ports: ['8080:80']\n"
+                                    "    networks: [back, default]\n"
+                                    "    volumes: ['a:/a', 'b:/b', 'c:/c', '/srv/db:/d']\n"
+                                    "networks: {back: {external: true}}\n"
+                                    "volumes: {a: {}, b: {external: true}, c: {name: shop_x}}\n");
+
+    (void)state;
+    stack->app = "trial";
+    stack->originals = json_pack("[s]", "shop");
+    stack_translate(stack);
+    const Fly__V1__Workload *w = stack_workload(&stack->services[0]);
+    assert_int_equal(w->n_volumes, 3);
+    assert_string_equal(w->volumes[0]->name, "trial_a");
+    assert_string_equal(w->volumes[1]->name, "trial.b");
+    assert_string_equal(w->volumes[2]->name, "trial_x");
+    assert_string_equal(w->service->networks[0]->name, "trial.back");
+    assert_string_equal(w->service->networks[1]->name, "trial_default");
+    assert_string_equal(w->service->networks[1]->aliases[0], "shop-web-1");
+    assert_true(w->port == 80 && w->n_publish == 0 && w->container->n_host_paths == 0);
+    assert_int_equal(stack->services[0].process.external_count, 0);
+    assert_true(contains(stack->notes, "without the host path /srv/db"));
+
+    assert_int_equal(json_array_append_new(stack->originals, json_string("trial")), 0);
+    stack->app = "again";
+    assert_string_equal(stack_resource_name(stack, "volumes", "b"), "again.trial.b");
+    json_decref(stack->originals);
 }
 
 static void test_findings(void **state)
@@ -211,7 +240,8 @@ static void test_address(void **state)
         {"ports: [5432:5432]", "ports: [9000]", "b", 9000},
         {"ports: [3000:3000]", "ports: [80:8081]", "b", 8081},
         {"ports: [127.0.0.1:80:80]", "expose: [80]", "a", 0},
-        {"ports: [8080:80]", "ports: [9000:9000], depends_on: [a]", "b", 9000},
+        {"ports: [8080:80]", "ports: [9000:9000], depends_on: [a]", "a", 80},
+        {"ports: [8080:80]", "ports: [3000:3000], depends_on: [a]", "b", 3000},
         {"ports: [53:53/udp]", "depends_on: [a]", "b", 0},
     };
 
@@ -222,6 +252,25 @@ static void test_address(void **state)
         assert_string_equal(stack->services[0].name, rows[i].first);
         assert_int_equal(stack_workload(&stack->services[0])->port, rows[i].port);
         assert_int_equal(stack_workload(&stack->services[1])->port, 0);
+    }
+}
+
+static void test_address_stays(void **state)
+{
+    static const char *const rows[][2] = {{"8080:8080", "b"},
+                                          {"{target: 8080, app_protocol: http}", "a"}};
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        struct stack *stack = translate(stack_format(
+            "services:\n  a: {image: x, ports: [%s]}\n  b: {image: x, ports: [7233:7233]}\n",
+            rows[i][0]));
+        assert_string_equal(stack->services[0].name, "a");
+        memcpy(stack->web_service, "b", 2);
+        stack->web_port = 7233;
+        stack_translate(stack);
+        assert_string_equal(stack->services[0].name, rows[i][1]);
+        assert_int_equal(contains(stack->notes, "address stays at b:7233"), i == 0);
     }
 }
 
@@ -461,9 +510,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_findings),
+        cmocka_unit_test(test_a_copy_stays_apart),
         cmocka_unit_test(test_command_and_check),
         cmocka_unit_test(test_image_settings),
         cmocka_unit_test(test_address),
+        cmocka_unit_test(test_address_stays),
         cmocka_unit_test(test_nested_mounts),
         cmocka_unit_test(test_joined_mounts),
         cmocka_unit_test(test_seeds),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "client/lib/scratch.h"
 #include "client/source/detect/app.h"
@@ -19,6 +20,7 @@ struct row {
     const char *expected; /* a part of what `describe` writes */
 };
 
+#define MAIN "package main\nfunc main() {}"
 #define SERVER "\"scripts\": {\"start\": \"node a.js\"}"
 #define DEPENDS(name) "{" SERVER ", \"dependencies\": {" name "}}"
 #define BUILDS(name) "{\"scripts\": {\"build\": \"b\"}, \"devDependencies\": {\"" name "\": \"1\"}}"
@@ -33,6 +35,12 @@ static void describe(const struct row *row, char out[static TEXT_SIZE])
     assert_true(scratch_folder(folder));
     for (size_t i = 0; i < FILES_MAX && row->files[i][0] != NULL; i++) {
         (void)snprintf(path, sizeof path, "%s/%s", folder, row->files[i][0]);
+        for (char *slash = strchr(path + strlen(folder) + 1, '/'); slash != NULL;
+             slash = strchr(slash + 1, '/')) {
+            *slash = '\0';
+            (void)mkdir(path, 0700);
+            *slash = '/';
+        }
         FILE *file = fopen(path, "we");
         assert_non_null(file);
         assert_true(fputs(row->files[i][1], file) >= 0);
@@ -42,7 +50,10 @@ static void describe(const struct row *row, char out[static TEXT_SIZE])
     if (app_find(&app, folder, &error) != FLY_OK) {
         (void)snprintf(out, TEXT_SIZE, "refused: %s", error.text);
     } else {
-        (void)snprintf(out, TEXT_SIZE, "%s [%s] %s %s %s %s %s",
+        (void)snprintf(out, TEXT_SIZE, "%s%s [%s] %s %s %s %s %s",
+                       app.language == APP_HUGO     ? "Hugo "
+                       : app.language == APP_JEKYLL ? "Jekyll "
+                                                    : "",
                        app.kind != APP_SITE ? "program"
                        : app.single_page    ? "single page"
                                             : "site",
@@ -99,9 +110,24 @@ static void test_tools(void **state)
         {{{"pyproject.toml", ""}, {"poetry.lock", ""}, {"requirements.txt", "a"}, {"app.py", ""}},
          "requirements.txt is installed instead of poetry.lock"},
         {{{"Pipfile.lock", ""}, {"requirements.txt", "a"}, {"app.py", ""}},
-         "-r requirements.txt && rm"},
+         "-r requirements.txt && { [ ! -d .packages ]"},
         {{{"go.mod", ""}, {"a.go", "package main\nfunc main() {}"}}, "run go build -o bin/app '.'"},
         {{{"go.mod", ""}, {"Procfile", "web: shop"}}, "run go install ./..."},
+        {{{"go.mod", "module a.org/shop/v2"}, {"cmd/shop/a.go", MAIN}, {"cmd/tool/a.go", MAIN}},
+         "go build -o bin/app './cmd/shop'"},
+        {{{"go.mod", "module a.org/mall"}, {"cmd/shop/a.go", MAIN}, {"cmd/tool/a.go", MAIN}},
+         "refused: go.mod"},
+        {{{"go.mod", "require a.org/go-sqlite3 v1"},
+          {"a.go", MAIN},
+          {"Makefile", "TAGS=sqlite_json,sqlite_fts5\n"}},
+         "GOFLAGS=\"-tags=sqlite_fts5,sqlite_json $GOFLAGS\" && need go"},
+        {{{"requirements.txt", "flask"}, {"wsgi.py", "from shop import app"}}, "\" wsgi $PORT]"},
+        {{{"requirements.txt", "flask"}, {".flaskenv", "A=1\nFLASK_APP='shop.web'\n"}},
+         "\" shop.web $PORT]"},
+        {{{"requirements.txt", "flask"}, {".flaskenv", "FLASK_APP=a;b"}}, "refused: "},
+        {{{"requirements.txt", "flask"}, {"wsgi.py", "from main import app"}, {"main.py", ""}},
+         "python3 main.py]"},
+        {{{"config.ru", ""}, {"Gemfile", "gem 'thin'"}}, "[bundle exec thin start"},
     };
 
     (void)state;
@@ -133,7 +159,7 @@ static void test_start(void **state)
                            "\"dependencies\": {\"@11ty/eleventy\": \"3\"}}"}},
          "site []"},
         {{{"package.json", DEPENDS("\"a\": \"workspace:*\"")}}, "deploy the workspace's root"},
-        {{{"package.json", BUILDS("@types/bun")}}, "Bun apps need a Dockerfile"},
+        {{{"package.json", BUILDS("@types/bun")}, {"index.ts", ""}}, "program [bun index.ts]"},
         {{{"package.json", BUILDS("astro")}}, "site []"},
         {{{"package.json", BUILDS("next")}}, "program [next start]"},
         {{{"package.json", BUILDS("next")}, {"next.config.js", "output: 'export'"}}, "site []"},
@@ -144,10 +170,52 @@ static void test_start(void **state)
         {{{"package.json", BUILDS("vite")}, {"manage.py", ""}}, "_debug\" 0.0.0.0"},
         {{{"requirements.txt", "flask\ngunicorn"}, {"wsgi.py", "a = create_app()"}}, "wsgi:a]"},
         {{{"requirements.txt", "flask"}, {"app.py", "def create_app():"}}, "app:'create_app()'"},
-        {{{"package.json", BUILDS("vite")}, {"composer.json", ""}}, "PHP apps need a Dockerfile"},
-        {{{"Procfile", "web: bundle exec puma"}, {"Gemfile", ""}}, "Ruby apps need a Dockerfile"},
+        {{{"package.json", BUILDS("vite")}, {"composer.json", ""}},
+         "cannot tell how this PHP app starts"},
+        {{{"Procfile", "web: bundle exec puma"}, {"Gemfile", ""}}, "program [bundle exec puma]"},
+        {{{"Gemfile", "gem 'puma'"}, {"config.ru", ""}}, "program [bundle exec puma -b"},
+        {{{"Gemfile", ""}, {"index.html", ""}}, "cannot tell how this Ruby app starts"},
+        {{{"Procfile", "web: vendor/bin/heroku-php-apache2"}, {"index.php", ""}},
+         "[apache2-foreground]"},
+        {{{"Cargo.toml", "[[bin]]\nname = 'a'"}}, "program [target/release/a]"},
+        {{{"Cargo.toml", "[[bin]]\nname = 'a; b'"}}, "cannot tell how this Rust app starts"},
+        {{{"pom.xml", ""}}, "-jar .flylight-tools/app.jar]"},
+        {{{"deno.json", "{}"}, {"main.ts", "export default {}"}},
+         "[deno serve -A --port $PORT main.ts]"},
+        {{{"deno.json", "{\"start\": \"deno run dev.ts\"}"}, {"main.ts", ""}},
+         "[deno run -A main.ts]"},
+        {{{"mix.exs", ""}}, "Elixir apps need a Dockerfile"},
+        {{{"Dockerfile", "FROM a\nFROM scratch AS flylight-site\n"}}, "site []"},
+        {{{"package.json",
+           "{\"scripts\": {\"docs:build\": \"b\"}, \"dependencies\": {\"vitepress\": \"1\"}}"}},
+         "run npm run docs:build"},
         {{{"Staticfile", ""}, {"config.PHP", ""}}, "refused: config.PHP is server code"},
         {{{"requirements.txt", "Flask"}, {"shop.py", ""}, {"index.html", ""}}, "refused: cannot"},
+    };
+
+    (void)state;
+    check(rows, FLY_ARRAY_COUNT(rows));
+}
+
+#define NEXT(more)                                                                                 \
+    "{\"scripts\": {\"build\": \"b\"}, \"devDependencies\": {\"tool\": \"1\"}, "                   \
+    "\"dependencies\": {\"next\": \"1\", \"react\": \"1\"" more "}}"
+#define REACT_DOM ", \"react-dom\": \"1\""
+#define KEEPS "rm -rf .next/cache && rm -rf /data/.build)"
+
+static void test_built_server_loses_development_packages(void **state)
+{
+    static const struct row rows[] = {
+        {{{"package.json", BUILDS("nuxt")}}, "rm -rf node_modules;"},
+        {{{"package.json", BUILDS("nuxt")}, {"Procfile", "release: migrate"}}, KEEPS},
+        {{{"package.json", BUILDS("nuxt")}, {"Procfile", "web: nuxt start"}}, KEEPS},
+        {{{"package.json", NEXT(REACT_DOM)}}, "npm prune --omit=dev"},
+        {{{"package.json", NEXT(REACT_DOM)}, {"pnpm-lock.yaml", ""}}, "pnpm prune --prod"},
+        {{{"package.json", NEXT(REACT_DOM)}, {"yarn.lock", ""}}, KEEPS},
+        {{{"package.json", NEXT("")}}, KEEPS},
+        {{{"package.json", NEXT(REACT_DOM)}, {"next.config.ts", ""}}, KEEPS},
+        {{{"package.json", NEXT(REACT_DOM)}, {"next.config.js", "require('tool')"}}, KEEPS},
+        {{{"package.json", BUILDS("typescript")}, {"server.js", ""}}, KEEPS},
     };
 
     (void)state;
@@ -167,9 +235,14 @@ static void test_source_is_not_published(void **state)
         {{{"index.html", ""}, {"docker-compose.prod.yml", ""}}, "would publish docker-compose"},
         {{{"index.html", ""}, {"compose.yaml", ""}, {"Staticfile", ""}}, "site []"},
         {{{"index.html", ""}, {"composer.yaml", ""}, {"_config.yml", ""}}, "site []"},
-        {{{"index.html", "---\nlayout: a\n---\n"}}, "source of a Jekyll site"},
+        {{{"index.html", "---\nlayout: a\n---\n"}}, "Jekyll site []"},
+        {{{"index.html", "---\n---\n"}, {"compose.yaml", ""}}, "would publish compose"},
+        {{{"Gemfile", "gem 'jekyll'"}, {"_config.yml", ""}, {"index.md", ""}}, "Jekyll site []"},
+        {{{"requirements.txt", "flask"}, {"_config.yml", ""}, {"index.md", ""}}, "refused: "},
+        {{{"go.mod", ""}, {"_config.yml", ""}, {"index.md", ""}}, "refused: go.mod"},
+        {{{"go.mod", ""}, {"hugo.toml", ""}}, "Hugo site []"},
         {{{"Gemfile", ""}, {"_config.yml", ""}, {"index.md", ""}}, "source of a Jekyll site"},
-        {{{"index.html", ""}, {"hugo.toml", ""}}, "source of a Hugo site"},
+        {{{"index.html", ""}, {"hugo.toml", ""}}, "Hugo site []"},
         {{{"index.html", ""}, {"vite.config.js", ""}}, "source of a Vite site"},
         {{{"mkdocs.yml", ""}, {"app.py", ""}}, "program [python3 app.py]"},
         {{{"package.json", STARTS("vite", "")}, {"index.html", ""}}, "a development server"},
@@ -197,6 +270,8 @@ static void test_source_is_not_published(void **state)
         {{{"manage.py", MANAGE}, {"requirements.txt", "django"}}, "--retries 1 gunicorn=="},
         {{{"manage.py", MANAGE}, {"requirements.txt", "daphne"}}, "if \"daphne\" not in"},
         {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True"}, {"Procfile", "web: a"}}, "[a]"},
+        {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True"}, {"Procfile", "web: a"}},
+         "m.technical_500_response = page"},
     };
 
     (void)state;
@@ -209,6 +284,7 @@ int main(void)
         cmocka_unit_test(test_tools),
         cmocka_unit_test(test_only_manifests_are_cached),
         cmocka_unit_test(test_start),
+        cmocka_unit_test(test_built_server_loses_development_packages),
         cmocka_unit_test(test_source_is_not_published),
     };
 

@@ -88,9 +88,9 @@ static void test_what_is_not_understood_is_refused(void **state)
 }
 
 /* The arguments for a request with an action, an app and `extra`, which is packed. */
-static json_t *arguments_with(uint8_t action, const uint8_t *extra, size_t size)
+static json_t *arguments_with(int action, const uint8_t *extra, size_t size)
 {
-    uint8_t packed[32] = {0x08, action | 0x80, action >> 7, 0x12, 1, 'a'};
+    uint8_t packed[32] = {0x08, (uint8_t)(action | 0x80), (uint8_t)(action >> 7), 0x12, 1, 'a'};
     Fly__Worker__Order order = FLY__WORKER__ORDER__INIT;
 
     memcpy(packed + 6, extra, size);
@@ -114,8 +114,8 @@ static bool reaches_a_command(const ProtobufCFieldDescriptor *field)
     bool reaches = false;
 
     for (unsigned i = 0; i < actions->n_values; i++) {
-        json_t *without = arguments_with((uint8_t)actions->values[i].value, extra, 0);
-        json_t *with = arguments_with((uint8_t)actions->values[i].value, extra, number ? 3 : 6);
+        json_t *without = arguments_with(actions->values[i].value, extra, 0);
+        json_t *with = arguments_with(actions->values[i].value, extra, number ? 3 : 6);
         reaches = reaches || !json_equal(without, with);
         json_decref(without);
         json_decref(with);
@@ -130,9 +130,10 @@ static void test_no_field_of_a_request_is_ignored(void **state)
     (void)state;
     for (unsigned i = 0; i < type->n_fields; i++) {
         const char *name = type->fields[i].name;
-        /* `follow` makes a second order, and `trash_name` counts only beside `trash_id` */
+        /* `follow` makes a second order, `trash_name` counts only beside `trash_id`, and `git_push`
+         * only beside `branch` */
         if (strcmp(name, "follow") != 0 && strcmp(name, "trash_name") != 0 &&
-            !reaches_a_command(&type->fields[i])) {
+            strcmp(name, "git_push") != 0 && !reaches_a_command(&type->fields[i])) {
             fail_msg("client/worker/arguments.c ignores %s", name);
         }
     }

@@ -280,6 +280,40 @@ static void test_follow_progress(void **state)
     assert_int_equal(x.app->n_history, events);
 }
 
+/* Only a rotation, or the end of following, changes the webhook's secret. */
+static void test_hook_salt(void **state)
+{
+    Fly__V1__AppFollow follow = FLY__V1__APP_FOLLOW__INIT;
+
+    (void)state;
+    reset();
+    deploy();
+    prepare(CHANGE(ROTATE_HOOK));
+    expect("no branch", FLY_FAILED_PRECONDITION, "follows no branch");
+    prepare(CHANGE(FOLLOW));
+    follow.url = TEXT("https://git.example/shop");
+    x.request.follow = &follow;
+    assert_true(submit());
+    const uint64_t first = x.app->follow->hook_salt;
+    const int64_t since_ms = x.app->follow->since_ms;
+    prepare(CHANGE(ROTATE_HOOK));
+    assert_true(submit());
+    const uint64_t second = x.app->follow->hook_salt;
+    assert_int_not_equal(second, first);
+    assert_int_equal(x.app->follow->since_ms, since_ms);
+    follow.hook_salt = first;
+    prepare(CHANGE(FOLLOW));
+    x.request.follow = &follow;
+    assert_true(submit());
+    assert_int_equal(x.app->follow->hook_salt, second);
+    prepare(CHANGE(FOLLOW));
+    assert_true(submit());
+    prepare(CHANGE(FOLLOW));
+    x.request.follow = &follow;
+    assert_true(submit());
+    assert_true(x.app->follow->hook_salt != first && x.app->follow->hook_salt != second);
+}
+
 static void prepare_rehome(void)
 {
     static char *web[] = {TEXT("web")};
@@ -325,6 +359,7 @@ int main(void)
         cmocka_unit_test(test_placement_refusals),
         cmocka_unit_test(test_other_refusals),
         cmocka_unit_test(test_follow_progress),
+        cmocka_unit_test(test_hook_salt),
         cmocka_unit_test(test_restored_volumes),
     };
     return cmocka_run_group_tests(tests, NULL, free_fixture);

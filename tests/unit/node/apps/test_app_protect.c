@@ -137,6 +137,26 @@ static void test_one_group(void **state)
     assert_string_equal(expect_survival("", "no other host has a copy")->promotable, "");
 }
 
+static bool survives_a_link(void)
+{
+    struct app_survival caller = {.pb = FLY__V1__APP_SURVIVAL__INIT};
+
+    survival_judge_link(&caller, x.app);
+    return caller.pb.survives;
+}
+
+static void test_a_link_needs_its_target(void **state)
+{
+    (void)state;
+    begin(true);
+    assert_false(survives_a_link());
+    prepare_protect(true);
+    expect("protection", FLY_OK, NULL);
+    report(2);
+    assert_true(plan());
+    assert_true(survives_a_link());
+}
+
 static void test_failover_follows_the_quorum(void **state)
 {
     (void)state;
@@ -308,6 +328,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_group),
+        cmocka_unit_test(test_a_link_needs_its_target),
         cmocka_unit_test(test_failover_follows_the_quorum),
         cmocka_unit_test(test_workers_are_replaced),
         cmocka_unit_test(test_services_follow_the_volumes),

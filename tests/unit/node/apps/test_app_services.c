@@ -1,5 +1,6 @@
 /* Services: what is refused, and what sim_services does not reach. */
 #include "node/apps/core/decide/status.h"
+#include "node/apps/core/services/verdict_services.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static Fly__V1__Service services[2];
@@ -64,6 +65,82 @@ static void test_status_names_the_dependency(void **state)
     app_status_fill(&status, x.app, &x.view);
     assert_string_equal(status.pb.cause, "release 1: web waits for worker to become healthy");
     assert_string_equal(status.processes[0].state, "waiting");
+}
+
+static void test_a_crash_loop_does_not_wait_for_dependents(void **state)
+{
+    Fly__V1__Vm vm = FLY__V1__VM__INIT;
+
+    (void)state;
+    vm.want = FLY__V1__VM_WANT__VM_WANT_RUN;
+    vm.state = FLY__V1__VM_STATE__VM_STATE_CREATING;
+    for (int declared = 0; declared < 2; declared++) {
+        reset();
+        prepare_services();
+        services[0].n_depends_on = (size_t)declared;
+        assert_true(submit());
+        Fly__V1__AppProcess **next = x.app->rollout->release->processes;
+        vm.restarts = APP_CRASH_LOOP_RESTARTS - 1;
+        assert_int_equal(verdict_of_service(x.app, next[1], &vm), SERVICE_PENDING);
+        vm.restarts++;
+        assert_int_equal(verdict_of_service(x.app, next[1], &vm),
+                         declared ? SERVICE_CRASHED : SERVICE_PENDING);
+        assert_int_equal(verdict_of_service(x.app, next[0], &vm), SERVICE_PENDING);
+    }
+}
+
+/* Restarts a replica as a keeper would if its program exited at once. */
+static void crash_at(Fly__V1__Vm *vm, int second)
+{
+    vm->state = FLY__V1__VM_STATE__VM_STATE_CREATING;
+    vm->healthy = false;
+    vm->restarts = 0;
+    while ((2 << vm->restarts) - 1 <= second) {
+        vm->restarts++;
+    }
+}
+
+static void test_a_crash_loop_waits_only_for_services_that_may_be_starting(void **state)
+{
+    enum { LIMIT_S = 60 };
+    static const struct {
+        const char *what;
+        int healthy_s; /* of the other service; -1: it crashes too */
+        bool checked;
+        uint32_t http_status; /* 0: it has no web port */
+        int fails_s;
+    } rows[] = {
+        {"the other is healthy", 0, true, 0, 20},
+        {"the other is healthy later", 12, true, 0, 36},
+        {"the other never gets healthy", LIMIT_S, true, 0, LIMIT_S},
+        {"the other has no check", 0, false, 0, LIMIT_S},
+        {"the other answers", 0, false, 200, 20},
+        {"the other answers that it is starting", 0, false, 503, LIMIT_S},
+        {"both crash", -1, false, 0, 20},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        reset();
+        prepare_services();
+        services[0].n_depends_on = 0;
+        x.web.web = rows[i].http_status != 0;
+        x.web.checked = x.worker.checked = rows[i].checked;
+        assert_true(submit() && x.view.replica_count == 2);
+        x.replicas[0].http_status = rows[i].http_status;
+        int second = 0;
+        for (; second < LIMIT_S; second++, x.view.boot_ms += 1000) {
+            x.vms[0].healthy = second >= rows[i].healthy_s;
+            crash_at(&x.vms[rows[i].healthy_s < 0 ? 0 : 1], second);
+            crash_at(&x.vms[1], second);
+            if (verdict_hopeless(x.app, &x.view, true, &x.timers) != NULL) {
+                break;
+            }
+        }
+        if (second != rows[i].fails_s) {
+            fail_msg("%s: after %d s", rows[i].what, second);
+        }
+    }
 }
 
 static void test_host_access(void **state)
@@ -199,6 +276,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_projects),
         cmocka_unit_test(test_status_names_the_dependency),
+        cmocka_unit_test(test_a_crash_loop_does_not_wait_for_dependents),
+        cmocka_unit_test(test_a_crash_loop_waits_only_for_services_that_may_be_starting),
         cmocka_unit_test(test_host_access),
         cmocka_unit_test(test_stop_order_needs_reachable_and_new_nodes),
         cmocka_unit_test(test_a_destroyed_replica_of_an_exited_web_service_is_replaced),

@@ -299,6 +299,11 @@ static void test_switched_off_with_leases(void **state)
     assert_int_equal(w.member_count, 3);
     const struct council_view off = view();
     assert_false(council_suspends(&off));
+    struct council_view restarted = off; /* all were off, and gossip lists only two */
+    restarted.node_count = 2;
+    assert_true(council_suspends(&restarted));
+    restarted.missing = 1;
+    assert_false(council_suspends(&restarted));
     assert_int_equal(council_leave(&off, &w.nodes[2].id).act, COUNCIL_REMOVES);
     w.nodes[1].forgotten = true;
     assert_true(council_suspends(&off));

@@ -78,6 +78,18 @@ static void a_member_that_fails_is_no_copy(void **state)
         "If one more etcd member dies, slices are unavailable until one is back; unreachable: n2.");
 }
 
+static void an_etcd_that_cannot_join_is_named(void **state)
+{
+    (void)state;
+    members[1].meta.etcd_too_old = true;
+    members[1].meta.seat = 0;
+    expect_summary("If one more etcd member dies, slices are unavailable until one is back. The "
+                   "etcd on n2 is older than the other members, and cannot join them: install "
+                   "Flylight's package or a newer etcd there.");
+    directory.member_count = 4;
+    expect_summary("Any one node may die.");
+}
+
 static void a_log_at_home_has_no_copy(void **state)
 {
     (void)state;
@@ -147,6 +159,7 @@ int main(void)
         cmocka_unit_test_setup(only_five_that_are_there_survive_two, three_copies),
         cmocka_unit_test_setup(a_learner_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
+        cmocka_unit_test_setup(an_etcd_that_cannot_join_is_named, three_copies),
         cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
         cmocka_unit_test_setup(the_last_member_is_named, three_copies),
         cmocka_unit_test_setup(the_others_name_the_node_that_they_wait_for, three_copies),

@@ -130,16 +130,29 @@ static Fly__V1__DomainRecord record_of(char *name, char *owner)
     return r;
 }
 
+static Fly__V1__App web_app(void)
+{
+    static Fly__V1__AppProcess web = {.name = "web", .web = true};
+    static Fly__V1__AppProcess *processes[] = {&web};
+    static Fly__V1__AppRelease release = {.processes = processes, .n_processes = 1};
+    Fly__V1__App app = FLY__V1__APP__INIT;
+
+    app.current = &release;
+    return app;
+}
+
 static void adding_a_domain_again_keeps_its_credentials(void **state)
 {
     Fly__V1__DomainRecord stored = record_of("shop.example.org", "ada");
     Fly__V1__ChangeDomainRequest q = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
-    Fly__V1__App app = FLY__V1__APP__INIT;
+    Fly__V1__App app = web_app();
     Fly__V1__DomainRecord next;
     char *credentials[] = {"HETZNER_API_KEY=k"};
     struct domain_entry entry = {.record = &stored, .live = true};
     const struct domain_set set = {.entries = &entry, .count = 1};
-    const struct domain_request request = {.q = &q, .name = stored.name, .app = &app, .wall_ms = 1};
+    struct route_draft draft;
+    const struct domain_request request = {
+        .q = &q, .name = stored.name, .app = &app, .wall_ms = 1, .draft = &draft};
     struct domain_refusal why;
 
     (void)state;
@@ -170,10 +183,11 @@ static void another_user_cannot_add_a_related_name(void **state)
     Fly__V1__DomainRecord adas = record_of("shop.example.org", "ada");
     struct domain_entry entry = {.record = &adas, .live = true};
     const struct domain_set set = {&entry, 1};
-    Fly__V1__App app = FLY__V1__APP__INIT;
+    Fly__V1__App app = web_app();
     Fly__V1__ChangeDomainRequest q = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
     Fly__V1__DomainRecord next;
     struct domain_refusal why;
+    struct route_draft draft;
     char name[DOMAIN_NAME_SIZE];
 
     (void)state;
@@ -183,8 +197,12 @@ static void another_user_cannot_add_a_related_name(void **state)
     q.method = FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE;
     q.id = 1;
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
-        const struct domain_request request = {
-            .q = &q, .name = name, .app = &app, .admin = rows[i].admin, .wall_ms = 1};
+        const struct domain_request request = {.q = &q,
+                                               .name = name,
+                                               .app = &app,
+                                               .admin = rows[i].admin,
+                                               .wall_ms = 1,
+                                               .draft = &draft};
         q.name = rows[i].name;
         assert_true(domain_change_check(&q, rows[i].admin, name, &why));
         if (domain_change(&set, &request, &next, &why) != rows[i].accepted) {

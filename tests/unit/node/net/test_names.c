@@ -244,6 +244,25 @@ static void test_full(void **state)
     free(n);
 }
 
+static void test_a_restart_before_the_first_run(void **state)
+{
+    struct names *n = make();
+    struct event again = event_of(5, 1, 12, EVENT_VM_CHANGED);
+
+    (void)state;
+    again.state = VM_CREATING;
+    again.turn = 2;
+    start(n, 5, 1, 10, "shop", "ana");
+    change(n, 5, 1, 11, VM_STOPPING, 0);
+    assert_true(names_event(n, &again));
+    expect_holder(n, "shop", "ana");
+    change(n, 5, 1, 13, VM_STARTED, 0);
+    again.seq = 14;
+    assert_true(names_event(n, &again));
+    expect_holder(n, "shop", NULL); /* it has run without a port */
+    free(n);
+}
+
 /* Against a plain array, with few names, so that they meet. */
 static void test_against_an_array(void **state)
 {
@@ -310,6 +329,7 @@ int main(void)
         cmocka_unit_test(test_half_known),
         cmocka_unit_test(test_another_log),
         cmocka_unit_test(test_full),
+        cmocka_unit_test(test_a_restart_before_the_first_run),
         cmocka_unit_test(test_against_an_array),
     };
 

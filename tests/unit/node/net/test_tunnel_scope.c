@@ -48,7 +48,9 @@ static Fly__V1__Service services[] = {
     {.app = "blog",
      .process = "db",
      .n_networks = 1,
-     .networks = (Fly__V1__ServiceNetwork *[]){&own}},
+     .networks = (Fly__V1__ServiceNetwork *[]){&own},
+     .n_link_ports = 1,
+     .link_ports = (uint32_t[]){3306}},
     {.app = "wiki",
      .process = "app",
      .n_networks = 1,
@@ -146,6 +148,9 @@ static const struct row {
     {"but no other port", "ann", "api", "", "shop", "", 9, true, -1},
     {"nor a port published on loopback", "ann", "api", "", "shop", "db", 5432, true, -1},
     {"nor a project that publishes nothing", "ann", "api", "", "blog", "", 80, true, -1},
+    {"a link reaches a link port", "ann", "api", "", "blog", "db", 3306, true, 4},
+    {"and no other port of that service", "ann", "api", "", "blog", "db", 3307, true, -1},
+    {"an app without a link does not", "ann", "api", "", "blog", "db", 3306, false, -1},
 };
 
 static void test_names(void **state)

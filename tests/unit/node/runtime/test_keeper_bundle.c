@@ -202,7 +202,8 @@ static void test_image(void **state)
         assert_null(mount_at(config, absent[i]));
     }
     assert_non_null(mount_at(config, "/dev/shm"));
-    assert_non_null(mount_at(config, "/run/flyinit"));
+    assert_non_null(mount_at(config, "/dev/.fly/init"));
+    assert_null(mount_at(config, "/run/flyinit"));
     assert_string_equal(json_string_value(at(config, "process/args/1")), "--user=www:80");
     assert_string_equal(json_string_value(at(config, "process/args/2")), "true");
     assert_string_equal(json_string_value(at(config, "process/cwd")), "/srv");

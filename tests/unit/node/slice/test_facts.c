@@ -28,6 +28,7 @@ static const struct {
     {"nothing", "", "node", NULL},
     {"empty lines", "\n\nnode v3\n", "node", "3"},
     {"a name that is too long", "averyveryverylongname 1\nnode v4\n", "node", "4"},
+    {"buildah runs no app", "buildah buildah version 1.28.2 (image-spec 1.1.0)\n", "buildah", NULL},
     {"a version that is too long", "node 1.2.3.4.5.6.7.8.9.10.11.12.13\n", "node", NULL},
 };
 

@@ -55,6 +55,45 @@ static void test_check(void **state)
     assert_int_equal(exec_check(NULL, &error), FLY_INVALID_ARGUMENT);
 }
 
+static void test_check_kinds(void **state)
+{
+    static char *words[] = {"sh"};
+    static char *bad_variable[] = {"NAME"};
+    static Fly__V1__ExecProgram plain = {.n_command = 1, words, "", 0, NULL, ""};
+    static Fly__V1__ExecProgram only_user = {.user = "root", .directory = ""};
+    static Fly__V1__ExecProgram relative = {.n_command = 1, words, "", 0, NULL, "data"};
+    static Fly__V1__ExecProgram no_value = {.n_command = 1, words, "", 1, bad_variable, ""};
+    static const struct {
+        const char *what;
+        Fly__V1__ExecStart start;
+        bool valid;
+    } rows[] = {
+        {"a program", {.program = &plain}, true},
+        {"a port", {.port = 65535}, true},
+        {"a copy", {.copy = 1}, true},
+        {"a copy as a user", {.copy = 1, .program = &only_user}, true},
+        {"a user without a command", {.program = &only_user}, false},
+        {"two commands", {.n_command = 1, .command = words, .program = &plain}, false},
+        {"a copy with a command", {.copy = 1, .program = &plain}, false},
+        {"a port with a command", {.port = 80, .n_command = 1, .command = words}, false},
+        {"a port with a user", {.port = 80, .program = &only_user}, false},
+        {"a port out of range", {.port = 65536}, false},
+        {"a relative directory", {.program = &relative}, false},
+        {"a variable without a value", {.program = &no_value}, false},
+        {"an option of a newer client", {.base.n_unknown_fields = 1, .copy = 1}, false},
+    };
+    struct fly_error error;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        Fly__V1__ExecStart start = rows[i].start;
+        start.terminal = "";
+        if ((exec_check(&start, &error) == FLY_OK) != rows[i].valid) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
 /* As the keeper does it; the number of descriptors that came. */
 static size_t hear(int socket, char *line, size_t max, int ends[static ENDS])
 {
@@ -176,6 +215,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_check),
+        cmocka_unit_test(test_check_kinds),
         cmocka_unit_test(test_pipes),
         cmocka_unit_test(test_terminal),
     };

@@ -1,0 +1,167 @@
+#include "client/apps/app_argument.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/apps/app_calls.h"
+#include "client/apps/app_directory.h"
+#include "proto/base/id.h"
+
+/* What the current directory says. It is static because a refusal ends the process. */
+static struct {
+    char named[FLY_NAME_SIZE]; /* by a configuration file; "": none */
+    json_t *marks;
+    json_t *elsewhere;
+} here;
+
+static _Noreturn __attribute__((format(printf, 1, 2))) void refuse(const char *format, ...)
+{
+    char doubt[RPC_TEXT_SIZE];
+    va_list values;
+
+    va_start(values, format);
+    (void)vsnprintf(doubt, sizeof doubt, format, values);
+    va_end(values);
+    command_usage("name the app with -a: %s", doubt);
+}
+
+enum presence { ABSENT, MARKED, ANOTHER };
+
+/* `mark` NULL: any app of this name is ANOTHER. Ends the process if the cluster does not tell. */
+static enum presence look_up(struct command *command, const char *name, const json_t *mark)
+{
+    struct app_view view = {0};
+    const int code = app_get(command, "", name, &view);
+
+    if (code != EXIT_DONE) {
+        exit(command_end(command, code));
+    }
+    const enum presence presence = !app_has_release(view.app)                ? ABSENT
+                                   : app_directory_is_marked(mark, view.app) ? MARKED
+                                                                             : ANOTHER;
+    app_view_fini(&view);
+    return presence;
+}
+
+static const char *connect_to_cluster(struct command *command)
+{
+    struct failure failure = {0};
+
+    if (session_connect(&command->session, command->timeout_ms, &failure) != FLY_OK) {
+        const int code = command_fail(command, &failure);
+        failure_fini(&failure);
+        exit(command_end(command, code));
+    }
+    return command->session.hello->cluster;
+}
+
+/* A fresh clone names its app. A copy beside the directory that the app came from does not. */
+static const char *choose_named(const char *cluster)
+{
+    here.elsewhere = app_directory_mark_of(cluster, here.named);
+    if (here.elsewhere != NULL) {
+        refuse("this directory names %s, but you deployed that app from %.200s", here.named,
+               app_directory_text(here.elsewhere, "directory"));
+    }
+    return here.named;
+}
+
+/* The app of the latest deploy, unless another one may be meant. If that app no longer exists, the
+ * command fails: an older app of the directory never takes its place. */
+static const char *choose_marked(struct command *command)
+{
+    const json_t *latest = json_array_get(here.marks, 0);
+    const char *name = app_directory_text(latest, "app");
+    const bool is_named = strcmp(here.named, name) == 0;
+
+    if (look_up(command, name, latest) == ANOTHER) {
+        refuse("%s was created anew or restored since you deployed it from this directory", name);
+    }
+    if (!is_named && here.named[0] != '\0' &&
+        (strcmp(here.named, app_directory_text(latest, "named")) != 0 ||
+         look_up(command, here.named, NULL) != ABSENT)) {
+        refuse("this directory names %s, but was last deployed as %s", here.named, name);
+    }
+    for (size_t i = 1; !is_named && i < json_array_size(here.marks); i++) {
+        const json_t *mark = json_array_get(here.marks, i);
+        if (look_up(command, app_directory_text(mark, "app"), mark) == MARKED) {
+            refuse("this directory was deployed as %s and as %s", app_directory_text(mark, "app"),
+                   name);
+        }
+    }
+    return name;
+}
+
+/* NULL: the directory names no app. */
+static const char *choose(struct command *command)
+{
+    app_directory_name(".", here.named);
+    here.marks = app_directory_marks(".");
+    const bool was_deployed = json_array_size(here.marks) > 0;
+    if (!was_deployed && here.named[0] == '\0') {
+        return NULL;
+    }
+    const char *cluster = connect_to_cluster(command);
+    for (size_t i = json_array_size(here.marks); i-- > 0;) {
+        if (strcmp(app_directory_text(json_array_get(here.marks, i), "cluster"), cluster) != 0) {
+            (void)json_array_remove(here.marks, i);
+        }
+    }
+    if (was_deployed && json_array_size(here.marks) == 0) {
+        refuse("this directory was deployed to another cluster, but not to this one; see 'flyrpc "
+               "context list'");
+    }
+    const char *name = was_deployed ? choose_marked(command) : choose_named(cluster);
+    const char *context = command->settings.context;
+    command_say(command, "using the app %s%s%s, which %s", name,
+                context[0] != '\0' ? " in the context " : "", context,
+                was_deployed ? "was deployed from this directory"
+                             : "this directory's configuration file names");
+    return name;
+}
+
+/* An app may be called 2048. Without an answer, the word keeps its place. */
+static bool may_be_app(struct command *command, const char *word)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+    const bool may =
+        fly_name_ok(word) && (app_try_get(command, "", word, &view, &failure) != FLY_OK ||
+                              view.app->revision != 0 || app_has_release(view.app));
+
+    app_view_fini(&view);
+    failure_fini(&failure);
+    return may;
+}
+
+static const char *find(struct command *command, const struct command_spec *spec)
+{
+    const char *first = command->word_count > 0 ? command->words[0] : NULL;
+    const bool too_few = command->word_count < spec->words_min;
+
+    if (!too_few && (first == NULL || spec->follows_app == NULL || !spec->follows_app(first) ||
+                     may_be_app(command, first))) {
+        return NULL;
+    }
+    const char *name = choose(command);
+    if (name == NULL && too_few && first != NULL) {
+        command_usage("an argument is missing: expected %s", spec->args_doc);
+    }
+    if (name == NULL) {
+        command_usage("%.*s is missing: give it as the first argument or with -a, or run the "
+                      "command in a directory that you have deployed",
+                      (int)strcspn(spec->args_doc, " "), spec->args_doc);
+    }
+    return name;
+}
+
+const struct command_app app_argument = {
+    .help = "The app, in place of the argument (default: the app of the current directory)",
+    .find = find};
+const struct command_app app_argument_explicit = {.help = "The app, in place of the argument"};
+
+bool app_argument_is_number(const char *word)
+{
+    return word[0] != '\0' && word[strspn(word, "0123456789")] == '\0';
+}

@@ -1,0 +1,128 @@
+#include "client/cli/familiar.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/check.h"
+
+#define DEPLOY "flyrpc deploy"
+
+static const struct familiar commands[] = {
+    {"flyrpc", " up ", "deploy", NULL},
+    {"flyrpc", " compose stack service ", "deploy",
+     "It takes a Compose file, and other commands take APP/SERVICE."},
+    {"flyrpc", " build push pull ", "deploy", "It builds or fetches the image for the hosts."},
+    {"flyrpc", " init ", NULL,
+     "an app needs no set-up before 'flyrpc deploy', and 'flynode init' creates a cluster"},
+    {"flyrpc", " down ", NULL,
+     "'flyrpc stop' stops an app, and 'flyrpc apps destroy APP' removes it but keeps its volumes"},
+    {"flyrpc", " rm delete remove ", "destroy",
+     "It destroys one VM; 'flyrpc apps destroy APP' destroys an app."},
+    {"flyrpc", " create ", "launch", "It creates a VM; 'flyrpc deploy' creates an app."},
+    {"flyrpc", " config ", NULL,
+     "'flyrpc deploy --plan' shows the settings of a directory, and 'flyrpc status' those of an "
+     "app"},
+    {"flyrpc", " shell ssh console attach ", "exec", NULL},
+    {"flyrpc", " show inspect info checks ips ", "status", NULL},
+    {"flyrpc", " kill pause suspend ", "stop", NULL},
+    {"flyrpc", " unpause resume ", "start", NULL},
+    {"flyrpc", " certs cert ", "domains", NULL},
+    {"flyrpc", " dashboard ui ", "dash", NULL},
+    {"flyrpc", " postgres pg mpg mysql mariadb redis ", "add", "It adds a database to an app."},
+    {"flyrpc", " sftp scp ", "cp", NULL},
+    {"flyrpc", " port-forward tunnel ", "proxy", NULL},
+    {"flyrpc", " whoami ", "context list", NULL},
+    {"flyrpc", " logout ", "context remove", NULL},
+    {"flyrpc", " auth ", "login", "'flyrpc context' lists and removes sign-ins."},
+    {"flyrpc", " nodes node ", "members", NULL},
+    {"flyrpc", " events ", "watch", NULL},
+    {"flyrpc apps", " create new ", NULL, "the first 'flyrpc deploy' creates an app"},
+    {"flyrpc apps", " rm delete remove ", "destroy", NULL},
+    {"flyrpc apps", " restart open releases logs stop start scale ", NULL,
+     "this command needs no 'apps' before it"},
+    {"flyrpc volume", " create add ", NULL,
+     "the first deploy that mounts a volume creates it, as in 'flyrpc deploy --volume data:/data'"},
+    {"flyrpc volume", " inspect show snapshots ", "list", NULL},
+    {"flyrpc secrets", " import create add ", "set", "Without names, it reads NAME=VALUE lines."},
+    {"flyrpc env", " import create add ", "set", "Without names, it reads NAME=VALUE lines."},
+    {NULL, " rm delete destroy ", "remove", NULL},
+    {NULL, " rm delete remove ", "unset", NULL},
+    {NULL, " ls ", "list", NULL},
+    {NULL, " inspect info status check ", "show", NULL},
+    {NULL, " show ", "status", NULL},
+    {NULL, " create ", "add", NULL},
+};
+
+static const struct familiar options[] = {
+    {DEPLOY, " -a --app --project-name ", "--name", NULL},
+    {DEPLOY, " --replicas ", "--count", NULL},
+    {DEPLOY, " --dry-run ", "--plan", NULL},
+    {DEPLOY, " --image -i ", NULL,
+     "give the image as the argument, as in flyrpc deploy nginx:1.27"},
+    {DEPLOY, " -p ", NULL,
+     "--port is the program's HTTP port, --publish opens a port to everyone, and --name names the "
+     "app"},
+    {DEPLOY, " -v --mount ", NULL, "--volume NAME:/PATH mounts a volume"},
+    {DEPLOY, " -d ", NULL,
+     "an app always runs in the background; --detach also skips the wait for its health"},
+    {DEPLOY, " --remote-only --local-only --dockerfile ", NULL,
+     "a deploy builds the Dockerfile that it finds, or the one that [build] in flylight.toml "
+     "names"},
+    {DEPLOY, " -c --config ", NULL,
+     "a deploy reads flylight.toml or fly.toml in its directory; --file selects a Compose file"},
+    {DEPLOY, " -m --vm-memory --vm-size --vm-cpus --cpus ", NULL,
+     "use --memory with a unit, such as 512MB, and --cores"},
+    {"flyrpc destroy", " -a --app ", NULL, "'flyrpc apps destroy APP' destroys an app"},
+    {"flyrpc logs", " --no-tail ", NULL, "the command ends by itself unless you add --follow"},
+    {"flyrpc exec", " -C --command ", NULL, "give the program after --"},
+    {"flyrpc run", " --rm -it -i -t ", NULL,
+     "the replica is always temporary, and gets your input and terminal"},
+    {NULL, " -e ", "--env", NULL},
+    {NULL, " -r ", "--region", NULL},
+    {NULL, " -y ", "--yes", NULL},
+};
+
+static bool applies(const struct familiar *row, const char *command, const char *const *names,
+                    size_t count)
+{
+    if (row->command != NULL) {
+        return strcmp(row->command, command) == 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], row->meant + strspn(row->meant, "-")) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const struct familiar *find(const struct familiar *rows, size_t row_count,
+                                   const char *command, const char *word, const char *const *names,
+                                   size_t count)
+{
+    char spaced[32];
+
+    if (strchr(word, ' ') != NULL ||
+        (size_t)snprintf(spaced, sizeof spaced, " %s ", word) >= sizeof spaced) {
+        return NULL;
+    }
+    for (size_t i = 0; i < row_count; i++) {
+        if (strstr(rows[i].words, spaced) != NULL && applies(&rows[i], command, names, count)) {
+            return &rows[i];
+        }
+    }
+    return NULL;
+}
+
+const struct familiar *familiar_command(const char *command, const char *word,
+                                        const char *const *names, size_t count)
+{
+    return find(commands, FLY_ARRAY_COUNT(commands), command, word, names, count);
+}
+
+const struct familiar *familiar_option(const char *command, const char *word,
+                                       const char *const *names, size_t count)
+{
+    return find(options, FLY_ARRAY_COUNT(options), command, word, names, count);
+}

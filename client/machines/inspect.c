@@ -1,0 +1,355 @@
+#include "client/machines/inspect.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <ifaddrs.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sysinfo.h>
+#include <sys/utsname.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include <netinet/in.h>
+
+#include <linux/magic.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netlink.h>
+
+#include "client/lib/config/settings.h"
+#include "client/lib/output/shape.h"
+#include "client/machines/facts.h"
+#include "client/source/files/tool.h"
+#include "proto/auth/keyfile.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/small_file.h"
+#include "proto/rpc/port_probe.h"
+
+#define STATE "/var/lib/flylight"
+
+enum { LINE_SIZE = 512, TCP_LISTENS = 0x0a, UDP_UNCONNECTED = 0x07, PORT_OF_INTEREST_MAX = 8192 };
+
+static void put(json_t *object, const char *name, json_t *value)
+{
+    FLY_CHECK(json_object_set_new(object, name, value) == 0);
+}
+
+static bool exists(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
+
+static void read_first_line(const char *path, char out[static LINE_SIZE])
+{
+    FILE *in = fopen(path, "re");
+
+    if (in == NULL || fgets(out, LINE_SIZE, in) == NULL) {
+        out[0] = '\0';
+    }
+    out[strcspn(out, "\n")] = '\0';
+    if (in != NULL) {
+        (void)fclose(in);
+    }
+}
+
+static void add_cgroups(json_t *facts)
+{
+    static const char *const needed[] = {"cpu", "memory", "pids"};
+    const bool unified = exists("/sys/fs/cgroup/cgroup.controllers");
+    char line[LINE_SIZE];
+    char listed[LINE_SIZE + 2];
+    char missing[64] = "";
+
+    read_first_line("/sys/fs/cgroup/cgroup.controllers", line);
+    (void)snprintf(listed, sizeof listed, " %s ", line);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(needed); i++) {
+        const size_t used = strlen(missing);
+        (void)snprintf(line, sizeof line, unified ? " %s " : "/sys/fs/cgroup/%s", needed[i]);
+        if (unified ? strstr(listed, line) == NULL : !exists(line)) {
+            (void)snprintf(missing + used, sizeof missing - used, "%s%s", used > 0 ? ", " : "",
+                           needed[i]);
+        }
+    }
+    put(facts, "cgroup2", json_boolean(unified));
+    put(facts, "missing_controllers", json_string(missing));
+}
+
+/* Opening the device loads its module. */
+static bool opens(const char *device)
+{
+    const int fd = open(device, O_RDWR | O_CLOEXEC);
+
+    return fd >= 0 && close(fd) == 0;
+}
+
+/* Asks for an IPv4 table in a batch without an end, which the kernel checks and then discards. The
+ * program nft may not be installed yet. */
+static bool has_nftables(void)
+{
+    struct request {
+        struct nlmsghdr begin;
+        struct nfgenmsg subsystem;
+        struct nlmsghdr table;
+        struct nfgenmsg family;
+        struct nlattr attribute;
+        char name[16];
+    } request = {
+        .begin = {.nlmsg_len = offsetof(struct request, table),
+                  .nlmsg_type = NFNL_MSG_BATCH_BEGIN,
+                  .nlmsg_flags = NLM_F_REQUEST},
+        .subsystem = {.res_id = htons(NFNL_SUBSYS_NFTABLES)},
+        .table = {.nlmsg_len = sizeof request - offsetof(struct request, table),
+                  .nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWTABLE,
+                  .nlmsg_flags = NLM_F_REQUEST | NLM_F_CREATE | NLM_F_ACK},
+        .family = {.nfgen_family = NFPROTO_IPV4},
+        .attribute = {.nla_len = sizeof request - offsetof(struct request, attribute),
+                      .nla_type = NFTA_TABLE_NAME},
+        .name = "flylight-probed",
+    };
+    struct {
+        struct nlmsghdr head;
+        struct nlmsgerr result;
+    } answer = {.result.error = -1};
+    const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+
+    if (fd < 0) {
+        return false;
+    }
+    if (send(fd, &request, sizeof request, 0) > 0) {
+        (void)recv(fd, &answer, sizeof answer, MSG_DONTWAIT);
+    }
+    (void)close(fd);
+    return answer.result.error == 0;
+}
+
+static void add_system(json_t *facts)
+{
+    struct utsname names = {0};
+    struct sysinfo memory = {0};
+    char line[LINE_SIZE];
+
+    (void)uname(&names);
+    (void)sysinfo(&memory);
+    put(facts, "hostname", shape_text(names.nodename));
+    put(facts, "kernel", shape_text(names.release));
+    put(facts, "memory_bytes", json_integer((json_int_t)memory.totalram * memory.mem_unit));
+    put(facts, "systemd", json_boolean(exists("/run/systemd/system")));
+    put(facts, "tun", json_boolean(opens("/dev/net/tun")));
+    put(facts, "nftables", json_boolean(has_nftables()));
+    put(facts, "loop", json_boolean(opens("/dev/loop-control")));
+    read_first_line("/proc/sys/user/max_user_namespaces", line);
+    put(facts, "user_namespaces", json_boolean(strtol(line, NULL, 10) > 0));
+    add_cgroups(facts);
+}
+
+static void add_disk(json_t *facts)
+{
+    struct statfs disk = {0};
+
+    if (statfs("/var/lib/flyagent", &disk) != 0) {
+        (void)statfs("/var/lib", &disk);
+    }
+    const uint32_t type = (uint32_t)disk.f_type;
+    put(facts, "disk_free_bytes", json_integer((json_int_t)disk.f_bavail * disk.f_bsize));
+    put(facts, "file_system",
+        json_string(type == EXT4_SUPER_MAGIC    ? "ext4"
+                    : type == XFS_SUPER_MAGIC   ? "xfs"
+                    : type == BTRFS_SUPER_MAGIC ? "btrfs"
+                                                : ""));
+}
+
+static bool has_line(const char *const *argv, const char *text)
+{
+    FILE *output = tool_ask(argv);
+    char line[LINE_SIZE];
+    bool found = false;
+
+    while (output != NULL && !found && fgets(line, sizeof line, output) != NULL) {
+        found = strstr(line, text) != NULL;
+    }
+    if (output != NULL) {
+        (void)fclose(output);
+    }
+    return found;
+}
+
+static const char *firewall(void)
+{
+    if (has_line((const char *const[]){"ufw", "status", NULL}, "Status: active")) {
+        return "ufw";
+    }
+    if (has_line((const char *const[]){"firewall-cmd", "--state", NULL}, "running")) {
+        return "firewalld";
+    }
+    return has_line((const char *const[]){"nft", "list", "chains", NULL}, "hook input") ? "nftables"
+                                                                                        : "";
+}
+
+static void program_of_socket(const glob_t *descriptors, const char *inode,
+                              char out[static LINE_SIZE])
+{
+    char wanted[64];
+    char link[64];
+
+    out[0] = '\0';
+    (void)snprintf(wanted, sizeof wanted, "socket:[%s]", inode);
+    for (size_t i = 0; i < descriptors->gl_pathc && out[0] == '\0'; i++) {
+        const char *path = descriptors->gl_pathv[i];
+        const ssize_t size = readlink(path, link, sizeof link - 1);
+        link[size > 0 ? size : 0] = '\0';
+        if (strcmp(link, wanted) == 0) {
+            (void)snprintf(link, sizeof link, "%.*s/comm", (int)(strstr(path, "/fd/") - path),
+                           path);
+            read_first_line(link, out);
+        }
+    }
+}
+
+static void add_listeners_of(json_t *listeners, const glob_t *descriptors, const char *table,
+                             bool udp)
+{
+    FILE *in = fopen(table, "re");
+    char line[LINE_SIZE];
+
+    while (in != NULL && fgets(line, sizeof line, in) != NULL) {
+        char port[8];
+        char state[4];
+        char inode[24];
+        char name[16];
+        if (sscanf(line, "%*s %*[0-9A-F]:%7s %*s %3s %*s %*s %*s %*s %*s %23s", port, state,
+                   inode) != 3 ||
+            strtoul(state, NULL, 16) != (udp ? UDP_UNCONNECTED : TCP_LISTENS) ||
+            strtoul(port, NULL, 16) >= PORT_OF_INTEREST_MAX) {
+            continue;
+        }
+        (void)snprintf(name, sizeof name, "%lu/%s", strtoul(port, NULL, 16), udp ? "udp" : "tcp");
+        program_of_socket(descriptors, inode, line);
+        put(listeners, name, shape_text(line));
+    }
+    if (in != NULL) {
+        (void)fclose(in);
+    }
+}
+
+static json_t *listeners(void)
+{
+    json_t *all = json_object();
+    glob_t descriptors = {0};
+
+    (void)glob("/proc/[0-9]*/fd/*", GLOB_NOSORT, NULL, &descriptors);
+    add_listeners_of(all, &descriptors, "/proc/net/tcp", false);
+    add_listeners_of(all, &descriptors, "/proc/net/tcp6", false);
+    add_listeners_of(all, &descriptors, "/proc/net/udp", true);
+    add_listeners_of(all, &descriptors, "/proc/net/udp6", true);
+    globfree(&descriptors);
+    return all;
+}
+
+static json_t *addresses(void)
+{
+    static const char *const leased[] = {"ip", "-o", "address", "show", "dynamic", NULL};
+    json_t *all = json_object();
+    struct ifaddrs *first = NULL;
+
+    (void)getifaddrs(&first);
+    for (const struct ifaddrs *at = first; at != NULL; at = at->ifa_next) {
+        const int family = at->ifa_addr != NULL ? at->ifa_addr->sa_family : AF_UNSPEC;
+        struct sockaddr_storage address = {0};
+        char text[PORT_PROBE_ADDRESS_SIZE];
+        char word[PORT_PROBE_ADDRESS_SIZE + 2];
+        if (family == AF_INET || family == AF_INET6) {
+            memcpy(&address, at->ifa_addr,
+                   family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6));
+            port_probe_address_text(&address, text);
+            (void)snprintf(word, sizeof word, " %s/", text);
+            put(all, text, json_boolean(has_line(leased, word)));
+        }
+    }
+    if (first != NULL) {
+        freeifaddrs(first);
+    }
+    return all;
+}
+
+/* Connecting a UDP socket sends nothing. */
+static json_t *source_toward(const char *peer)
+{
+    struct sockaddr_storage address;
+    socklen_t size = 0;
+    char text[PORT_PROBE_ADDRESS_SIZE] = "";
+
+    if (port_probe_address(peer, 1, &address, &size)) {
+        const int fd = socket(address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        if (fd >= 0 && connect(fd, (struct sockaddr *)&address, size) == 0 &&
+            getsockname(fd, (struct sockaddr *)&address, &size) == 0) {
+            port_probe_address_text(&address, text);
+        }
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+    }
+    return json_string(text);
+}
+
+static void add_credential(json_t *facts)
+{
+    char text[4 * CREDENTIAL_BYTES_MAX];
+    char id[NODE_ID_TEXT_SIZE];
+    struct credential credential;
+    struct fly_error error;
+
+    if (small_file_read(STATE "/" KEYFILE_CREDENTIAL, SMALL_FILE_PUBLIC, text, sizeof text,
+                        &error) == FLY_OK &&
+        credential_file_decode(text, strlen(text), &credential, &error) == FLY_OK) {
+        node_id_format(&credential.id, id);
+        put(facts, "node_id", json_string(id));
+        put(facts, "holds_keys", json_boolean((credential.roles & NODE_ROLE_ADMIT) != 0));
+    }
+}
+
+static void add_installation(json_t *facts)
+{
+    static const char *const query[] = {"dpkg-query", "-W", "-f=${db:Status-Status} ${Version}",
+                                        "flylight", NULL};
+    char line[LINE_SIZE];
+    char ca[SETTINGS_CA_MAX] = "";
+    struct fly_error error;
+    json_t *cluster = json_load_file(STATE "/cluster.json", 0, NULL);
+    json_t *node = json_load_file(STATE "/node.json", 0, NULL);
+
+    tool_ask_line(query, line, sizeof line);
+    const char *space = strchr(line, ' ');
+    put(facts, "package", shape_text(space != NULL ? space + 1 : ""));
+    put(facts, "package_configured",
+        json_boolean(strncmp(line, "installed ", strlen("installed ")) == 0));
+    (void)settings_read_ca(STATE "/tls-ca.pem", ca, &error);
+    put(facts, "is_node", json_boolean(exists(STATE "/cluster.json")));
+    put(facts, "is_host", json_boolean(fact_flag(node, "host")));
+    put(facts, "node", shape_text(fact_text(node, "name")));
+    put(facts, "advertise", shape_text(fact_text(node, "advertise")));
+    put(facts, "root_slice", shape_text(fact_text(cluster, "root")));
+    put(facts, "ca", shape_text(ca));
+    json_decref(cluster);
+    json_decref(node);
+}
+
+json_t *inspect_machine(const char *peer)
+{
+    json_t *facts = json_object();
+
+    add_system(facts);
+    add_disk(facts);
+    add_installation(facts);
+    add_credential(facts);
+    put(facts, "firewall", json_string(firewall()));
+    put(facts, "listeners", listeners());
+    put(facts, "addresses", addresses());
+    put(facts, "source", source_toward(peer));
+    put(facts, "wall_ms", json_integer(fly_clock_wall_ms()));
+    return facts;
+}

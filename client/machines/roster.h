@@ -1,0 +1,37 @@
+/* roster - the members of the cluster, for commands that run for minutes while nodes restart. */
+#ifndef FLY_CLIENT_MACHINES_ROSTER_H
+#define FLY_CLIENT_MACHINES_ROSTER_H
+
+#include "client/cli/command.h"
+#include "client/lib/session/address.h"
+#include "fly/v1/admin.pb-c.h"
+
+/* Start with {0}. */
+struct roster {
+    struct rpc_reply reply;
+    const Fly__V1__MembersReply *all;
+};
+
+/* A call that may be repeated. Finish the reply in every case. */
+enum fly_status roster_call(struct command *command, const struct rpc_method *method,
+                            const ProtobufCMessage *request, struct rpc_reply *reply,
+                            struct fly_error *error);
+/* Replaces the list if the cluster answers. */
+enum fly_status roster_fetch(struct command *command, struct roster *roster,
+                             struct fly_error *error);
+void roster_fini(struct roster *roster);
+
+/* Prefers a live member to a former one of the same name. NULL: there is none. */
+const Fly__V1__Member *roster_find(const Fly__V1__MembersReply *all, const char *name);
+bool member_lives(const Fly__V1__Member *member);
+bool member_has_role(const Fly__V1__Member *member, const char *role);
+/* The address and port of one of a member's URLs. False: it has none. */
+bool member_endpoint(const char *url, struct address_parts *out);
+
+/* Repeats `check` until it returns FLY_OK, and reports what it waits for. After the time, returns
+ * the last error. */
+typedef enum fly_status roster_check(void *user, struct fly_error *error);
+enum fly_status roster_wait(struct command *command, int64_t time_ms, roster_check *check,
+                            void *user, struct fly_error *error);
+
+#endif

@@ -1,0 +1,63 @@
+#include "client/machines/upgrade_plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/machines/preflight.h"
+
+enum { REPLICATING_PEERS = 3 };
+
+unsigned upgrade_rank(const Fly__V1__Member *node, const char *root_slice,
+                      const Fly__V1__ListStandbysReply *standbys)
+{
+    const char *slice = node->n_slices > 0 ? node->slices[0]->slice : "";
+
+    for (size_t i = 0; i < standbys->n_groups && slice[0] != '\0'; i++) {
+        if (standbys->groups[i]->failover_s > 0 &&
+            standbys->groups[i]->slice == strtoul(slice, NULL, 16)) {
+            return 0;
+        }
+    }
+    if (slice[0] != '\0' && strcmp(slice, root_slice) == 0) {
+        return 1;
+    }
+    return !member_has_role(node, "peer") ? 4 : member_has_role(node, "edge") ? 3 : 2;
+}
+
+static bool starts_with(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+/* The summary is that of node/cluster/managed_etcd/replicas.c, in this release and in 0.13. */
+enum fly_status upgrade_may_restart(const Fly__V1__MembersReply *all, struct fly_error *error)
+{
+    size_t peers = 0;
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *node = all->members[i];
+        if (roster_find(all, node->name) != node) {
+            continue;
+        }
+        if (!member_lives(node) || !node->serving) {
+            return fly_error_set(error, FLY_UNAVAILABLE, "the node %s %s", node->name,
+                                 member_lives(node) ? "does not serve" : "is down");
+        }
+        peers += member_has_role(node, "peer");
+    }
+    if (all->n_missing > 0) {
+        return fly_error_set(error, FLY_UNAVAILABLE, "the node %s is missing", all->missing[0]);
+    }
+    if (peers >= REPLICATING_PEERS && !starts_with(all->copies, "Slices are not replicated") &&
+        strstr(all->copies, " may die") == NULL) {
+        return fly_error_set(error, FLY_UNAVAILABLE, "the cluster cannot spare a node: %s",
+                             all->copies);
+    }
+    return FLY_OK;
+}
+
+bool upgrade_has_harmed(const char *before, const char *after)
+{
+    return preflight_lists("running,sleeping", before) &&
+           !preflight_lists("running,sleeping,updating,stopped,destroyed", after);
+}

@@ -1,0 +1,18 @@
+/* upgrade_plan - the order of an upgrade, and when the next node may restart. Pure. */
+#ifndef FLY_CLIENT_MACHINES_UPGRADE_PLAN_H
+#define FLY_CLIENT_MACHINES_UPGRADE_PLAN_H
+
+#include "client/machines/roster.h"
+#include "fly/v1/apps.pb-c.h"
+#include "fly/v1/standby.pb-c.h"
+
+/* Lower ranks go first: hosts of volumes with failover, the first node, peers that are no edges,
+ * other peers, and the rest. */
+unsigned upgrade_rank(const Fly__V1__Member *node, const char *root_slice,
+                      const Fly__V1__ListStandbysReply *standbys);
+/* Whether the cluster can spare a node. UNAVAILABLE says why not. */
+enum fly_status upgrade_may_restart(const Fly__V1__MembersReply *all, struct fly_error *error);
+/* Whether an app that was in the state `before` has become worse. */
+bool upgrade_has_harmed(const char *before, const char *after);
+
+#endif

@@ -1,0 +1,164 @@
+#include "client/source/image/head.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/source/files/tool.h"
+#include "client/source/image/manifest.h"
+#include "proto/base/check.h"
+
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define MANIFEST_TYPES                                                                             \
+    "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "        \
+    "application/vnd.docker.distribution.manifest.list.v2+json, "                                  \
+    "application/vnd.docker.distribution.manifest.v2+json"
+
+enum { ANSWER_MAX = 64 << 10 };
+
+/* Such a text needs no quoting in curl's configuration. */
+static bool consists_of(const char *text, size_t size, const char *others)
+{
+    for (size_t i = 0; i < size; i++) {
+        if (strchr(ALPHANUMERIC, text[i]) == NULL && strchr(others, text[i]) == NULL) {
+            return false;
+        }
+    }
+    return size > 0;
+}
+
+/* Returns the headers of a HEAD request, or the body of a GET. The caller frees the text. NULL:
+ * there was no response. The token travels on stdin, where other users cannot see it. */
+static char *request(const struct reference *reference, const char *url, bool head,
+                     const char *token)
+{
+    const char *const argv[] = {"curl", "--disable", "--config", "-", NULL};
+    char *config = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&config, &size);
+
+    FLY_CHECK(out != NULL);
+    (void)fprintf(out, "silent\ngloboff\nmax-time = 10\nmax-filesize = %d\nurl = \"%s\"\n",
+                  head ? 0 : ANSWER_MAX, url);
+    (void)fputs(
+        reference->insecure ? "insecure\nproto = \"=http,https\"\n" : "proto = \"=https\"\n", out);
+    (void)fputs(reference_is_loopback(reference->host) ? "noproxy = \"localhost,127.0.0.0/8,::1\"\n"
+                                                       : "",
+                out);
+    (void)fputs(head ? "head\nheader = \"Accept: " MANIFEST_TYPES "\"\n" : "", out);
+    if (token != NULL) {
+        (void)fprintf(out, "header = \"Authorization: Bearer %s\"\n", token);
+    }
+    FLY_CHECK(fclose(out) == 0);
+    FILE *output = tool_ask_with_input(argv, config);
+    free(config);
+    if (output == NULL) {
+        return NULL;
+    }
+    char *text = calloc(ANSWER_MAX + 1, 1);
+    FLY_CHECK(text != NULL);
+    (void)fread(text, 1, ANSWER_MAX, output);
+    (void)fclose(output);
+    return text;
+}
+
+/* The value, which ends with its line; "": there is no such header. */
+static const char *find_header(const char *headers, const char *name)
+{
+    for (const char *at = strchr(headers, '\n'); at != NULL; at = strchr(at + 1, '\n')) {
+        if (strncasecmp(at + 1, name, strlen(name)) == 0 && at[1 + strlen(name)] == ':') {
+            at += 2 + strlen(name);
+            return at + strspn(at, " \t");
+        }
+    }
+    return "";
+}
+
+/* The status of the last response: a proxy's answer to CONNECT may come first. */
+static long find_status(const char *headers)
+{
+    for (const char *at = headers; (at = strstr(at, "\nHTTP/")) != NULL;) {
+        headers = ++at;
+    }
+    return strtol(headers + strcspn(headers, " "), NULL, 10);
+}
+
+/* `start` is NAME=". Returns the length of the value, or 0 if it is missing or unusual. */
+static int find_parameter(const char *challenge, const char *start, const char *others,
+                          const char **value)
+{
+    const char *at = memmem(challenge, strcspn(challenge, "\r\n"), start, strlen(start));
+
+    *value = at != NULL ? at + strlen(start) : "";
+    const size_t size = strcspn(*value, "\"");
+    return consists_of(*value, size, others) ? (int)size : 0;
+}
+
+char *head_token_url(const char *headers, const char *repository)
+{
+    const char *challenge = find_header(headers, "WWW-Authenticate");
+    const char *realm = NULL;
+    const char *service = NULL;
+    const int realm_size = find_parameter(challenge, "realm=\"", "-._~:/[]%?&=", &realm);
+    const int service_size = find_parameter(challenge, "service=\"", "-._~:/", &service);
+    char *url = NULL;
+
+    if (strncasecmp(challenge, "Bearer ", strlen("Bearer ")) != 0 || realm_size == 0 ||
+        (strncmp(realm, "https://", 8) != 0 && strncmp(realm, "http://", 7) != 0)) {
+        return NULL;
+    }
+    FLY_CHECK(asprintf(&url, "%.*s%cscope=repository:%s:pull%s%.*s", realm_size, realm,
+                       memchr(realm, '?', (size_t)realm_size) != NULL ? '&' : '?', repository,
+                       service_size > 0 ? "&service=" : "", service_size, service) > 0);
+    return url;
+}
+
+/* Public registries also want a token, which they give to anybody. Frees `refusal`. */
+static char *repeat_with_token(const struct reference *reference, const char *url, char *refusal)
+{
+    char *issuer = head_token_url(refusal, reference->repository);
+    char *body = issuer != NULL ? request(reference, issuer, false, NULL) : NULL;
+    json_t *answer = body != NULL ? json_loads(body, 0, NULL) : NULL;
+    const char *token = manifest_text(answer, "token");
+
+    token = token[0] != '\0' ? token : manifest_text(answer, "access_token");
+    char *headers =
+        consists_of(token, strlen(token), "-._~+/=") ? request(reference, url, true, token) : NULL;
+    json_decref(answer);
+    free(body);
+    free(issuer);
+    free(refusal);
+    return headers;
+}
+
+bool head_find_digest(const struct reference *reference, char out[static IMAGE_DIGEST_TEXT_SIZE])
+{
+    enum { OK = 200, UNAUTHORIZED = 401 };
+    const char *host = reference->host;
+    char url[3 * REFERENCE_SIZE + 32];
+    char *headers = NULL;
+
+    if (!reference->certain || !consists_of(host, strlen(host), "-.:[]") ||
+        !consists_of(reference->repository, strlen(reference->repository), "-._/") ||
+        !consists_of(reference->tag, strlen(reference->tag), "-._")) {
+        return false;
+    }
+    for (int plain = 0; headers == NULL && plain <= (int)reference->insecure; plain++) {
+        (void)snprintf(url, sizeof url, "%s://%s/v2/%s/manifests/%s", plain ? "http" : "https",
+                       strcmp(host, REFERENCE_HUB) == 0 ? "registry-1." REFERENCE_HUB : host,
+                       reference->repository, reference->tag);
+        headers = request(reference, url, true, NULL);
+    }
+    if (headers != NULL && find_status(headers) == UNAUTHORIZED) {
+        headers = repeat_with_token(reference, url, headers);
+    }
+    const char *digest = headers != NULL && find_status(headers) == OK
+                             ? find_header(headers, "Docker-Content-Digest")
+                             : "";
+    const bool found = strcspn(digest, " \r\n") == IMAGE_DIGEST_TEXT_SIZE - 1;
+    (void)snprintf(out, IMAGE_DIGEST_TEXT_SIZE, "%.*s", found ? IMAGE_DIGEST_TEXT_SIZE - 1 : 0,
+                   digest);
+    free(headers);
+    return found;
+}

@@ -1,0 +1,20 @@
+/*
+ * head - asks a registry what a tag names, with a HEAD request by curl. Registries count each GET
+ * of a manifest as a pull, and skopeo sends no other kind of request.
+ *
+ * The request carries no login. If it fails for any reason, the caller asks skopeo.
+ */
+#ifndef FLY_CLIENT_SOURCE_IMAGE_HEAD_H
+#define FLY_CLIENT_SOURCE_IMAGE_HEAD_H
+
+#include "client/source/image/image.h"
+#include "client/source/image/reference.h"
+
+/* False: the digest is not known. */
+bool head_find_digest(const struct reference *reference, char out[static IMAGE_DIGEST_TEXT_SIZE]);
+
+/* The URL that issues a token for the repository, from the response's WWW-Authenticate header. The
+ * caller frees it. NULL: `headers` has no usable challenge. */
+char *head_token_url(const char *headers, const char *repository);
+
+#endif

@@ -1,0 +1,397 @@
+#include "client/source/image/skopeo.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/lib/output/progress.h"
+#include "client/lib/scratch.h"
+#include "client/lib/session/session.h"
+#include "client/source/credentials/stored.h"
+#include "client/source/image/login.h"
+#include "proto/base/check.h"
+#include "proto/base/process.h"
+#include "proto/base/program.h"
+
+enum { TEXT_MAX = 8 << 20, MESSAGE_SIZE = 4096 };
+enum { PROGRESS_MS = 50, ATTEMPTS_MAX = 4, FIRST_PAUSE_MS = 500 };
+
+static bool loopback_distrusted;
+
+struct run {
+    const char *const *argv;
+    int out;
+    const char *directory; /* of a download, whose progress is shown; NULL: it is none */
+    uint64_t total_bytes;
+    char message[MESSAGE_SIZE]; /* why it failed */
+};
+
+void skopeo_distrust_loopback(void)
+{
+    loopback_distrusted = true;
+}
+
+void skopeo_init(struct skopeo *skopeo, const char *name)
+{
+    *skopeo = (struct skopeo){.name = name};
+    reference_locate(name, &skopeo->reference);
+    skopeo->local = !loopback_distrusted && skopeo->reference.certain &&
+                    reference_is_loopback(skopeo->reference.host);
+    skopeo->reference.insecure = skopeo->reference.insecure || skopeo->local;
+}
+
+enum fly_status skopeo_no_room(struct fly_error *error)
+{
+    return fly_error_set(error, FLY_UNAVAILABLE,
+                         "cannot be fetched: %s; set $TMPDIR to a directory with free space",
+                         strerror(errno));
+}
+
+/* --- failures --- */
+
+/* Reads the log's last line: time="..." level=fatal msg="reading manifest ...". */
+static void read_message(int fd, char out[static MESSAGE_SIZE])
+{
+    static const char mark[] = "level=fatal msg=\"";
+    const off_t size = lseek(fd, 0, SEEK_END);
+    const ssize_t got =
+        pread(fd, out, MESSAGE_SIZE - 1, size < MESSAGE_SIZE ? 0 : size - MESSAGE_SIZE + 1);
+    char *to = out;
+
+    out[got > 0 ? got : 0] = '\0';
+    const char *from = strstr(out, mark);
+    for (from = from != NULL ? from + strlen(mark) : out;
+         *from != '\0' && *from != '"' && *from != '\n'; from++) {
+        const bool escaped = from[0] == '\\' && from[1] != '\0';
+        from += escaped;
+        *to++ = (char)(escaped && *from == 'n' ? ' ' : *from);
+    }
+    while (to > out && to[-1] == ' ') {
+        to--;
+    }
+    *to = '\0';
+}
+
+enum skopeo_fault skopeo_classify(const char *message)
+{
+    /* Each text has a space or a colon, so that no image's name matches it. */
+    static const struct {
+        const char *text;
+        enum skopeo_fault fault;
+    } signs[] = {
+        {"toomanyrequests: ", SKOPEO_RATE_LIMIT},
+        {"too many requests", SKOPEO_RATE_LIMIT},
+        {"StatusCode: 429", SKOPEO_RATE_LIMIT},
+        {" unauthorized", SKOPEO_UNAUTHORIZED},
+        {"(unauthorized)", SKOPEO_UNAUTHORIZED},
+        {"authentication required", SKOPEO_UNAUTHORIZED},
+        {"invalid username/password", SKOPEO_UNAUTHORIZED},
+        {": denied", SKOPEO_UNAUTHORIZED},
+        {"resource is denied", SKOPEO_UNAUTHORIZED},
+        {"403 (Forbidden)", SKOPEO_UNAUTHORIZED},
+        {"403 Forbidden", SKOPEO_UNAUTHORIZED},
+        {"not look like a TLS handshake", SKOPEO_PLAIN_HTTP},
+        {"HTTP response to HTTPS client", SKOPEO_PLAIN_HTTP},
+        {"dial tcp", SKOPEO_UNREACHABLE},
+        {"unexpected EOF", SKOPEO_INTERRUPTION},
+        {": EOF", SKOPEO_INTERRUPTION},
+        {"connection reset", SKOPEO_INTERRUPTION},
+        {"broken pipe", SKOPEO_INTERRUPTION},
+        {"stream error", SKOPEO_INTERRUPTION},
+        {"sent GOAWAY", SKOPEO_INTERRUPTION},
+        {" timeout", SKOPEO_INTERRUPTION},
+        {"timed out", SKOPEO_INTERRUPTION},
+        {"Internal Server Error", SKOPEO_INTERRUPTION},
+        {"Bad Gateway", SKOPEO_INTERRUPTION},
+        {"Service Unavailable", SKOPEO_INTERRUPTION},
+    };
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(signs); i++) {
+        if (strcasestr(message, signs[i].text) != NULL) {
+            return signs[i].fault;
+        }
+    }
+    return SKOPEO_OTHER;
+}
+
+/* A message begins with the steps that were in progress, and ends with the cause. */
+static const char *last_words(const char *message, size_t max)
+{
+    const char *cut = strlen(message) > max ? message + strlen(message) - max : message;
+    const char *clause = cut != message ? strstr(cut, ": ") : NULL;
+
+    return clause != NULL ? clause + 2 : cut;
+}
+
+/* Nobody can sign in on the node where a worker runs. */
+static enum fly_status explain_in_worker(const struct skopeo *skopeo, struct fly_error *error)
+{
+    const char *host = skopeo->reference.host;
+    const bool limited = skopeo->fault == SKOPEO_RATE_LIMIT;
+
+    if (stored_problem()[0] != '\0') {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "cannot be fetched: %.60s refused the request, and the stored "
+                             "credentials are unavailable: %.150s",
+                             host, stored_problem());
+    }
+    return fly_error_set(
+        error, FLY_FAILED_PRECONDITION,
+        "cannot be fetched: %s, store a%s login with 'flyrpc credentials set %.60s "
+        "--user NAME'",
+        limited ? "the registry's rate limit is used up (HTTP 429): try again "
+                  "later; to raise the limit"
+                : "access is denied: check the image's name; if it is private",
+        skopeo->had_login ? "nother" : "", host);
+}
+
+static enum fly_status explain(const struct skopeo *skopeo, const char *message,
+                               struct fly_error *error)
+{
+    enum { SHORT = 80, LONG = 280 };
+    const char *host = skopeo->reference.host;
+
+    if (stored_available() &&
+        (skopeo->fault == SKOPEO_UNAUTHORIZED || skopeo->fault == SKOPEO_RATE_LIMIT)) {
+        return explain_in_worker(skopeo, error);
+    }
+    switch (skopeo->fault) {
+    case SKOPEO_RATE_LIMIT:
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "cannot be fetched: the rate limit of %.60s is used up (HTTP 429): "
+                             "try again later, or sign in with 'skopeo login %.60s' or 'docker "
+                             "login', which usually raises the limit",
+                             host, host);
+    case SKOPEO_UNAUTHORIZED:
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "cannot be fetched: %s: check the image's name; if the image is "
+                             "private, sign in with 'skopeo login %.60s' or 'docker login' on this "
+                             "computer, which does not use 'flyrpc credentials'",
+                             last_words(message, SHORT), host);
+    case SKOPEO_PLAIN_HTTP:
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "cannot be fetched: %.60s does not use TLS: if you trust the network, "
+                             "add a [[registry]] with location = \"%.60s\" and insecure = true to "
+                             "/etc/containers/registries.conf",
+                             host, host);
+    case SKOPEO_OTHER:
+    case SKOPEO_INTERRUPTION:
+    case SKOPEO_UNREACHABLE:
+    case SKOPEO_MISSING:
+    default:
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "cannot be fetched: %s",
+                             message[0] != '\0' ? last_words(message, LONG)
+                                                : "skopeo was terminated");
+    }
+}
+
+/* --- runs --- */
+
+static uint64_t bytes_in(const char *layout, const char *below)
+{
+    char path[SCRATCH_PATH_SIZE + 16];
+    uint64_t bytes = 0;
+    struct stat info;
+
+    (void)snprintf(path, sizeof path, "%s/%s", layout, below);
+    DIR *directory = opendir(path);
+    if (directory == NULL) {
+        return 0;
+    }
+    for (const struct dirent *e = readdir(directory); e != NULL; e = readdir(directory)) {
+        if (fstatat(dirfd(directory), e->d_name, &info, 0) == 0 && S_ISREG(info.st_mode)) {
+            bytes += (uint64_t)info.st_size;
+        }
+    }
+    (void)closedir(directory);
+    return bytes;
+}
+
+/* A layer that is still arriving is a temporary file at the top of the layout. */
+static void show_progress(const struct run *run)
+{
+    if (run->directory != NULL) {
+        const uint64_t bytes =
+            bytes_in(run->directory, "blobs/sha256") + bytes_in(run->directory, ".");
+        progress_transfer("pulling the image", bytes < run->total_bytes ? bytes : run->total_bytes,
+                          run->total_bytes);
+    }
+}
+
+/* Returns the wait status. */
+static int wait_for_skopeo(pid_t child, const struct run *run)
+{
+    const bool shows = run->directory != NULL;
+    int status = 0;
+    pid_t ended = 0;
+
+    if (shows) {
+        progress_end(); /* of the upload that needs the layers */
+    }
+    show_progress(run);
+    while ((ended = waitpid(child, &status, shows ? WNOHANG : 0)) <= 0) {
+        if (ended < 0 && errno != EINTR) {
+            break;
+        }
+        if (ended < 0 || poll(NULL, 0, PROGRESS_MS) < 0 || session_interrupted()) {
+            (void)kill(child, SIGTERM); /* a person gave up */
+        } else {
+            show_progress(run);
+        }
+    }
+    show_progress(run);
+    if (shows) {
+        progress_end();
+    }
+    return status;
+}
+
+static enum fly_status run_once(struct skopeo *skopeo, struct run *run, struct fly_error *error)
+{
+    const int errors = scratch_file();
+    pid_t child = 0;
+
+    skopeo->fault = SKOPEO_OTHER;
+    if (errors < 0) {
+        return skopeo_no_room(error);
+    }
+    (void)ftruncate(run->out, 0);
+    (void)lseek(run->out, 0, SEEK_SET);
+    const struct fly_process process = {
+        .argv = run->argv,
+        .directory = run->directory,
+        .files = {FLY_FILE_NULL(O_RDONLY), FLY_FILE_COPY(run->out), FLY_FILE_COPY(errors)}};
+    const int problem = fly_process_start(&process, &child);
+    const int status = problem == 0 ? wait_for_skopeo(child, run) : 0;
+    read_message(errors, run->message);
+    (void)close(errors);
+    if (problem != 0) {
+        skopeo->fault = SKOPEO_MISSING;
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "cannot be fetched without skopeo (%s): apt install skopeo, or save the "
+            "image to a file: 'docker save NAME -o FILE'",
+            strerror(problem));
+    }
+    if (status == 0) {
+        return FLY_OK;
+    }
+    skopeo->fault = skopeo_classify(run->message);
+    stored_scrub(run->message);
+    return explain(skopeo, run->message, error);
+}
+
+/* skopeo's --retry-times does not cover a download that ends early, or a server's error. */
+static enum fly_status run_with_retries(struct skopeo *skopeo, struct run *run,
+                                        struct fly_error *error)
+{
+    enum { CAUSE_MAX = 100 };
+    struct login login;
+    bool lent = login_begin(&login, skopeo->reference.host);
+
+    skopeo->had_login = lent;
+    enum fly_status status = run_once(skopeo, run, error);
+
+    for (int attempt = 1; status != FLY_OK && !session_interrupted();) {
+        if (lent && skopeo->fault == SKOPEO_UNAUTHORIZED) { /* a public image needs no login */
+            login_end(&login);
+            lent = false;
+        } else if (skopeo->fault == SKOPEO_INTERRUPTION && !skopeo->hurries &&
+                   attempt < ATTEMPTS_MAX) {
+            fly_program_say("%.200s: %s; trying again", skopeo->name,
+                            last_words(run->message, CAUSE_MAX));
+            if (!session_pause((int64_t)FIRST_PAUSE_MS << (attempt++ - 1))) {
+                break;
+            }
+        } else {
+            break;
+        }
+        status = run_once(skopeo, run, error);
+    }
+    login_end(&login);
+    return status;
+}
+
+char *skopeo_inspect(struct skopeo *skopeo, const char *source, bool config, size_t *size,
+                     struct fly_error *error)
+{
+    const char *argv[] = {"skopeo", "inspect", "--raw", source, NULL, NULL, NULL};
+    struct run run = {.argv = argv, .out = scratch_file()};
+    size_t count = 4;
+
+    if (config) {
+        argv[count++] = "--config";
+    }
+    argv[count] = skopeo->local ? "--tls-verify=false" : NULL;
+    const enum fly_status status =
+        run.out >= 0 ? run_with_retries(skopeo, &run, error) : skopeo_no_room(error);
+    const off_t end = status == FLY_OK ? lseek(run.out, 0, SEEK_END) : 0;
+    char *text = status == FLY_OK && end <= TEXT_MAX ? malloc((size_t)end + 1) : NULL;
+
+    *size = (size_t)end;
+    if (status == FLY_OK && (text == NULL || pread(run.out, text, *size, 0) != (ssize_t)*size)) {
+        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has metadata that is too large");
+        free(text);
+        text = NULL;
+    }
+    if (run.out >= 0) {
+        (void)close(run.out);
+    }
+    return text;
+}
+
+enum fly_status skopeo_copy(struct skopeo *skopeo, const char *source, const char *directory,
+                            uint64_t bytes, struct fly_error *error)
+{
+    /* The policy still checks signatures, which a layout cannot store. The path is relative,
+     * because skopeo would end it at a colon. */
+    const char *const argv[] = {"skopeo",
+                                "copy",
+                                "--remove-signatures",
+                                "--dest-oci-accept-uncompressed-layers",
+                                source,
+                                "oci:.:image",
+                                skopeo->local ? "--src-tls-verify=false" : NULL,
+                                NULL};
+    struct run run = {
+        .argv = argv, .out = scratch_file(), .directory = directory, .total_bytes = bytes};
+
+    if (run.out < 0) {
+        return skopeo_no_room(error);
+    }
+    const enum fly_status status = run_with_retries(skopeo, &run, error);
+    (void)close(run.out);
+    return status;
+}
+
+enum fly_status skopeo_save(struct skopeo *skopeo, const char *source, const char *arch,
+                            const char *directory, struct fly_error *error)
+{
+    char destination[SCRATCH_PATH_SIZE + 256];
+    const char *const argv[] = {"skopeo",
+                                "--override-os=linux",
+                                "--override-arch",
+                                arch,
+                                "copy",
+                                "--remove-signatures",
+                                source,
+                                destination,
+                                skopeo->local ? "--src-tls-verify=false" : NULL,
+                                NULL};
+    struct run run = {.argv = argv, .out = scratch_file()};
+
+    if (run.out < 0) {
+        return skopeo_no_room(error);
+    }
+    (void)snprintf(destination, sizeof destination, "dir:%s", directory);
+    const enum fly_status status = run_with_retries(skopeo, &run, error);
+    (void)close(run.out);
+    return status;
+}

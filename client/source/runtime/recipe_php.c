@@ -1,0 +1,258 @@
+/* recipe_php - PHP with Apache, Composer, and the extensions that the app's packages require. */
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "client/source/detect/sources.h"
+#include "client/source/runtime/recipe_parts.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/base/start_script.h"
+
+/* Those that the official image can compile but does not include. */
+static const struct {
+    const char *name;
+    const char *packages;
+    const char *uses; /* source code with one of these parts needs it; NULL: it must be declared */
+} extensions[] = {{"bcmath", "", "bcadd(|bcmul(|bcdiv(|bccomp("},
+                  {"bz2", " libbz2-dev", NULL},
+                  {"calendar", "", "cal_days_in_month("},
+                  {"exif", "", "exif_read_data(|exif_imagetype("},
+                  {"gd", " libfreetype-dev libjpeg-dev libpng-dev libwebp-dev", "imagecreate"},
+                  {"gettext", "", "bindtextdomain("},
+                  {"gmp", " libgmp-dev", "gmp_init("},
+                  {"intl", " libicu-dev", "NumberFormatter|IntlDateFormatter"},
+                  {"ldap", " libldap2-dev", NULL},
+                  {"pcntl", "", NULL},
+                  {"pdo_pgsql", " libpq-dev", "pgsql:host="},
+                  {"pgsql", " libpq-dev", "pg_connect("},
+                  {"soap", " libxml2-dev", "SoapClient("},
+                  {"sockets", "", NULL},
+                  {"xsl", " libxslt1-dev", "XSLTProcessor("},
+                  {"zip", " libzip-dev", "ZipArchive"}};
+
+#define SEEDS "/usr/local/share/volumes"
+#define ENTRYPOINT "/usr/local/bin/fill-volumes"
+#define APT_INSTALL "apt-get update && apt-get install -y --no-install-recommends"
+
+static json_t *load(const struct recipe *r, const char *name)
+{
+    char path[APP_TEXT_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", r->folder, name);
+    return app_has(r->folder, name) ? json_load_file(path, 0, NULL) : NULL;
+}
+
+/* The keys are all names that the app or a locked package requires. The caller frees it. */
+static json_t *list_required(const struct recipe *r)
+{
+    json_t *manifest = load(r, "composer.json");
+    json_t *lock = load(r, "composer.lock");
+    const json_t *packages = json_object_get(lock, "packages");
+    json_t *all = json_object();
+
+    (void)json_object_update(all, json_object_get(manifest, "require"));
+    for (size_t i = 0; i < json_array_size(packages); i++) {
+        (void)json_object_update(all, json_object_get(json_array_get(packages, i), "require"));
+    }
+    json_decref(manifest);
+    json_decref(lock);
+    return all;
+}
+
+/* Many apps do not declare the extensions that usual web hosts have. */
+static void find_uses(void *user, const char *path, const char *text)
+{
+    bool *used = user;
+
+    (void)path;
+    for (size_t i = 0; text != NULL && i < FLY_ARRAY_COUNT(extensions); i++) {
+        used[i] |= extensions[i].uses != NULL && sources_contain(text, extensions[i].uses);
+    }
+}
+
+static void put_extensions(const struct recipe *r, FILE *out)
+{
+    json_t *required = list_required(r);
+    char names[APP_WORD_SIZE] = "";
+    char packages[APP_WORD_SIZE] = "";
+    bool used[FLY_ARRAY_COUNT(extensions)] = {false};
+    char key[32];
+
+    sources_walk(r->folder, ".php", find_uses, used);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(extensions); i++) {
+        (void)snprintf(key, sizeof key, "ext-%s", extensions[i].name);
+        if (used[i] || json_object_get(required, key) != NULL) {
+            (void)fly_append_string(names, sizeof names, " ");
+            (void)fly_append_string(names, sizeof names, extensions[i].name);
+            (void)fly_append_string(packages, sizeof packages, extensions[i].packages);
+        }
+    }
+    if (packages[0] != '\0') {
+        (void)fprintf(out, "RUN " APT_INSTALL "%s\n", packages);
+    }
+    if (detect_has_word(names, "gd")) {
+        recipe_run(out, "docker-php-ext-configure gd --with-freetype --with-jpeg --with-webp");
+    }
+    (void)fprintf(out, "RUN docker-php-ext-install mysqli pdo_mysql%s\n", names);
+    if (json_object_get(required, "ext-zend-opcache") != NULL) { /* newer images include it */
+        recipe_run(out, "php -m | grep OPcache || docker-php-ext-install opcache");
+    }
+    json_decref(required);
+}
+
+static void put_lines(FILE *out, const char *const *lines, size_t count, const char *path)
+{
+    (void)fputs("RUN printf '%s\\n' \\\n", out);
+    for (size_t i = 0; i < count; i++) {
+        if (lines[i] != NULL) {
+            (void)fprintf(out, "    '%s' \\\n", lines[i]);
+        }
+    }
+    (void)fprintf(out, "    >%s\n", path);
+}
+
+/* Where the app's own directory is the document root, Apache must not serve data or settings. */
+static void put_site(const struct recipe *r, FILE *out)
+{
+    const char *root = r->app->document_root;
+    const bool exposed = root[0] == '\0';
+    char document_root[2 * APP_WORD_SIZE];
+    char directory[2 * APP_WORD_SIZE];
+
+    (void)snprintf(document_root, sizeof document_root, "DocumentRoot /app/%s", root);
+    (void)snprintf(directory, sizeof directory, "<Directory /app/%s>", root);
+    const char *const lines[] = {
+        "ServerName localhost",
+        document_root,
+        "CustomLog ${APACHE_LOG_DIR}/access.log combined",
+        "SetEnvIf X-Forwarded-Proto ^https$ HTTPS=on",
+        "RedirectMatch 404 /\\.(?!well-known/)",
+        "RedirectMatch 404 (?i)\\.php(~|\\.(bak|old|orig|save))$",
+        exposed ? "RedirectMatch 404 (?i)\\.(bak|db|dist|inc|ini|lock|log|neon|phtml|sql|"
+                  "sql\\.gz|sqlite3?|toml|twig|ya?ml)(-wal|-journal)?$"
+                : NULL,
+        exposed ? "RedirectMatch 404 ^/(bin/[^.]+|(composer|package|package-lock)\\.json|"
+                  "Dockerfile.*|Makefile|Procfile)$"
+                : NULL,
+        exposed && app_has(r->folder, "composer.json") ? "RedirectMatch 404 ^/vendor/" : NULL,
+        directory,
+        "Options FollowSymLinks",
+        "AllowOverride All",
+        "Require all granted",
+        exposed ? NULL : "FallbackResource /index.php",
+        "</Directory>"};
+    put_lines(out, lines, FLY_ARRAY_COUNT(lines), "/etc/apache2/sites-available/000-default.conf");
+}
+
+static void php_base(const struct recipe *r, FILE *out)
+{
+    put_extensions(r, out);
+    recipe_run(out, "cp \"$PHP_INI_DIR/php.ini-production\" \"$PHP_INI_DIR/php.ini\" && "
+                    "echo variables_order=EGPCS >\"$PHP_INI_DIR/conf.d/environment.ini\" && "
+                    "a2enmod headers rewrite && echo 'Listen ${PORT}' >/etc/apache2/ports.conf");
+    put_site(r, out);
+    if (app_has(r->folder, "symfony.lock")) {
+        (void)fputs("ENV APP_ENV=prod\n", out);
+    } else if (app_has(r->folder, "artisan")) {
+        (void)fputs("ENV LOG_CHANNEL=stderr\n", out);
+    }
+}
+
+static void php_early(const struct recipe *r, FILE *out)
+{
+    if (language_uses_composer(r->folder)) {
+        (void)fputs("COPY --from=docker.io/library/composer:2 /usr/bin/composer /usr/bin/\n", out);
+        recipe_run(out, "command -v unzip || { " APT_INSTALL " git unzip; }");
+    }
+}
+
+struct restorer {
+    const struct recipe *recipe;
+    FILE *out;
+};
+
+/* An ignore file keeps the user's local data out of the image. The app still needs the empty
+ * directories of its repository, and Apache must not serve what the app writes there. */
+static void restore_directory(void *user, const char *path, const char *text)
+{
+    const struct restorer *to = user;
+    const struct recipe *r = to->recipe;
+    char rules[APP_WORD_SIZE];
+
+    (void)text;
+    (void)snprintf(rules, sizeof rules, "%s/.htaccess", path);
+    if (ignore_excludes(r->ignore, rules) && !detect_contains(r->folder, rules, "<Files") &&
+        (detect_contains(r->folder, rules, "equire all denied") ||
+         detect_contains(r->folder, rules, "eny from all"))) {
+        (void)fprintf(to->out, " \\\n && mkdir -p ./%s && echo 'Require all denied' >./%s", path,
+                      rules);
+    } else if (ignore_excludes(r->ignore, rules) && sources_has_placeholder(r->folder, path)) {
+        (void)fprintf(to->out, " \\\n && mkdir -p ./%s", path);
+    }
+}
+
+static void php_install(const struct recipe *r, FILE *out)
+{
+    if (r->ignore->count > 0) {
+        (void)fputs("RUN true", out);
+        sources_walk(r->folder, "", restore_directory, &(struct restorer){r, out});
+        (void)fputc('\n', out);
+    }
+    if (language_uses_composer(r->folder)) {
+        recipe_run(out, "COMPOSER_ALLOW_SUPERUSER=1 composer install --no-dev --no-interaction "
+                        "--optimize-autoloader");
+    }
+}
+
+/* A new volume would hide the files that the app ships in its data directory, such as the .htaccess
+ * that protects the data. The entry point therefore copies them into an empty volume. */
+static void put_volumes(const struct recipe *r, FILE *out)
+{
+    static const char *const script[] = {
+        "#!/bin/bash",
+        "shopt -s dotglob extglob nullglob",
+        ("for seed in " SEEDS "/*; do"),
+        "  [ -r \"$seed/to\" ] && [ -w \"$seed/to\" ] || continue",
+        "  files=(\"$seed\"/to/!(lost+found))",
+        "  if [ ${#files[@]} = 0 ] || [ -e \"$seed/to/.filling\" ]; then",
+        "    : >\"$seed/to/.filling\" && cp -R \"$seed/from/.\" \"$seed/to/\" &&",
+        "      rm \"$seed/to/.filling\" || exit",
+        "  fi",
+        "done",
+        "exec env \"$@\""};
+    char commands[2 * APP_TEXT_SIZE];
+    char word[APP_TEXT_SIZE / 4];
+
+    put_lines(out, script, FLY_ARRAY_COUNT(script), ENTRYPOINT " && chmod 755 " ENTRYPOINT);
+    for (size_t i = 0; i < json_array_size(r->volumes); i++) {
+        const char *path = json_string_value(json_array_get(r->volumes, i));
+        if (!detect_quote(path, word, sizeof word)) {
+            continue;
+        }
+        /* An empty volume gets the owner of the directory that it covers. */
+        const int size =
+            snprintf(commands, sizeof commands, "install -d -o www-data -g www-data %s", word);
+        if (start_script_path_below(path, "/app")) {
+            (void)snprintf(commands + size, sizeof commands - (size_t)size,
+                           " && seed=" SEEDS "/%zu && mkdir -p $seed && cp -a %s/. $seed/from && "
+                           "ln -s %s $seed/to",
+                           i, word, word);
+        }
+        recipe_run(out, commands);
+    }
+}
+
+/* Apache does not serve as root, so all the app's commands run as www-data. */
+static void php_finish(const struct recipe *r, FILE *out)
+{
+    recipe_run(out, "chown www-data: /app /data");
+    put_volumes(r, out);
+    (void)fputs("USER www-data\nSTOPSIGNAL SIGTERM\n", out);
+}
+
+const struct recipe_language recipe_php = {.base = php_base,
+                                           .early = php_early,
+                                           .install = php_install,
+                                           .finish = php_finish,
+                                           .owner = "www-data:www-data",
+                                           .entrypoint = ENTRYPOINT};

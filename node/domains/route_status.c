@@ -1,0 +1,124 @@
+#include "node/domains/route_status.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/admin/front_settings.h"
+#include "node/apps/apps.h"
+#include "node/domains/core/target.h"
+#include "proto/model/ports/audience.h"
+
+enum { OPEN_MAX = 16, ADDRESS_SIZE = DOMAIN_NAME_SIZE + ROUTE_PATH_MAX };
+
+/* For one route that has a password. */
+struct search {
+    struct domains *d;
+    const Fly__V1__App *app;
+    const Fly__V1__StoredRoute *route;
+    const Fly__V1__AppProcess *process;
+    uint16_t port;
+    Fly__V1__DomainRoute *out;
+    struct pool *pool;
+};
+
+__attribute__((format(printf, 3, 4))) static void note(const struct search *s, struct entrance way,
+                                                       const char *format, ...)
+{
+    char address[ADDRESS_SIZE];
+    char text[ADDRESS_SIZE + 16];
+    va_list arguments;
+
+    if (s->out->n_open_addresses >= OPEN_MAX) {
+        s->out->open_addresses[OPEN_MAX - 1] = "further addresses";
+        return;
+    }
+    va_start(arguments, format);
+    (void)vsnprintf(address, sizeof address, format, arguments);
+    va_end(arguments);
+    (void)snprintf(text, sizeof text, "%s (%s)", address, audience_name(audience_of(way)));
+    s->out->open_addresses[s->out->n_open_addresses++] = pool_text(s->pool, text);
+}
+
+static void note_address(const struct search *s)
+{
+    const struct config_names *names = s->d->proxy != NULL ? domain_proxy_names(s->d->proxy) : NULL;
+    const struct entrance port = {.kind = ENTRANCE_STABLE_PORT,
+                                  .lan_only = front_lan_only(s->d->f),
+                                  .is_public = s->app->public_ports};
+    char host[FLY_NAME_SIZE + CONFIG_DOMAIN_SIZE];
+
+    note(s, port, "the stable port %u and the host ports", s->app->port);
+    for (uint32_t i = 0; names != NULL && i < names->domain_count; i++) {
+        (void)snprintf(host, sizeof host, "%s.%s", s->app->name, names->domains[i]);
+        if (domain_lead(&s->d->table.set, host) == NULL) { /* a claim replaces the name */
+            note(s, (struct entrance){.kind = ENTRANCE_DOMAIN}, "%s", host);
+        }
+    }
+    note(s, (struct entrance){.kind = ENTRANCE_NAME}, "%s.local", s->app->name);
+}
+
+static void note_ports(const struct search *s)
+{
+    for (size_t i = 0; i < s->process->n_publish; i++) {
+        const Fly__V1__PublishedPort *port = s->process->publish[i];
+        if (!port->udp && port->target == s->port) {
+            note(s, (struct entrance){.kind = ENTRANCE_PUBLISHED_PORT, .loopback = port->loopback},
+                 "the published port %u", port->port);
+        }
+    }
+    if (s->process->host_network) {
+        note(s, (struct entrance){.kind = ENTRANCE_HOST_NETWORK}, "port %u of its host", s->port);
+    }
+}
+
+/* The routes of `r` without a password that serve any part of the protected path. */
+static void note_routes(const struct search *s, const Fly__V1__DomainRecord *r)
+{
+    for (size_t i = 0; i < route_count(r); i++) {
+        const Fly__V1__StoredRoute *other = route_at(r, i);
+        if (!route_has_password(other) && target_process(s->app, other) == s->process &&
+            target_port(s->app, s->process, other->service, other->port) == s->port &&
+            (route_path_covers(s->route->path, other->path) ||
+             route_match(r, s->route->path) == other)) {
+            note(s, (struct entrance){.kind = ENTRANCE_DOMAIN}, "%s%s", r->name, other->path);
+        }
+    }
+}
+
+static void find_open_addresses(struct search *s)
+{
+    const struct domain_set *set = &s->d->table.set;
+
+    s->port = target_port(s->app, s->process, s->route->service, s->route->port);
+    s->out->open_addresses = (char **)pool_take(s->pool, OPEN_MAX, sizeof(char *));
+    if (s->process->web && !s->process->unpublished && s->process->port == s->port) {
+        note_address(s);
+    }
+    note_ports(s);
+    for (size_t i = 0; i < set->count; i++) {
+        const Fly__V1__DomainRecord *r = set->entries[i].record;
+        if (domain_in_effect(&set->entries[i]) && strcmp(r->app, s->app->name) == 0 &&
+            strcmp(r->owner, s->app->owner) == 0) {
+            note_routes(s, r);
+        }
+    }
+}
+
+void route_status_add(struct domains *d, const Fly__V1__DomainRecord *r, Fly__V1__Domain *domain,
+                      struct pool *pool)
+{
+    const Fly__V1__App *app = apps_find(d->f, r->owner, r->app);
+    char problem[DOMAIN_TEXT_SIZE];
+
+    for (size_t i = 0; app != NULL && i < domain->n_routes; i++) {
+        struct search s = {
+            .d = d, .app = app, .route = route_at(r, i), .out = domain->routes[i], .pool = pool};
+        s.process = target_process(app, s.route);
+        if (target_is_missing(app, s.route, problem)) {
+            s.out->problem = pool_text(pool, problem);
+        } else if (s.process != NULL && route_has_password(s.route)) {
+            find_open_addresses(&s);
+        }
+    }
+}

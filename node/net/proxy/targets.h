@@ -1,0 +1,53 @@
+/*
+ * targets - the destinations of routes that the backend of an app's name does not reach: other
+ * services and ports, and this node's dashboard.
+ *
+ * Each target has a backend of its own. HAProxy reaches a service through a Unix socket in its
+ * private directory, which node/net/ports connects to a replica. No port opens for it anywhere.
+ * Shell; the loop's thread.
+ */
+#ifndef FLY_NODE_NET_PROXY_TARGETS_H
+#define FLY_NODE_NET_PROXY_TARGETS_H
+
+#include "node/apps/core/app_source.h"
+#include "node/net/proxy/haproxy.h"
+#include "node/net/proxy/names.h"
+
+/* Host names are looked up in lower case, so no visitor can name such a backend. */
+#define PROXY_TARGET_PREFIX "T"
+
+struct proxy_target {
+    char backend[24]; /* the name of its backend, and of its socket */
+    char app[FLY_NAME_SIZE];
+    char owner[FLY_SUBJECT_SIZE];
+    char service[FLY_NAME_SIZE];
+    uint16_t port; /* 0: the service's web port */
+    bool dashboard;
+};
+
+struct proxy_targets {
+    const struct haproxy_config *config;
+    struct proxy_target *items; /* ordered by backend */
+    size_t count;
+    uint64_t version;
+};
+
+void proxy_targets_clear(struct proxy_targets *all);
+void proxy_targets_add(struct proxy_targets *all, const struct proxy_target *target);
+/* The port of the VM to which the target leads; 0: none. `app` may be NULL. */
+uint16_t proxy_target_port(const struct proxy_target *target, const Fly__V1__App *app,
+                           const struct named_vm *vm);
+
+/* These accept NULL, for a node that serves no names. */
+uint64_t proxy_targets_version(const struct proxy_targets *all);
+/* NULL: no target has this backend. */
+const struct proxy_target *proxy_targets_find(const struct proxy_targets *all, const char *backend);
+/* Adds the targets to the sorted `copies`, and returns the reallocated array. */
+struct plan_copy *proxy_targets_extend(const struct proxy_targets *all, const struct names *names,
+                                       const struct app_source *apps, struct plan_copy *copies,
+                                       uint32_t *count);
+/* As traffic_log_take, but a target's requests count for its app. */
+void proxy_targets_take_traffic(const struct proxy_targets *all, struct traffic_log *log,
+                                traffic_fn *each, void *user);
+
+#endif

@@ -1,0 +1,116 @@
+#include "node/runtime/guest/helper.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/exec/copy.h"
+
+enum { EXIT_NOT_RUN = 126, EXIT_NOT_FOUND = 127 };
+
+static bool set_variables(void)
+{
+    char name[sizeof HELPER_VARIABLE_PREFIX + 16];
+
+    for (unsigned i = 0;; i++) {
+        (void)snprintf(name, sizeof name, HELPER_VARIABLE_PREFIX "%u", i);
+        char *assignment = getenv(name);
+        if (assignment == NULL) {
+            return true;
+        }
+        if (unsetenv(name) != 0 || putenv(assignment) != 0) {
+            return false;
+        }
+    }
+}
+
+int helper_exec(const char *directory, char **command)
+{
+    if (directory[0] != '\0' && (chdir(directory) != 0 || setenv("PWD", directory, 1) != 0)) {
+        (void)fprintf(stderr, "cannot enter %s: %s\n", directory, strerror(errno));
+        return EXIT_NOT_RUN;
+    }
+    if (set_variables()) {
+        (void)execvp(command[0], command);
+    }
+    const int reason = errno;
+    (void)fprintf(stderr, "%s: %s\n", command[0], strerror(reason));
+    return reason == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN;
+}
+
+/* --- copies --- */
+
+static bool read_input(void *user, void *out, size_t size)
+{
+    (void)user;
+    return fread(out, 1, size, stdin) == size;
+}
+
+static bool write_output(void *user, const void *data, size_t size)
+{
+    (void)user;
+    return fwrite(data, 1, size, stdout) == size;
+}
+
+static void report_skipped(void *user, const char *path, const char *reason)
+{
+    (void)user;
+    (void)fprintf(stderr, "skipped %s: %s\n", path, reason);
+}
+
+static bool is_durable(dev_t device, char *const *paths)
+{
+    struct stat info;
+
+    while (*paths != NULL && (stat(*paths, &info) != 0 || info.st_dev != device)) {
+        paths++;
+    }
+    return *paths != NULL;
+}
+
+static bool receive(struct copy *c, const char *path, const char *name, char *const *durable_paths)
+{
+    const struct copy_destination to = {.path = path, .name = name, .trusts_sender = true};
+
+    if (!copy_receive(c, &to)) {
+        return false;
+    }
+    if (!is_durable(c->device, durable_paths)) {
+        (void)fprintf(stderr,
+                      "%s is not in a volume, so the copy is lost when this replica or VM "
+                      "is replaced\n",
+                      path);
+    }
+    return true;
+}
+
+int helper_copy(char *const *durable_paths)
+{
+    static struct copy c = {.read = read_input, .write = write_output, .skip = report_skipped};
+    static struct copy_record request;
+    const struct sigaction ignore = {.sa_handler = SIG_IGN};
+
+    /* When the session breaks, the input ends, and the unfinished file is removed. */
+    (void)sigaction(SIGHUP, &ignore, NULL);
+    (void)sigaction(SIGPIPE, &ignore, NULL);
+    const bool has_request = copy_get(&c);
+    request = c.record;
+    const char *name = copy_second_text(&request);
+    if (!has_request || request.kind != COPY_REQUEST || name == NULL ||
+        (request.mode & ~(COPY_UPLOADS | COPY_FOLLOWS_SOURCE)) != 0) {
+        (void)fputs("the VM does not understand the request: upgrade its host\n", stderr);
+        return EXIT_FAILURE;
+    }
+    const bool ok = (request.mode & COPY_UPLOADS) != 0
+                        ? receive(&c, request.data, name, durable_paths)
+                        : copy_send(&c, request.data, (request.mode & COPY_FOLLOWS_SOURCE) != 0);
+    if (fflush(stdout) != 0 || !ok) {
+        (void)fprintf(stderr, "%s\n", c.error[0] != '\0' ? c.error : "the transfer ended early");
+        return EXIT_FAILURE;
+    }
+    return EXIT_SUCCESS;
+}

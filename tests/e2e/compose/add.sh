@@ -1,0 +1,206 @@
+#!/bin/bash
+# `flyrpc add` gives a program and a Compose project working databases, and is safe to repeat. The images have Debian's
+# servers, and entry points that take the same variables as the official images.
+# Labels: long
+# shellcheck disable=SC2154
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/compose/stack.sh"
+find_postgres
+needs "$postgres_bin/psql" redis-check-rdb redis-cli
+
+# image_entrypoint USER DIRECTORY - stdin runs as that user, who gets the directory
+image_entrypoint() {
+    image_user "$1" 999
+    mkdir -p "$tree$2"
+    install -d -m 1777 "$tree"/run/{postgresql,mysqld}
+    {
+        printf '#!/bin/sh -e\nif [ "$(id -u)" = 0 ]; then\n    chown %s %s\n    chmod 700 %s\n' "$1" "$2" "$2"
+        printf '    exec setpriv --reuid 999 --regid 999 --clear-groups "$0" "$@"\nfi\n'
+        cat
+    } >"$tree/usr/local/bin/entrypoint"
+    chmod +x "$tree/usr/local/bin/entrypoint"
+}
+
+# image_name KIND - as the template has it
+image_name() { flyrpc add "$1" --print-compose | sed -n 's/^ *image: //p'; }
+
+push_postgres() {
+    image_begin postgres postgresql-15
+    rm -rf "$tree/usr/lib/postgresql/$postgres_version"/lib/{bitcode,llvmjit*}
+    image_add "$postgres_bin"/{pg_isready,psql}
+    mkdir -p "$tree/usr/share/zoneinfo"
+    image_entrypoint postgres /var/lib/postgresql/data <<'SH'
+if [ ! -e "$PGDATA/PG_VERSION" ]; then
+    echo "$POSTGRES_PASSWORD" >/tmp/password
+    initdb --username "$POSTGRES_USER" --pwfile /tmp/password --auth trust --no-sync
+    echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+    echo "create database $POSTGRES_DB" | postgres --single postgres
+fi
+exec "$@" -h '*'
+SH
+    image_push "$(image_name postgres)" --config.env "PATH=/usr/local/bin:/usr/bin:$postgres_bin" \
+        --config.entrypoint entrypoint --config.cmd postgres --config.volume /var/lib/postgresql/data \
+        --config.exposedports 5432/tcp --config.stopsignal SIGINT
+}
+
+push_mariadb() {
+    image_begin mariadb mariadb-server-core mariadb-client-core libaio1 libnuma1 liburing2 libedit2 libncurses6
+    image_add /usr/bin/{dirname,expr,tr,uname}
+    image_entrypoint mysql /var/lib/mysql <<'SH'
+: "${MARIADB_ROOT_PASSWORD:?}" >/tmp/init.sql
+if [ ! -d /var/lib/mysql/mysql ]; then
+    mariadb-install-db --datadir=/var/lib/mysql --force --skip-name-resolve --skip-test-db
+    echo "create database $MARIADB_DATABASE;
+grant all on $MARIADB_DATABASE.* to '$MARIADB_USER'@'%' identified by '$MARIADB_PASSWORD';" >/tmp/init.sql
+fi
+exec "$@" --datadir=/var/lib/mysql --init-file=/tmp/init.sql --skip-name-resolve
+SH
+    printf '#!/bin/sh\nexec mariadb -e "select 1"\n' >"$tree/usr/local/bin/healthcheck.sh"
+    chmod +x "$tree/usr/local/bin/healthcheck.sh"
+    image_push "$(image_name mariadb)" --config.entrypoint entrypoint --config.cmd mariadbd \
+        --config.volume /var/lib/mysql --config.exposedports 3306/tcp
+}
+
+push_redis() {
+    image_begin redis
+    image_add /usr/bin/redis-{check-rdb,cli}
+    mv "$tree"/usr/bin/redis-{check-rdb,server}
+    image_entrypoint redis /data <<<'exec "$@" --protected-mode no'
+    image_push "$(image_name redis)" --config.entrypoint entrypoint --config.cmd redis-server \
+        --config.workingdir /data --config.volume /data --config.exposedports 6379/tcp
+}
+
+# answers TEXT APP COMMAND - the shell command prints the text in the app
+answers() { [ "$(fly exec "$2" -- sh -c "$3" 2>"$err" </dev/null)" = "$1" ]; }
+expect_answer() { wait_for 60 "'$1' from $2" answers "$@"; }
+has_order() { expect_answer 42 "$1" "$postgres_bin/psql \"\$DATABASE_URL\" -tAc 'select * from orders'"; }
+has_key() { expect_answer 7 "$1" 'redis-cli -u "$REDIS_URL" get key'; }
+# refuses TEXT ARGUMENT... - of `flyrpc add`
+refuses() {
+    expect_exit 1 fly add "${@:2}"
+    expect_text "$err" "$1"
+}
+# in_background LOG ARGUMENT... - runs flyrpc on the laptop, as the process group $client
+in_background() {
+    env -i PATH="$PATH" HOME="$tmp/home$laptop" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
+        nsenter --net="/run/netns/$(space "$laptop")" setsid flyrpc "${@:2}" >"$1" 2>&1 </dev/null &
+    client=$!
+}
+has_no_app() { stack_is "$1" '.state == "destroyed"' || fail "the app $1 was created"; }
+
+step "a host, the images, a program and a project"
+stack_hosts_up 1
+push_postgres
+push_mariadb
+push_redis
+mkdir "$tmp"/{api,shop}
+echo 'worker: exec sleep 1000' >"$tmp/api/Procfile"
+stack_deploy "$tmp/api" --stop-timeout 1s
+# write_shop SERVICE VERSION
+write_shop() {
+    local service
+    service="{image: '$(image_name redis)', entrypoint: [sleep, '1000'], init: true, environment: {V: '$2'}}"
+    printf 'services:\n  %s: %s\n  other: %s\n' "$1" "$service" "$service" >"$tmp/shop/compose.yaml"
+}
+write_shop web 1
+stack_deploy "$tmp/shop"
+
+step "an add that is interrupted while the server starts is finished by the next one"
+in_background "$tmp/first" add postgres --to api
+is_created() { grep -qs "starting api-postgres" "$tmp/first" || ! kill -0 "$client" 2>/dev/null; }
+wait_for 180 "the database's app" is_created
+kill -KILL -- "-$client" 2>/dev/null
+wait "$client"
+expect_exit 0 fly add postgres --to api --json
+expect_json '.name == "api" and .database == "api-postgres" and .variable == "DATABASE_URL"'
+expect_text "$err" "using the existing database"
+cat "$out" "$err" >>"$tmp/first"
+expect_answer made api "$postgres_bin/psql \"\$DATABASE_URL\" -qc 'create table orders as select 42' && echo made"
+has_order api
+expect_answer 42 api-postgres "psql -tAc 'select * from orders'"
+
+step "the database is private, and only --print-url shows its password"
+stack_is api-postgres '.app.current.processes[0] | .unpublished and .checked and .publish == null' ||
+    fail "the database is not private"
+expect_exit 0 fly add postgres --name api-postgres --print-url
+url=$(cat "$out")
+password=$(sed -E 's,^postgresql://app:([0-9a-f]{40})@api-postgres.internal:5432/app$,\1,' "$out")
+expect_equal "${#password}" 40 "the length of the password"
+refuse_text "$tmp/first" "$password"
+
+step "a repetition changes nothing"
+expect_exit 0 fly add postgres -a api --json
+expect_json '.release == 2 and .started == 0'
+
+step "a desktop tool reaches it through the proxy, and needs the password"
+in_background "$tmp/proxy" proxy api-postgres 5432
+wait_for 60 "the proxy" grep -qs forwarding "$tmp/proxy"
+expect_exit 0 at "$laptop" "$postgres_bin/psql" "${url/api-postgres.internal/127.0.0.1}" -tAc 'select * from orders'
+expect_exit 2 at "$laptop" "$postgres_bin/psql" -w postgresql://app@127.0.0.1/app -c 'select 1'
+expect_text "$err" "no password supplied"
+kill "$client"
+
+step "what exists is never replaced"
+refuses "already has another DATABASE_URL" mariadb --to api
+has_no_app api-mariadb
+refuses "is not a database" redis --to api --name shop
+refuses "is not a database" redis --to api --name api-postgres
+refuses "already runs" postgres --to api --image postgres:16
+refuses "--print-url" redis --to missing
+has_no_app missing-redis
+
+step "a program keeps its database through a deploy and a rollback"
+echo 'worker: exec sleep 2000' >"$tmp/api/Procfile"
+stack_deploy "$tmp/api"
+has_order api
+expect_exit 0 fly rollback api 1
+has_order api
+
+step "MariaDB, in another variable"
+expect_exit 0 fly add mariadb --to api --variable SECOND_URL
+expect_answer mysql api 'echo "${SECOND_URL%%:*}"'
+expect_exit 0 fly exec api -- printenv SECOND_URL
+IFS=':@/' read -r _ _ _ user password host port name <"$out"
+expect_exit 0 fly launch --region SIN --cores 1 --memory 200MB --link api-mariadb --image "$(image_name mariadb)" \
+    --entrypoint mariadb --rm -- -u"$user" -p"$password" -h"$host" -P"$port" "$name" -e 'create table t (a int)'
+
+step "one service of a project keeps its database through a deploy and rollbacks"
+expect_exit 0 fly add redis --to shop/web
+expect_answer OK shop/web 'redis-cli -u "$REDIS_URL" set key 7'
+expect_answer none shop/other 'echo "${REDIS_URL-none}"'
+expect_exit 0 fly deploy "$tmp/shop" --plan --json
+expect_json '.change_summary == []'
+stack_deploy "$tmp/shop" --json
+expect_json '.started == 0'
+expect_exit 0 fly rollback shop/web 1
+has_key shop/web
+write_shop web 2
+stack_deploy "$tmp/shop"
+has_key shop/web
+expect_exit 0 fly rollback shop 1
+has_key shop/web
+
+step "a second app shares the database, and only a link reaches it"
+expect_exit 0 fly add redis --to shop --name shop-redis
+expect_exit 0 fly add redis --to api --name shop-redis
+has_key api
+stack_deploy "$tmp/shop" --unlink shop-redis
+expect_answer refused shop/web 'redis-cli -u "$REDIS_URL" ping >&2 || echo refused'
+expect_exit 0 fly add redis --to shop
+has_key shop/other
+
+step "the volume of a destroyed database gets no new password, and the trash brings the old one back"
+expect_exit 0 fly apps destroy shop-redis
+refuses "the volume shop-redis_data remains" redis --to shop
+has_no_app shop-redis
+in_trash() { run fly trash list --json && entry=$(jq -er '.[] | select(.name == "shop-redis") | .id' "$out"); }
+wait_for 60 "the app in the trash" in_trash
+expect_exit 0 fly trash restore "$entry"
+expect_exit 0 fly add redis --to shop
+has_key shop/web
+
+step "the printed Compose file redeploys the database"
+mkdir "$tmp/cache"
+fly add redis --print-compose >"$tmp/cache/compose.yaml"
+stack_deploy "$tmp/cache" --name shop-redis
+has_key shop/web
