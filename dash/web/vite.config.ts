@@ -21,8 +21,24 @@ const eager = {
   },
 } as const
 
+// The Content-Security-Policy allows no inline styles, so xterm.js must set its styles through the CSS object model.
+// See src/terminal/adopted-style.ts.
+const strictStyles = {
+  name: 'strict-styles',
+  transform(code: string, id: string): string | null {
+    if (!id.endsWith('/@xterm/xterm/lib/xterm.mjs')) {
+      return null
+    }
+    const changed = code.replaceAll('createElement("style")', 'createElement("adopted-style")').replace(/(\w+)\.setAttribute\("style",/g, 'Reflect.set($1.style,"cssText",')
+    if (!changed.includes('"adopted-style"') || !changed.includes('"cssText"')) {
+      throw new Error('this version of xterm.js sets its styles in another way')
+    }
+    return changed
+  },
+} as const
+
 export default defineConfig({
-  plugins: [svelte(), eager],
+  plugins: [svelte(), eager, strictStyles],
   base: '/',
   build: {
     target: 'es2022',

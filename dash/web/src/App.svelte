@@ -14,7 +14,8 @@
   import { count } from './lib/format'
   import { listen } from './lib/keys'
   import { fleet, live } from './lib/live.svelte'
-  import { PLACES, route, type View } from './lib/route.svelte'
+  import { PAGES, PLACES, route, type View } from './lib/route.svelte'
+  import { link } from './lib/session.svelte'
   import { theme } from './lib/theme.svelte'
   import { worst } from './lib/trouble'
   import { trouble } from './lib/unwell.svelte'
@@ -68,11 +69,9 @@
   }
 
   /** The entry of the menu under which each page stands. */
-  const UNDER: Partial<Record<View, View>> = { vm: 'vms', machine: 'machines', app: 'apps', deploy: 'apps' }
+  const UNDER: Partial<Record<View, View>> = { vm: 'vms', machine: 'machines', app: 'apps', deploy: 'apps', trash: 'apps', backups: 'settings' }
   const here = $derived(UNDER[route.view] ?? route.view)
-  const title = $derived(
-    route.id !== '' ? route.id : route.view === 'deploy' ? 'Deploy an app' : (PLACES.find((place) => place.view === route.view)?.title ?? 'Not found'),
-  )
+  const title = $derived(route.id !== '' ? route.id : (PAGES.find((place) => place.view === route.view)?.title ?? 'Not found'))
   $effect(() => {
     document.title = `${title} – Flylight${live.node.name === '' ? '' : ` on ${live.node.name}`}`
   })
@@ -112,7 +111,7 @@
   watchVms()
   onMount(() => listen({ find, help: () => help.open() }))
 
-  const signedOut = $derived(live.link === 'signedout')
+  const signedOut = $derived(live.link === 'signedout' || link.invite !== '')
   const many = $derived<Partial<Record<View, number>>>({
     machines: live.machines,
     members: live.members.length,

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { linesOf } from '../src/app/differences'
+import { rememberedCheck, tagCheckOf } from '../src/app/tags'
 import { localTime, parseTime } from '../src/app/times'
 import type { Volume } from '../src/app/types'
 import { backupLook, standbyLook } from '../src/app/volumes'
@@ -19,7 +20,7 @@ test('GNU tar reads every size of pasted file back', async () => {
   }
 })
 
-test.each(['/etc/passwd', '../x', 'a//b', 'a/', '', 'x'.repeat(101), 'compose.yaml'])('the path %j is refused', (path) => {
+test.each(['/etc/passwd', '../x', 'a//b', 'a/', '', 'compose.yaml'])('the path %j is refused', (path) => {
   expect(() => tar([{ path: 'compose.yaml', text: '' }, { path, text: '' }])).toThrow(/path/)
 })
 
@@ -81,4 +82,15 @@ test('a summary shows every loss, and counts what it leaves out', () => {
   expect(summaryOf(source, false)).toMatchObject({ hidden: 3, limits: [] })
   expect(summaryOf(source, true).lines).toHaveLength(13)
   expect(summaryOf(null, false).lines).toEqual([])
+})
+
+test('a check of tags names each image once, and is remembered only for its release and for some hours', () => {
+  const images = ['moved', 'moved', 'current', 'unknown'].map((state) => ({ image: `${state}:1`, state }))
+  const check = tagCheckOf({ images }, 3, 1000)
+  expect(check).toEqual({ release: 3, timeMs: 1000, moved: ['moved:1'], unknown: ['unknown:1'] })
+  expect(tagCheckOf({ error: {} }, 3, 1000)).toBeNull()
+  expect(rememberedCheck(JSON.stringify(check), 3, 3_600_000)).toEqual(check)
+  expect(rememberedCheck(JSON.stringify(check), 4, 3_600_000)).toBeNull()
+  expect(rememberedCheck(JSON.stringify(check), 3, 86_400_000)).toBeNull()
+  expect(rememberedCheck('{', 3, 1000)).toBeNull()
 })

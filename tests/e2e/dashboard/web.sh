@@ -10,7 +10,9 @@
 step "a node with the dashboard"
 free_port
 http=$port
-start_node a --http "127.0.0.1:$http" --launches-per-minute 1000
+mkdir "$tmp/release"
+(cd "$tmp/release" && umask 022 && echo client >flyrpc-linux-amd64 && sha256sum flyrpc-linux-amd64 >SHA256SUMS)
+start_node a --http "127.0.0.1:$http" --launches-per-minute 1000 --release-dir "$tmp/release"
 use a regions,launch,read,destroy,watch
 export DASH_URL=http://127.0.0.1:$http DASH_TOKEN=$FLYRPC_TOKEN
 DASH_READ_TOKEN=$(token_of a regions,read) || fail "no token for read"

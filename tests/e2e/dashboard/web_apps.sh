@@ -51,6 +51,12 @@ expect_text "$err" "git cannot clone"
 step "in the browser"
 commit two # here; the server has it when the browser says so
 export DASH_COMMIT="git -C '$tmp/shop' push -q '$tmp/git/shop.git' main"
+export DASH_DIRECTORY="$tmp/My Blog"
+mkdir -p "$DASH_DIRECTORY/node_modules"
+touch "$DASH_DIRECTORY"/{node_modules/index.js,notes.txt}
+echo '*.txt' >"$DASH_DIRECTORY/.flylightignore"
+echo 'worker: ./start' >"$DASH_DIRECTORY/Procfile"
+printf '#!/bin/sh\necho files: $(ls).\nexec sleep 1000\n' >"$DASH_DIRECTORY/start"
 browse apps 1200
 expect_exit 0 flyrpc list --json
 expect_json 'length == 0'

@@ -1,63 +1,103 @@
-<!-- Domains - an app's domains and their certificates. -->
+<!-- Domains - the domains of an app, or without `page` those of the dashboard: their routes and certificates. -->
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { foundHere } from '../lib/api'
+  import { ask, reasonOf, type Json } from '../lib/api'
   import { variablesOf } from '../lib/apps'
+  import { live } from '../lib/live.svelte'
+  import { reachable } from '../lib/reach'
   import { Resource } from '../lib/resource.svelte'
+  import { denial } from '../lib/rights'
   import type { Tone } from '../lib/status'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
   import type { Page } from './page.svelte'
-  import type { Domain } from './types'
+  import type { Domain, Route } from './types'
 
-  let { page }: { page: Page } = $props()
+  let { page }: { page?: Page } = $props()
 
+  const REDIRECT = ':redirect' // no service has such a name
   const TONES: Readonly<Record<string, Tone>> = { active: 'ok', pending: 'busy', failed: 'bad', expired: 'bad', conflict: 'bad' }
-  const domains = new Resource<{ domains: Domain[]; next: string | null }>(() => `${page.path}/domains`)
-  const denied = $derived(page.denied('run'))
+  const base = $derived(page ? `${page.path}/domains` : '/v1/domains')
+  const domains = new Resource<{ domains: Domain[]; next: string | null }>(() => base)
+  const listed = $derived((domains.value?.domains ?? []).filter((one) => one.dashboard === !page))
+  const denied = $derived(page ? page.denied('run') : denial(live.who, 'admin'))
   let adding: Question
   let removing: Question
+  let failed = $state('')
   let name = $state('')
+  /** Of the route that is being removed. Empty: the whole domain. */
+  let path = $state('')
   let method = $state('')
   let provider = $state('')
   let credentials = $state('')
   let certificate = $state('')
   let key = $state('')
+  /** The route that the dialog changes. */
+  let edited = $state.raw<Route | null>(null)
+  /** A service's name, REDIRECT, or empty. */
+  let target = $state('')
+  let port = $state<number | null>(null)
+  let redirect = $state('')
+  let access = $state<'' | 'password' | 'open'>('')
+  let user = $state('')
+  let password = $state('')
 
   onMount(() => domains.watch(3000))
 
-  async function send(verb: string, path: string, body?: Record<string, unknown>): Promise<string> {
-    const error = await page.send(verb, path, body)
+  async function send(verb: string, url: string, body?: Json): Promise<string> {
+    const error = await ask(verb, url, body).then(() => '', reasonOf)
     await domains.refresh()
     return error
   }
+  function routeFields(): Json {
+    const leads = target === REDIRECT ? { redirect: redirect.trim() } : { ...(target === '' ? {} : { service: target }), ...(port === null ? {} : { port }) }
+    return { ...leads, ...(access === 'password' ? { user: user.trim(), password } : access === 'open' ? { no_password: true } : {}) }
+  }
   async function add(): Promise<string> {
     const details = method === 'dns' ? { dns_provider: provider, dns_env: variablesOf('Credentials', credentials) } : method === 'custom' ? { certificate, key } : {}
-    return send('POST', `${page.path}/domains`, { name: name.trim(), ...(method === '' ? {} : { method }), ...details })
+    const [, host, rest] = /^([^/]*)(.*)$/.exec(name.trim()) ?? []
+    return send('POST', base, { name: host, ...(rest ? { path: rest } : {}), ...(method === '' ? {} : { method }), ...details, ...routeFields() })
   }
-  const pathOf = (domain: string, action = ''): string => `/v1/domains/${encodeURIComponent(domain)}${action}?app=${page.name}`
+  const urlOf = (domain: string, action = ''): string => `/v1/domains/${encodeURIComponent(domain)}${action}${page ? `?app=${page.name}` : ''}`
   async function renew(domain: string): Promise<void> {
-    page.progress = null
-    page.failed = await send('POST', pathOf(domain, '/renew'))
+    failed = await send('POST', urlOf(domain, '/renew'))
   }
-  function ask(question: Question, domain: string): void {
+  function edit(domain: string, route: Route | null): void {
+    edited = route
+    name = domain + (route === null || route.path === '/' ? '' : route.path)
+    target = route?.redirect ? REDIRECT : (route?.service ?? '')
+    port = route?.port ?? null
+    redirect = route?.redirect ?? ''
+    user = route?.user ?? 'admin'
+    method = access = ''
+    adding.open()
+  }
+  function remove(domain: string, only: string): void {
     name = domain
-    question.open()
+    path = only
+    removing.open()
+  }
+  function describe(route: Route): string {
+    const leads = route.redirect === null ? `leads to ${route.service ?? 'the app'}${route.port === null ? '' : `, port ${route.port}`}` : `redirects to ${route.redirect}`
+    return `${route.problem === null ? leads : `leads nowhere, because ${route.problem}`}${route.user === null ? '' : `, with a password for ${route.user}`}`
   }
 </script>
 
 <section class="sect" aria-labelledby="domains-title" data-list="domains">
   <div class="bar">
-    <h2 id="domains-title">Domains</h2>
-    <Act class="slim end" {denied} onpress={() => ask(adding, '')} data-add>Add a domain…</Act>
+    <h2 id="domains-title">{page ? 'Domains' : "The dashboard's domain"}</h2>
+    <Act class="slim end" {denied} onpress={() => edit('', null)} data-add>Add a domain…</Act>
   </div>
   {#if domains.error !== ''}<p class="note warn">The domains could not be listed: {domains.error}</p>{/if}
+  {#if failed !== ''}<p class="note bad" role="alert">{failed}</p>{/if}
   <ul class="items">
-    {#each domains.value?.domains ?? [] as domain (domain.name)}
+    {#each listed as domain (domain.name)}
       <li data-domain={domain.name}>
         <div class="what">
-          {#if domain.url !== null && foundHere(domain.url)}<a href={domain.url} target="_blank" rel="noreferrer">{domain.name}</a>{:else}<strong>{domain.name}</strong>{/if}
+          {#if domain.url !== null && reachable([domain.url]) !== ''}
+            <a href={domain.url + (domain.routes[0]?.path.slice(1) ?? '')} target="_blank" rel="noreferrer">{domain.name}</a>
+          {:else}<strong>{domain.name}</strong>{/if}
           <span class="small">
             <span class="tag"><Shape tone={TONES[domain.state] ?? 'warn'} />{domain.state}</span>
             <span class="muted">
@@ -70,25 +110,43 @@
           {#if domain.method === 'http' || domain.method === 'dns'}
             <Act class="slim" {denied} onpress={() => void renew(domain.name)} aria-label="Renew the certificate of {domain.name}">Renew</Act>
           {/if}
-          <Act class="slim" {denied} onpress={() => ask(removing, domain.name)} aria-label="Remove {domain.name}" data-remove>Remove…</Act>
+          <Act class="slim" {denied} onpress={() => remove(domain.name, '')} aria-label="Remove {domain.name}" data-remove>Remove…</Act>
         </div>
       </li>
+      {#each page ? domain.routes : [] as route (route.path)}
+        <li class="route" data-route={domain.name + route.path}>
+          <div class="what">
+            <span>{#if route.problem !== null}<Shape tone="bad" />{/if} <code>{route.path}</code> {describe(route)}</span>
+            {#if route.user !== null && domain.method === 'none'}<span class="small">Without HTTPS, the password travels unencrypted.</span>{/if}
+            {#if route.open_addresses.length > 0}<span class="small"><Shape tone="warn" /> The password does not protect {route.open_addresses.join(', ')}.</span>{/if}
+          </div>
+          <div class="acts">
+            <Act class="slim" {denied} onpress={() => edit(domain.name, route)} aria-label="Change {domain.name}{route.path}" data-change>Change…</Act>
+            {#if domain.routes.length > 1}
+              <Act class="slim" {denied} onpress={() => remove(domain.name, route.path)} aria-label="Remove the path {domain.name}{route.path}" data-remove-path>Remove…</Act>
+            {/if}
+          </div>
+        </li>
+      {/each}
     {:else}
       {#if domains.error === ''}<li class="muted">{domains.value === null ? 'Loading…' : "No domains. Point a domain's DNS record at the cluster, and add the domain here."}</li>{/if}
     {/each}
-    {#if domains.value?.next}<li class="muted">The app has more domains. <code>flyrpc domains list {page.name}</code> lists all of them.</li>{/if}
+    {#if domains.value?.next}<li class="muted">There may be more domains. <code>flyrpc domains list {page?.name ?? ''}</code> lists all of them.</li>{/if}
   </ul>
 </section>
 
-<Question bind:this={adding} title="Add a domain" verb="Add the domain" submit={add} onclose={() => (credentials = key = '')}>
-  <label>Domain <input class="field" required placeholder="shop.example.org" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-name /></label>
+<Question bind:this={adding} title={edited ? 'Change the route' : 'Add a domain'} verb={edited ? 'Save the route' : 'Add the domain'} submit={add} onclose={() => (credentials = key = password = '')}>
+  <label>
+    {page ? 'Domain, with an optional path' : 'Domain'}
+    <input class="field" required readonly={edited !== null} placeholder={page ? 'shop.example.org' : 'dash.example.org'} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-name />
+  </label>
   <label>
     Certificate
     <select class="field" bind:value={method} data-method>
-      <option value="">Automatic</option>
+      <option value="">{edited ? 'Unchanged' : 'Automatic'}</option>
       <option value="dns">Automatic, with a DNS challenge</option>
       <option value="custom">My own certificate</option>
-      <option value="none">None: HTTP only</option>
+      {#if page}<option value="none">None: HTTP only</option>{/if}
     </select>
   </label>
   {#if method === 'dns'}
@@ -98,7 +156,47 @@
     <label>Certificate chain (PEM) <textarea class="field mono" rows="3" required spellcheck="false" bind:value={certificate}></textarea></label>
     <label>Private key (PEM) <textarea class="field mono" rows="3" required autocomplete="off" spellcheck="false" bind:value={key}></textarea></label>
   {/if}
+  {#if page}
+    <label>
+      Leads to
+      <select class="field" required={(edited?.service ?? edited?.redirect ?? null) !== null} bind:value={target} onchange={() => (port = null)} data-target>
+        {#if (edited?.service ?? edited?.redirect ?? null) === null}<option value="">The app's web port</option>{/if}
+        {#each page.detail?.processes ?? [] as process (process.name)}<option value={process.name}>The service {process.name}</option>{/each}
+        <option value={REDIRECT}>A redirect</option>
+      </select>
+    </label>
+    {#if target === REDIRECT}
+      <label>Redirect to <input class="field" required placeholder="https://example.org" autocapitalize="off" spellcheck="false" bind:value={redirect} data-redirect /></label>
+    {:else if target !== ''}
+      <label>Port on which it listens <input class="field" type="number" min="1" max="65535" placeholder="its web port" bind:value={port} data-port /></label>
+    {/if}
+    <label>
+      Password
+      <select class="field" bind:value={access} data-access>
+        <option value="">{edited ? 'Unchanged' : 'None'}</option>
+        {#if edited?.user !== null}<option value="open">{edited ? 'Remove the password' : 'None, even below a path that has one'}</option>{/if}
+        <option value="password">Set a password</option>
+      </select>
+    </label>
+    {#if access === 'password'}
+      <label>User <input class="field" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={user} /></label>
+      <label>New password <input class="field" type="password" required minlength="8" autocomplete="new-password" bind:value={password} data-password /></label>
+    {/if}
+  {/if}
 </Question>
-<Question bind:this={removing} title="Remove {name}?" verb="Remove the domain" danger submit={() => send('DELETE', pathOf(name))}>
-  <p>The cluster stops serving {page.name} at this domain.</p>
+<Question
+  bind:this={removing}
+  title="Remove {name}{path}?"
+  verb={path === '' ? 'Remove the domain' : 'Remove the path'}
+  danger
+  submit={() => send('DELETE', urlOf(name) + (path === '' ? '' : `&path=${encodeURIComponent(path)}`))}
+>
+  {#if path === ''}<p>The cluster stops serving {page?.name ?? 'the dashboard'} at this domain.</p>
+  {:else}<p>The next shorter path then serves these requests, with its own password or with none.</p>{/if}
 </Question>
+
+<style>
+  .items > .route {
+    padding-left: var(--s4);
+  }
+</style>

@@ -46,9 +46,6 @@
       (kind === 'variable' && !restoreEnv && persists === true)
     )
   }
-  function update({ repository, branch }: Release): void {
-    void page.run('Deploying the latest commit…', 'POST', '/v1/apps', { source: repository, name: page.name, ...(branch === null ? {} : { branch }) })
-  }
 </script>
 
 <section class="sect" aria-labelledby="releases-title">
@@ -57,7 +54,6 @@
     {#if all[0]?.repository}
       {@const [newest] = all}
       <span class="muted small source">from {newest.repository?.replace('https://', '')}{newest.branch === null ? '' : `, ${newest.branch}`}</span>
-      <Act class="slim end" denied={page.blocked('deploy')} onpress={() => update(newest)} data-update>Deploy latest commit</Act>
     {:else}
       <span class="muted small">the last three deploys are kept for rollback</span>
     {/if}

@@ -4,10 +4,12 @@
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
+  import { route } from '../lib/route.svelte'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import type { Page } from './page.svelte'
   import ProcessSelect from './ProcessSelect.svelte'
+  import Protection from './Protection.svelte'
   import type { Volumes } from './types'
   import VolumeItem from './VolumeItem.svelte'
 
@@ -16,9 +18,7 @@
   const volumes = new Resource<Volumes>(() => (page.denied('run') === '' || page.detail?.may_change ? `${page.path}/volumes` : ''))
   const all = $derived(volumes.value?.volumes ?? [])
   const backups = $derived(volumes.value?.backups ?? null)
-  const noBackup = $derived(
-    denial(live.who, 'admin') || (backups?.enabled === false ? 'Backups are off. Set them up with "flyrpc backup setup".' : backups?.running ? 'A backup is running.' : ''),
-  )
+  const noBackup = $derived(denial(live.who, 'admin') || (backups?.running ? 'A backup is running.' : ''))
   let mounting: Question
   let name = $state('')
   let path = $state('')
@@ -42,7 +42,10 @@
   <div class="bar">
     <h2 id="volumes-title">Volumes</h2>
     <span class="acts end">
-      {#if all.length > 0}<Act class="slim" denied={noBackup} onpress={() => void backUp()} data-back-up>Back up the cluster</Act>{/if}
+      {#if all.length > 0 && backups?.enabled !== false}<Act class="slim" denied={noBackup} onpress={() => void backUp()} data-back-up>Back up the cluster</Act>{/if}
+      {#if backups !== null}
+        <Act class="slim" denied={denial(live.who, 'admin')} onpress={() => route.go(`/backups?app=${page.name}`)} data-open-backups>{backups.enabled ? 'Restore a backup…' : 'Set up backups…'}</Act>
+      {/if}
       <Act class="slim" denied={page.blocked('change')} onpress={ask} data-add>Mount a volume…</Act>
     </span>
   </div>
@@ -61,6 +64,7 @@
     </ul>
   {/if}
 </section>
+<Protection {page} />
 
 <Question bind:this={mounting} title="Mount a volume" verb="Mount and deploy" submit={(more) => page.change(`Mounting ${name}…`, 'POST', `${page.path}/mounts`, { mount: [`${name}:${path}`], process, ...more })}>
   <label>Volume name <input class="field" required pattern="[^: ]+" maxlength="63" title="A name without spaces or colons" placeholder="{page.name}-data" autocapitalize="off" spellcheck="false" bind:value={name} /></label>

@@ -68,6 +68,8 @@ export interface Detail {
   readonly port: number | null
   readonly lan_url: string | null
   readonly may_change: boolean
+  readonly protection: { readonly paused: boolean } | null
+  readonly host_loss: { readonly survives: boolean; readonly cause: string | null; readonly activity: string | null } | null
 }
 
 export interface ProcessConfig {
@@ -84,6 +86,8 @@ export interface Config {
   readonly release: number
   /** Only the services of a Compose project have variables of their own. */
   readonly compose: boolean
+  /** The names of the apps and VMs that it links to. */
+  readonly links: readonly string[]
   readonly processes: readonly ProcessConfig[]
   readonly schedules: readonly { readonly name: string; readonly times: string; readonly command: string | null }[]
 }
@@ -105,7 +109,19 @@ export interface Release {
   readonly branch: string | null
 }
 
+export interface Route {
+  readonly path: string
+  readonly service: string | null
+  readonly port: number | null
+  readonly redirect: string | null
+  readonly user: string | null
+  readonly problem: string | null
+  readonly open_addresses: readonly string[]
+}
+
 export interface Domain {
+  readonly routes: readonly Route[]
+  readonly dashboard: boolean
   readonly name: string
   readonly state: string
   readonly url: string | null

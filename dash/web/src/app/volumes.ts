@@ -1,9 +1,9 @@
 /*
- * volumes - the state of a volume's backup and standby, in words. Pure.
+ * volumes - the state of a volume's backup and standby, and of an app's protection, in words. Pure.
  */
 import { age } from '../lib/format'
 import type { Look } from '../lib/status'
-import type { Volume, Volumes } from './types'
+import type { Detail, Volume, Volumes } from './types'
 
 export function backupLook({ backup }: Volume, backups: Volumes['backups']): Look {
   if (backups === null) {
@@ -43,4 +43,16 @@ export function standbyLook({ standby }: Volume): Look {
     default:
       return { tone: 'busy', word: `${standby.state} to ${machine}` }
   }
+}
+
+export function protectionLook({ protection, host_loss: loss }: Pick<Detail, 'protection' | 'host_loss'>): Look {
+  if (protection === null) {
+    return { tone: 'idle', word: 'Protection is off. It makes an app survive the loss of any one host.' }
+  }
+  if (loss === null) {
+    return { tone: 'warn', word: 'Protection is on, but it is unknown whether the app would survive the loss of a host.' }
+  }
+  return loss.survives
+    ? { tone: 'ok', word: 'Protection is on, and the app survives the loss of a host.' }
+    : { tone: loss.activity === null || loss.activity === 'retrying' ? 'warn' : 'busy', word: `Protection is on, but the app would not survive yet: ${loss.cause}.` }
 }

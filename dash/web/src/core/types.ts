@@ -111,10 +111,10 @@ export interface Vm {
 }
 
 export interface Program {
-  /** http: or https:, or "": there is none, or not now. */
+  /** A page that this browser can open; "": there is none, or not now. */
   readonly url: string
-  /** The same by its name, where this browser finds that; only of a VM that was asked about alone. */
-  readonly nameUrl: string
+  /** The host and port of its page, even if this browser cannot reach them. May be empty. */
+  readonly address: string
   readonly node: string
   readonly healthy: boolean
   /** Of its last end; null: none, or not so. */

@@ -5,6 +5,7 @@
 import { takeAnswer } from '../core/early'
 import type { Change, Program, Vm, Who } from '../core/types'
 import type { Page } from './history'
+import { reachable } from './reach'
 
 export class ApiError extends Error {
   readonly status: number
@@ -47,7 +48,11 @@ export function time(from: Json, name: string): number {
   return Number.isNaN(ms) ? 0 : ms
 }
 
-export async function ask(method: string, path: string, body?: Json | Blob, headers?: Record<string, string>): Promise<Json> {
+function noAnswer(): ApiError {
+  return new ApiError(0, 'NO_ANSWER', 'The dashboard did not answer.', 'Check your network connection and that the node is running.', true, 0)
+}
+
+export async function ask(method: string, path: string, body?: Json, headers?: Record<string, string>): Promise<Json> {
   let response: Response
   try {
     response = await ((method === 'GET' ? takeAnswer(path) : undefined) ??
@@ -55,13 +60,29 @@ export async function ask(method: string, path: string, body?: Json | Blob, head
         method,
         credentials: 'same-origin',
         cache: 'no-store',
-        headers: { ...(body === undefined ? {} : { 'Content-Type': body instanceof Blob ? body.type : 'application/json' }), ...headers },
-        ...(body === undefined ? {} : { body: body instanceof Blob ? body : JSON.stringify(body) }),
+        headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers },
+        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       }))
   } catch {
-    throw new ApiError(0, 'NO_ANSWER', 'The dashboard did not answer.', 'Check your network connection and that the node is running.', true, 0)
+    throw noAnswer()
   }
-  let json: unknown = null
+  return answerOf(response)
+}
+
+/** Unlike fetch, an XMLHttpRequest reports how much it has sent. */
+function upload(path: string, archive: Blob, sent: (fraction: number) => void): Promise<Json> {
+  const request = new XMLHttpRequest()
+  return new Promise<Response>((resolve, reject) => {
+    request.upload.onprogress = (event) => sent(event.loaded / archive.size)
+    request.onload = () => resolve(new Response(request.responseText, { status: request.status }))
+    request.onerror = () => reject(noAnswer())
+    request.open('PUT', path)
+    request.send(archive)
+  }).then(answerOf)
+}
+
+async function answerOf(response: Response): Promise<Json> {
+  let json: unknown
   try {
     const read = await response.text()
     json = read === '' ? {} : JSON.parse(read)
@@ -129,16 +150,10 @@ function numberOrNull(from: Json, name: string): number | null {
   return typeof from[name] === 'number' ? number(from, name) : null
 }
 
-/** Names below localhost lead a browser to its own machine. */
-export function foundHere(url: string): boolean {
-  return /^https?:\/\//.test(url) && (!new URL(url).hostname.endsWith('.localhost') || /^(127\.|localhost$|\[::1\]$)/.test(location.hostname))
-}
-
 function programOf(from: Json): Program {
   return {
-    nameUrl: foundHere(text(from, 'name_url')) ? text(from, 'name_url') : '',
-    // what a browser may be sent to: nothing else than a page
-    url: /^https?:\/\//.test(text(from, 'url')) ? text(from, 'url') : '',
+    url: reachable([text(from, 'url')]) || reachable([text(from, 'name_url')]),
+    address: /^https?:\/\/(.*?)\/?$/.exec(text(from, 'url'))?.[1] ?? '',
     node: text(from, 'node'),
     healthy: from['health'] === 'healthy',
     exitCode: numberOrNull(from, 'exit_code'),
@@ -430,10 +445,11 @@ export async function changeApp(
   body: Record<string, unknown> | undefined,
   told: (now: AppChange) => void,
   archive?: Blob,
+  sent: (fraction: number) => void = () => undefined,
 ): Promise<AppChange> {
   const { change } = await ask(method, path, archive === undefined ? body : { ...body, archive_size: archive.size })
   if (archive !== undefined) {
-    await ask('PUT', `/v1/changes/${String(change)}/archive`, archive)
+    await upload(`/v1/changes/${String(change)}/archive`, archive, sent)
   }
   for (;;) {
     const answer = await ask('GET', `/v1/changes/${String(change)}`)

@@ -1,7 +1,8 @@
 /*
  * apps - an element of GET /v1/apps as the pages show it. Pure.
  */
-import { foundHere, isObject, number, text, type Json } from './api'
+import { isObject, number, text, type Json } from './api'
+import { appLink } from './reach'
 import type { Look, Tone } from './status'
 import { happenings, type Happening } from './story'
 
@@ -21,7 +22,7 @@ export interface App {
   readonly look: Look
   /** Why fewer replicas are healthy than desired, or what a rollout waits for. May be empty. */
   readonly cause: string
-  /** An http: or https: address. May be empty. */
+  /** An address that this browser can open. May be empty. */
   readonly url: string
   /** Where the app is besides `url`, or that it is private. May be empty. */
   readonly ports: string
@@ -100,6 +101,11 @@ function replicaNamesOf(from: Json): Map<string, string> {
   )
 }
 
+function linkOf(from: Json): string {
+  const portIsOpen = listOf(from, 'audiences').some((one) => isObject(one) && one['kind'] === 'stable_port' && one['audience'] === 'everyone')
+  return appLink({ url: text(from, 'url'), lanUrl: text(from, 'lan_url'), portUrl: text(from, 'port_url'), portIsOpen })
+}
+
 export function appOf(from: Json): App {
   const rollout = isObject(from['rollout']) ? number(from['rollout'], 'release') : 0
   const [main] = listOf(from, 'processes')
@@ -115,7 +121,7 @@ export function appOf(from: Json): App {
     rollout,
     look: lookOf(from, rollout),
     cause: text(from, 'cause'),
-    url: [text(from, 'url'), text(from, 'lan_url'), text(from, 'port_url')].find(foundHere) ?? '',
+    url: linkOf(from),
     ports: portsOf(from),
     events: happenings(text(from, 'name'), listOf(from, 'history')),
     replicaNames: replicaNamesOf(from),

@@ -7,6 +7,7 @@ export const SCOPES = {
   run: ['run', 'read'],
   change: ['launch', 'run', 'read', 'destroy'],
   deploy: ['launch', 'run', 'read', 'destroy', 'exec'],
+  exec: ['exec', 'read'],
   destroy: ['destroy', 'read'],
   admin: ['admin'],
 } as const

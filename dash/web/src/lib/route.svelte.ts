@@ -15,6 +15,8 @@ export type View =
   | 'useless'
   | 'work'
   | 'settings'
+  | 'backups'
+  | 'trash'
   | 'vm'
   | 'machine'
   | 'missing'
@@ -38,6 +40,14 @@ export const PLACES: readonly Place[] = [
   { view: 'settings', path: '/settings', title: 'Settings' },
 ]
 
+/** Also those that have no entry in the menu. */
+export const PAGES: readonly Place[] = [
+  ...PLACES,
+  { view: 'deploy', path: '/deploy', title: 'Deploy an app' },
+  { view: 'backups', path: '/backups', title: 'Backups' },
+  { view: 'trash', path: '/trash', title: 'Trash' },
+]
+
 /** Addresses that people have kept, and where the same is now. */
 const MOVED: Readonly<Record<string, string>> = {
   '/fleet': '/machines',
@@ -58,10 +68,7 @@ export function parse(path: string): { view: View; id: string } {
   if (one?.[2] !== undefined) {
     return { view: one[1] as 'vm' | 'app' | 'machine', id: one[2] }
   }
-  if (path === '/deploy') {
-    return { view: 'deploy', id: '' }
-  }
-  return { view: PLACES.find((place) => place.path === path)?.view ?? 'missing', id: '' }
+  return { view: PAGES.find((place) => place.path === path)?.view ?? 'missing', id: '' }
 }
 
 class Route {
@@ -129,7 +136,7 @@ class Route {
     }
     const link = event.target instanceof Element ? event.target.closest('a') : null
     const href = link?.getAttribute('href')
-    if (link === null || !href?.startsWith('/') || href.startsWith('//') || link.target !== '') {
+    if (link === null || !href?.startsWith('/') || href.startsWith('//') || link.target !== '' || link.hasAttribute('download')) {
       return
     }
     event.preventDefault()

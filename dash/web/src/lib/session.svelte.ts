@@ -46,14 +46,21 @@ export async function enter(token: string): Promise<void> {
   tabs.postMessage('in')
 }
 
-/** Why the code in the address did not sign the browser in. */
-export const link = $state({ error: '' })
+/** Why the code in the address did not sign the browser in, and the invite that the address had. */
+export const link = $state({ error: '', invite: '' })
 
-/** Signs in with the single-use code that `flyrpc dash --open` puts into the address, if there is one. */
+/**
+ * Signs in with the single-use code that `flyrpc dash --open` puts into the address, if there is one. An invite waits on
+ * the sign-in page instead: a chat's preview of the link must not use it up, and it must not replace a session unasked.
+ */
 export async function enterByCode(): Promise<void> {
-  const code = /^#code=(.*)$/.exec(window.location.hash)?.[1]
+  const [, kind, code] = /^#(code|invite)=(.*)$/.exec(window.location.hash) ?? []
   if (code !== undefined) {
     window.history.replaceState(null, '', window.location.pathname + window.location.search)
+    if (kind === 'invite') {
+      link.invite = code
+      return
+    }
     try {
       await signIn(await useCode(code))
       tabs.postMessage('in')

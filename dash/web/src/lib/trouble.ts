@@ -135,7 +135,8 @@ export function withFindings(known: readonly Trouble[], findings: readonly Findi
   }
   const more = [...byRemedy.values()].map(([first, ...others]): Trouble => {
     const also = others.length === 0 ? '' : `, and ${plural(others.length, 'similar problem')}`
-    return { tone: 'warn', view: 'settings', what: `${first?.what}${also}`, why: `Next step: ${first?.mend}`, act: 'View checks', href: '/settings', ended: null }
+    const way = first?.about === 'backups' ? { act: 'Open backups', href: '/backups' } : { act: 'View checks', href: '/settings' }
+    return { tone: 'warn', view: 'settings', what: `${first?.what}${also}`, why: `Next step: ${first?.mend}`, ...way, ended: null }
   })
   return [...known, ...more]
 }

@@ -6,23 +6,24 @@
   let { text }: Props = $props()
 
   let line: HTMLElement
-  let says = $state('Copy')
+  let last = $state({ text: '', says: 'Copy' })
+  const says = $derived(last.text === text ? last.says : 'Copy')
 
   async function copy(): Promise<void> {
     window.getSelection()?.selectAllChildren(line)
     try {
       await navigator.clipboard.writeText(text)
-      says = 'Copied'
+      last = { text, says: 'Copied' }
     } catch {
       // a browser gives no clipboard to a page over plain http, but what is selected can be copied by hand
-      says = 'Selected'
+      last = { text, says: 'Selected' }
     }
   }
 </script>
 
 <div class="mono small">
   <code bind:this={line}>{text}</code>
-  <button class="button slim" onclick={() => void copy()} aria-label="{says}: {text}">{says}</button>
+  <button type="button" class="button slim" onclick={() => void copy()} aria-label="{says}: {text}">{says}</button>
 </div>
 
 <style>

@@ -1,21 +1,26 @@
 <!-- AppPage - one app: its state and actions, and a tab for each subject. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte'
+  import Databases from '../app/Databases.svelte'
   import Domains from '../app/Domains.svelte'
   import Logs from '../app/Logs.svelte'
   import Metrics from '../app/Metrics.svelte'
+  import MovedTags from '../app/MovedTags.svelte'
   import { Page } from '../app/page.svelte'
   import Ports from '../app/Ports.svelte'
   import Processes from '../app/Processes.svelte'
   import Releases from '../app/Releases.svelte'
   import Rollout from '../app/Rollout.svelte'
   import Schedules from '../app/Schedules.svelte'
+  import Source from '../app/Source.svelte'
+  import Terminal from '../app/Terminal.svelte'
   import Variables from '../app/Variables.svelte'
   import Volumes from '../app/Volumes.svelte'
   import { live } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
   import Act from '../parts/Act.svelte'
   import Address from '../parts/Address.svelte'
+  import GitDeploy from '../parts/GitDeploy.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
   import StopStart from '../parts/StopStart.svelte'
@@ -26,11 +31,13 @@
   const RETRY_MS = 5000
   const TABS = [
     { id: '', title: 'Status', commands: ['ps', 'logs'] },
+    { id: 'source', title: 'Source', commands: ['deploy --plan --name', 'deploy --name'] },
     { id: 'releases', title: 'Releases', commands: ['releases', 'rollback'] },
     { id: 'variables', title: 'Variables', commands: ['env list', 'secrets list'] },
     { id: 'network', title: 'Network', commands: ['domains list', 'apps set'] },
     { id: 'schedules', title: 'Schedules', commands: ['apps show', 'apps set'] },
     { id: 'volumes', title: 'Volumes', commands: ['apps show', 'apps set'] },
+    { id: 'terminal', title: 'Terminal', commands: ['exec', 'run'] },
   ] as const
 
   const tab = $derived(TABS.find((one) => one.id === route.get('tab')) ?? TABS[0])
@@ -67,10 +74,10 @@
       <span class="muted numbers">release {app.release}, {app.healthy} of {app.desired} healthy, owned by {app.owner}</span>
     </p>
     <div class="tools">
+      <Act class="danger" denied={page.denied('destroy')} onpress={() => destroying.open()} data-destroy>Destroy…</Act>
       <Act denied={page.blocked('run')} onpress={() => void page.run('Restarting replicas one at a time…', 'POST', `${page.path}/restart`)} data-restart>Restart</Act>
       <StopStart {app} denied={page.blocked('run')} onchange={(action) => void page.run(`${action === 'stop' ? 'Stopping' : 'Starting'} ${name}…`, 'POST', `${page.path}/${action}`)} />
-      <Act class="danger" denied={page.denied('destroy')} onpress={() => destroying.open()} data-destroy>Destroy…</Act>
-      <Act class="main" denied={page.denied('deploy')} onpress={() => route.go(`/deploy?app=${name}`)} data-deploy>Deploy…</Act>
+      <Act class="main" denied={page.denied('deploy')} onpress={() => route.go(`/app/${name}?tab=source&review=1`, true)} data-redeploy>Redeploy…</Act>
     </div>
   {/if}
 </div>
@@ -84,6 +91,7 @@
   {#if page.status.error !== ''}<p class="note warn gap" role="status">The app's status could not be updated: {page.status.error}</p>{/if}
   {#if app.cause !== '' && app.rollout === 0}<p class="note gap" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
   {#if app.hostLoss !== ''}<p class={app.exposed ? 'note warn gap' : 'muted small gap'} data-host-loss>{app.hostLoss}</p>{/if}
+  <MovedTags {page} />
   {#if live.who !== null && page.denied('change') !== ''}
     <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>
   {/if}
@@ -95,12 +103,15 @@
   <div class="tab">
     {#if tab.id === ''}
       <Processes {page} />
+      <Databases {page} />
       <Metrics {page} onselect={(sinceMs, untilMs) => logs?.show(sinceMs, untilMs)} />
       <Logs bind:this={logs} {page} />
-    {:else if tab.id === 'releases'}<Releases {page} />
+    {:else if tab.id === 'source'}<Source {page} />
+    {:else if tab.id === 'releases'}<Releases {page} /><GitDeploy app={name} />
     {:else if tab.id === 'variables'}<Variables {page} />
     {:else if tab.id === 'network'}<Domains {page} /><Ports {page} />
     {:else if tab.id === 'schedules'}<Schedules {page} />
+    {:else if tab.id === 'terminal'}<Terminal {page} />
     {:else}<Volumes {page} />{/if}
   </div>
 {/if}
@@ -155,7 +166,7 @@
     }
     .subjects {
       display: grid;
-      grid-template-columns: repeat(3, 1fr);
+      grid-template-columns: repeat(4, 1fr);
       gap: 0;
       border-bottom: 0;
       text-align: center;

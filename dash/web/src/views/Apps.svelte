@@ -52,6 +52,7 @@
       value={route.get('q')}
       oninput={(event) => route.set('q', event.currentTarget.value)}
     />
+    <a class="button" href="/trash" data-trash>Trash</a>
     <a class="button main" href="/deploy">Deploy an app</a>
   </div>
 </div>

@@ -1,29 +1,37 @@
 <!--
-  Deploy - deploys an app from a git URL, an image or a pasted Compose file. The page shows the plan first, and nothing
-  starts before the user confirms it.
+  Deploy - deploys an app from a git URL, an image, an upload or a pasted Compose file. The page shows the plan first,
+  and nothing starts before the user confirms it.
 -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
   import type { Entrance } from '../app/types'
-  import { changeApp, failureOf, foundHere, reasonOf, type AppChange } from '../lib/api'
+  import { changeApp, failureOf, reasonOf, type AppChange } from '../lib/api'
   import { variablesOf } from '../lib/apps'
   import { apps } from '../lib/apps.svelte'
-  import { plural } from '../lib/format'
+  import { bytes, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { denial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
   import { tar } from '../lib/tar'
+  import type { Upload } from '../lib/upload'
   import Audiences from '../parts/Audiences.svelte'
   import ComposePlan, { type Service } from '../parts/ComposePlan.svelte'
+  import GitDeploy from '../parts/GitDeploy.svelte'
   import Summary from '../parts/Summary.svelte'
+  import UploadPicker from '../parts/UploadPicker.svelte'
 
-  const KINDS = { git: 'Git repository', image: 'Image', compose: 'Compose file' } as const
-  const READS = { git: 'Clone the repository', image: 'Check the image name', compose: 'Read the Compose file' } as const
+  const KINDS = { git: 'Git repository', image: 'Image', upload: 'Upload', compose: 'Compose file' } as const
+  const READS = { git: 'Clone the repository', image: 'Check the image name', upload: 'Read the files', compose: 'Read the Compose file' } as const
   const COMPOSE_EXAMPLE = 'services:\n  web:\n    image: nginx:1.27\n    ports: ["8080:80"]'
   /** The app that the user came from. */
   const target = untrack(() => (/^[a-z0-9][a-z0-9-]{0,62}$/.test(route.get('app')) ? route.get('app') : ''))
+  /** The version of that app's source, if this upload is a redeploy. */
+  const again = untrack(() => route.get('again'))
 
-  let kind = $state<keyof typeof KINDS>('git')
+  let kind = $state<keyof typeof KINDS>(again === '' ? 'git' : 'upload')
+  let upload = $state.raw<Upload | null>(null)
+  /** How much of the archive has been sent. */
+  let sent = $state(1)
   let source = $state('')
   let branch = $state('')
   let compose = $state('')
@@ -57,18 +65,19 @@
   /** After a failure the settings can be corrected. */
   const editing = $derived(part === 'plan' || (!busy && failed !== ''))
   const done = $derived(part === 'deploy' && !busy && failed === '')
-  const url = $derived(text(now?.result['url']))
+  const url = $derived(existing?.url ?? '')
 
   onMount(() => void apps.refresh())
 
   async function work(path: string, settings: Record<string, unknown>): Promise<AppChange | null> {
-    const where = { git: { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) }, image: { image: source.trim() }, compose: {} }[kind]
+    const where = { git: { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) }, image: { image: source.trim() }, upload: again !== '' && settings['name'] === target ? { source_version: again } : {}, compose: {} }[kind]
     busy = true
     failed = ''
     now = null
     try {
-      const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: compose }, ...files]) : undefined
-      const end = await changeApp('POST', path, { ...where, ...settings }, (told) => (now = told), archive)
+      const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: compose }, ...files]) : kind === 'upload' ? upload?.archive : undefined
+      sent = kind === 'upload' ? 0 : 1
+      const end = await changeApp('POST', path, { ...where, ...settings }, (told) => (now = told), archive, (fraction) => (sent = fraction))
       failed = failureOf(end)
       return failed === '' ? end : null
     } catch (thrown) {
@@ -78,15 +87,21 @@
       busy = false
     }
   }
-  async function look(event: SubmitEvent): Promise<void> {
-    event.preventDefault()
+  async function look(event?: SubmitEvent): Promise<void> {
+    event?.preventDefault()
     if (busy || denied !== '') {
       return
     }
+    const wanted = target || (kind === 'upload' && upload?.named === false ? upload.name : '')
     part = 'plan'
     plan = null
-    plan = (await work('/v1/apps/plan', target === '' ? {} : { name: target }))?.result ?? null
-    name = text(plan?.['name']) || name
+    plan = (await work('/v1/apps/plan', wanted === '' ? {} : { name: wanted }))?.result ?? null
+    name = text(plan?.['name']) || (kind === 'upload' && failed.includes('needs a name') ? (upload?.name ?? '') : '') || name
+    // Without a name, the plan does not compare the source with an app that has another origin.
+    if (wanted === '' && (plan === null ? failed.includes('needs a name') && name !== '' : existing !== undefined)) {
+      plan = null
+      plan = (await work('/v1/apps/plan', { name }))?.result ?? null
+    }
     await tick()
     steps?.focus()
   }
@@ -117,6 +132,13 @@
     part = 'none'
     plan = null
   }
+  function choose(chosen: Upload | null): void {
+    upload = chosen
+    forget()
+    if (chosen !== null) {
+      void look()
+    }
+  }
   async function addFile(event: MouseEvent & { currentTarget: HTMLElement }): Promise<void> {
     const form = event.currentTarget.closest('form')
     files.push({ path: files.some((file) => file.path === '.env') ? '' : '.env', text: '' })
@@ -137,6 +159,11 @@
 {/snippet}
 {#snippet lines()}
   {#if now !== null && now.said.length > 0}<pre class="say small muted" data-said>{now.said.slice(-12).join('\n')}</pre>{/if}
+{/snippet}
+{#snippet progress()}
+  {#if busy && now === null && kind === 'upload' && upload !== null}
+    <p class="say small muted sending" aria-live="off" data-sending><progress value={sent} aria-label="Upload"></progress> Uploading {bytes(upload.archive.size)}</p>
+  {/if}
 {/snippet}
 {#snippet notes(all: readonly string[], look: string)}
   {#if all.length > 0}<ul class="say small {look}">{#each all as note, i (i)}<li>{note}</li>{/each}</ul>{/if}
@@ -162,26 +189,32 @@
       </div>
       <textarea class="field mono" rows="4" aria-label="Contents of file {i + 1}" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.text} oninput={forget} data-text={i}></textarea>
     {/each}
+  {:else if kind === 'upload'}
+    <UploadPicker {upload} {busy} onchoose={choose} />
   {:else}
-    <label for="source">{kind === 'git' ? 'Git repository URL' : 'Image in a public registry'}</label>
+    <label for="source">{kind === 'git' ? 'Git repository URL' : 'Image in a registry'}</label>
   {/if}
   <div class="line">
-    {#if kind !== 'compose'}
-      <input id="source" class="field" type={kind === 'git' ? 'url' : 'text'} required pattern={kind === 'git' ? 'https://.+' : undefined} placeholder={example} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={source} oninput={forget} />
+    {#if kind === 'git' || kind === 'image'}
+      <input id="source" class="field" type="text" required pattern={kind === 'git' ? 'https://.+|.+@.+' : undefined} placeholder={example} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={source} oninput={forget} />
     {/if}
     {#if kind === 'git'}
       <input class="field branch" placeholder="branch" aria-label="Branch (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={branch} oninput={forget} />
     {/if}
-    <button class="button" class:main={plan === null} aria-disabled={busy || denied !== ''} title={denied || undefined} data-check>{plan === null ? 'Check' : 'Check again'}</button>
+    {#if kind !== 'upload' || (upload !== null && plan === null && !busy)}
+      <button class="button" class:main={plan === null} aria-disabled={busy || denied !== ''} title={denied || undefined} data-check>{plan === null ? 'Check' : 'Check again'}</button>
+    {/if}
     {#if kind === 'compose'}<button type="button" class="button" disabled={busy} onclick={(event) => void addFile(event)} data-add-file>Add .env or another file</button>{/if}
   </div>
 </form>
 {#if part === 'none'}
-  <p class="muted small gap">The app starts only after you confirm. To deploy a local directory, run <code>flyrpc deploy</code> there.</p>
+  <p class="muted small gap">The app starts only after you confirm.</p>
+  <GitDeploy app={target} />
 {:else}
   <ol aria-live="polite" aria-label="Steps" tabindex="-1" bind:this={steps}>
     <li>
       {@render step(READS[kind], plan !== null ? 'done' : busy ? 'now' : 'fail', part === 'plan' ? failed : '')}
+      {#if part === 'plan'}{@render progress()}{/if}
       {#if part === 'plan' && plan === null && now?.said.some((line) => !line.endsWith(failed))}{@render lines()}{/if}
     </li>
     {#if plan !== null}
@@ -211,7 +244,7 @@
             <label class="whole">Secrets, one per line <textarea class="field" rows="2" placeholder="API_KEY=…" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={secrets} data-secrets></textarea></label>
             {#if services === null}
               <label class="whole">Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea></label>
-              <p class="whole muted small">Variables apply to this deploy only. Later deploys keep the secrets and volumes.</p>
+              <p class="whole muted small">Later deploys keep the secrets and volumes. Only a redeploy keeps these variables.</p>
             {/if}
             <label class="whole">Automatic ports
               <select class="field" bind:value={opened} data-public>
@@ -235,6 +268,7 @@
     {#if part === 'deploy'}
       <li>
         {@render step('Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
+        {@render progress()}
         {#if !done}{@render lines()}{/if}
       </li>
       {#if done}
@@ -242,7 +276,7 @@
           {@render step('The app is live', 'done', '')}
           {#if now?.result['release'] !== 1}<div class="say"><Summary source={now?.result} /></div>{/if}
           <p class="say fields">
-            {#if foundHere(url)}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
+            {#if url !== ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
             <a class="button" href="/app/{name}">View details</a>
           </p>
         </li>
@@ -250,7 +284,7 @@
     {/if}
   </ol>
 {/if}
-<p class="same">Command line: <code>flyrpc deploy {kind === 'compose' ? '' : source || example}</code></p>
+<p class="same">Command line: <code>flyrpc deploy {kind === 'git' || kind === 'image' ? source || example : ''}</code></p>
 
 <style>
   .ask {
@@ -335,6 +369,14 @@
     min-width: 0;
     overflow-wrap: anywhere;
     white-space: pre-wrap;
+  }
+  .sending {
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+  }
+  progress {
+    accent-color: var(--press);
   }
   .fields,
   .plain {

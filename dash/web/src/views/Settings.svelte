@@ -1,6 +1,8 @@
 <!-- Settings - the cluster's checks, the webhook that is told when one of them fails, and the heartbeat. -->
 <script lang="ts">
   import { onMount } from 'svelte'
+  import Domains from '../app/Domains.svelte'
+  import Backups from '../backups/Section.svelte'
   import { ask, reasonOf, type Json } from '../lib/api'
   import { checks } from '../lib/checks.svelte'
   import { dayClock } from '../lib/format'
@@ -8,6 +10,8 @@
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
   import Act from '../parts/Act.svelte'
+  import Credentials from '../parts/Credentials.svelte'
+  import Invite from '../parts/Invite.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
 
@@ -123,6 +127,12 @@
     {@render delivery('Last heartbeat', webhook.value?.heartbeat)}
   </ul>
 </section>
+
+<Backups />
+<Invite />
+
+{#if denied === ''}<Domains />{/if}
+<Credentials />
 
 <section class="sect" aria-labelledby="checks-title">
   <div class="bar"><h2 id="checks-title">Checks</h2><span class="muted small">those of <code>flyrpc doctor</code>, run with your token</span></div>

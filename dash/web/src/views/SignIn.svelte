@@ -13,7 +13,7 @@
   import Command from '../parts/Command.svelte'
   import Mark from '../parts/Mark.svelte'
 
-  let token = $state('')
+  let token = $derived(link.invite)
   let busy = $state(false)
   let error = $state.raw<ApiError | null>(null)
   let field: HTMLInputElement
@@ -22,6 +22,9 @@
   const ended = $derived(claims !== null && claims.expiresMs <= live.now)
   /** Who was signed in here and did not leave: a name, and when the token ends. */
   const [who = '', until = '0'] = (kept('who') ?? '').split(' ')
+
+  /** The user whose session the invite would replace. */
+  const present = $derived(link.invite !== '' && live.link !== 'signedout' ? live.who?.subject : undefined)
 
   function day(ms: number): string {
     return `${stamp(ms).slice(0, 16).replace('T', ' ')} UTC`
@@ -43,10 +46,14 @@
       if (given.startsWith('fly-invite-')) {
         given = token = await useInvite(given) // it is used up now: whatever comes next, this is what one has
       }
+      const replaces = present !== undefined
       await enter(given)
       const entered = readToken(given)
       keep('who', entered === null ? null : `${entered.subject} ${entered.expiresMs}`)
-      token = ''
+      token = link.invite = ''
+      if (replaces) {
+        window.location.reload() // what the page has requested so far was for the previous session
+      }
     } catch (thrown) {
       error = thrown instanceof ApiError ? thrown : new ApiError(0, 'ERROR', String(thrown), '', false, 0)
       field.focus()
@@ -60,14 +67,16 @@
 <div class="around" data-signin>
   <form {onsubmit} autocomplete="off">
     <Mark size={48} />
-    <h1>{who === '' ? 'Your VMs, on your own machines' : `Welcome back, ${who}`}</h1>
+    <h1>{link.invite !== '' ? 'You are invited' : who === '' ? 'Your VMs, on your own machines' : `Welcome back, ${who}`}</h1>
     <p class="muted">
-      Flylight runs VMs as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes. To sign
-      in, run <code>flyrpc dash --open</code>, or paste your token or invite code.
+      Flylight runs VMs as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes.
+      {#if link.invite === ''}To sign in, run <code>flyrpc dash --open</code>, or paste your token or invite code.{/if}
     </p>
     {#if link.error !== ''}
       <p class="note bad" role="alert" data-link-error>The link did not sign you in: {link.error}</p>
-    {:else if who !== ''}
+    {:else if present !== undefined}
+      <p class="note warn" data-present>You are signed in as {present}, and the invite would replace that session. <a href="/" onclick={() => (link.invite = '')}>Stay signed in as {present}</a></p>
+    {:else if who !== '' && link.invite === ''}
       <p class="note">
         {Number(until) <= live.now
           ? `Your token expired on ${day(Number(until))}. Sign in with a new token`
@@ -96,9 +105,9 @@
         <dt>{ended ? 'Expired' : 'Expires'}</dt>
         <dd class="numbers">{day(claims.expiresMs)}, {ended ? `${age(live.now - claims.expiresMs)} ago: you need a new token` : `in ${age(claims.expiresMs - live.now)}`}</dd>
       {:else if token.trim().startsWith('fly-invite-')}
-        <dt>This invite code works once. This browser then stays signed in.</dt>
+        <dt>Invite</dt><dd>It works once. This browser then stays signed in.</dd>
       {:else if token.trim().startsWith('fly-join-')}
-        <dt>This is a join token for a machine. Use it with <code>flynode join</code>.</dt>
+        <dt>Join token</dt><dd>It is for a machine. Use it with <code>flynode join</code>.</dd>
       {/if}
     </dl>
     <div aria-live="assertive">
@@ -159,9 +168,6 @@
   }
   dt {
     color: var(--soft);
-  }
-  dt:only-child {
-    grid-column: span 2;
   }
   dd {
     overflow-wrap: anywhere;

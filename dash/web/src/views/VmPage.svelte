@@ -127,6 +127,8 @@
       {#if gone === 0 && status !== 'stopped' && whyText(vm) !== ''}<strong>{whyText(vm)}</strong>{/if}
       {#if gone === 0 && vm.program !== null && vm.program.url !== ''}
         <a href={vm.program.url} target="_blank" rel="noreferrer" data-url>{vm.program.url.replace(/^https?:\/\//, '')}</a>
+      {:else if gone === 0 && vm.program?.address}
+        <span class="muted numbers" data-address>{vm.program.address}, on the cluster's own network</span>
       {/if}
       <span class="muted numbers">
         {cpuText(vm)} and {bytes(vm.memory)} on <a href="/machine/{vm.machine}">{vm.machine}</a>, {live.region(vm.region)?.city || vm.region}

@@ -1,6 +1,6 @@
 /*
  * apps - what a person does with apps on a phone's screen, with nothing but the keyboard. DASH_GIT is the address of
- * one's code, and the command DASH_COMMIT changes that. With SHOTS pictures go there.
+ * one's code, and the command DASH_COMMIT changes that. DASH_DIRECTORY has another app. With SHOTS pictures go there.
  */
 import { execFileSync } from 'node:child_process'
 import { browser, check, failed, lookAt, page, pressAt, signIn, tabTo, until, url } from './lib.mjs'
@@ -100,10 +100,38 @@ try {
   await press('dialog[open] [data-submit]')
   await release(4)
   await idle()
-  await press('[data-update]')
+  await press('[data-redeploy]')
+  await one.locator('[data-origin]', { hasText: `Release 4 was deployed from the repository ${process.env.DASH_GIT}` }).waitFor()
+  await one.locator('[data-plan]').waitFor()
+  await look('redeploy')
+  await press('[data-confirm]')
   await release(5)
   await idle()
+  const config = await one.evaluate(async () => (await fetch('/v1/apps/shop/config')).json())
+  check(config.processes[0].env.some((variable) => variable.name === 'MODE'), "the redeploy has dropped the release's variable")
   check((await one.locator('[data-failed]').count()) === 0, 'the page says that something failed')
+  await press('[data-destroy]')
+  await press('dialog[open] .danger')
+  await one.locator('main', { hasText: 'App not found' }).waitFor()
+  await idle()
+
+  step('a directory is uploaded without its local files, and its script stays executable')
+  await one.goto(`${url}/deploy`)
+  await tabTo(one, '[value="git"]')
+  await one.keyboard.press('ArrowRight')
+  await one.keyboard.press('ArrowRight')
+  const picker = one.waitForEvent('filechooser')
+  await press('[data-pick-directory]')
+  await (await picker).setFiles(process.env.DASH_DIRECTORY)
+  await one.locator('[data-omitted]', { hasText: 'node_modules, notes.txt' }).waitFor()
+  await one.locator('[data-name]').waitFor()
+  await look('upload')
+  await press('ol .button.main')
+  await press('[data-live] a[href="/app/my-blog"]')
+  await until('the files that the app has', async () => /files: Procfile start\.$/m.test(await one.locator('[role="log"]').innerText()))
+  await press('[data-redeploy]')
+  await one.locator('[data-upload-again]').waitFor()
+  await look('redeploy-upload')
   await press('[data-destroy]')
   await press('dialog[open] .danger')
   await one.locator('main', { hasText: 'App not found' }).waitFor()

@@ -1,0 +1,187 @@
+<!-- Source - where the live release came from. It deploys that source again, with any edits, after showing the plan. -->
+<script lang="ts">
+  import { tick, untrack } from 'svelte'
+  import { changeApp, failureOf, reasonOf, type Json } from '../lib/api'
+  import { plural } from '../lib/format'
+  import { Resource } from '../lib/resource.svelte'
+  import { route } from '../lib/route.svelte'
+  import { summaryOf } from '../lib/summary'
+  import Act from '../parts/Act.svelte'
+  import Summary from '../parts/Summary.svelte'
+  import { editorOf } from './editor.svelte'
+  import type { Page } from './page.svelte'
+  import { originText, redeployOf, type Source } from './source'
+  import SourceFiles from './SourceFiles.svelte'
+
+  let { page }: { page: Page } = $props()
+
+  const editor = untrack(() => editorOf(page.name))
+  const latest = new Resource<Source>(() => (page.denied('run') === '' ? `${page.path}/source` : ''))
+  let pulls = $state(false)
+  let downtime = $state(false)
+  let planning = $state(false)
+  /** The plan or the error, and the request that it is about. */
+  let review = $state.raw<{ request: string; plan: Json | null; error: string } | null>(null)
+  let panel: HTMLElement | undefined = $state()
+  let heading: HTMLElement
+
+  const texts = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : [])
+  const source = $derived(latest.value === null ? null : editor.base)
+  const liveRelease = $derived(page.denied('run') === '' ? page.detail?.release : undefined)
+  const outdated = $derived(source !== null && source.version !== latest.value?.version)
+  const request = $derived(source === null ? {} : redeployOf(page.name, source, editor.edits, pulls))
+  const shown = $derived(review?.request === JSON.stringify(request) && !outdated ? review : null)
+  const obstacles = $derived([...texts(shown?.plan?.['unsupported']), ...texts(shown?.plan?.['missing'])])
+  const blocked = $derived(page.blocked('deploy') || (outdated ? 'Your edits are based on an earlier source.' : planning ? 'The plan is being made.' : ''))
+
+  $effect(() => {
+    void liveRelease
+    untrack(() => void load())
+  })
+  // The page's Redeploy button leads here.
+  $effect(() => {
+    if (route.get('review') !== '' && source !== null) {
+      untrack(() => {
+        route.set('review', '')
+        if (source.kind === 'other' || blocked !== '') {
+          heading.focus()
+        } else {
+          void plan()
+        }
+      })
+    }
+  })
+
+  async function load(): Promise<void> {
+    await latest.refresh()
+    if (latest.value !== null) {
+      editor.follow(latest.value)
+    }
+  }
+  async function plan(): Promise<void> {
+    const asked = JSON.stringify(request)
+    planning = true
+    review = null
+    review = await changeApp('POST', '/v1/apps/plan', request, () => undefined).then(
+      (end) => ({ request: asked, plan: end.code === 0 ? end.result : null, error: failureOf(end) }),
+      (thrown: unknown) => ({ request: asked, plan: null, error: reasonOf(thrown) }),
+    )
+    planning = false
+    await tick()
+    panel?.focus()
+  }
+  async function deploy(): Promise<void> {
+    const reviewed = shown
+    review = null
+    heading.focus() // the button is about to disappear
+    window.scrollTo(0, 0) // to the progress
+    const error = await page.change(`Redeploying ${page.name}…`, 'POST', '/v1/apps', { ...request, ...(downtime ? { allow_downtime: true } : {}) })
+    if (error !== '' && reviewed !== null) {
+      review = { ...reviewed, error }
+      await tick()
+      panel?.focus()
+    }
+  }
+  function discard(): void {
+    editor.reset(latest.value)
+    heading.focus()
+  }
+</script>
+
+{#snippet notes(all: readonly string[], look: string)}
+  {#if all.length > 0}<ul class="small {look}">{#each all as note, i (i)}<li>{note}</li>{/each}</ul>{/if}
+{/snippet}
+
+<section class="sect" aria-labelledby="source-title" data-source={source?.kind}>
+  <div class="bar">
+    <h2 id="source-title" tabindex="-1" bind:this={heading}>Source</h2>
+    <Act class="slim end" denied={page.denied('deploy')} onpress={() => route.go(`/deploy?app=${page.name}`)} data-other-source>Deploy another source…</Act>
+  </div>
+  {#if source === null}
+    <p class="muted">{page.denied('run') || latest.error || 'Loading…'}</p>
+  {:else}
+    <div class="stack">
+      {#if latest.error !== ''}<p class="note warn">The source could not be updated: {latest.error}</p>{/if}
+      <p data-origin>Release {source.release} was deployed from {originText(source)}.</p>
+      {#if source.kind === 'other'}
+        <p class="muted">
+          {source.cause === null ? 'The cluster keeps the release, but not its source.' : `The cluster does not keep the project's files, because ${source.cause}.`}
+          To deploy a change, upload the directory, or deploy it the same way again. The app keeps its settings, secrets and volumes.
+        </p>
+        <p><Act class="main" denied={page.denied('deploy')} onpress={() => route.go(`/deploy?app=${page.name}&again=${source.version}`)} data-upload-again>Upload the directory…</Act></p>
+      {:else}
+        {@render notes(
+          [
+            ...(source.kind === 'git' ? [`A redeploy takes the latest commit.${source.compose ? ' Edit the Compose file in the repository.' : ''}`] : []),
+            ...(source.kind === 'image' ? ["A redeploy takes the image that the tag names now."] : []),
+            ...(source.kind === 'files' ? ["The release keeps the files that the project uses. An edit changes only this copy, and a later deploy of the original replaces it."] : []),
+            ...(source.compose_files.length > 0 ? [`Compose files: ${source.compose_files.join(', ')}`] : []),
+            ...(source.profiles.length > 0 ? [`Active profiles: ${source.profiles.join(', ')}`] : []),
+            ...(source.shell_variables.length > 0 ? [`Kept from the shell that ran flyrpc, until you set them in .env: ${source.shell_variables.join(', ')}`] : []),
+          ],
+          'muted',
+        )}
+        {#if source.build_args.length > 0}<p class="note warn">The release was built with --build-arg {source.build_args.join(', ')}. A redeploy builds without these values.</p>{/if}
+        {#if outdated && page.doing === ''}
+          <p class="note warn" role="alert" data-outdated>
+            Release {latest.value?.release} has another source than the one that you are editing. Copy what you need, and then discard your edits to load it.
+          </p>
+        {/if}
+        {#if source.kind === 'files'}<SourceFiles {editor} denied={page.denied('deploy') || page.doing} />{/if}
+        {#if source.compose}<label class="check"><input type="checkbox" bind:checked={pulls} data-pull /> Also update images whose tags have moved</label>{/if}
+        <p class="acts">
+          <Act class={shown?.plan ? '' : 'main'} denied={blocked} onpress={() => void plan()} data-review>{planning ? 'Planning…' : editor.edits.size > 0 ? 'Review the changes' : 'Review a redeploy'}</Act>
+          {#if editor.edits.size > 0}<button type="button" class="button" onclick={discard} data-discard>Discard edits</button>{/if}
+        </p>
+        {#if shown !== null}
+          <div class="panel stack" role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
+            {#if shown.plan !== null}
+              <h3>What this redeploy changes</h3>
+              {#if editor.edits.size > 0}<p class="small">It saves {plural(editor.edits.size, 'edited file')}: {[...editor.edits.keys()].join(', ')}</p>{/if}
+              {#if summaryOf(shown.plan, true).lines.length === 0}<p class="small">The plan finds no difference from the live release.</p>{/if}
+              <Summary source={shown.plan} />
+              {@render notes(texts(shown.plan['notes']).filter((one) => !obstacles.includes(one)), 'muted')}
+              {@render notes(texts(shown.plan['host_access']).map((one) => `Needs access to the host: ${one}`), 'note warn')}
+              {@render notes(obstacles, 'note bad')}
+            {/if}
+            {#if shown.error !== ''}<p class="note bad" role="alert">{shown.error}</p>{/if}
+            {#if shown.plan !== null && obstacles.length === 0}
+              {#if downtime || shown.error.includes('--allow-downtime')}
+                <label class="check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
+              {/if}
+              <p><Act class="main" denied={blocked} onpress={() => void deploy()} data-confirm>Redeploy {page.name}</Act></p>
+            {/if}
+          </div>
+        {/if}
+      {/if}
+    </div>
+  {/if}
+</section>
+
+<style>
+  .stack {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s3);
+    max-width: 52rem;
+    overflow-wrap: anywhere;
+  }
+  .panel {
+    padding: var(--s4);
+    outline: none;
+    scroll-margin-bottom: 6rem;
+  }
+  h2 {
+    outline: none;
+  }
+  h3 {
+    margin: 0;
+    font: inherit;
+    font-weight: 600;
+  }
+  .check {
+    display: flex;
+    align-items: baseline;
+    gap: var(--s2);
+  }
+</style>

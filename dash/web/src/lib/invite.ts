@@ -1,0 +1,16 @@
+/*
+ * invite - the link that takes an invited person to the sign-in page. Pure.
+ */
+function isLocal(origin: string): boolean {
+  return /^(127\.\d+\.\d+\.\d+|(.+\.)?localhost|\[::1\]|0\.0\.0\.0)$/.test(new URL(origin).hostname)
+}
+
+/**
+ * `domains` are the URLs of the dashboard's working domains. The code is in the fragment, which no server receives.
+ * `local`: the link works only on this computer.
+ */
+export function inviteLink(code: string, origin: string, domains: readonly string[]): { url: string; local: boolean } {
+  const origins = domains.map((url) => new URL(url).origin).filter((one) => !isLocal(one))
+  const base = origins.includes(origin) ? origin : (origins[0] ?? origin)
+  return { url: `${base}/#invite=${code}`, local: isLocal(base) }
+}

@@ -1,0 +1,96 @@
+<!-- Invite - creates an invite, and shows its link once. -->
+<script lang="ts">
+  import type { Domain } from '../app/types'
+  import { ask, get, reasonOf, text, time } from '../lib/api'
+  import { dayClock } from '../lib/format'
+  import { inviteLink } from '../lib/invite'
+  import { live } from '../lib/live.svelte'
+  import { denial } from '../lib/rights'
+  import Act from './Act.svelte'
+  import Command from './Command.svelte'
+  import Question from './Question.svelte'
+
+  const READING = ['regions', 'read', 'watch']
+
+  let asking: Question
+  let dialog: HTMLDialogElement
+  let name = $state('')
+  let role = $state<'user' | 'reader' | 'admin'>('user')
+  let invite = $state.raw<{ name: string; code: string; url: string; local: boolean; expiresMs: number } | null>(null)
+
+  /** An invite grants only scopes that the inviting token has. */
+  const scopes = $derived((live.who?.scopes ?? []).filter((one) => role === 'admin' || (role === 'user' ? one !== 'admin' : READING.includes(one))))
+
+  function open(): void {
+    name = ''
+    role = 'user'
+    invite = null
+    asking.open()
+  }
+  async function create(): Promise<string> {
+    // without the list, the link has this page's address
+    const { domains } = await get<{ domains: Domain[] }>('/v1/domains').catch(() => ({ domains: [] }))
+    const urls = domains.flatMap((one) => (one.dashboard && one.state === 'active' && one.url !== null && !one.name.startsWith('*') ? [one.url] : []))
+    return ask('POST', '/v1/invites', { subject: name, scope: scopes.join(' ') }).then((answer) => {
+      const code = text(answer, 'invite')
+      invite = { name: text(answer, 'subject'), code, ...inviteLink(code, location.origin, urls), expiresMs: time(answer, 'expires_at') }
+      return ''
+    }, reasonOf)
+  }
+</script>
+
+<section class="sect" aria-labelledby="users-title">
+  <div class="bar">
+    <h2 id="users-title">Users</h2>
+    <span class="acts end"><Act class="slim" denied={denial(live.who, 'admin')} onpress={open} data-invite>Invite a user…</Act></span>
+  </div>
+  <p class="muted about">An invite signs a person in once, in a browser or with <code>flyrpc login</code>. Invite yourself to sign in on another device.</p>
+</section>
+
+<Question bind:this={asking} title="Invite a user" verb="Create the invite" submit={create} onclose={() => (invite === null ? undefined : dialog.showModal())}>
+  <label>
+    User name
+    <input class="field" required pattern="[a-z0-9][a-z0-9\-]*" maxlength="63" title="Lower-case letters, digits and hyphens" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} />
+    <span class="muted small">With the name of an existing user, the person becomes that user, and gets that user's apps.</span>
+  </label>
+  <label>
+    Rights
+    <select class="field" bind:value={role}>
+      <option value="user">Deploy and operate own apps</option>
+      <option value="reader">Read only</option>
+      <option value="admin">Administer the whole cluster</option>
+    </select>
+    <span class="muted small">Scopes: {scopes.join(', ')}</span>
+  </label>
+</Question>
+
+<dialog bind:this={dialog} aria-label="The invite" onclose={() => (invite = null)}>
+  {#if invite !== null}
+    <div class="form">
+      <h2>The invite for {invite.name}</h2>
+      <p>It is shown only now, and works once, until {dayClock(invite.expiresMs)}. Anyone who has it can use it, so treat it like a password.</p>
+      <div class="way" data-invite-link><span>For a browser</span><Command text={invite.url} /></div>
+      {#if invite.local}
+        <p class="note warn small" data-invite-local>This link works only on your computer. For somebody else, replace its address with one that they can reach, or give the dashboard a domain first.</p>
+      {/if}
+      <div class="way"><span>Or for the command line</span><Command text="flyrpc login {invite.code}" /></div>
+      <button type="button" class="button main" onclick={() => dialog.close()} data-done>Done</button>
+    </div>
+  {/if}
+</dialog>
+
+<style>
+  .about {
+    max-width: 46rem;
+  }
+  dialog {
+    overflow-wrap: anywhere;
+  }
+  .way {
+    display: grid;
+    gap: var(--s1);
+  }
+  .main {
+    justify-self: end;
+  }
+</style>
