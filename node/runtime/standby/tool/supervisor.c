@@ -65,13 +65,15 @@ static void on_terminate(int number)
     (void)kill(daemon_pid, number);
 }
 
+/* The daemon waits for its first client before it sets up the monitor. Otherwise it may greet a
+ * client that connects during that setup twice, or never answer it. */
 static _Noreturn void exec_daemon(pid_t parent)
 {
     static const char *const argv[] = {SUPERVISOR_DAEMON,
                                        "--nbd-server",
                                        "addr.type=unix,addr.path=nbd",
                                        "--chardev",
-                                       "socket,id=qmp,path=qmp,server=on,wait=off",
+                                       "socket,id=qmp,path=qmp,server=on,wait=on",
                                        "--monitor",
                                        "chardev=qmp",
                                        NULL};
