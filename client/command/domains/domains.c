@@ -9,6 +9,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/domains/domain_list.h"
+#include "client/command/domains/domain_probe.h"
 #include "client/command/domains/domain_routes.h"
 #include "client/command/domains/domain_wait.h"
 #include "client/lib/output/shape_domain.h"
@@ -204,6 +205,9 @@ static int put_result(struct command *command, const struct options *o, const Fl
                 d->dashboard ? "the dashboard" : d->app);
     if (d->n_routes > 0 && !d->dashboard && what != CHANGE(RENEW)) {
         warn_of_routes(command, d);
+    }
+    if (o->request.port != 0) {
+        domain_probe_route(command, d, o->request.path);
     }
     if (!removed && !o->detach) {
         return domain_wait(command, d);

@@ -63,7 +63,10 @@ answers 1 http://example.org/admin 308 || fail "the proxy asks for the password 
 
 step "paths lead to services and apps by whole segments"
 expect_exit 0 ada domains add shop example.org
+expect_exit 0 ada domains add shop/api:8001 example.org/api
+expect_text "$err" "example.org/api fails until shop/api listens on port 8001"
 expect_exit 0 ada domains add shop/api:8000 example.org/api
+refuse_text "$err" "fails until"
 expect_exit 0 ada domains add blog example.org/blog
 wait_for 60 "the other process" shows 1 'https://example.org/api/a%2Fb?c' "api on 8000"
 expect_text "$out" "GET /api/a%2Fb?c "
