@@ -10,6 +10,7 @@
 #include "client/lib/output/shape_app.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 
@@ -198,18 +199,22 @@ bool app_links_to(const Fly__V1__App *app, const char *name)
     return false;
 }
 
-bool app_link_is_dangling(struct command *command, char *name)
+bool app_link_is_dangling(struct command *command, char *name, char *owner)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
     request.name_prefix = name;
-    bool unknown = command_try(command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK;
+    const bool listed = command_try(command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK;
     const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
-    unknown = unknown && page->n_unreachable == 0 && page->next == 0;
-    for (size_t i = 0; unknown && i < page->n_vms; i++) {
-        unknown = strcmp(page->vms[i]->name, name) != 0;
+    const Fly__V1__Vm *found = NULL;
+    for (size_t i = 0; listed && found == NULL && i < page->n_vms; i++) {
+        found = strcmp(page->vms[i]->name, name) == 0 ? page->vms[i] : NULL;
     }
+    if (owner != NULL) {
+        (void)fly_copy_string(owner, TOKEN_SUBJECT_SIZE, found != NULL ? found->subject : "");
+    }
+    const bool is_dangling = listed && found == NULL && page->n_unreachable == 0 && page->next == 0;
     rpc_reply_fini(&reply);
-    return unknown;
+    return is_dangling;
 }

@@ -256,7 +256,7 @@ static void look_at_links(struct doctor *d, const struct app_list *list, const F
 
     for (size_t i = 0; p != NULL && i < p->n_links; i++) {
         char *name = p->links[i];
-        if (!has_app(list, name) && app_link_is_dangling(d->command, name)) {
+        if (!has_app(list, name) && app_link_is_dangling(d->command, name, NULL)) {
             doctor_warn(d, "links",
                         doctor_text(d,
                                     "%.63s links to %.63s, which does not exist: restore it from "

@@ -49,6 +49,10 @@ may_operate bob 77
 deploy bob 64
 expect_text "$err" "belongs to an app of the user ada"
 as bob 77 volume list --subject ada
+deploy bob 0 --plan --name bobs --link shop:80
+expect_text "$err" "works only if ada has given it --open"
+deploy ada 0 --plan --name adas --link shop:80
+refuse_text "$err" "--open"
 releases_of bob shop
 expect_json '.releases == null'
 
