@@ -161,6 +161,9 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
 {
     const enum app_replica_state state = app_vm_state(r->vm);
     const bool wants_stop = r->vm->want == FLY__V1__VM_WANT__VM_WANT_STOP;
+    const bool retries = s->retries && deserves_retry(s, p, r->vm);
+    const bool is_ailing = app_release_of(s->app, p) == s->app->current &&
+                           state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING;
 
     if (app_vm_given_up(r->vm)) {
         out->attention = true;
@@ -171,13 +174,9 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
             (void)add(out, APP_STOP, p, r);
         }
         out->busy = out->busy || !app_vm_exited(r->vm);
-    } else if (s->retries && deserves_retry(s, p, r->vm)) {
-        (void)add(out, APP_RESTART, p, r);
-    } else if (p->service != NULL) {
+    } else if (p->service != NULL && !retries) {
         keep_service(s, p, r, out);
-    } else if (s->revives &&
-               (wants_stop || (app_release_of(s->app, p) == s->app->current &&
-                               state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING))) {
+    } else if (retries || (s->revives && (wants_stop || is_ailing))) {
         (void)add(out, APP_RESTART, p, r);
     }
     out->refused = out->refused || (!app_is_stopped(s->app, p) && deserves_retry(s, p, r->vm));
