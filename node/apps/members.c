@@ -51,19 +51,8 @@ static struct known_host *known(struct reconciler *r, uint32_t slice, int64_t no
     FLY_CHECK(r->hosts != NULL);
     struct known_host *host = &r->hosts[r->host_count++];
     *host = (struct known_host){.slice = slice, .away_since_ms = now_ms};
-    (void)snprintf(host->name, sizeof host->name, "of slice %06x", slice);
+    (void)front_host_name(r->f, slice, host->name);
     return host;
-}
-
-/* Gossip never lists a host that has been off since before every other node started. */
-static void name_after_machine(const struct front *f, struct known_host *host)
-{
-    struct catalog_machine machine;
-    uint64_t cursor = 0;
-
-    if (catalog_machine_next(f->config.catalog, host->slice, &cursor, &machine)) {
-        (void)fly_copy_string(host->name, sizeof host->name, machine.name);
-    }
 }
 
 static void look_at(struct reconciler *r, struct known_host *host, int64_t now_ms)
@@ -84,7 +73,7 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
         (void)fly_copy_string(host->region, sizeof host->region,
                               dev ? f->config.region : m->meta.region);
     } else if (host->region[0] == '\0') {
-        name_after_machine(f, host);
+        (void)front_host_name(f, host->slice, host->name);
     }
     r->members_version += host->listed != (m != NULL || dev);
     host->listed = m != NULL || dev;

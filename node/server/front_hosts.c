@@ -347,6 +347,24 @@ bool front_host_is_gone(const struct front *f, const struct gossip_member *m)
     return m->state == GOSSIP_LEFT || lost;
 }
 
+const char *front_host_name(const struct front *f, uint32_t slice, char out[static FLY_NAME_SIZE])
+{
+    const struct gossip_member *m = directory_host(f->config.directory, slice);
+    struct catalog_machine machine;
+    uint64_t cursor = 0;
+
+    if (m != NULL || slice == f->config.tag) {
+        (void)fly_copy_string(out, FLY_NAME_SIZE,
+                              m != NULL ? m->credential.name : f->config.node_name);
+    } else if (catalog_machine_next(f->config.catalog, slice, &cursor, &machine)) {
+        /* Gossip never lists a host that has been off since before every other node started. */
+        (void)fly_copy_string(out, FLY_NAME_SIZE, machine.name);
+    } else {
+        (void)snprintf(out, FLY_NAME_SIZE, "of slice %06x", slice);
+    }
+    return out;
+}
+
 const struct gossip_member *front_older_than(const struct front *f, uint32_t needed)
 {
     const struct directory *d = f->config.directory;

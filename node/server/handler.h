@@ -200,6 +200,8 @@ void front_hosts_say_lack(const struct front *f, const struct host_lack *lack, c
                           const char *arch, struct refusal *r);
 /* It said good-bye, or what it owned was declared lost. */
 bool front_host_is_gone(const struct front *f, const struct gossip_member *m);
+/* The name of the slice's host, for a message. Returns `out`. */
+const char *front_host_name(const struct front *f, uint32_t slice, char out[static FLY_NAME_SIZE]);
 /* A node that is older, and that may come back; NULL: there is none. */
 const struct gossip_member *front_older_than(const struct front *f, uint32_t software);
 /* Whether all nodes are of this version; else refused here. */

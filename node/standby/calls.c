@@ -90,22 +90,14 @@ void calls_order_for(struct group *g, Fly__V1__StandbyOrder *order, order_done *
         &complete, context);
 }
 
-const char *calls_host_name(const struct front *f, uint32_t slice)
-{
-    const struct gossip_member *m = directory_host(f->config.directory, slice);
-
-    return slice == f->config.tag ? f->config.node_name
-           : m != NULL            ? m->credential.name
-                                  : "unknown";
-}
-
 static void fail_exchange(struct pending *p, uint64_t context, const char *why, bool disconnected)
 {
     char error[CAUSE_SIZE];
+    char host[FLY_NAME_SIZE];
 
     p->group->disconnected = disconnected;
     (void)snprintf(error, sizeof error, "host %.63s: %.180s",
-                   calls_host_name(p->standby->front, p->slice), why);
+                   front_host_name(p->standby->front, p->slice, host), why);
     p->exchange_done(p->group, context, NULL, error);
 }
 

@@ -23,7 +23,4 @@ void calls_exchange(struct group *g, uint32_t slice, Fly__V1__StandbyExchangeReq
 void calls_order_for(struct group *g, Fly__V1__StandbyOrder *order, order_done *done,
                      uint64_t context);
 
-/* Never NULL. */
-const char *calls_host_name(const struct front *f, uint32_t slice);
-
 #endif

@@ -29,6 +29,7 @@ static const char *cause_of(struct group *g, struct pool *pool)
 {
     const struct duty_facts facts = group_facts(g);
     char text[CAUSE_SIZE];
+    char host[FLY_NAME_SIZE];
 
     if (facts.entry == NULL || facts.entry->primary != facts.self ||
         (facts.copy == NULL && facts.entry->standby == 0) || duty_lease_ms(&g->duty, &facts) != 0) {
@@ -39,7 +40,7 @@ static const char *cause_of(struct group *g, struct pool *pool)
     }
     (void)snprintf(text, sizeof text,
                    "the host waits for %.63s to confirm that it is still the primary",
-                   calls_host_name(g->standby->front, duty_peer(&facts)));
+                   front_host_name(g->standby->front, duty_peer(&facts), host));
     return pool_text(pool, text);
 }
 

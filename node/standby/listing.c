@@ -6,7 +6,6 @@
 #include "fly/v1/standby_nodes.rpc.h"
 #include "node/apps/apps.h"
 #include "node/server/forward.h"
-#include "node/standby/calls.h"
 #include "node/standby/copies.h"
 #include "node/standby/overview.h"
 #include "node/standby/parts.h"
@@ -54,8 +53,9 @@ static void answer(const struct inquiry *inquiry, struct rpc_call *call)
     list.unreachable = (char **)pool_take(&o.pool, inquiry->count, sizeof(char *));
     for (size_t i = 0; i < inquiry->count; i++) {
         if (inquiry->hosts[i].reply == NULL) {
+            char name[FLY_NAME_SIZE];
             list.unreachable[list.n_unreachable++] =
-                pool_text(&o.pool, calls_host_name(f, inquiry->hosts[i].slice));
+                pool_text(&o.pool, front_host_name(f, inquiry->hosts[i].slice, name));
         }
     }
     if (q->remove_old) {

@@ -6,14 +6,15 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
-#include "node/standby/calls.h"
 #include "proto/base/check.h"
 
 enum { BEHIND_INTERVALS = 3, OTHERS_MAX = 64 };
 
 static char *name_of(struct overview *o, uint32_t slice)
 {
-    return pool_text(&o->pool, slice != 0 ? calls_host_name(o->front, slice) : "");
+    char name[FLY_NAME_SIZE];
+
+    return pool_text(&o->pool, slice != 0 ? front_host_name(o->front, slice, name) : "");
 }
 
 Fly__V1__VolumeCopy *overview_copy(struct overview *o, uint32_t slice,
