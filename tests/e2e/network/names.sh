@@ -6,9 +6,21 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"
 
+# The host's programs, with a keeper that fails while $tmp/broken exists.
+mkdir "$tmp/bin"
+ln -s "$FLY_BIN"/* "$tmp/bin"
+rm "$tmp/bin"/{flynode,flykeeper}
+cp "$FLY_BIN/flynode" "$tmp/bin"
+cat >"$tmp/bin/flykeeper" <<TEXT
+#!/bin/sh
+[ ! -e "$tmp/broken" ] || exit 1
+exec "$FLY_BIN/flykeeper" "\$@"
+TEXT
+chmod +x "$tmp/bin/flykeeper"
+
 step "an edge serves VMs of another node by name; a second one on this machine leaves it to the first"
 cluster_init host --region SIN --roles-for-join peer,edge
-start_member host --host --host-cores 3 --names-hosts "127.0.0.1:$hosts"
+PATH=$tmp/bin:$PATH start_member host --host --host-cores 3 --names-hosts "127.0.0.1:$hosts"
 cluster_join edge --roles edge
 start_member edge --names "$at" --domain Example.LAN
 use_edges regions,launch,run,read,destroy edge
@@ -69,25 +81,19 @@ refused flylight "Flylight"
 admin=$FLYRPC_TOKEN
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/host/state" --sub ben --scope launch,run,read,destroy)
 refused shop admin
-# An edge that has just started cannot know that a restarting VM will have a port, if the VM never had one. The edge
-# admits another user's VM with that name, which then gets no requests.
-# shellcheck disable=SC2016
-late='until [ -e /data/go ]; do sleep 0.1; done; exec python3 -c "$0"'
+# A VM that could not start has no port, so its name is free. Once it runs, a younger VM with that name gets no requests.
+touch "$tmp/broken"
 FLYRPC_TOKEN=$admin expect_exit 0 flyrpc launch --region SIN --memory 100MB --cores 1 --port 8080 --json \
-    --name race -- sh -c "$late" "$program"
+    --name race -- python3 -c "$program"
 older=$(json_get .id)
-may_exec=$(flyrpc token create --state "$tmp/host/state" --sub admin --scope read,exec)
-wait_for 30 "the older VM to run" flyrpc exec --token "$may_exec" "$older" -- true
-keeper=$(pgrep -of "^[^ ]*flykeeper .*/$older")
-kill -STOP "$keeper" # its report of the restart would name the port
-FLYRPC_TOKEN=$admin expect_exit 0 flyrpc restart "$older"
-start_member other --names off
+has_failed() { FLYRPC_TOKEN=$admin flyrpc status "$older" --json | jq -e '.state == "failed"' >/dev/null; }
+wait_for 30 "the older VM to fail" has_failed
+rm "$tmp/broken"
 key=(--key ben-1 --name race -- python3 -c "$program")
-expect_exit 0 flyrpc launch "${small[@]}" --addr "127.0.0.1:${node_port[other]}" "${key[@]}"
+is_admitted() { run flyrpc launch "${small[@]}" "${key[@]}" && [ "$code" -ne 64 ]; }
+wait_for 30 "the edge to hear of the failure" is_admitted
 vm=$(json_get .id)
-stop_node other
-kill -CONT "$keeper"
-wait_for 30 "the older VM to run again" flyrpc exec --token "$may_exec" "$older" -- touch /data/go
+FLYRPC_TOKEN=$admin expect_exit 0 flyrpc start "$older"
 wait_for 30 "the older VM to take its name back" comes_to race.localhost "$older"
 expect_exit 0 flyrpc launch "${small[@]}" "${key[@]}"
 expect_json '.id == $vm and .replayed' --arg vm "$vm"
