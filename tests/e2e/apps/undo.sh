@@ -102,13 +102,13 @@ mkdir "$tmp/bin"
 mkfifo "$tmp/building"
 cat >"$tmp/bin/git" <<TEXT
 #!/bin/sh
-# A deploy asks git for the source's commit after it has read the app.
+# A deploy of a checkout, which GIT_DIR suggests, asks git for the commit after it has read the app.
 case "\$*" in *log*) [ ! -p "$tmp/building" ] || cat "$tmp/building" ;; esac
 exit 1
 TEXT
 chmod +x "$tmp/bin/git"
 echo last >"$app/version"
-PATH=$tmp/bin:$PATH flyrpc deploy "$app" --unset command >"$tmp/said" 2>&1 &
+GIT_DIR=$app PATH=$tmp/bin:$PATH flyrpc deploy "$app" --unset command >"$tmp/said" 2>&1 &
 client=$!
 exec 7>"$tmp/building"
 rm "$tmp/building"
