@@ -251,12 +251,12 @@ expect_text "$err" "time limit of 12 s"
 wait_for 120 "the builder to go" has_no_builder
 
 step "a hung build ends when the pusher disconnects, and the host trims a cache that is over half full"
-fill='open F, ">/kept/file"; until (-s F > 400e6) { syswrite F, "x" x 1e6 or sleep 1 }'
+fill='open F, ">/kept/file"; until (-s F > 330e6) { syswrite F, "x" x 1e6 or sleep 1 }'
 try_step "--mount=type=cache,target=/kept perl -e '$fill' && sync /kept/file && echo \"now\" hanging && sleep 1000"
 setsid "${laptop[@]}" push "$(remote shop)" main >"$tmp/push.log" 2>&1 &
 pusher=$!
 wait_for 120 "the build's output" grep -qs "remote: now hanging" "$tmp/push.log"
-wait_for 60 "the cache to grow" cache_is '. > 400e6'
+wait_for 60 "the cache to grow" cache_is '. > 330e6'
 kill -- "-$pusher"
 wait "$pusher"
 wait_for 120 "the builder to go" has_no_builder
@@ -272,7 +272,7 @@ push 1 shop
 expect_text "$err" "its limit of processes"
 
 step "a build that fills its disk fails with that cause, and the host trims even a smaller cache"
-try_step "--mount=type=cache,target=/kept perl -e '${fill/400/150}' && cat /dev/zero >/huge"
+try_step "--mount=type=cache,target=/kept perl -e '${fill/330/150}' && cat /dev/zero >/huge"
 push 1 shop
 expect_text "$err" "little is left of the disk space"
 wait_for 120 "the builder to go" has_no_builder
