@@ -150,5 +150,6 @@ for i in "$standby" $((6 - primary - standby)); do
 done
 sleep 35 # part of the event: a node waits 30 s for the others before it counts the peers
 for i in "$standby" $((6 - primary - standby)); do mend "$i"; done
-await_group ".primary != \"host$from\" and .primary != \"unknown\" and .writable"
+wait_for 60 "the absent primary's name" group_is "(.reachable | not) and (.primary | startswith(\"host$from\"))"
+await_group '.reachable and .writable'
 expect_word db four
