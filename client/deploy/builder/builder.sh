@@ -96,6 +96,7 @@ hold() {
     ! needs_trim || patience=15 # for a builder that is ending
     ! flock -xw $patience 9 || tidy
     flock -s 9
+    await_space
     { mkdir -p "$work" "$store/bases" && echo "$boot" >"$work/boot" && sync "$work/boot" "$work"; } 2>>$notes
     : >/dev/shm/ready
     while :; do

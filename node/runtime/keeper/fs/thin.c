@@ -169,6 +169,8 @@ void thin_trim(const struct thin *thin, int mount_fd)
 
     if (thin->open && thin->yields) {
         (void)ioctl(mount_fd, FITRIM, &all);
-        host_space_release(thin->loop); /* another builder renews the claim at its next check */
+        /* The cache still counts as a disk until the claim expires. Otherwise the other VMs would
+         * divide all spare space among themselves while another builder uses the cache. */
+        host_space_claim(".", thin->loop, 0, 0);
     }
 }

@@ -40,7 +40,7 @@ int64_t thin_limit(struct thin *thin);
 /* Withholds nothing while no program runs, as after thin_open: overlayfs needs a few blocks, and
  * without them it mounts read-only. */
 void thin_release(struct thin *thin);
-/* Returns a build cache's free blocks and its claim to the host, after a sync of `mount_fd`. A
+/* Returns a build cache's free blocks and its share to the host, after a sync of `mount_fd`. A
  * builder trims its cache just before the unmount, at which ext4 drops the discards that are still
  * queued. */
 void thin_trim(const struct thin *thin, int mount_fd);
