@@ -55,6 +55,9 @@ enum {
     SOFTWARE_APP_HEALTH = 14 << 8,  /* the health of apps, and what edges observe */
     SOFTWARE_ACCESS_ENDS = 14 << 8, /* revocation ends open streams; larger variables */
     SOFTWARE_ADDRESSES = 14 << 8,   /* replicas with addresses, and Container.dns */
+    SOFTWARE_LOSS_BOUND = 15 << 8,  /* failover promotes only a copy that is current */
+    SOFTWARE_CLOCKS = 15 << 8,      /* records that survive a wrong wall clock */
+    SOFTWARE_RENEWAL = 15 << 8,     /* admissions, issuers and the CA's certificate renew */
 };
 
 #endif
