@@ -220,6 +220,9 @@ static void add_request(struct deploy_arguments *a, const Fly__V1__StartDeployRe
             q->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ? "--public" : "--unset=public");
     }
     add_number(a, "memory", q->memory_bytes, "B");
+    for (size_t i = 0; i < q->n_options; i++) {
+        deploy_arguments_add(a, "--%s=%s", q->options[i]->name, q->options[i]->value);
+    }
     if (q->action == ACTION(DEPLOY) || q->action == ACTION(PLAN)) {
         add_deploy(a, q);
     } else if (q->database != NULL) {
