@@ -16,6 +16,12 @@ COMMAND("domains", command_domains, "Manage an app's domains and their HTTPS cer
 COMMAND("scale", command_scale, "Change the number or size of an app's replicas",
         "shop 3 --memory 512MB")
 COMMAND("rollback", command_rollback, "Roll an app back to an earlier release", "shop")
+COMMAND("add", command_add, "Add a PostgreSQL, MariaDB or Redis database to an app",
+        "postgres --to shop")
+COMMAND("protect", command_protect, "Make an app survive the loss of a host", "shop")
+COMMAND("backup", command_backup, "Back up and restore volumes, apps or the whole cluster", NULL)
+COMMAND("machines", command_machines, "List machines, add one over SSH, or upgrade them all",
+        "--region SIN")
 COMMAND("regions", command_regions, "List regions with their machines and free capacity", NULL)
 COMMAND("launch", command_launch, "Launch a VM (a container) and run a program in it",
         "--region SIN --memory 6 --cores 4 -- sleep 60")
@@ -36,13 +42,10 @@ COMMAND("restart", command_restart, "Restart an app, or the program in a VM", "w
 COMMAND("follow", command_follow, "Show or stop the git branch that an app follows", NULL)
 
 HEADING("Data:")
-COMMAND("add", command_add, "Add a PostgreSQL, MariaDB or Redis database to an app",
-        "postgres --to shop")
 COMMAND("volume", command_volume, "Manage persistent volumes and their snapshots", NULL)
-COMMAND("backup", command_backup, "Back up and restore volumes, apps or the whole cluster", NULL)
 COMMAND("trash", command_trash, "Restore deleted volumes, apps and files", NULL)
-COMMAND("protect", command_protect, "Make an app survive the loss of a host", "shop")
 COMMAND("images", command_images, "List cached images, or remove unused images", NULL)
+COMMAND("work", command_work, "Manage job queues and run workers", NULL)
 
 HEADING("VMs:")
 COMMAND("list", command_list, "List VMs", "--region SIN")
@@ -58,16 +61,17 @@ COMMAND("why", command_why, "Explain why machines cannot take a VM",
         "--region SIN --memory 600 --cores 4")
 COMMAND("quota", command_quota, "Manage per-user resource limits", NULL)
 
-HEADING("Events:")
+HEADING("Monitoring:")
 COMMAND("top", command_top, "Show a live view of regions, machines and members", NULL)
 COMMAND("dash", command_dash, "Show the address of the dashboard", "--open")
 COMMAND("history", command_history, "List past events and who caused them", "--since 24h")
 COMMAND("trace", command_trace, "Show the calls that a request caused on each node", "web")
 COMMAND("notify", command_notify, "Manage the webhook that hears of failures and recoveries", NULL)
+COMMAND("rpc", command_rpc, "List, describe and call RPC methods; show metrics and health", NULL)
+COMMAND("version", command_version, "Show the versions of flyrpc and the edge", NULL)
 
 HEADING("Cluster:")
 COMMAND("doctor", command_doctor, "Check the cluster for problems and suggest fixes", NULL)
-COMMAND("machines", command_machines, "List machines and their free capacity", "--region SIN")
 COMMAND("region", command_region_change, "Add a custom region", NULL)
 COMMAND("members", command_members, "List the nodes of the cluster", NULL)
 COMMAND("store", command_replicas, "Show the etcd members, and which nodes may fail", NULL)
@@ -87,8 +91,3 @@ COMMAND("credentials", command_credentials, "Manage logins for private registrie
 COMMAND("join-token", command_join_token, "Manage the tokens that let new nodes join", NULL)
 COMMAND("audience", command_audience, "Limit the automatic ports of apps to the LAN", NULL)
 COMMAND("keys", command_keys, "Show, share or rotate the cluster's keys", NULL)
-
-HEADING("Other:")
-COMMAND("work", command_work, "Manage job queues and run workers", NULL)
-COMMAND("rpc", command_rpc, "List, describe and call RPC methods; show metrics and health", NULL)
-COMMAND("version", command_version, "Show the versions of flyrpc and the edge", NULL)

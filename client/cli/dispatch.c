@@ -45,7 +45,7 @@ static void put_help(const char *name, const char *doc, const struct command_ent
             (void)printf("  %-11s %s\n", e->name, e->help);
         }
     }
-    (void)printf("%s\nRun '%s COMMAND --help' for details%s.\n", only_names ? "\n" : "", name,
+    (void)printf("\nRun '%s COMMAND --help' for details%s.\n", name,
                  only_names ? ", or use --help=all for all summaries" : "");
 }
 

@@ -8,6 +8,9 @@ expect_exit 0 flyrpc --help
 for word in regions launch list status destroy cancel watch members dash slice join-token token version; do
     expect_text "$out" "$word"
 done
+for word in deploy machines add protect backup regions launch watch; do
+    grep -qE "^  $word +[A-Z]" "$out" || fail "the short help has no summary of $word"
+done
 helps() { # helps COMMAND... - it and all below it
     local word
     expect_exit 0 "$@" --help
