@@ -31,26 +31,30 @@ pack_image() {
     expect_exit 0 tar -C "$1.oci" -cf "$1" .
 }
 
-# The server trusts localhost and asks all other addresses for POSTGRES_PASSWORD. Its log is /data/log.
+# The server trusts localhost and asks all other addresses for POSTGRES_PASSWORD. Its log is /data/log. Like the public
+# image, it reads PGDATA, POSTGRES_USER and POSTGRES_DB. Further arguments are installed programs that the image gets.
 postgres_image() {
     local from=/ files=("usr/lib/postgresql/$postgres_version"/{bin/{postgres,initdb},lib/{plpgsql,dict_snowball}.so})
     if [ ! -x "$postgres_bin/postgres" ]; then # installing the package would start a server
         unpack_once postgresql-15
         from=$unpacked_root
     fi
-    base_tree "$1.root"
+    base_tree "$1.root" "${@:2}"
+    install -d -o 999 -g 999 "$1.root/var/lib/postgresql/data"
     (cd "$from" && cp -r --parents -t "$1.root" "${files[@]}" "usr/share/postgresql/$postgres_version") ||
         fail "cannot copy PostgreSQL"
     copy_libraries "$1.root" "${files[@]/#/$from/}"
     mkdir -p "$1.root/usr/share/zoneinfo"
     cat >"$1.root/start" <<'SH'
 set -e
-if [ ! -e /data/pg ]; then
+export PGDATA="${PGDATA:-/data/pg}"
+if [ ! -e "$PGDATA/PG_VERSION" ]; then
     echo "$POSTGRES_PASSWORD" >/tmp/password
-    initdb -D /data/pg -U postgres --pwfile /tmp/password --auth trust --no-sync
-    echo 'host all all all scram-sha-256' >>/data/pg/pg_hba.conf
+    initdb -U "${POSTGRES_USER:-postgres}" --pwfile /tmp/password --auth trust --no-sync
+    echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+    [ -z "${POSTGRES_DB:-}" ] || echo "create database $POSTGRES_DB" | postgres --single postgres
 fi
-exec postgres -D /data/pg -h '*' -k /tmp 2>>/data/log
+exec postgres -h '*' -k /tmp 2>>/data/log
 SH
     pack_image "$1" --config.cmd sh --config.cmd /start --config.exposedports 5432/tcp --config.stopsignal SIGINT
 }

@@ -9,11 +9,10 @@
 #   stack_keeps_data "$tmp/shop" write_data has_data edit_project
 # shellcheck shell=bash disable=SC2034,SC2154
 . "$root/tests/e2e/lib/app_hosts.sh"
-. "$root/tests/unpacked.sh"
+. "$root/tests/e2e/lib/laptop_registry.sh"
 
 needs buildah skopeo umoci
 call_s=$((6 * call_s))
-registry=127.0.0.1:5000
 
 # --- images ---
 
@@ -76,21 +75,8 @@ image_push() {
 
 # stack_hosts_up [COUNT]
 stack_hosts_up() {
-    unpacked docker-registry docker-registry
-    unset LD_LIBRARY_PATH
     app_hosts_up "${1:-3}"
-    local settings=$tmp/home$laptop/.config/containers
-    mkdir -p "$settings"
-    printf '[[registry]]\nprefix = "docker.io"\nlocation = "%s"\ninsecure = true\n' "$registry" \
-        >"$settings/registries.conf"
-    printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/store"\nrunroot = "%s/run"\n' "$tmp" "$tmp" \
-        >"$settings/storage.conf"
-    printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: %s/blobs}}\nhttp: {addr: "%s"}\n' "$tmp" "$registry" \
-        >"$tmp/registry.yml"
-    nsenter --net="/run/netns/$(space "$laptop")" "$program" serve "$tmp/registry.yml" >"$tmp/registry.log" 2>&1 \
-        </dev/null &
-    disown
-    wait_for 60 "the registry" at "$laptop" curl -sf -o /dev/null "http://$registry/v2/"
+    laptop_registry_up
 }
 
 # stack_deploy DIRECTORY [OPTION...]
