@@ -13,6 +13,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/base/small_file.h"
 
@@ -193,6 +194,7 @@ static int run_node(struct node *n)
     struct fly_error error;
 
     n->began_ms = fly_clock_boot_ms();
+    clock_watch_open(n->config->state);
     node_share_descriptors(n);
     node_open_loop(n);
     if (node_open(n, &error) != FLY_OK) {
@@ -203,6 +205,7 @@ static int run_node(struct node *n)
         node_begin_drain(n);
     }
     node_run_loop(n);
+    clock_watch_close();
     node_free(n);
     fly_log_info("node.stopped", F_I64("exit_code", n->exit_code));
     if (n->keys.restart && n->exit_code == 0) {

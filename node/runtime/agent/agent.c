@@ -16,6 +16,7 @@
 #include "node/runtime/agent/usage.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 
 /* A question from another thread, to be answered by a hook. */
 struct job {
@@ -319,8 +320,12 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
     state_read_boot_id(a->boot_id);
     enum fly_status status = programs_find(a, config, error);
     status = status == FLY_OK ? open_folders(a, config->dir, error) : status;
-    if (status == FLY_OK && !(open_loop(a) && start_thread(a))) {
-        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "agent: %s", strerror(errno));
+    if (status == FLY_OK) {
+        clock_watch_open(a->dir);
+        if (!open_loop(a) || !start_thread(a)) {
+            status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "agent: %s", strerror(errno));
+            clock_watch_close();
+        }
     }
     if (status != FLY_OK) {
         release(a);
@@ -362,6 +367,7 @@ void agent_destroy(struct agent *a)
     a->stop = true;
     unlock_and_wake(a);
     FLY_CHECK(pthread_join(a->thread, NULL) == 0);
+    clock_watch_close();
     pressure_destroy(a->pressure);
     release(a);
 }
