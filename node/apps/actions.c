@@ -136,20 +136,29 @@ static bool fetch(struct reconciler *r, struct app_entry *entry, const struct ap
 
 /* --- calls to the slice's owner --- */
 
-static void fill_launch(struct owner_call *call, const Fly__V1__App *app,
-                        const Fly__V1__AppProcess *p, const Fly__V1__AppHostReport *host,
-                        struct owner_now now)
+/* The slice refuses keys that are older than those that it has forgotten, so after a step back of
+ * the clock a replica gets a key without a time. The slice keeps such a key for much longer. */
+static void make_key(struct owner *owner, uint32_t slice, int64_t wall_ms, struct fly_key *out)
 {
     uint8_t random[FLY_KEY_RANDOM_SIZE];
 
+    randombytes_buf(random, sizeof random);
+    key_mint(out, slice, (uint32_t)(wall_ms / 1000), random);
+    if (owner != NULL && slice_key_age(owner_state(owner), out, wall_ms) != SLICE_OK) {
+        randombytes_buf(out->bytes, sizeof out->bytes);
+        out->bytes[0] = 0;
+    }
+}
+
+static void fill_launch(struct owner_call *call, const Fly__V1__App *app,
+                        const Fly__V1__AppProcess *p, const Fly__V1__AppHostReport *host)
+{
     call->kind = OWNER_OPEN;
     call->commit = call->succeeds = true;
     call->cores = p->cores;
     call->memory_bytes = p->memory_bytes;
     call->reservation = RESERVATION_OF(p);
     call->workload.bytes[0] = 1; /* the host replaces it with the stored workload's digest */
-    randombytes_buf(random, sizeof random);
-    key_mint(&call->key, host->slice, (uint32_t)(now.wall_ms / 1000), random);
     (void)fly_copy_string(call->subject, sizeof call->subject, app->owner);
     (void)fly_copy_string(call->name, sizeof call->name, app->name);
     (void)fly_copy_string(call->region, sizeof call->region, host->region);
@@ -177,7 +186,9 @@ bool actions_run(struct reconciler *r, struct app_entry *entry, const struct app
         return false;
     }
     if (action->kind == APP_LAUNCH) {
-        fill_launch(&call, entry->app, action->process, host, now);
+        fill_launch(&call, entry->app, action->process, host);
+        make_key(router_owner(r->f->config.router, host->slice), host->slice, now.wall_ms,
+                 &call.key);
     } else {
         FLY_CHECK(vmid_parse(action->replica->vm->id, &call.vm));
         call.kind = action->kind == APP_DESTROY ? OWNER_DESTROY : OWNER_WANT;

@@ -7,6 +7,7 @@
 #include "node/apps/apps.h"
 #include "node/jobs/front_work_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/timeline.h"
 
 enum {
     RECENT_JOBS = 32
@@ -24,13 +25,17 @@ const Fly__V1__App *work_app_of(const struct front *f, const char *queue)
 
 static int64_t last_run_ms(const struct work *work, const struct work_queue *queue)
 {
+    const int64_t wall_ms = host_now().wall_ms;
     int64_t ran_ms = 0;
 
     for (unsigned place = WORK_WORKING; place <= WORK_FAILED; place++) {
         uint32_t at = queue->lists[place].tail;
         for (unsigned i = 0; i < RECENT_JOBS && at != 0; i++) {
             const struct work_job *job = work_job_at(work, at - 1);
-            ran_ms = job->attempts > 0 && job->put_ms > ran_ms ? job->put_ms : ran_ms;
+            if (job->attempts > 0 && job->put_ms > ran_ms &&
+                !timeline_is_ahead(job->put_ms, wall_ms)) {
+                ran_ms = job->put_ms;
+            }
             at = job->prev;
         }
     }

@@ -42,7 +42,7 @@ void front_sweep_turn(struct front *f, struct owner_now now)
         return;
     }
     const struct sweep_source source = {.user = owner, .at = away_at};
-    sweep_tick(&placement_state(f)->sweep, &source, now.boot_ms, now.wall_ms);
+    sweep_tick(&placement_state(f)->sweep, &source, now.boot_ms, owner_slice_ms(owner, now));
     move_calls(f, now);
 }
 

@@ -82,6 +82,7 @@ static void on_lead(void *user, uint64_t term)
         host_was_read(h);
     }
     h->founded |= slice_totals(owner_state(h->owner))->tag == 0;
+    downtime_lead(h->downtime, owner_state(h->owner), h->log.etcd != NULL, host_now());
     owner_lead(h->owner, term, host_random(), host_now());
     host_turn(h, host_now()); /* or its first entry waits for the loop to wake by itself */
 }
@@ -238,6 +239,7 @@ static void on_timer_closed(uv_handle_t *handle)
     void (*closed)(void *) = h->closed;
     void *user = h->config.user;
 
+    downtime_close(h->downtime);
     free(h);
     closed(user);
 }
@@ -321,8 +323,10 @@ enum fly_status host_open(struct host **out, const struct host_config *config,
     h->wanted = !h->standby;
     enum fly_status status = h->standby ? FLY_OK : host_find_log(h, error);
     h->together = config->etcd != NULL && (!config->stays || h->moved.tag != 0);
+    h->downtime = downtime_open(config->dir);
     status = status == FLY_OK ? log_start(h, error) : status;
     if (status != FLY_OK) {
+        downtime_close(h->downtime);
         uv_close((uv_handle_t *)&h->reopen, free_host);
         return status;
     }
@@ -457,6 +461,7 @@ void host_turn(struct host *h, struct owner_now now)
     if (h->owner == NULL || !host_log_open(&h->log)) {
         return;
     }
+    downtime_turn(h->downtime, h->owner, now);
     owner_tick(h->owner, now);
     host_hand_out(h);
     if (h->owner != NULL) {

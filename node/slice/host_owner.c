@@ -88,6 +88,11 @@ void host_allow_series(struct host *h)
     }
 }
 
+void host_allow_clock(struct host *h)
+{
+    downtime_allow_corrections(h->downtime);
+}
+
 void host_follow_to(struct host *h, uint64_t seq)
 {
     if (h->log.etcd != NULL && !h->log_closing && slice_totals(host_state(h))->seq < seq) {

@@ -6,6 +6,7 @@
 #ifndef FLY_NODE_SLICE_HOST_PARTS_H
 #define FLY_NODE_SLICE_HOST_PARTS_H
 
+#include "node/slice/downtime.h"
 #include "node/slice/gather.h"
 #include "node/slice/host.h"
 #include "node/slice/host_log.h"
@@ -21,6 +22,7 @@ struct host {
     size_t owner_bytes;
     uint64_t memory_max; /* that the owner has room for: the log may say more than the settings */
     struct picture picture;
+    struct downtime *downtime;
     bool together;          /* the log belongs in etcd */
     bool switches;          /* it is closed to move */
     bool moves;             /* to etcd, since this process led it in the folder */

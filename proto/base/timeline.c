@@ -36,7 +36,7 @@ static int64_t continued_ms(const struct timeline_era *era)
     return era->to_ms + era->since_ms;
 }
 
-static bool is_possible(int64_t wall_ms)
+bool timeline_is_possible(int64_t wall_ms)
 {
     return wall_ms >= TIMELINE_EARLIEST_MS && wall_ms < TIMELINE_LATEST_MS;
 }
@@ -55,7 +55,7 @@ static const struct timeline_era *last_settled(const struct timeline *t)
 static const struct timeline_era *first_possible(const struct timeline *t)
 {
     for (uint32_t i = 0; i < t->count; i++) {
-        if (is_possible(t->eras[i].to_ms)) {
+        if (timeline_is_possible(t->eras[i].to_ms)) {
             return &t->eras[i];
         }
     }
@@ -126,7 +126,7 @@ static bool take_reading(struct timeline *t, int64_t wall_ms, int64_t uptime_ms,
     }
     count_time(t, step_ms); /* also a negative one, or the rounding of readings would add up */
     t->held_ms = in_range(t->held_ms + uptime_ms);
-    if (current(t)->settled || t->held_ms < TIMELINE_SETTLE_MS || !is_possible(wall_ms)) {
+    if (current(t)->settled || t->held_ms < TIMELINE_SETTLE_MS || !timeline_is_possible(wall_ms)) {
         return false;
     }
     settle(t);
@@ -189,7 +189,8 @@ int64_t timeline_age_ms(const struct timeline *t, int64_t stamp_ms)
     }
     if (age_ms == INT64_MAX) {
         age_ms = foreign_age_ms(t, stamp_ms);
-        if (is_possible(current(t)->to_ms)) { /* the settled clock may have been the wrong one */
+        if (timeline_is_possible(
+                current(t)->to_ms)) { /* the settled clock may have been the wrong one */
             age_ms = least(age_ms, current(t)->to_ms - stamp_ms);
         }
     }

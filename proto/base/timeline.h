@@ -73,6 +73,8 @@ int64_t timeline_passed_ms(const struct timeline *t);
  * about 0 while the clock is settled, and after a wrong clock has been corrected. */
 int64_t timeline_error_ms(const struct timeline *t);
 
+/* Whether a correct clock can show this time. */
+bool timeline_is_possible(int64_t wall_ms);
 /* Whether a stored "last time" must be discarded, and the next run be computed from `wall_ms`. */
 bool timeline_is_ahead(int64_t stored_ms, int64_t wall_ms);
 

@@ -169,6 +169,11 @@ static void body_put(struct fly_writer *w, const struct command *c)
         break;
     case COMMAND_SERIES:
         break;
+    case COMMAND_CLOCK:
+        fly_put_u64(w, (uint64_t)c->skipped.ms);
+        fly_put_u64(w, c->skipped.last_vm);
+        fly_put_u64(w, c->skipped.last_job);
+        break;
     case COMMAND_LOSS:
         fly_put_u64(w, c->incarnation);
         fly_put_u64(w, c->seq);
@@ -247,6 +252,11 @@ static bool body_get(struct fly_reader *r, struct command *c)
         return true;
     case COMMAND_SERIES:
         return true;
+    case COMMAND_CLOCK:
+        c->skipped.ms = (int64_t)fly_get_u64(r);
+        c->skipped.last_vm = fly_get_u64(r);
+        c->skipped.last_job = fly_get_u64(r);
+        return true;
     case COMMAND_LAUNCH:
     case COMMAND_LAUNCH_FOR:
         launch_get(r, c);
@@ -283,15 +293,6 @@ static bool body_get(struct fly_reader *r, struct command *c)
     default:
         return false;
     }
-}
-
-void batch_head_put(struct fly_writer *w, uint16_t count, const struct batch_head *head)
-{
-    fly_put_u16(w, count);
-    fly_put_u64(w, (uint64_t)head->wall_ms);
-    fly_put_u64(w, (uint64_t)head->slice_ms);
-    fly_put_u64(w, head->boot);
-    fly_put_u64(w, head->batch);
 }
 
 void entry_begin(struct fly_writer *w, void *out, size_t max, const struct batch_head *head)
@@ -386,25 +387,6 @@ size_t entry_end(struct fly_writer *w)
 {
     FLY_CHECK(!w->failed && batch_count(w) > 0);
     return w->size;
-}
-
-enum fly_status batch_head_get(struct fly_reader *r, unsigned commands_max, struct batch_head *out,
-                               struct fly_error *error)
-{
-    out->count = fly_get_u16(r);
-    out->wall_ms = (int64_t)fly_get_u64(r);
-    out->slice_ms = (int64_t)fly_get_u64(r);
-    out->boot = fly_get_u64(r);
-    out->batch = fly_get_u64(r);
-    if (r->failed || out->count < 1 || out->count > commands_max) {
-        return fly_error_set(error, FLY_DATA_LOSS, "truncated batch header or bad count %u",
-                             out->count);
-    }
-    if (out->wall_ms < 0 || out->wall_ms > SLICE_TIME_MAX || out->slice_ms < 0 ||
-        out->slice_ms > SLICE_TIME_MAX) {
-        return fly_error_set(error, FLY_DATA_LOSS, "batch has an invalid timestamp");
-    }
-    return FLY_OK;
 }
 
 enum fly_status entry_head_decode(struct fly_reader *r, struct batch_head *out,

@@ -54,7 +54,15 @@ enum command_type {
     COMMAND_LAUNCH_NEXT = 20, /* the launch before it once more: only on the wire, see `follows` */
     COMMAND_LABELLED = 21,    /* a launch of any type with labels: only on the wire */
     COMMAND_SERIES = 22, /* from here on keys that end one behind the other share a brief record */
-    COMMAND_LAST = COMMAND_SERIES
+    COMMAND_CLOCK = 23,  /* discards times that lie ahead, and counts a long downtime */
+    COMMAND_LAST = COMMAND_CLOCK
+};
+
+/* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
+struct skipped_time {
+    int64_t ms;
+    uint64_t last_vm;
+    uint64_t last_job;
 };
 
 /* It makes a VM: LAUNCH, LAUNCH_FOR, RUN. */
@@ -96,8 +104,9 @@ struct command {
                         * refused if that was */
     uint32_t turn;     /* OBSERVE: in which it was seen; WANT: that was known, 0: any */
     enum vm_want want; /* WANT */
-    enum vm_state state; /* OBSERVE */
-    struct vm_seen seen; /* OBSERVE */
+    enum vm_state state;         /* OBSERVE */
+    struct vm_seen seen;         /* OBSERVE */
+    struct skipped_time skipped; /* CLOCK */
 };
 
 /* What stands before the commands of a batch. */
@@ -126,7 +135,7 @@ size_t entry_end(struct fly_writer *w);
 bool entry_has_room(const struct fly_writer *w, uint32_t behind);
 
 /* What all kinds of batches have behind magic and version. DATA_LOSS: cut, of no or too many
- * commands, or of no possible time. */
+ * commands, or of no possible time. Both functions keep times within 0..SLICE_TIME_MAX. */
 void batch_head_put(struct fly_writer *w, uint16_t count, const struct batch_head *head);
 enum fly_status batch_head_get(struct fly_reader *r, unsigned commands_max, struct batch_head *out,
                                struct fly_error *error);

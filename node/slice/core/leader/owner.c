@@ -82,14 +82,7 @@ const struct owner_counters *owner_counters(const struct owner *o)
 
 /* --- the log's side --- */
 
-int64_t owner_slice_ms(const struct owner *o, struct owner_now now)
-{
-    int64_t elapsed = now.boot_ms - o->lead_boot_ms;
-
-    return o->lead_slice_ms + (elapsed > 0 ? elapsed : 0);
-}
-
-static bool may_speak(const struct owner *o)
+bool owner_may_speak(const struct owner *o)
 {
     return owner_ready(o) && o->quarantine_status == FLY_OK;
 }
@@ -101,7 +94,7 @@ size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, siz
     struct fly_writer w;
 
     FLY_CHECK(max >= SLICE_BATCH_BYTES_MAX);
-    if (o->stopped || (f == NULL && !may_speak(o))) {
+    if (o->stopped || (f == NULL && !owner_may_speak(o))) {
         return 0;
     }
     FLY_CHECK(o->leading);
@@ -123,9 +116,10 @@ size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, siz
     return entry_end(&w);
 }
 
-static bool of_memory(enum command_type type)
+/* The leader has one of these under way at a time. */
+static bool is_upkeep(enum command_type type)
 {
-    return type == COMMAND_MEMORY || type == COMMAND_SERIES;
+    return type == COMMAND_MEMORY || type == COMMAND_SERIES || type == COMMAND_CLOCK;
 }
 
 /* Answers every waiter of the flight with REFUSED and ends it. */
@@ -140,7 +134,7 @@ static void refuse_flight(struct owner *o, struct flight *f, enum fly_status sta
             owner_answer_refused(o, w->ticket, w->kind, status, text);
         }
     }
-    o->memory_asked &= !of_memory(f->command.type);
+    o->upkeep_asked &= !is_upkeep(f->command.type);
     book_drop(&o->book, f);
 }
 
@@ -187,7 +181,7 @@ void owner_stop(struct owner *o, enum fly_status status, const char *text)
 static bool is_ours(const struct flight *f)
 {
     return f->command.type == COMMAND_FOUND || f->command.type == COMMAND_LEAD ||
-           f->command.type == COMMAND_LOSS || of_memory(f->command.type);
+           f->command.type == COMMAND_LOSS || is_upkeep(f->command.type);
 }
 
 void owner_quarantine(struct owner *o, enum fly_status status, const char *text)
@@ -230,22 +224,19 @@ const char *owner_quarantined(const struct owner *o)
 void owner_lead(struct owner *o, uint64_t term, uint64_t found_incarnation, struct owner_now now)
 {
     const struct slice_totals *sum = slice_totals(o->state);
-    int64_t down_ms = now.wall_ms - sum->wall_ms;
 
     FLY_CHECK(!o->leading && !o->stopped);
     o->leading = true;
     o->term = term;
     o->lead_boot_ms = now.boot_ms;
+    o->lead_slice_ms = owner_time_at_lead(o, now.wall_ms);
     if (sum->tag == 0) {
         const struct command found = {.type = COMMAND_FOUND,
                                       .tag = o->config.tag,
                                       .incarnation = found_incarnation,
                                       .machines_max = o->config.slice.machines_max,
                                       .records_max = o->config.slice.records_max};
-        o->lead_slice_ms = now.wall_ms;
         FLY_CHECK(book_add(&o->book, &found, FLIGHT_WAITING, NULL) != NULL);
-    } else {
-        o->lead_slice_ms = sum->slice_ms + (down_ms > 0 ? down_ms : 0);
     }
     const struct command lead = {.type = COMMAND_LEAD, .term = term};
     FLY_CHECK(book_add(&o->book, &lead, FLIGHT_WAITING, NULL) != NULL);
@@ -262,10 +253,10 @@ void owner_bound_memory(struct owner *o, uint64_t memory_max, uint32_t whole_max
     const struct command bound = {
         .type = COMMAND_MEMORY, .memory_bytes = memory_max, .whole_max = whole_max};
 
-    if (owner_ready(o) && o->quarantine_status == FLY_OK && !o->memory_asked &&
+    if (owner_ready(o) && o->quarantine_status == FLY_OK && !o->upkeep_asked &&
         slice_totals(o->state)->memory_max != memory_max &&
         slice_memory_used(o->state) <= memory_max) {
-        o->memory_asked = book_add(&o->book, &bound, FLIGHT_WAITING, NULL) != NULL;
+        o->upkeep_asked = book_add(&o->book, &bound, FLIGHT_WAITING, NULL) != NULL;
     }
 }
 
@@ -274,8 +265,8 @@ void owner_allow_series(struct owner *o)
     const struct command series = {.type = COMMAND_SERIES};
     const struct slice_totals *sum = slice_totals(o->state);
 
-    if (may_speak(o) && !o->memory_asked && !sum->series && sum->finished > 0) {
-        o->memory_asked = book_add(&o->book, &series, FLIGHT_WAITING, NULL) != NULL;
+    if (owner_may_speak(o) && !o->upkeep_asked && !sum->series && sum->finished > 0) {
+        o->upkeep_asked = book_add(&o->book, &series, FLIGHT_WAITING, NULL) != NULL;
     }
 }
 
@@ -415,7 +406,7 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
             /* entries that were not applied yet when this one was stamped may be ahead of it */
             o->lead_slice_ms += slice_totals(o->state)->slice_ms - e->head.slice_ms;
         }
-        o->memory_asked &= !of_memory(e->types[i]);
+        o->upkeep_asked &= !is_upkeep(e->types[i]);
         land(o, f, &e->results[i]);
     }
     look_at_machines(o);
@@ -440,7 +431,7 @@ void owner_tick(struct owner *o, struct owner_now now)
         book_drop(&o->book, f);
         o->counters.holds_expired++;
     }
-    if (may_speak(o)) {
+    if (owner_may_speak(o)) {
         owner_ending_tick(o, now.boot_ms, owner_slice_ms(o, now));
         desk_tick(&o->desk, now.boot_ms, owner_slice_ms(o, now));
     }
@@ -449,9 +440,9 @@ void owner_tick(struct owner *o, struct owner_now now)
 int64_t owner_deadline(const struct owner *o)
 {
     const struct flight *f = book_first(&o->book, FLIGHT_HELD);
-    int64_t due_ms = may_speak(o) ? o->ending_due_ms : INT64_MAX;
+    int64_t due_ms = owner_may_speak(o) ? o->ending_due_ms : INT64_MAX;
 
-    if (may_speak(o) && desk_deadline(&o->desk) < due_ms) {
+    if (owner_may_speak(o) && desk_deadline(&o->desk) < due_ms) {
         due_ms = desk_deadline(&o->desk);
     }
     return f != NULL && f->expires_ms < due_ms ? f->expires_ms : due_ms;

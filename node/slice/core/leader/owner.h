@@ -72,6 +72,16 @@ void owner_bound_memory(struct owner *o, uint64_t memory_max, uint32_t whole_max
 /* Likewise SERIES, once the slice has brief records: until then older nodes can read its log. */
 void owner_allow_series(struct owner *o);
 
+/* Whether a VM's lifetime or a job depends on slice time. */
+bool owner_has_deadlines(const struct owner *o);
+/* Logs the present time, if the slice has deadlines and the last entry is old or predates a jump.
+ */
+void owner_stamp_time(struct owner *o, struct owner_now now);
+/* These two propose CLOCK, so call them only when all nodes can read that. The first does so if a
+ * stored time lies over a day ahead. The second returns false if it must be called again. */
+void owner_correct_times(struct owner *o, struct owner_now now);
+bool owner_skip_time(struct owner *o, struct skipped_time skipped);
+
 /* The machine that runs workloads, which need not be in the slice yet; "": none, as at first. Not
  * in the log: the shell says it at each start. */
 void owner_set_host(struct owner *o, const char *machine);

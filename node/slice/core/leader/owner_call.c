@@ -219,7 +219,9 @@ static void hold(struct owner *o, const struct owner_call *c, struct owner_now n
 
 static void call_open(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
-    if (!at_home(o, c) || !record_leaves_open(o, c, true)) {
+    const bool is_replica = c->succeeds && c->commit && !key_minted(&c->key); /* used only here */
+
+    if ((!is_replica && !at_home(o, c)) || !record_leaves_open(o, c, true)) {
         return;
     }
     if (book_find(&o->book, c->subject, &c->key) != NULL) {

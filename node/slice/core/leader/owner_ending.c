@@ -29,6 +29,15 @@ void owner_ending_lead(struct owner *o)
     }
 }
 
+static void follow_all(struct owner *o)
+{
+    for (uint32_t slot = 0; slot < slice_record_slots(o->state); slot++) {
+        ending_drop(&o->ending, slot);
+        put(o, slot);
+    }
+    desk_follow_all(&o->desk);
+}
+
 void owner_ending_applied(struct owner *o)
 {
     const struct slice_effects *e = &o->effects;
@@ -41,6 +50,8 @@ void owner_ending_applied(struct owner *o)
             put(o, e->results[i].record);
         } else if (e->types[i] == COMMAND_DESTROY) {
             ending_drop(&o->ending, e->results[i].record);
+        } else if (e->types[i] == COMMAND_CLOCK) {
+            follow_all(o);
         }
     }
 }

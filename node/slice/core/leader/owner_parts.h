@@ -28,7 +28,7 @@ struct owner {
     struct desk desk;         /* the slice's queues */
     struct ending ending;     /* VMs whose time is up some day */
     int64_t ending_due_ms;    /* boot clock */
-    bool memory_asked;        /* a MEMORY or SERIES is under way */
+    bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     uint64_t term;
     int64_t lead_boot_ms; /* slice time = lead_slice_ms + boot clock since lead_boot_ms */
@@ -42,6 +42,11 @@ struct owner {
     struct owner_counters counters;
     struct slice_effects effects; /* of the entry being applied */
 };
+
+/* It leads, and is not quarantined. */
+bool owner_may_speak(const struct owner *o);
+/* owner_time.c. The slice time at which a new leader begins. */
+int64_t owner_time_at_lead(const struct owner *o, int64_t wall_ms);
 
 /* owner_ending.c. Begins to lead; an entry was applied; time has passed. */
 void owner_ending_lead(struct owner *o);

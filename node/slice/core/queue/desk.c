@@ -126,6 +126,11 @@ void desk_lead(struct desk *d, int64_t boot_ms, int64_t slice_ms)
         return;
     }
     ending_start(&d->ending, slice_ms);
+    desk_follow_all(d);
+}
+
+void desk_follow_all(struct desk *d)
+{
     for (uint32_t slot = 0; slot < work_job_slots(d->work); slot++) {
         follow(d, slot);
     }

@@ -101,6 +101,8 @@ void desk_init(struct desk *d, void *memory, const struct work *work, uint32_t j
                uint64_t seed);
 /* The log was read, and it is this slice time. */
 void desk_lead(struct desk *d, int64_t boot_ms, int64_t slice_ms);
+/* The times of any jobs may have changed. Only while it leads. */
+void desk_follow_all(struct desk *d);
 /* Nobody who waits gets an answer: what is not in an entry yet never will be. */
 void desk_forget(struct desk *d);
 

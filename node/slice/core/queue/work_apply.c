@@ -184,6 +184,17 @@ static enum work_code apply_due(struct work_step *t, uint32_t slot)
     return WORK_OK;
 }
 
+void work_shorten_delays(struct work *w, uint64_t last_job, int64_t ms)
+{
+    for (uint32_t slot = 0; slot < work_job_slots(w); slot++) {
+        const struct work_job job = *work_job_at(w, slot);
+        if (job.number != 0 && job.number <= last_job && job.place == WORK_DELAYED &&
+            job.attempts == 0) {
+            work_job_write(w, slot)->due_ms = job.due_ms > ms ? job.due_ms - ms : 1;
+        }
+    }
+}
+
 static enum work_code apply_person(struct work_step *t, const struct work_command *c, uint32_t slot)
 {
     const struct work_job *job = work_job_at(t->w, slot);

@@ -90,6 +90,12 @@ enum work_code work_apply_plan(struct work_step *t, const struct work_command *c
 /* A plan's time to look at the clock has come. However many of its times have passed, they are
  * one. */
 void work_plan_look(const struct work_step *t, uint32_t slot);
+/* Whether a plan's next time was computed from a clock that was over a day ahead of this one. */
+bool work_plans_are_ahead(const struct work *w, int64_t wall_ms);
+/* Computes the next time of such plans from `wall_ms`. */
+void work_plans_restart(struct work *w, int64_t wall_ms);
+/* Counts `ms` towards the delay with which each job up to `last_job` was submitted. */
+void work_shorten_delays(struct work *w, uint64_t last_job, int64_t ms);
 
 /* work_bytes.c */
 uint32_t work_blocks_for(size_t size);

@@ -5,6 +5,7 @@
 
 #include "node/slice/core/queue/work_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/timeline.h"
 #include "proto/model/cron.h"
 #include "proto/model/vmid.h"
 
@@ -119,4 +120,43 @@ void work_plan_look(const struct work_step *t, uint32_t slot)
     }
     struct work_job *job = work_job_write(t->w, slot);
     job->due_ms = t->now_ms + (int64_t)until(t, job->put_ms);
+}
+
+static bool is_ahead(const struct work *w, const struct work_job *plan, int64_t wall_ms)
+{
+    char times[WORK_NAME_SIZE];
+
+    if (!timeline_is_ahead(plan->put_ms, wall_ms)) {
+        return false;
+    }
+    read_times(w, plan, times);
+    return plan->put_ms > next_time(times, wall_ms + TIMELINE_AHEAD_MS);
+}
+
+bool work_plans_are_ahead(const struct work *w, int64_t wall_ms)
+{
+    for (uint32_t queue = 0; queue < work_queue_slots(w); queue++) {
+        uint32_t at = work_queue_at(w, queue)->lists[WORK_PLANNED].head;
+        for (; at != 0; at = work_job_at(w, at - 1)->next) {
+            if (is_ahead(w, work_job_at(w, at - 1), wall_ms)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void work_plans_restart(struct work *w, int64_t wall_ms)
+{
+    char times[WORK_NAME_SIZE];
+
+    for (uint32_t slot = 0; slot < work_job_slots(w); slot++) {
+        const struct work_job *job = work_job_at(w, slot);
+        if (job->number != 0 && job->place == WORK_PLANNED && is_ahead(w, job, wall_ms)) {
+            read_times(w, job, times);
+            struct work_job *plan = work_job_write(w, slot);
+            plan->put_ms = next_time(times, wall_ms);
+            plan->due_ms = 1; /* it looks at the wall clock at once */
+        }
+    }
 }

@@ -384,6 +384,8 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
         return apply_loss(t, c);
     case COMMAND_MEMORY:
         return apply_memory(t, c);
+    case COMMAND_CLOCK:
+        return apply_clock(t, c);
     case COMMAND_SERIES:
         totals(t)->series = true;
         return SLICE_OK;

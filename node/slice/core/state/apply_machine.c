@@ -149,6 +149,7 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_WANT:
     case COMMAND_MEMORY:
     case COMMAND_SERIES:
+    case COMMAND_CLOCK:
     default:
         FLY_UNREACHABLE();
     }

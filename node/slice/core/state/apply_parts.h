@@ -27,6 +27,7 @@ enum fly_status apply_work(struct slice_state *s, const uint8_t *data, size_t si
                            struct slice_effects *out, struct fly_error *error);
 /* An entry of this time is applied. */
 void apply_time(struct slice_state *s, const struct batch_head *head);
+enum slice_code apply_clock(struct step *t, const struct command *c);
 /* WANT, OBSERVE. */
 enum slice_code apply_run(struct step *t, const struct command *c);
 

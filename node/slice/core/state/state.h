@@ -10,7 +10,8 @@
  * Life of a record: VM (until destroyed, then its key's last life), BOUND (until DONE, replaced or
  * cancelled), DONE (until RELEASE, then last life), CANCELLED (last life at once). The last life is
  * 15 minutes for minted and 24 h for hashed keys, in slice time; then the record is forgotten, and
- * `purged_mint_s` makes every minted key up to that age KEY_EXPIRED, whatever clocks do.
+ * `purged_mint_s` makes every minted key up to that age KEY_EXPIRED. Only COMMAND_CLOCK lowers
+ * it, when it lies over a day ahead.
  *
  * How much there may be of them: a number of records, or once the log says so (COMMAND_MEMORY) the
  * memory that they take. From then on the newest `whole_max` of the minted keys in their last life
@@ -172,6 +173,9 @@ struct slice_use {
     uint64_t millicores;
     uint64_t memory_bytes;
 };
+
+/* Whether COMMAND_CLOCK would discard a time that lies over a day ahead of this wall clock. */
+bool slice_is_ahead(const struct slice_state *s, int64_t wall_ms);
 
 /* Those of one subject. O(1). */
 struct slice_use slice_use_of(const struct slice_state *s, const char *subject);

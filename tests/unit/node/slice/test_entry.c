@@ -62,6 +62,9 @@ static struct command some_command(enum command_type type)
         return c;
     case COMMAND_SERIES:
         return c;
+    case COMMAND_CLOCK:
+        c.skipped = (struct skipped_time){.ms = 864000000, .last_vm = 7, .last_job = 9};
+        return c;
     case COMMAND_DESTROY:
         c.vm = 1234567;
         return c;
