@@ -154,6 +154,11 @@ bool timeline_advance(struct timeline *t, struct timeline_reading now)
 
 /* --- questions --- */
 
+int64_t timeline_wall_ms(const struct timeline *t)
+{
+    return current(t)->to_ms;
+}
+
 bool timeline_is_settled(const struct timeline *t)
 {
     return current(t)->settled;

@@ -61,6 +61,7 @@ bool timeline_advance(struct timeline *t, struct timeline_reading now);
 
 /* The following functions describe the moment of the last reading. */
 
+int64_t timeline_wall_ms(const struct timeline *t);
 /* Whether the present time has held for a day. A new timeline is not settled. */
 bool timeline_is_settled(const struct timeline *t);
 /* The time that has certainly passed since a wall clock showed `stamp_ms`; never negative. A stamp

@@ -53,7 +53,8 @@ time_t time(time_t *out)
     return now.tv_sec;
 }
 
-/* Every absolute timer of these programs runs on the boot clock, which the kernel has not shifted. */
+/* Every absolute timer of these programs runs on the boot clock, which the kernel has not shifted.
+ */
 int timerfd_settime(int fd, int flags, const struct itimerspec *value, struct itimerspec *old)
 {
     struct itimerspec real = *value;
