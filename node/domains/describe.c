@@ -50,7 +50,7 @@ Fly__V1__Domain *domain_describe(const Fly__V1__DomainRecord *r, const Fly__V1__
 {
     Fly__V1__Domain *out = pool_message(pool, &fly__v1__domain__descriptor);
     const bool ordering = order_is_running(lead, v);
-    const int64_t due_ms = order_due_ms(lead);
+    const int64_t due_ms = order_due_ms(lead, v->wall_ms);
     char conflict[DOMAIN_TEXT_SIZE];
 
     out->name = pool_text(pool, r->name);

@@ -253,7 +253,7 @@ void domains_orders_turn(struct domains *d, struct owner_now now)
     }
     if (d->table.set.count > 0) {
         const struct order_view v = domains_order_view(d, now);
-        domain_table_drop_tombstones(&d->table, v.wall_ms);
+        domain_table_drop_tombstones(&d->table);
         if (domains_coordinates(d)) {
             remove_orphans(d, v.wall_ms);
             update_followers(d);

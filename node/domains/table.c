@@ -15,6 +15,7 @@
 #include "node/statedir/record_file.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 
 enum { METHOD_OFFSET = 64 };
@@ -88,13 +89,14 @@ bool domain_table_merge(struct domain_table *t, const Fly__V1__DomainRecord *rec
     return true;
 }
 
-void domain_table_drop_tombstones(struct domain_table *t, int64_t wall_ms)
+void domain_table_drop_tombstones(struct domain_table *t)
 {
+    const struct timeline timeline = clock_watch_timeline();
     size_t kept = 0;
 
     for (size_t i = 0; i < t->set.count; i++) {
         const struct domain_entry entry = t->set.entries[i];
-        if (domain_tombstone_expired(entry.record, wall_ms)) {
+        if (domain_tombstone_expired(entry.record, &timeline)) {
             t->digest ^= entry.hash;
             t->version++;
             message_free(entry.record);

@@ -27,7 +27,7 @@ bool domain_table_is_durable(const struct domain_table *t, uint64_t version);
 /* Stores a copy if the record prevails. `record` may borrow from the table. False: it is invalid,
  * or the table is full. */
 bool domain_table_merge(struct domain_table *t, const Fly__V1__DomainRecord *record);
-void domain_table_drop_tombstones(struct domain_table *t, int64_t wall_ms);
+void domain_table_drop_tombstones(struct domain_table *t);
 
 /* A hash of texts and numbers that is the same on all nodes. Never 0. */
 uint64_t domain_hash(const char *const *texts, size_t text_count, const uint64_t *numbers,

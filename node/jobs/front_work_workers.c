@@ -12,7 +12,7 @@ enum { GONE_MS = 90000 }; /* one that neither asks nor works for so long has gon
 
 static bool is_gone(const struct work_worker *w, int64_t wall_ms)
 {
-    return w->name[0] == '\0' || (w->job == 0 && wall_ms - w->asked_ms > GONE_MS);
+    return w->name[0] == '\0' || (w->job == 0 && llabs(wall_ms - w->asked_ms) > GONE_MS);
 }
 
 static struct work_worker *find(struct front_work *w, const char *name, const char *queue)

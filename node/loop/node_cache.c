@@ -4,6 +4,7 @@
 
 #include "node/loop/node_parts.h"
 #include "node/statedir/cache_file.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"
 
@@ -146,7 +147,8 @@ const char *node_cache_turn(struct node *n, bool log_available, int64_t now_ms)
 
 static void tell(struct node *n, const struct vm *vm)
 {
-    const struct agent_vm record = agent_cache_record(vm, host_now().wall_ms);
+    const struct agent_vm record =
+        agent_cache_record(vm, vm->created_ms + clock_watch_age_ms(vm->created_ms));
 
     (void)agent_want(n->agent.agent, &record);
 }

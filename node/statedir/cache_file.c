@@ -31,7 +31,7 @@ static struct timespec in_seconds(int seconds)
 {
     struct timespec at;
 
-    FLY_CHECK(clock_gettime(CLOCK_REALTIME, &at) == 0);
+    FLY_CHECK(clock_gettime(CLOCK_MONOTONIC, &at) == 0);
     at.tv_sec += seconds;
     return at;
 }
@@ -70,7 +70,7 @@ static void *run(void *user)
         } else {
             const struct timespec retry = in_seconds(RETRY_S);
             f->pending = c;
-            (void)pthread_cond_timedwait(&f->changed, &f->lock, &retry);
+            (void)pthread_cond_clockwait(&f->changed, &f->lock, CLOCK_MONOTONIC, &retry);
         }
     }
     FLY_CHECK(pthread_mutex_unlock(&f->lock) == 0);

@@ -58,10 +58,11 @@ static bool put_back(struct late_file *f, const struct load *load)
 {
     struct timespec until;
 
-    (void)clock_gettime(CLOCK_REALTIME, &until);
+    (void)clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += LATE_FILE_AGAIN_S;
     FLY_CHECK(pthread_mutex_lock(&f->lock) == 0);
-    while (!f->stop && pthread_cond_timedwait(&f->changed, &f->lock, &until) == 0) {
+    while (!f->stop &&
+           pthread_cond_clockwait(&f->changed, &f->lock, CLOCK_MONOTONIC, &until) == 0) {
     }
     bool again = !f->stop;
     if (again && f->waiting.bytes == NULL) {

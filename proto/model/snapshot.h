@@ -6,8 +6,6 @@
 
 #include "proto/base/id.h"
 
-#define SNAPSHOT_KEPT_MS (INT64_C(7) * 86400000) /* as every entry of the trash */
-
 enum {
     SNAPSHOT_VOLUMES_MAX = 32,
     /* Added to a snapshot's id, it gives the id of the data that an undo replaces. */

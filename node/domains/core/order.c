@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/timeline.h"
+
 enum {
     HTTP_LIMIT_MS = 5 * 60 * 1000,
     DNS_LIMIT_MS = 30 * 60 * 1000, /* some providers publish their zones only every 15 minutes */
@@ -40,14 +42,16 @@ static int64_t renewal_ms(const Fly__V1__DomainCertificate *c)
                    c->obtained_ms + greater((c->not_after_ms - c->obtained_ms) / 2, PAUSE_MIN_MS));
 }
 
-int64_t order_due_ms(const Fly__V1__DomainRecord *r)
+int64_t order_due_ms(const Fly__V1__DomainRecord *r, int64_t wall_ms)
 {
+    const int64_t retry_ms = timeline_is_ahead(r->retry_ms, wall_ms) ? 0 : r->retry_ms;
+
     if (!domain_uses_acme(r)) {
         return INT64_MAX;
     }
     return r->order_wanted || r->certificate == NULL
-               ? r->retry_ms
-               : greater(r->retry_ms, renewal_ms(r->certificate));
+               ? retry_ms
+               : greater(retry_ms, renewal_ms(r->certificate));
 }
 
 /* The pause after `attempts` failures. A short-lived certificate gets several tries before it
@@ -80,10 +84,10 @@ const Fly__V1__DomainRecord *order_next(const struct domain_set *set, const stru
     }
     for (size_t i = 0; i < set->count && count < ORDERS_MAX; i++) {
         const Fly__V1__DomainRecord *r = set->entries[i].record;
-        const int64_t due_ms = order_due_ms(r);
+        const int64_t due_ms = order_due_ms(r, v->wall_ms);
         size_t of_owner = 0;
         if (!domain_in_effect(&set->entries[i]) || set->entries[i].follows != NULL ||
-            due_ms > v->wall_ms || (next != NULL && due_ms >= order_due_ms(next)) ||
+            due_ms > v->wall_ms || (next != NULL && due_ms >= order_due_ms(next, v->wall_ms)) ||
             order_is_running(r, v)) {
             continue;
         }

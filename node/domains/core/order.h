@@ -30,7 +30,7 @@ struct order_view {
 int64_t order_limit_ms(const Fly__V1__DomainRecord *r);
 bool order_is_running(const Fly__V1__DomainRecord *r, const struct order_view *v);
 /* When the next order should begin, if none is running; INT64_MAX: never. */
-int64_t order_due_ms(const Fly__V1__DomainRecord *r);
+int64_t order_due_ms(const Fly__V1__DomainRecord *r, int64_t wall_ms);
 /* The record that has been due for longest; NULL: none may begin now. The set is resolved. */
 const Fly__V1__DomainRecord *order_next(const struct domain_set *set, const struct order_view *v);
 

@@ -103,9 +103,9 @@ Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t w
     return out;
 }
 
-bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, int64_t wall_ms)
+bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, const struct timeline *timeline)
 {
-    return r->removed_ms != 0 && wall_ms - r->removed_ms > DOMAIN_TOMBSTONE_MS;
+    return r->removed_ms != 0 && timeline_age_ms(timeline, r->removed_ms) > DOMAIN_TOMBSTONE_MS;
 }
 
 bool domain_conflicts(const Fly__V1__DomainRecord *older, const Fly__V1__DomainRecord *newer)

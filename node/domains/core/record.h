@@ -18,6 +18,7 @@
 #include "fly/v1/domain_nodes.pb-c.h"
 #include "node/domains/core/name.h"
 #include "node/domains/core/route.h"
+#include "proto/base/timeline.h"
 
 enum {
     DOMAIN_RECORDS_MAX = 16384, /* including tombstones, as is the next limit */
@@ -53,7 +54,7 @@ bool domain_uses_acme(const Fly__V1__DomainRecord *r);
 bool domain_is_dashboard(const Fly__V1__DomainRecord *r);
 /* The version that replaces `r` when it is removed. It borrows the key. */
 Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t wall_ms);
-bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, int64_t wall_ms);
+bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, const struct timeline *timeline);
 /* Whether the claim `newer` must give way to the claim `older`. */
 bool domain_conflicts(const Fly__V1__DomainRecord *older, const Fly__V1__DomainRecord *newer);
 

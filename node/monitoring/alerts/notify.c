@@ -128,7 +128,8 @@ static void start_observation(struct notify *n, struct owner_now now)
 {
     const int64_t wall_ms = front_wall_ms(n->f, now);
 
-    if (wall_ms >= n->token_until_ms) {
+    /* after a step back of the clock, the token is not valid yet */
+    if (wall_ms >= n->token_until_ms || wall_ms < n->token_until_ms - TOKEN_MS / 2) {
         renew_token(n, wall_ms);
     }
     n->observe_ms = now.boot_ms + OBSERVE_MS;

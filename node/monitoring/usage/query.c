@@ -9,6 +9,7 @@
 #include "node/server/pool.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/timeline.h"
 
 enum { POINTS_DEFAULT = 120, POINTS_MAX = 4000, HOUR_MS = 3600000, NODE_MS = 3000, POLL_MS = 2 };
 
@@ -128,6 +129,12 @@ static void add_mark(struct query *q, Fly__V1__AppSeries *series, int64_t time_m
     series->deploys[series->n_deploys++] = mark;
 }
 
+/* When an earlier app of the same name ended. A time that lies ahead would hide this app's data. */
+static int64_t predecessor_end_ms(const Fly__V1__App *app)
+{
+    return timeline_is_ahead(app->destroyed_ms, host_now().wall_ms) ? 0 : app->destroyed_ms;
+}
+
 /* The record has only its latest events. Earlier deploys are known from the points. */
 static void mark_deploys(struct query *q, Fly__V1__AppSeries *series, const Fly__V1__App *app)
 {
@@ -147,7 +154,7 @@ static void mark_deploys(struct query *q, Fly__V1__AppSeries *series, const Fly_
         if ((event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED ||
              event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED) &&
             event->time_ms >= time_of(q, 0) && event->time_ms < time_of(q, q->range.points) &&
-            event->time_ms > app->destroyed_ms) {
+            event->time_ms > predecessor_end_ms(app)) {
             add_mark(q, series, event->time_ms, event->release, event);
         }
     }
@@ -166,7 +173,8 @@ static void on_all_parts(struct fanout *fan)
         for (uint32_t k = 0; k < q->range.points; k++) {
             Fly__V1__MetricsPoint *point = &q->points[i * q->range.points + k];
             /* An earlier app of the same name is not this app. */
-            if (point->seconds > 0 && (app == NULL || time_of(q, k + 1) > app->destroyed_ms)) {
+            if (point->seconds > 0 &&
+                (app == NULL || time_of(q, k + 1) > predecessor_end_ms(app))) {
                 series->points[series->n_points++] = point;
             }
         }

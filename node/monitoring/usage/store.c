@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 
 enum { JOBS_MAX = 64, SWEEP_S = 3600, KEPT_S = SERIES_COARSE_SLOTS * SERIES_COARSE_S };
@@ -83,7 +84,11 @@ static void sweep(struct usage_store *s, int64_t now_s)
     s->files = 0;
     for (const struct dirent *e; entries != NULL && (e = readdir(entries)) != NULL;) {
         if (fstatat(s->dir, e->d_name, &file, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(file.st_mode)) {
-            s->files += now_s - file.st_mtime < KEPT_S || unlinkat(s->dir, e->d_name, 0) != 0;
+            const bool outdated =
+                clock_watch_age_ms((int64_t)file.st_mtime * 1000) / 1000 >= KEPT_S;
+            if (!outdated || unlinkat(s->dir, e->d_name, 0) != 0) {
+                s->files++;
+            }
         }
     }
     if (entries != NULL) {

@@ -319,15 +319,13 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
     retained_logs_init(&a->logs);
     state_read_boot_id(a->boot_id);
     enum fly_status status = programs_find(a, config, error);
+    clock_watch_open(config->dir);
     status = status == FLY_OK ? open_folders(a, config->dir, error) : status;
-    if (status == FLY_OK) {
-        clock_watch_open(a->dir);
-        if (!open_loop(a) || !start_thread(a)) {
-            status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "agent: %s", strerror(errno));
-            clock_watch_close();
-        }
+    if (status == FLY_OK && !(open_loop(a) && start_thread(a))) {
+        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "agent: %s", strerror(errno));
     }
     if (status != FLY_OK) {
+        clock_watch_close();
         release(a);
         return status;
     }

@@ -112,7 +112,7 @@ bool agent_core_want(struct agent_core *c, const struct agent_vm *vm, int64_t no
     if (slot->logged && vm->seq < slot->vm.seq) {
         return true;
     }
-    if (!slot->logged) {
+    if (!slot->logged || now_ms - vm->age_ms < slot->born_ms) {
         slot->born_ms = now_ms - vm->age_ms;
     }
     if (!slot->logged || vm->turn != slot->vm.turn) {

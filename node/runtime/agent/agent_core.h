@@ -64,7 +64,7 @@ struct agent_vm {
     uint64_t seq; /* of its last change: an older record changes nothing here */
     enum vm_state state;
     struct vm_seen seen;
-    int64_t age_ms;   /* since its launch; counts when the VM is told for the first time */
+    int64_t age_ms;   /* since its launch, at least; the greatest age counts */
     int64_t lease_ms; /* it may run until then; 0: for ever */
     bool cached;      /* from the host's cache, not from the log; `seq` is then 0 */
 };

@@ -16,6 +16,7 @@
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/model/workload.h"
 
@@ -186,10 +187,12 @@ static void enforce_limits(struct retained_logs *r)
 
 void retained_logs_expire(struct retained_logs *r)
 {
-    const int64_t oldest_ms = fly_clock_wall_ms() - RETAINED_MS;
+    const struct timeline timeline = clock_watch_timeline();
 
-    while (r->count > 0 && r->list[r->count - 1].log->ended_ms < oldest_ms) {
-        retained_logs_remove(r, r->count - 1);
+    for (size_t i = r->count; i > 0; i--) {
+        if (timeline_age_ms(&timeline, r->list[i - 1].log->ended_ms) > RETAINED_MS) {
+            retained_logs_remove(r, i - 1);
+        }
     }
 }
 

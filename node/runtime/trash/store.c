@@ -226,8 +226,9 @@ bool trash_read(int trash, const char *id, struct trash_entry *out)
         errno = was_read ? ENOENT : EIO;
         return false;
     }
+    out->written_ms = (int64_t)info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1000000;
     if (out->state == TRASH_EVICTED) {
-        out->evicted_ms = (int64_t)info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1000000;
+        out->evicted_ms = out->written_ms;
     } else if (fstatat(trash, trash_path(id, TRASH_DATA, path), &info, AT_SYMLINK_NOFOLLOW) != 0) {
         out->state = TRASH_PENDING;
         return errno == ENOENT;
@@ -278,8 +279,34 @@ struct trash_listing trash_list(int trash)
 
 /* --- expiry --- */
 
+/* An app's time of deletion comes from another node, and may follow a clock that was wrong. */
+static int64_t age_ms(const struct trash_entry *e, const struct timeline *timeline)
+{
+    const bool is_credible =
+        timeline_is_possible(e->deleted_ms) && e->deleted_ms <= timeline_wall_ms(timeline);
+
+    return timeline_age_ms(timeline, is_credible ? e->deleted_ms : e->written_ms);
+}
+
+int64_t trash_expires_ms(const struct trash_entry *entry, const struct timeline *timeline)
+{
+    return timeline_wall_ms(timeline) + TRASH_KEPT_MS - age_ms(entry, timeline);
+}
+
+/* An entry from a future that the timeline does not know would never age. It starts again now. */
+static void redate(int trash, const struct trash_entry *e, const struct timeline *timeline)
+{
+    char path[TRASH_PATH_SIZE];
+
+    if (timeline_is_settled(timeline) &&
+        timeline_is_ahead(e->written_ms, timeline_wall_ms(timeline)) && age_ms(e, timeline) == 0) {
+        (void)utimensat(trash, trash_path(e->id, e->state == TRASH_EVICTED ? EVICTED : ENTRY, path),
+                        NULL, 0);
+    }
+}
+
 /* Discards directories whose creator died before it had written `entry`. */
-static size_t discard_nameless(int trash, int64_t now_ms)
+static size_t discard_nameless(int trash, const struct timeline *timeline)
 {
     DIR *list = list_directory(trash, ".");
     const struct dirent *found = NULL;
@@ -293,7 +320,7 @@ static size_t discard_nameless(int trash, int64_t now_ms)
     while ((found = readdir(list)) != NULL) {
         if (is_id(found->d_name) && !trash_read(trash, found->d_name, &entry) && errno == ENOENT &&
             fstatat(trash, found->d_name, &info, 0) == 0 &&
-            (int64_t)info.st_mtim.tv_sec * 1000 + TRASH_KEPT_MS <= now_ms) {
+            timeline_age_ms(timeline, (int64_t)info.st_mtim.tv_sec * 1000) >= TRASH_KEPT_MS) {
             trash_discard(trash, found->d_name);
             count++;
         }
@@ -302,15 +329,16 @@ static size_t discard_nameless(int trash, int64_t now_ms)
     return count;
 }
 
-size_t trash_expire(int trash, int64_t now_ms)
+size_t trash_expire(int trash, const struct timeline *timeline)
 {
     const struct trash_listing all = trash_list(trash);
-    size_t count = discard_nameless(trash, now_ms);
+    size_t count = discard_nameless(trash, timeline);
 
     for (size_t i = 0; i < all.count; i++) {
         const struct trash_entry *e = &all.entries[i];
         const int64_t life_ms = e->state == TRASH_PENDING ? PENDING_MS : TRASH_KEPT_MS;
-        if (e->deleted_ms + life_ms <= now_ms || all.count - i > TRASH_ENTRIES_MAX) {
+        redate(trash, e, timeline);
+        if (age_ms(e, timeline) >= life_ms || all.count - i > TRASH_ENTRIES_MAX) {
             trash_discard(trash, e->id);
             count++;
         } else if (e->state == TRASH_EVICTED) { /* a crash may have interrupted the eviction */

@@ -17,6 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/base/timeline.h"
+
 #define TRASH_DIRECTORY ".trash"
 #define TRASH_DATA "data"
 #define TRASH_GONE ".gone-"
@@ -53,6 +55,7 @@ struct trash_entry {
     uint64_t bytes; /* that deleting `data` frees */
     int64_t deleted_ms;
     int64_t evicted_ms;
+    int64_t written_ms; /* the modification time of its file; trash_read sets it */
     enum trash_state state;
 };
 
@@ -83,7 +86,9 @@ void trash_discard(int trash, const char *id);
 void trash_delete_gone(int trash);
 /* Discards expired entries, the oldest beyond TRASH_ENTRIES_MAX, and what a crash has left. Returns
  * their number. */
-size_t trash_expire(int trash, int64_t now_ms);
+size_t trash_expire(int trash, const struct timeline *timeline);
+/* When a kept entry expires, if the wall clock makes no further jump. */
+int64_t trash_expires_ms(const struct trash_entry *entry, const struct timeline *timeline);
 
 /* The space that evicting every entry would free. */
 uint64_t trash_bytes(int trash);

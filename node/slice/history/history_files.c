@@ -14,6 +14,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 
 enum {
     DAY_S = 24 * 3600,
@@ -87,14 +88,16 @@ static struct file *list_sorted(DIR *dir, uint64_t incarnation, size_t *count)
 /* --- writing --- */
 
 /* A file for each day stays whatever the clock says, which may be wrong by years. */
-static void drop_old(DIR *dir, uint64_t incarnation, int64_t now_s)
+static void drop_old(DIR *dir, uint64_t incarnation)
 {
+    const struct timeline timeline = clock_watch_timeline();
     size_t count = 0;
     struct file *files = list_sorted(dir, incarnation, &count);
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < count; i++) {
-        const bool old = now_s - files[i].changed_s > (int64_t)HISTORY_DAYS * DAY_S;
+        const bool old = timeline_age_ms(&timeline, files[i].changed_s * 1000) / 1000 >
+                         (int64_t)HISTORY_DAYS * DAY_S;
         bytes += files[i].size;
         if ((old && i >= HISTORY_DAYS) || i >= HISTORY_FILES_MAX || bytes > HISTORY_BYTES_MAX) {
             (void)unlinkat(dirfd(dir), files[i].name, 0);
@@ -123,7 +126,7 @@ static int open_fresh(struct history_writer *w, const char *path, uint64_t first
     if (dir == NULL) {
         return -1;
     }
-    drop_old(dir, w->incarnation, w->begun_s);
+    drop_old(dir, w->incarnation);
     name_of(w->incarnation, first, name);
     (void)snprintf(w->path, sizeof w->path, "%s/%s", path, name);
     const int fd = has_room(dirfd(dir))

@@ -4,6 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/dash.sh"
+. "$root/tests/e2e/lib/clock.sh"
 
 scopes=regions,launch,run,read,destroy,exec
 dash_s=150
@@ -161,6 +162,7 @@ entry=$state/volumes/.trash/$(json_get .trash_id)
 stop_node two
 stop_node one
 sed -i "1s/^volume [0-9]*/volume $((($(date +%s) - 7 * 86400) * 1000))/" "$entry/entry"
+settle_clock "$state"
 start_member one --host --host-cores 8
 wait_for 60 "the entry to expire" test ! -e "$entry"
 stop_node one

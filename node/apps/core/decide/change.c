@@ -7,6 +7,7 @@
 #include "node/apps/core/decide/change_parts.h"
 #include "node/apps/core/decide/change_protect.h"
 #include "node/apps/core/decide/change_standby.h"
+#include "node/apps/core/decide/end_time.h"
 #include "node/apps/core/decide/rollout.h"
 #include "node/apps/core/services/stop_order.h"
 #include "node/apps/core/standby/standbys.h"
@@ -41,7 +42,7 @@ static bool destroy(const struct change *c)
     stop_order_begin(c->d, c->v);
     standbys_end(c->d);
     app->generation++;
-    app->destroyed_ms = c->v->wall_ms > app->destroyed_ms ? c->v->wall_ms : app->destroyed_ms + 1;
+    app->destroyed_ms = app_end_time_ms(app, c->v->wall_ms);
     app->last_number = 0;
     app->stopped = app->unmanaged = app->public_ports = false;
     app->follow = NULL;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/core/decide/end_time.h"
 #include "node/apps/core/decide/undo.h"
 #include "node/apps/core/decide/undo_report.h"
 #include "node/apps/core/decide/verdict.h"
@@ -44,7 +45,7 @@ void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFa
     draft_drop_orphans(d);
     if (app->current == NULL && number == 1) { /* the next attempt is release 1 again */
         app->last_number = 0;
-        app->destroyed_ms = v->wall_ms > app->destroyed_ms ? v->wall_ms : app->destroyed_ms + 1;
+        app->destroyed_ms = app_end_time_ms(app, v->wall_ms);
     } else {
         app->n_discarded += app->n_discarded < APP_DISCARDED_MAX;
         memmove(d->discarded + 1, d->discarded, (app->n_discarded - 1) * sizeof d->discarded[0]);

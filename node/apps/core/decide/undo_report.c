@@ -37,7 +37,7 @@ static const char *name_volumes(const Fly__V1__AppSnapshot *snapshot, char out[s
 }
 
 /* After a failure, a snapshot is worth keeping if the volumes differ from it. */
-static void keep_snapshots(struct app_draft *d, const struct app_view *v, bool failed)
+static void keep_snapshots(struct app_draft *d, bool failed)
 {
     size_t count = 0;
 
@@ -48,9 +48,7 @@ static void keep_snapshots(struct app_draft *d, const struct app_view *v, bool f
         }
     }
     for (size_t i = 0; i < d->app.n_snapshots && count < KEPT_MAX; i++) {
-        if (d->app.snapshots[i]->time_ms + SNAPSHOT_KEPT_MS > v->wall_ms) {
-            d->kept_snapshots[count++] = d->app.snapshots[i];
-        }
+        d->kept_snapshots[count++] = d->app.snapshots[i]; /* only the trash knows which expired */
     }
     d->app.snapshots = d->kept_snapshots;
     d->app.n_snapshots = count;
@@ -96,7 +94,7 @@ void undo_report_success(struct app_draft *d, const struct app_view *v, Fly__V1_
             "for up to 7 days, `flyrpc rollback %s %u --with-data` undoes the upgrade", d->app.name,
             d->current.pb.number);
     }
-    keep_snapshots(d, v, false);
+    keep_snapshots(d, false);
     event->warning = d->data_warning;
     event->note = d->data_note;
 }
@@ -163,7 +161,7 @@ void undo_report_failure(struct app_draft *d, const struct app_view *v, Fly__V1_
         (snapshot->source != 0 ? warn_of_restore : warn_of_upgrade)(d, snapshot,
                                                                     name_volumes(snapshot, names));
     }
-    keep_snapshots(d, v, true);
+    keep_snapshots(d, true);
     if (d->app.n_snapshots > 0 && d->app.snapshots[0]->next == d->next.pb.number) {
         say(d->data_warning,
             "`flyrpc rollback %s %u --with-data` restores the data from before "

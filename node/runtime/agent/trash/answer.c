@@ -4,6 +4,7 @@
 
 #include "node/runtime/agent/trash/trash.h"
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
 
 enum { PAGE_BYTES = 16 << 10 };
@@ -37,6 +38,7 @@ static void append(struct page *page, struct trash_entry *entry, bool busy, char
     Fly__V1__TrashReply reply = FLY__V1__TRASH_REPLY__INIT;
     Fly__V1__TrashEntry pb = FLY__V1__TRASH_ENTRY__INIT;
     Fly__V1__TrashEntry *pointer = &pb;
+    const struct timeline timeline = clock_watch_timeline();
 
     pb.id = entry->id;
     pb.kind = kind_of(entry);
@@ -45,7 +47,7 @@ static void append(struct page *page, struct trash_entry *entry, bool busy, char
     pb.detail = entry->detail;
     pb.bytes = entry->bytes;
     pb.deleted_ms = entry->deleted_ms;
-    pb.expires_ms = entry->deleted_ms + TRASH_KEPT_MS;
+    pb.expires_ms = trash_expires_ms(entry, &timeline);
     pb.evicted_ms = entry->evicted_ms;
     pb.busy = busy;
     pb.failed = failed;

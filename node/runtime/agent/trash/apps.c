@@ -14,7 +14,7 @@
 #include "node/runtime/agent/trash/pins.h"
 #include "node/runtime/agent/trash/trash.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/archive.h"
@@ -126,7 +126,9 @@ void trash_keep_app(struct agent *a, const char *owner, const char *name,
     (void)fly_copy_string(entry.name, sizeof entry.name, name);
     (void)snprintf(entry.detail, sizeof entry.detail, "release %u", app->release->number);
     derive_id(&entry);
-    if (app->destroyed_ms + TRASH_KEPT_MS <= fly_clock_wall_ms() ||
+    const struct timeline timeline = clock_watch_timeline();
+    entry.written_ms = timeline_wall_ms(&timeline);
+    if (trash_expires_ms(&entry, &timeline) <= entry.written_ms ||
         (trash_read(trash_dir(a), entry.id, &existing) && existing.state != TRASH_PENDING)) {
         return;
     }

@@ -9,6 +9,7 @@
 #include "node/runtime/trash/policy.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/disk_space.h"
 #include "proto/base/log.h"
 
@@ -121,8 +122,9 @@ void trash_check(struct agent *a)
     } else if (has_entries(trash_dir(a))) {
         if (now_ms >= t->expire_ms) {
             const bool first = t->expire_ms == 0; /* an earlier agent may have been killed */
+            const struct timeline timeline = clock_watch_timeline();
             t->expire_ms = now_ms + EXPIRE_MS;
-            if (trash_expire(t->dir, fly_clock_wall_ms()) > 0 || first) {
+            if (trash_expire(t->dir, &timeline) > 0 || first) {
                 delete_gone(t);
             }
         }

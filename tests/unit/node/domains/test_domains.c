@@ -254,8 +254,8 @@ static void failures_back_off_and_success_resets(void **state)
         const Fly__V1__DomainRecord begun = order_begin(&r, &v, "t", 1);
         outcome.wall_ms = v.wall_ms;
         assert_true(order_end(&begun, &begun, &outcome, &r));
-        assert_int_equal(order_due_ms(&r) - v.wall_ms, pauses_min[i] * MINUTE_MS);
-        v.wall_ms = order_due_ms(&r);
+        assert_int_equal(order_due_ms(&r, v.wall_ms) - v.wall_ms, pauses_min[i] * MINUTE_MS);
+        v.wall_ms = order_due_ms(&r, v.wall_ms);
     }
     const Fly__V1__DomainRecord begun = order_begin(&r, &v, "t", 1);
     Fly__V1__DomainRecord failed_elsewhere = begun;
@@ -264,11 +264,11 @@ static void failures_back_off_and_success_resets(void **state)
     c.not_after_ms = v.wall_ms + 90 * DAY_MS;
     outcome.certificate = &c;
     assert_true(order_end(&begun, &begun, &outcome, &r));
-    assert_int_equal(order_due_ms(&r) - v.wall_ms, 60 * DAY_MS);
+    assert_int_equal(order_due_ms(&r, v.wall_ms) - v.wall_ms, 60 * DAY_MS);
     assert_int_equal(r.attempts, 0);
     assert_true(domain_record_compare(&r, &failed_elsewhere) > 0);
     c.obtained_ms += 80 * DAY_MS; /* it was already due when it arrived */
-    assert_int_equal(order_due_ms(&r) - c.obtained_ms, 5 * DAY_MS);
+    assert_int_equal(order_due_ms(&r, v.wall_ms) - c.obtained_ms, 5 * DAY_MS);
 }
 
 static void each_user_has_an_allowance_of_orders(void **state)

@@ -10,6 +10,7 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/keeper/log/ring.h"
+#include "tests/unit/support/settled_clock.h"
 #include "tests/unit/support/state_folder.h"
 
 static struct agent agent;
@@ -291,5 +292,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_limits, set_up, tear_down),
     };
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, settle_clock, NULL);
 }

@@ -22,6 +22,16 @@
 static char directory[64];
 static int trash;
 
+/* Expires entries by a clock that has shown `now_ms` for a day. */
+static size_t expire(int64_t now_ms)
+{
+    const struct timeline settled = {
+        .eras = {{.from_ms = now_ms - TIMELINE_SETTLE_MS, .to_ms = now_ms, .settled = true}},
+        .count = 1};
+
+    return trash_expire(trash, &settled);
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -34,7 +44,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    (void)trash_expire(trash, INT64_MAX);
+    (void)expire(TIMELINE_LATEST_MS);
     trash_delete_gone(trash);
     return close(trash) != 0 || rmdir(directory) != 0;
 }
@@ -103,7 +113,7 @@ static void test_expiry(void **state)
     (void)begin(TRASH_VOLUME, 7200000, 1);
     (void)begin(TRASH_VOLUME, 1000, 1);
     (void)add(TRASH_VOLUME, -86400000, 1); /* the clock was set back */
-    assert_int_equal(trash_expire(trash, NOW_MS), 2);
+    assert_int_equal(expire(NOW_MS), 2);
     assert_string_equal(states(), "KPK");
 }
 
@@ -147,7 +157,7 @@ static void test_eviction(void **state)
         if (strcmp(states(), cases[i].states) != 0) {
             fail_msg("%s: %s", cases[i].what, states());
         }
-        assert_int_equal(trash_expire(trash, INT64_MAX), 4);
+        assert_int_equal(expire(TIMELINE_LATEST_MS), 4);
     }
 }
 

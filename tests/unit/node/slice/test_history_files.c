@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "node/slice/history/history_files.h"
+#include "tests/unit/support/settled_clock.h"
 
 enum { SLICE = 7, LOG = 9, EVENTS = 8192, BYTES = 1 << 20, DAY_S = 24 * 3600 };
 
@@ -166,5 +167,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_clock_that_jumps_ahead_costs_little, begin, end),
     };
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, settle_clock, NULL);
 }
