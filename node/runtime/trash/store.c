@@ -282,10 +282,14 @@ struct trash_listing trash_list(int trash)
 /* An app's time of deletion comes from another node, and may follow a clock that was wrong. */
 static int64_t age_ms(const struct trash_entry *e, const struct timeline *timeline)
 {
-    const bool is_credible =
-        timeline_is_possible(e->deleted_ms) && e->deleted_ms <= timeline_wall_ms(timeline);
+    const int64_t wall_ms = timeline_wall_ms(timeline);
+    const int64_t by_entry_ms = timeline_age_ms(timeline, e->deleted_ms);
+    const int64_t by_file_ms = timeline_age_ms(timeline, e->written_ms);
 
-    return timeline_age_ms(timeline, is_credible ? e->deleted_ms : e->written_ms);
+    if (!timeline_is_possible(e->deleted_ms) || timeline_is_ahead(e->deleted_ms, wall_ms)) {
+        return by_file_ms;
+    }
+    return e->deleted_ms > wall_ms && by_file_ms < by_entry_ms ? by_file_ms : by_entry_ms;
 }
 
 int64_t trash_expires_ms(const struct trash_entry *entry, const struct timeline *timeline)

@@ -18,7 +18,7 @@
 #define YEAR (365 * DAY)
 #define TODAY INT64_C(1800000000000) /* at 08:00 */
 
-enum { TAG = 7, ROOT_TAG = 8, ENTRIES_MAX = 128, ENTRY_BYTES_MAX = 1024, SLICE_MS_AT = 12 };
+enum { TAG = 7, ROOT_TAG = 8, ENTRIES_MAX = 128, ENTRY_BYTES_MAX = 32768, SLICE_MS_AT = 12 };
 
 static struct {
     uint8_t bytes[ENTRY_BYTES_MAX];
