@@ -99,6 +99,8 @@ struct gossip_meta {
     bool log_at_home;   /* though it says that it shares: the log will move, or it only stands in */
     bool suspends;      /* failover is to be suspended: the root slice's leader decides */
     bool etcd_too_old;  /* the other members have refused its etcd's version */
+    bool disk_failed;   /* its disk returns I/O errors, so it runs no replicas */
+    bool disk_full;     /* its state directory has no room, so it cannot store a record */
     struct gossip_keys keys;
     uint16_t store_choice; /* the latest `flyrpc store local` or `together`; 0: none */
 };

@@ -112,7 +112,7 @@ static void choose_hosts(struct front *f, struct launch_region *out)
     out->candidate_count = 0;
     for (uint32_t i = 0; i < d->member_count && out->candidate_count < LAUNCH_CANDIDATES_MAX; i++) {
         const struct gossip_member *m = &d->members[(first + i) % d->member_count];
-        if (m->meta.runs && directory_serves(m) && m->credential.slice_tag != 0) {
+        if (directory_takes_replicas(m) && m->credential.slice_tag != 0) {
             out->candidates[out->candidate_count++] = m->credential.slice_tag;
         }
     }

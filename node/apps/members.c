@@ -28,9 +28,17 @@ static bool may_coordinate(const struct gossip_member *m, const void *unused)
     return members_stores(m, NODE_ROLE_PEER) && directory_serves(m) && !m->meta.hands_over;
 }
 
+static bool can_store_changes(const struct gossip_member *m, const void *unused)
+{
+    return may_coordinate(m, unused) && !m->meta.disk_failed && !m->meta.disk_full;
+}
+
 const struct gossip_member *members_coordinator(const struct reconciler *r)
 {
-    return directory_acting(r->f->config.directory, may_coordinate, NULL);
+    const struct directory *d = r->f->config.directory;
+    const struct gossip_member *able = directory_acting(d, can_store_changes, NULL);
+
+    return able != NULL ? able : directory_acting(d, may_coordinate, NULL);
 }
 
 bool members_coordinates(const struct reconciler *r)
@@ -60,7 +68,7 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
     const struct front *f = r->f;
     const struct gossip_member *m = directory_host(f->config.directory, host->slice);
     const bool dev = f->config.links == NULL && host->slice == f->config.tag;
-    const bool serves = dev || (m != NULL && m->meta.runs && directory_serves(m));
+    const bool serves = dev || (m != NULL && directory_takes_replicas(m));
     bool forgotten = false;
     uint32_t stage = 0;
 

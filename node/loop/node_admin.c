@@ -130,6 +130,11 @@ static void fill_foreign(struct member_message *m, const struct gossip_member *f
 
 static void fill_disk(struct member_message *m, const struct gossip_member *from)
 {
+    m->pb.disk_failed = from->meta.disk_failed;
+    if (from->meta.disk_failed) {
+        add_note(m, "its disk has failed");
+        return;
+    }
     if (from->meta.sync_ms != 0) {
         (void)snprintf(m->disk, sizeof m->disk, "its disk is slow: a sync takes %u ms or more",
                        from->meta.sync_ms);

@@ -156,7 +156,7 @@ const char *node_agent_machine(void *user, const char **arch)
     const struct node *n = user;
 
     *arch = n->facts.fixed.arch;
-    return n->agent.told ? n->reconcile.host_name : NULL;
+    return n->agent.told && !n->disk.failed ? n->reconcile.host_name : NULL;
 }
 
 static bool may_ask(const struct node *n)
@@ -280,9 +280,7 @@ bool node_agent_host(void *user, struct host_facts *out)
         return false;
     }
     facts_read(&n->facts, out);
-    facts_read_disk(geteuid() == 0 ? n->config->state : AGENT_STATE, out);
-    const uint64_t free_bytes = out->disk_free_bytes + trash_gauge_read(&n->agent.trash, n->fetch);
-    out->disk_free_bytes = free_bytes < out->disk_bytes ? free_bytes : out->disk_bytes;
+    node_disk_describe(n, out);
     private_network_describe(n->network, &out->network);
     if (n->facts.child == 0) {
         (void)fly_copy_string(out->builder, sizeof out->builder, n->config->builder);

@@ -179,6 +179,8 @@ void node_tell(struct node *n)
     meta.serving = atomic_load(&n->serving);
     meta.keys = n->keys.view.digests;
     meta.runs = n->agent.agent != NULL;
+    meta.disk_failed = n->disk.failed;
+    meta.disk_full = n->disk.full;
     memcpy(meta.env_key, node_agent_env_key(n), sizeof meta.env_key);
     meta.names_port = ingress_hosts_port(n->ingress);
     meta.shares = n->seating != NULL ? n->host != NULL && host_shares(n->host) : n->etcd != NULL;
@@ -228,6 +230,7 @@ void node_self_member(const struct node *n, struct gossip_member *out)
                                   .meta = {.roles = n->roles,
                                            .serving = atomic_load(&n->serving),
                                            .runs = n->agent.agent != NULL,
+                                           .disk_failed = n->disk.failed,
                                            .software = software()},
                                   .state = GOSSIP_ALIVE,
                                   .generation = n->identity.generation,

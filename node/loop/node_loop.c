@@ -190,6 +190,7 @@ static void turn(struct node *n)
     if (node_keys_turn(n)) {
         node_begin_drain(n);
     }
+    node_disk_turn(n, now.boot_ms);
     node_cluster_turn(n, now);
     registry_tick(n->registry, now.boot_ms);
     ingress_tick(n->ingress, now.boot_ms);

@@ -303,6 +303,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,
                                   .host_machine = node_agent_machine,
+                                  .disk_failed = &n->disk.failed,
                                   .etcd = &n->etcd,
                                   .lead = lead,
                                   .agent_user = n,

@@ -29,6 +29,7 @@
 #include "node/loop/front.h"
 #include "node/loop/node_cache.h"
 #include "node/loop/node_dash.h"
+#include "node/loop/node_disk.h"
 #include "node/loop/node_forget.h"
 #include "node/loop/node_keys.h"
 #include "node/loop/node_missing.h"
@@ -179,6 +180,7 @@ struct node {
     struct node_programs programs;
     struct node_cache cache;
     struct node_agent agent;
+    struct node_disk disk;
     struct fetch *fetch; /* NULL: nothing runs here */
     struct facts facts;  /* of the machine, if the node brings it */
     struct hosts *hosts; /* and of others */

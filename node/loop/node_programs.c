@@ -152,14 +152,19 @@ void node_programs_proved(struct node *n, const struct owner_answer *answer, str
         p->renew_ms = now.boot_ms + failover_lease_ms(FAILOVER_MIN_S) / RENEWALS;
         return;
     }
-    p->proved_ms = asked_ms;
+    /* With a failed disk the leases run out, and this node gives their VMs up as a standby would.
+     */
+    p->proved_ms = n->disk.failed && p->proved_ms != 0 ? p->proved_ms : asked_ms;
     p->renew_ms = 0;
     const struct slice_state *s = owner_state(owner);
     for (uint32_t at = p->count; at-- > 0;) {
         const uint32_t slot = slice_vm_find(s, p->vms[at]);
         if (failover_seconds(slice_record_at(s, slot)->labels) != 0) {
             tell(n, s, slice_record_at(s, slot));
-            front_failover_look(n->front, owner, slot, 0, now);
+            front_failover_look(n->front, owner, slot, asked_ms - p->proved_ms, now);
         }
+    }
+    if (n->disk.failed && p->renew_ms != 0) {
+        p->renew_ms = now.boot_ms + failover_lease_ms(FAILOVER_MIN_S) / RENEWALS;
     }
 }

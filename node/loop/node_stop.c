@@ -181,6 +181,7 @@ void node_free(struct node *n)
 {
     node_builtin_fini(n);
     node_agent_fini(n);
+    node_disk_fini(n);
     seating_destroy(n->seating);
     drop_loss_word(n);
     node_forget_fini(n);

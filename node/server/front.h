@@ -73,8 +73,10 @@ struct front_config {
     /* What variables of programs here are sealed for; zero: nothing runs here now. Borrowed until
      * the next call. */
     const uint8_t *(*env_key)(void *user);
-    /* The machine that runs programs here, and its architecture; NULL: the agent is not ready. */
+    /* The machine that runs programs here, and its architecture; NULL: the agent is not ready, or
+     * the disk has failed. */
     const char *(*host_machine)(void *user, const char **arch);
+    const bool *disk_failed;  /* the node's verdict, which changes */
     struct etcd *const *etcd; /* the node's, which it opens later; may point to NULL */
     front_lead *lead;
     const struct front_method *(*find_method)(const struct rpc_method *method);

@@ -78,7 +78,8 @@ static void choose(struct front *f, const struct launch_spec *spec, const char *
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         uint32_t tag = tag_of(f, i);
-        bool there = tag != 0 && directory_serves(m) && strcmp(m->meta.region, region->code) == 0;
+        bool there =
+            tag != 0 && directory_takes_replicas(m) && strcmp(m->meta.region, region->code) == 0;
         ranks[i] = there ? rank(f, slices, count, tag, spec, program) : -1;
     }
     while (d->member_count > 0 && region->candidate_count < LAUNCH_CANDIDATES_MAX) {

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <sys/utsname.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -178,14 +177,4 @@ void facts_read(struct facts *f, struct host_facts *out)
     out->load = strtod(text, NULL);
     read_text("/proc/uptime", text, sizeof text);
     out->uptime_s = strtoull(text, NULL, 10);
-}
-
-void facts_read_disk(const char *directory, struct host_facts *out)
-{
-    struct statvfs disk;
-
-    if (statvfs(directory, &disk) == 0) {
-        out->disk_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
-        out->disk_free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    }
 }

@@ -27,8 +27,6 @@ void facts_close(struct facts *f);
 void facts_read(struct facts *f, struct host_facts *out);
 /* The last of it: what programs could still take, whosever they are. */
 uint64_t facts_memory_free(const struct facts *f);
-/* Adds the size and free space of the file system that contains `directory`. */
-void facts_read_disk(const char *directory, struct host_facts *out);
 
 /* Lines as "node v20.11.1" into versions by name. Pure. */
 void facts_take_versions(const char *text, struct host_facts *out);

@@ -6,6 +6,7 @@
 enum {
     RESERVE_PARTS = 20,
     LOW_PARTS = 10,
+    FREE_INODES_MIN = 10000,
     LEFT_TO_OTHERS_PARTS = 8,
     LEAD_BYTES = 64 << 20,
     IDLE_INTERVAL_MS = 1000,
@@ -35,6 +36,11 @@ uint64_t disk_space_margin(uint64_t total_bytes)
 bool disk_space_is_low(uint64_t total_bytes, uint64_t free_bytes)
 {
     return free_bytes < total_bytes / LOW_PARTS || free_bytes < 2 * disk_space_reserve(total_bytes);
+}
+
+bool disk_space_lacks_inodes(uint64_t total_inodes, uint64_t free_inodes)
+{
+    return total_inodes != 0 && free_inodes < FREE_INODES_MIN;
 }
 
 struct disk_allowance disk_space_allowance(const struct disk_demand *demand)

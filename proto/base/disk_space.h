@@ -38,6 +38,8 @@ uint64_t disk_space_reserve(uint64_t total_bytes);
 uint64_t disk_space_margin(uint64_t total_bytes);
 /* Whether an operator should free space now, before the spare space runs out. */
 bool disk_space_is_low(uint64_t total_bytes, uint64_t free_bytes);
+/* Whether too few inodes are free for a deploy. A total of 0 means that there is no limit. */
+bool disk_space_lacks_inodes(uint64_t total_inodes, uint64_t free_inodes);
 struct disk_allowance disk_space_allowance(const struct disk_demand *demand);
 
 #endif

@@ -18,6 +18,7 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
     message->pb.uptime_s = facts->uptime_s;
     message->pb.disk_bytes = facts->disk_bytes;
     message->pb.disk_free_bytes = facts->disk_free_bytes;
+    message->pb.disk_space = facts->disk_space;
     message->pb.network_fault = (char *)facts->network.fault;
     message->pb.subnet_overlap = (char *)facts->network.overlap;
     message->pb.nat = facts->network.nat;
@@ -52,7 +53,8 @@ void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
                                .memory_free_bytes = pb->memory_free_bytes,
                                .uptime_s = pb->uptime_s,
                                .disk_bytes = pb->disk_bytes,
-                               .disk_free_bytes = pb->disk_free_bytes};
+                               .disk_free_bytes = pb->disk_free_bytes,
+                               .disk_space = pb->disk_space};
     (void)fly_copy_string(out->arch, sizeof out->arch, pb->arch);
     (void)fly_copy_string(out->model, sizeof out->model, pb->model);
     (void)fly_copy_string(out->builder, sizeof out->builder, pb->builder);

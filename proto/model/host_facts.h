@@ -39,6 +39,7 @@ struct host_facts {
     uint64_t uptime_s;
     uint64_t disk_bytes; /* 0: unknown */
     uint64_t disk_free_bytes;
+    Fly__V1__HostDiskSpace disk_space;
     struct host_network network;
     char builder[BUILDER_SETTING_SIZE];
     char buildah[24];
@@ -48,7 +49,7 @@ struct host_facts {
 
 /* The longest fly.v1.Host of these facts, packed. */
 enum {
-    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 5 * 4 +
+    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 12 + 5 * 4 +
                      sizeof(struct host_network) + (4 + BUILDER_SETTING_SIZE) + (3 + 24) +
                      HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)),
 };

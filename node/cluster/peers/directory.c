@@ -239,6 +239,11 @@ bool directory_serves(const struct gossip_member *m)
     return m->state == GOSSIP_ALIVE && m->meta.serving;
 }
 
+bool directory_takes_replicas(const struct gossip_member *m)
+{
+    return directory_serves(m) && m->meta.runs && !m->meta.disk_failed;
+}
+
 const struct gossip_member *directory_acting_chair(const struct directory *d)
 {
     const struct gossip_member *chair = NULL;

@@ -86,6 +86,8 @@ const struct gossip_member *directory_acting_chair(const struct directory *d);
 bool directory_shares_slice(const struct gossip_member *m);
 /* Alive and its loop runs: new work may go there. */
 bool directory_serves(const struct gossip_member *m);
+/* It serves, runs programs, and its disk has not failed. */
+bool directory_takes_replicas(const struct gossip_member *m);
 
 /* Nodes share a duty without an election: of the eligible members, the one with the lowest id acts.
  * Two nodes with different pictures may therefore both act for a while. */

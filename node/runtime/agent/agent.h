@@ -90,9 +90,10 @@ enum agent_question {
     /* `bytes`: the name of a user; none: all users. The answer is a fly.v1.BuildCachesReply. */
     AGENT_BUILD_CACHES,
     AGENT_BUILD_CACHES_DELETE,
+    AGENT_DISK_ERROR, /* `have` in the answer is disk_monitor_error() of the agent's disk */
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_BUILD_CACHES_DELETE,
+    AGENT_QUESTION_LAST = AGENT_DISK_ERROR,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,

@@ -166,6 +166,7 @@ struct agent {
     struct retained_logs logs;
     struct standbys *standbys; /* NULL until they are first needed */
     struct network *network;   /* likewise */
+    struct disk_monitor *disk; /* likewise */
     struct pressure *pressure;
     struct agent_trash *trash; /* while the thread runs */
     struct loop loop;

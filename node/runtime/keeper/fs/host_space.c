@@ -14,7 +14,6 @@ enum {
     CLAIMS_MAX = 8192,
     CLAIMS_PER_READ = 256,
     CLAIM_MS = 6 * DISK_SPACE_INTERVAL_MAX_MS,
-    FREE_INODES_MIN = 10000,
 };
 
 /* Indexed by the number of the loop device, so each entry has one writer. */
@@ -60,12 +59,22 @@ bool host_space_read(const char *path, struct host_space *out)
     if (stat(path, &info) != 0 || statvfs(path, &fs) != 0) {
         return false;
     }
+    out->total_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
     out->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-    out->reserve_bytes = disk_space_reserve((uint64_t)fs.f_blocks * fs.f_frsize);
-    out->lacks_inodes = fs.f_files != 0 && fs.f_favail < FREE_INODES_MIN; /* 0: no limit */
+    out->reserve_bytes = disk_space_reserve(out->total_bytes);
+    out->lacks_inodes = disk_space_lacks_inodes(fs.f_files, fs.f_favail);
     const uint64_t taken = out->reserve_bytes + sum_claims(info.st_dev, out);
     out->spare_bytes = out->free_bytes > taken ? out->free_bytes - taken : 0;
     return true;
+}
+
+bool host_space_is_low(const struct host_space *space, uint64_t reclaimable_bytes)
+{
+    const uint64_t reserved_bytes =
+        space->free_bytes < space->reserve_bytes ? space->free_bytes : space->reserve_bytes;
+
+    return disk_space_is_low(space->total_bytes,
+                             reserved_bytes + space->spare_bytes + reclaimable_bytes);
 }
 
 static void put_claim(uint32_t loop, const struct claim *claim)

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 struct host_space {
+    uint64_t total_bytes;
     uint64_t free_bytes;
     uint64_t reserve_bytes;
     uint64_t spare_bytes; /* free, less the reserve and all claims */
@@ -22,6 +23,8 @@ struct host_space {
 
 /* For the file system that contains `path`. False: errno. */
 bool host_space_read(const char *path, struct host_space *out);
+/* Whether an operator should free space, although the trash can give `reclaimable_bytes` back. */
+bool host_space_is_low(const struct host_space *space, uint64_t reclaimable_bytes);
 /* Publishes or renews the claim of the disk image `path`, which is attached to /dev/loop`loop`. */
 void host_space_claim(const char *path, uint32_t loop, uint64_t bytes, uint64_t share_bytes);
 void host_space_release(uint32_t loop);
