@@ -120,6 +120,8 @@ struct node_programs {
     int64_t renew_ms;  /* leases are due then; 0: there are none */
     int64_t asked_ms;  /* the owner was asked then; 0: no question is open */
     int64_t proved_ms; /* this node led its slice then, or later; 0: not known */
+    int64_t clock_ms;  /* the next look at whether the wall clock has settled */
+    bool clock_unsettled;
     uint64_t vms[AGENT_VMS_MAX];
 };
 
