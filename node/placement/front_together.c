@@ -164,6 +164,18 @@ static void say_how_many(struct together_run *run)
                    "request fewer VMs, or launch as many as fit with --partial");
 }
 
+/* The edge itself cancels the next key when a launch gets too few VMs. A repeated call finds only
+ * that key, for example if the first answer was lost with its node. */
+static void say_ended_earlier(struct together_run *run)
+{
+    (void)snprintf(run->why.message, sizeof run->why.message,
+                   "an earlier try of this launch got only %u of %u VMs, so the rest was cancelled "
+                   "and those VMs are destroyed",
+                   run->t.made, run->t.wanted);
+    (void)snprintf(run->why.hint, sizeof run->why.hint,
+                   "check the capacity with flyrpc regions, then launch again with a fresh key");
+}
+
 static void answer(struct front *f, struct launch_slot *slot)
 {
     struct together_run *run = slot->together;
@@ -172,8 +184,9 @@ static void answer(struct front *f, struct launch_slot *slot)
     if (run->t.end == LAUNCH_OK) {
         reply(f, slot);
     } else if (run->t.end == LAUNCH_NOT_DONE) {
-        if (run->t.made > 0 && run->why.reason != FLY__V1__REASON__REASON_KEY_CANCELLED &&
-            run->why.reason != FLY__V1__REASON__REASON_FOLDER_MISSING) {
+        if (run->t.made > 0 && run->why.reason == FLY__V1__REASON__REASON_KEY_CANCELLED) {
+            say_ended_earlier(run);
+        } else if (run->t.made > 0 && run->why.reason != FLY__V1__REASON__REASON_FOLDER_MISSING) {
             say_how_many(run);
             run->why.settled = true; /* with those VMs went the key */
         }

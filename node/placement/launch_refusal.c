@@ -37,7 +37,8 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
     case OWNER_CANCELLED:
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_CANCELLED, false,
                     "launch again with a fresh key",
-                    "this key was cancelled and can no longer launch a VM");
+                    "this key can no longer launch a VM: it was cancelled, on request or because "
+                    "its launch was left unfinished");
         return;
     case OWNER_VM:
     case OWNER_HELD:

@@ -40,6 +40,13 @@ static void got(struct together *t, uint32_t vms)
     }
 }
 
+/* All keys of a launch have one home. A cancel would have to wait for that home too, and would then
+ * give up a launch that could continue. */
+static bool is_home_unavailable(const struct launch_result *result)
+{
+    return result->code == OWNER_REFUSED && result->status == FLY_UNAVAILABLE;
+}
+
 void together_launched(struct together *t, const struct launch_result *result)
 {
     bool vm = result->code == OWNER_VM || result->code == OWNER_VM_ELSEWHERE;
@@ -52,7 +59,8 @@ void together_launched(struct together *t, const struct launch_result *result)
     } else if (result->end == LAUNCH_NOT_DONE &&
                (t->made == 0 || result->room.folder_missing != 0)) {
         end(t, LAUNCH_NOT_DONE); /* what is missing is sent there, and the key goes on */
-    } else if (result->end != LAUNCH_NOT_DONE || t->step == TOGETHER_CANCEL) {
+    } else if (result->end != LAUNCH_NOT_DONE || t->step == TOGETHER_CANCEL ||
+               is_home_unavailable(result)) {
         end(t, LAUNCH_UNKNOWN);
     } else {
         t->step = TOGETHER_CANCEL;

@@ -4,6 +4,7 @@
  *   LAUNCH ──OK──▶ more keys? LAUNCH · else OK
  *     │ NOT_DONE
  *     ├─ nothing is there yet, or a host lacks the program's folder ▶ NOT_DONE
+ *     ├─ the keys' home is unavailable ▶ UNKNOWN, so the client repeats the call
  *     └─ CANCEL of the next key ──▶ `partial`: OK with what is there · else UNDO ▶ NOT_DONE
  *
  * The VMs have the keys that count on from the first, and a key gets its VM only when all before it

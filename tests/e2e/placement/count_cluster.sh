@@ -45,7 +45,7 @@ expect_exit 2 flyrpc launch --region SIN --memory 1 --cores 1 --count 7 --key se
 expect_text "$err" "only 6 of 7"
 wait_for 20 "the room to be free again" free_cores_are 6
 expect_exit 1 flyrpc launch --region SIN --memory 1 --cores 1 --count 7 --key seven
-expect_text "$err" cancelled
+expect_text "$err" "an earlier try of this launch got only 6 of 7 VMs, so the rest was cancelled"
 wait_for 20 "no VM of it" free_cores_are 6
 for node in c b a; do
     stop_node "$node"

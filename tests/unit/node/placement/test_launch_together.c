@@ -39,6 +39,10 @@ static struct launch_result launch(struct world *w, uint32_t key, bool cancel)
     if (lost && below(w, 2) == 0) { /* before it did anything */
         return (struct launch_result){.end = LAUNCH_UNKNOWN};
     }
+    if (!cancel && key > 0 && !w->calm && below(w, 12) == 0) { /* the home's node is down */
+        return (struct launch_result){
+            .end = LAUNCH_NOT_DONE, .code = OWNER_REFUSED, .status = FLY_UNAVAILABLE};
+    }
     if (w->keys[key] == CANCELLED) {
         r.code = OWNER_CANCELLED;
         r.end = cancel ? LAUNCH_OK : LAUNCH_NOT_DONE;
@@ -137,9 +141,32 @@ static void test_all_or_none(void **state)
     assert_true(seen[LAUNCH_OK] > SEEDS / 4 && seen[LAUNCH_NOT_DONE] > SEEDS / 10);
 }
 
+static void test_outages_cancel_no_launch_that_fits(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world w = {.room = WANTED_MAX};
+        struct together t;
+        enum launch_end end = LAUNCH_UNKNOWN;
+        fly_rng_seed(&w.rng, seed);
+        w.wanted = 1 + (uint32_t)below(&w, WANTED_MAX);
+        w.partial = below(&w, 3) == 0;
+        for (int tries = 0; end == LAUNCH_UNKNOWN; tries++) {
+            w.calm = tries > 20;
+            end = run(&w, &t, false);
+        }
+        assert_int_equal(count(&w, CANCELLED), 0);
+        assert_int_equal(end, LAUNCH_OK);
+        assert_int_equal(count(&w, VM), w.wanted);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_all_or_none)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_all_or_none),
+        cmocka_unit_test(test_outages_cancel_no_launch_that_fits),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
