@@ -75,7 +75,8 @@ static const struct backup_age *judge(struct backup_job *job, const struct backu
                 (struct backup_age){.time_ms = s->time_ms, .complete = s->problems == 0};
         }
     }
-    backup_retain(job->request->settings->retention, ages, count);
+    backup_retain(job->request->settings->retention, ages, count,
+                  session_wall_ms(&job->command->session));
     return ages;
 }
 
@@ -160,8 +161,13 @@ bool prune_backups(struct backup_job *job, const struct backup_catalog *before,
                    const Fly__V1__BackupManifest *added, const Fly__V1__ListAppsReply *apps)
 {
     struct backup_catalog catalog = {0};
+    const bool due = is_due(job, before, added, apps);
 
-    if (is_due(job, before, added, apps) && !repository_list(job, &catalog)) {
+    if (due && job->order->defers_pruning) {
+        command_say(job->command,
+                    "old backups are not pruned yet: the clock has jumped or the node "
+                    "was off for over a day, and the new time must first hold for a day");
+    } else if (due && !repository_list(job, &catalog)) {
         return false;
     }
     if (catalog.damaged) {

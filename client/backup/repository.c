@@ -79,6 +79,8 @@ static void take_tag(struct backup_job *job, struct backup_snapshot *s, const ch
     }
     if (value_of(tag, "time=") != NULL) {
         s->time_ms = strtoll(value_of(tag, "time="), NULL, 10);
+    } else if (value_of(tag, "sequence=") != NULL) {
+        s->sequence = strtoll(value_of(tag, "sequence="), NULL, 10);
     } else if (value_of(tag, "series=") != NULL) {
         s->series = backup_text(job, "%s", value_of(tag, "series="));
     } else if (value_of(tag, "part=") != NULL) {
@@ -92,7 +94,10 @@ static int newest_first(const void *a, const void *b)
     const struct backup_snapshot *x = *(struct backup_snapshot *const *)a;
     const struct backup_snapshot *y = *(struct backup_snapshot *const *)b;
 
-    return (x->time_ms < y->time_ms) - (x->time_ms > y->time_ms);
+    if (x->sequence == y->sequence) {
+        return 0;
+    }
+    return x->sequence > y->sequence ? -1 : 1;
 }
 
 static json_t *read_snapshots(struct backup_job *job)
@@ -155,6 +160,8 @@ static bool fill_catalog(struct backup_job *job, json_t *list, struct backup_cat
         }
         if (is_ours && id != NULL && s->series != NULL && s->time_ms > 0) {
             s->id = backup_text(job, "%.*s", ID_DIGITS, id);
+            /* A writer that stores no sequence lets the dates rise instead. */
+            s->sequence = s->sequence != 0 ? s->sequence : s->time_ms;
             BACKUP_APPEND(job, out, snapshots, s);
         }
     }
@@ -412,7 +419,8 @@ static uint64_t add_part(struct backup_job *job, struct words *w, const Fly__V1_
     return part != NULL ? part->size : 0;
 }
 
-char *repository_write_manifest(struct backup_job *job, const Fly__V1__BackupManifest *m)
+char *repository_write_manifest(struct backup_job *job, const Fly__V1__BackupManifest *m,
+                                int64_t sequence)
 {
     struct words w = backup_arguments(job, MANIFEST_NAME, m->time_ms);
     const ProtobufCBinaryData packed = backup_pack(job, &m->base);
@@ -429,6 +437,7 @@ char *repository_write_manifest(struct backup_job *job, const Fly__V1__BackupMan
         backup_text(
             job, "--tag=" MANIFEST_NAME ",apps=%zu,volumes=%zu,queues=%zu,problems=%zu,bytes=%llu",
             m->n_apps, m->n_volumes, m->n_queues, m->n_problems, (unsigned long long)bytes));
+    BACKUP_APPEND(job, &w, list, backup_text(job, "--tag=sequence=%lld", (long long)sequence));
     BACKUP_APPEND(job, &w, list, NULL);
     const int file =
         restic_memory_file(packed.data, packed.len); /* unlike a pipe, never cut short */

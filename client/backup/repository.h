@@ -15,7 +15,8 @@ enum { BACKUP_FORMAT = 1 };
 struct backup_snapshot {
     char *id; /* its first eight digits */
     char *series;
-    int64_t time_ms;
+    int64_t time_ms;  /* as the clock read, which may have been wrong */
+    int64_t sequence; /* rises with each backup of a series, whatever the clock read */
     bool is_manifest; /* the rest is for manifests */
     uint64_t apps;
     uint64_t volumes;
@@ -26,7 +27,7 @@ struct backup_snapshot {
     size_t n_parts;
 };
 
-/* Flylight's snapshots in the repository, the newest first. */
+/* Flylight's snapshots in the repository, the one that was made last first. */
 struct backup_catalog {
     struct backup_snapshot **snapshots;
     size_t n_snapshots;
@@ -53,7 +54,8 @@ typedef bool repository_stream(struct backup_job *job, int fd, void *user);
 Fly__V1__SavedPart *repository_write_part(struct backup_job *job, const char *name,
                                           repository_stream *produce, void *user, bool *refused);
 /* Returns the id of the new backup. */
-char *repository_write_manifest(struct backup_job *job, const Fly__V1__BackupManifest *manifest);
+char *repository_write_manifest(struct backup_job *job, const Fly__V1__BackupManifest *manifest,
+                                int64_t sequence);
 bool repository_read_part(struct backup_job *job, const Fly__V1__SavedPart *part,
                           repository_stream *consume, void *user);
 /* Reads the whole part, and copies it to `fd` unless that is -1. `what` is for the progress. */

@@ -7,6 +7,7 @@
 #include "fly/v1/credential_nodes.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
+#include "proto/base/timeline.h"
 
 /* --- before anything changes --- */
 
@@ -15,7 +16,7 @@ static void say_age(const struct restoring *r, const char *kind, const char *nam
     char when[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(time_ms, when);
-    if (time_ms < r->manifest->time_ms) {
+    if (time_ms < r->manifest->time_ms || timeline_is_ahead(time_ms, r->manifest->time_ms)) {
         command_say(r->job->command, "%s %s comes from an earlier backup, of %s", kind, name, when);
     }
 }

@@ -35,7 +35,7 @@ static bool open_own_repository(struct backup_job *job)
     return repository_unlock(job);
 }
 
-/* Also makes this backup the newest of its series, even if the clock was set back. */
+/* Also places this backup after the previous one, even if the clock was set back. */
 static bool read_previous(struct saving *s)
 {
     struct backup_job *job = s->job;
@@ -45,8 +45,11 @@ static bool read_previous(struct saving *s)
         if (!backup->is_manifest || strcmp(backup->series, job->request->settings->series) != 0) {
             continue;
         }
-        if (backup->time_ms >= s->manifest->time_ms) {
-            s->manifest->time_ms = backup->time_ms + 1;
+        if (backup->sequence >= s->sequence) {
+            s->sequence = backup->sequence + 1;
+        }
+        if (!job->order->orders_by_sequence) {
+            s->manifest->time_ms = s->sequence;
         }
         s->previous = repository_read_manifest(job, backup->id);
         return s->previous != NULL;
@@ -129,14 +132,23 @@ static bool store(struct saving *s)
     s->manifest->format = BACKUP_FORMAT;
     s->manifest->lan_only = s->apps != NULL && s->apps->lan_only;
     s->manifest->time_ms = session_wall_ms(&job->command->session);
+    s->sequence = s->manifest->time_ms;
     if (s->hosts == NULL || !read_previous(s) || !save_settings(s) || !save_apps(s) ||
         !save_queues(s) || !save_volumes(s)) {
         return false;
     }
     save_skip_vms(s);
-    char *id = repository_write_manifest(job, s->manifest);
+    char *id = repository_write_manifest(job, s->manifest, s->sequence);
     job->outcome.backup = id != NULL ? id : job->outcome.backup;
     return id != NULL;
+}
+
+/* Otherwise the copy comes from an earlier backup, whose date may also be in the future. */
+static bool is_copied_now(const struct saving *s, const Fly__V1__SavedVolume *volume)
+{
+    return volume->time_ms == s->manifest->time_ms ||
+           (volume->time_ms > s->manifest->time_ms &&
+            volume->time_ms <= session_wall_ms(&s->job->command->session));
 }
 
 static void report(const struct saving *s)
@@ -151,7 +163,7 @@ static void report(const struct saving *s)
         v->owner = m->volumes[i]->owner;
         v->time_ms = m->volumes[i]->time_ms;
         v->error = m->volumes[i]->error;
-        if (v->error[0] != '\0' || v->time_ms >= m->time_ms) { /* else its host was given up */
+        if (v->error[0] != '\0' || is_copied_now(s, m->volumes[i])) { /* else its host is gone */
             BACKUP_APPEND(job, &job->outcome, volumes, v);
         }
     }

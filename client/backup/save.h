@@ -13,6 +13,7 @@ struct saving {
     struct backup_job *job;
     struct backup_catalog catalog; /* before this backup */
     Fly__V1__BackupManifest *manifest;
+    int64_t sequence;                        /* of this backup */
     const Fly__V1__BackupManifest *previous; /* may be empty */
     const Fly__V1__ListAppsReply *apps;
     const Fly__V1__ListMachinesReply *hosts;

@@ -130,6 +130,7 @@ struct backup_view backup_holders_view(const struct backups *b, int64_t now_ms)
 
     return (struct backup_view){.settings = b->settings,
                                 .report = b->report,
+                                .held_ms = now_ms - b->taken_ms,
                                 .node = b->f->config.node_name,
                                 .rank = holders.rank,
                                 .holders = holders.count,

@@ -12,6 +12,7 @@
 #include "node/backup/parts.h"
 #include "node/domains/domains.h"
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/backup_repository.h"
@@ -65,9 +66,10 @@ static void job_free(struct backup_job *job)
 
 /* --- outcomes --- */
 
-static int64_t later(int64_t wall_ms, int64_t version)
+/* An older key holder orders reports and backups by their dates, which must then always rise. */
+static bool orders_by_sequence(const struct backups *b)
 {
-    return wall_ms > version ? wall_ms : version + 1;
+    return front_older_than(b->f, SOFTWARE_CLOCKS) == NULL;
 }
 
 static void store_settings(struct backups *b, Fly__V1__BackupSettings settings, int64_t wall_ms)
@@ -76,7 +78,7 @@ static void store_settings(struct backups *b, Fly__V1__BackupSettings settings, 
 
     random_id(series);
     settings.series = b->settings != NULL ? b->settings->series : series;
-    settings.changed_ms = later(wall_ms, backup_settings_version(b->settings));
+    settings.changed_ms = backup_next_version(backup_settings_version(b->settings), wall_ms);
     backup_record_merge(b, &settings, NULL);
     fly_log_info(settings.repository != NULL ? "backup.set_up" : "backup.off",
                  F_U64("interval_s", settings.interval_s));
@@ -90,7 +92,10 @@ static void store_report(struct backups *b, const struct backup_job *job,
     Fly__V1__BackupReport report = FLY__V1__BACKUP_REPORT__INIT;
     Fly__V1__BackupRun run = FLY__V1__BACKUP_RUN__INIT;
 
-    run.started_ms = later(job->started_wall_ms, backup_report_version(b->report));
+    const int64_t version =
+        backup_next_version(backup_report_version(b->report), job->started_wall_ms);
+    report.version = orders_by_sequence(b) ? version : 0;
+    run.started_ms = orders_by_sequence(b) ? job->started_wall_ms : version;
     run.ended_ms = wall_ms;
     run.node = (char *)(uintptr_t)b->f->config.node_name;
     run.error = (char *)(uintptr_t)job->error;
@@ -185,6 +190,14 @@ static void add_domains(struct front *f, Fly__V1__BackupOrder *order, struct poo
     }
 }
 
+/* Whether the clock disagrees with the time that this node kept before a jump or a downtime. */
+static bool is_clock_in_doubt(void)
+{
+    const struct timeline timeline = clock_watch_timeline();
+
+    return llabs(timeline_error_ms(&timeline)) > TIMELINE_JUMP_MS;
+}
+
 static enum fly_status send_order(struct backups *b, struct backup_job *job, const char *token,
                                   struct fly_error *error)
 {
@@ -211,6 +224,8 @@ static enum fly_status send_order(struct backups *b, struct backup_job *job, con
     order.state_directory = directory;
     order.records_restores = front_older_than(b->f, SOFTWARE_DATA_SAFETY) == NULL;
     order.protects = front_older_than(b->f, SOFTWARE_PROTECTION) == NULL;
+    order.orders_by_sequence = orders_by_sequence(b);
+    order.defers_pruning = is_clock_in_doubt();
     order.follows_failure = backup_report_version(b->report) != 0 && b->report->run->failures > 0;
     const enum fly_status status = worker_start(
         &job->worker, b->f, &WORKER_ORDER(BACKUP, backup, &order), token, job->outcome, error);

@@ -81,8 +81,8 @@ static void status(struct front *f, const struct front_request *in)
     struct pool pool = {0};
 
     if (is_informed(f, in)) {
-        const Fly__V1__BackupStatus *s = backup_status(
-            backups_of(f), admin ? NULL : in->user->subject, front_wall_ms(f, in->now), &pool);
+        const Fly__V1__BackupStatus *s =
+            backup_status(backups_of(f), admin ? NULL : in->user->subject, in->now, &pool);
         rpc_call_reply(in->call, &s->base);
     }
     pool_free(&pool);

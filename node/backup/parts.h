@@ -39,6 +39,7 @@ struct backups {
     struct front *f;
     Fly__V1__BackupSettings *settings; /* NULL: never set up */
     Fly__V1__BackupReport *report;     /* may be NULL, or void */
+    int64_t taken_ms;                  /* when either last changed, by the boot clock */
     struct late_file *file;
     uint64_t version; /* of the file */
     struct holder_exchange exchange;
@@ -80,8 +81,8 @@ bool backup_jobs_turn(struct backups *b, struct owner_now now);
 void backup_jobs_destroy(struct backups *b);
 
 /* status.c. `subject` NULL: for an admin. The message borrows from `b` and the app records. */
-Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subject, int64_t wall_ms,
-                                     struct pool *pool);
+Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subject,
+                                     struct owner_now now, struct pool *pool);
 
 extern const struct feature backup_feature;
 

@@ -28,6 +28,9 @@ static bool take(struct backups *b, const Fly__V1__BackupSettings *settings,
         message_free(b->report);
         b->report = copy;
     }
+    if (new_settings || new_report) {
+        b->taken_ms = host_now().boot_ms;
+    }
     return new_settings || new_report;
 }
 

@@ -117,11 +117,12 @@ static size_t list_omissions(Fly__V1__BackupOmission *const *all, size_t count, 
     return listed;
 }
 
-Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subject, int64_t wall_ms,
-                                     struct pool *pool)
+Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subject,
+                                     struct owner_now now, struct pool *pool)
 {
     const Fly__V1__BackupReport *report = backup_valid_report(b->settings, b->report);
     Fly__V1__BackupStatus *s = pool_message(pool, &fly__v1__backup_status__descriptor);
+    const struct backup_view view = backup_holders_view(b, now.boot_ms);
     const char *busy = backup_busy_node(b);
 
     s->enabled = b->settings != NULL && b->settings->repository != NULL;
@@ -132,8 +133,8 @@ Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subjec
         list_stored(b->settings->repository, s, pool);
     }
     s->running_on = pool_text(pool, busy != NULL ? busy : "");
-    s->next_ms = backup_next_ms(b->settings, b->report);
-    s->now_ms = wall_ms;
+    s->now_ms = front_wall_ms(b->f, now);
+    s->next_ms = backup_next_ms(&view, s->now_ms);
     if (report != NULL) {
         s->last = pool_take(pool, 1, sizeof *s->last);
         *s->last = *report->run;
@@ -154,6 +155,13 @@ static void put_header(FILE *out, const char *name, const char *help)
     (void)fprintf(out, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
 }
 
+static long long age_s(const Fly__V1__VolumeBackup *volume, int64_t now_ms)
+{
+    const long long age = (now_ms - volume->time_ms) / 1000;
+
+    return volume->time_ms != 0 && age >= 0 ? age : -1;
+}
+
 void backups_write_metrics(const struct front *f, FILE *out, struct owner_now now)
 {
     struct pool pool = {0};
@@ -161,8 +169,7 @@ void backups_write_metrics(const struct front *f, FILE *out, struct owner_now no
     if (!f->issues || !f->open) {
         return;
     }
-    const Fly__V1__BackupStatus *s =
-        backup_status(backups_of(f), NULL, front_wall_ms(f, now), &pool);
+    const Fly__V1__BackupStatus *s = backup_status(backups_of(f), NULL, now, &pool);
     put_header(out, "flynode_backup_failures", "Consecutive backups that failed or were partial.");
     (void)fprintf(out, "flynode_backup_failures %u\n",
                   s->enabled && s->last != NULL ? s->last->failures : 0);
@@ -170,16 +177,16 @@ void backups_write_metrics(const struct front *f, FILE *out, struct owner_now no
     (void)fprintf(out, "flynode_backup_overdue_seconds %lld\n",
                   s->enabled && s->now_ms > s->next_ms ? (long long)(s->now_ms - s->next_ms) / 1000
                                                        : 0);
-    put_header(out, "flynode_volume_backup_age_seconds",
-               "The age of the volume's newest backup; -1: it has none.");
+    put_header(
+        out, "flynode_volume_backup_age_seconds",
+        "The age of the volume's newest backup; -1: it has none, or its date is in the future.");
     for (size_t i = 0; i < s->n_volumes; i++) {
         const Fly__V1__VolumeBackup *v = s->volumes[i];
         if (volume_name_ok(v->name) && fly_name_ok(v->owner)) {
             (void)fprintf(out,
                           "flynode_volume_backup_age_seconds{volume=\"%s\",owner=\"%s\","
                           "state=\"%s\"} %lld\n",
-                          v->name, v->owner, v->state,
-                          v->time_ms != 0 ? (long long)(s->now_ms - v->time_ms) / 1000 : -1);
+                          v->name, v->owner, v->state, age_s(v, s->now_ms));
         }
     }
     pool_free(&pool);

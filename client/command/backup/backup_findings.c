@@ -5,6 +5,7 @@
 #include "client/cli/print.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/timeline.h"
 
 enum { TEXT_SIZE = 512, OVERDUE_MS = 3600000 };
 
@@ -27,6 +28,12 @@ static void check_volume(struct findings *f, const char *owner, const char *name
     }
     if (backup == NULL || strcmp(state, "missing") == 0) {
         (void)snprintf(text, sizeof text, "volume %s of %s has no backup", name, owner);
+    } else if (strcmp(state, "old") == 0 && backup->time_ms > f->status->now_ms) {
+        command_age_text((uint64_t)(backup->time_ms - f->status->now_ms), age);
+        (void)snprintf(
+            text, sizeof text,
+            "the backup of volume %s of %s is dated %s in the future, so its age is unknown", name,
+            owner, age);
     } else if (strcmp(state, "old") == 0) {
         command_age_text((uint64_t)(f->status->now_ms - backup->time_ms), age);
         (void)snprintf(text, sizeof text, "the backup of volume %s of %s is %s old", name, owner,
@@ -81,6 +88,23 @@ static void check_volumes(struct findings *f, const Fly__V1__VolumesReply *found
     }
 }
 
+/* Nodes' clocks differ a little, so only a date that is far ahead is a problem. */
+static void report_future_date(struct findings *f)
+{
+    const int64_t started_ms = f->status->last->started_ms;
+    char ahead[COMMAND_AGE_TEXT];
+    char text[TEXT_SIZE];
+
+    command_age_text((uint64_t)(started_ms - f->status->now_ms), ahead);
+    (void)snprintf(text, sizeof text, "the last backup is complete, but dated %s in the future",
+                   ahead);
+    f->report(f->user, text,
+              timeline_is_ahead(started_ms, f->status->now_ms)
+                  ? "check the nodes' clocks, then run flyrpc backup now"
+                  : NULL,
+              NULL);
+}
+
 static void check_schedule(struct findings *f)
 {
     const Fly__V1__BackupStatus *s = f->status;
@@ -95,11 +119,14 @@ static void check_schedule(struct findings *f)
         (void)snprintf(text, sizeof text, "a backup has been due for %s", age);
         f->report(f->user, text, "start the repository's node, then run flyrpc backup now",
                   "backup:cluster");
-    } else if (f->problems == 0) {
-        const int64_t age_ms = s->last != NULL ? s->now_ms - s->last->started_ms : 0;
-        command_age_text(age_ms > 0 ? (uint64_t)age_ms : 0, age);
+    } else if (s->last != NULL && s->last->started_ms > s->now_ms) {
+        report_future_date(f);
+    } else if (f->problems == 0 && s->last != NULL) {
+        command_age_text((uint64_t)(s->now_ms - s->last->started_ms), age);
         (void)snprintf(text, sizeof text, "the last backup is complete, and %s old", age);
-        f->report(f->user, s->last != NULL ? text : "the first backup is scheduled", NULL, NULL);
+        f->report(f->user, text, NULL, NULL);
+    } else if (f->problems == 0) {
+        f->report(f->user, "the first backup is scheduled", NULL, NULL);
     }
     if (s->n_skipped > 0) {
         (void)snprintf(text, sizeof text, "backups skip %.400s%s", s->skipped[0]->text,

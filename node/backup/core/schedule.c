@@ -2,7 +2,14 @@
 
 #include <string.h>
 
+#include "proto/base/timeline.h"
+
 enum { GRACE_MS = 3600000, DOUBLINGS_MAX = 20, PARTIAL_TRIES = 3, REST_MS = 5000 };
+
+int64_t backup_next_version(int64_t version, int64_t now_ms)
+{
+    return now_ms > version ? now_ms : version + 1;
+}
 
 int64_t backup_settings_version(const Fly__V1__BackupSettings *settings)
 {
@@ -11,7 +18,10 @@ int64_t backup_settings_version(const Fly__V1__BackupSettings *settings)
 
 int64_t backup_report_version(const Fly__V1__BackupReport *report)
 {
-    return report != NULL && report->run != NULL ? report->run->started_ms : 0;
+    if (report == NULL || report->run == NULL) {
+        return 0;
+    }
+    return report->version != 0 ? report->version : report->run->started_ms;
 }
 
 const Fly__V1__BackupReport *backup_valid_report(const Fly__V1__BackupSettings *settings,
@@ -23,15 +33,8 @@ const Fly__V1__BackupReport *backup_valid_report(const Fly__V1__BackupSettings *
                : NULL;
 }
 
-int64_t backup_next_ms(const Fly__V1__BackupSettings *settings, const Fly__V1__BackupReport *report)
+static int64_t next_after(const Fly__V1__BackupSettings *settings, const Fly__V1__BackupRun *run)
 {
-    if (settings == NULL || settings->repository == NULL) {
-        return 0;
-    }
-    if (backup_valid_report(settings, report) == NULL) {
-        return settings->first_ms;
-    }
-    const Fly__V1__BackupRun *run = report->run;
     const uint32_t doublings = run->failures < DOUBLINGS_MAX ? run->failures : DOUBLINGS_MAX;
     const int64_t regular_ms = run->started_ms + settings->interval_s * INT64_C(1000);
     const int64_t retry_ms = run->ended_ms + ((int64_t)BACKUP_RETRY_MS << doublings) / 2;
@@ -44,9 +47,39 @@ int64_t backup_next_ms(const Fly__V1__BackupSettings *settings, const Fly__V1__B
     return next_ms > run->ended_ms + REST_MS ? next_ms : run->ended_ms + REST_MS;
 }
 
+/* The age of the last backup is unknown, so the next one comes soon. It does not come at once,
+ * because two holders whose clocks disagree would then make one backup after the other. */
+static int64_t replan(const struct backup_view *v, int64_t now_ms)
+{
+    const int64_t interval_ms = v->settings->interval_s * INT64_C(1000);
+    const int64_t wait_ms = interval_ms < BACKUP_REPLAN_MS ? interval_ms : BACKUP_REPLAN_MS;
+    const int64_t next_ms = now_ms - v->held_ms + wait_ms;
+
+    return next_ms > 0 ? next_ms : 1;
+}
+
+int64_t backup_next_ms(const struct backup_view *v, int64_t now_ms)
+{
+    const Fly__V1__BackupSettings *settings = v->settings;
+
+    if (settings == NULL || settings->repository == NULL) {
+        return 0;
+    }
+    if (backup_valid_report(settings, v->report) == NULL) {
+        /* A setup plans the first backup at most one interval ahead. */
+        const int64_t set_up_ms = settings->first_ms - settings->interval_s * INT64_C(1000);
+        return timeline_is_ahead(set_up_ms, now_ms) ? replan(v, now_ms) : settings->first_ms;
+    }
+    const Fly__V1__BackupRun *run = v->report->run;
+    if (timeline_is_ahead(run->started_ms, now_ms) || timeline_is_ahead(run->ended_ms, now_ms)) {
+        return replan(v, now_ms);
+    }
+    return next_after(settings, run);
+}
+
 bool backup_is_due(const struct backup_view *v, int64_t now_ms)
 {
-    const int64_t next_ms = backup_next_ms(v->settings, v->report);
+    const int64_t next_ms = backup_next_ms(v, now_ms);
     const Fly__V1__BackupReport *report = backup_valid_report(v->settings, v->report);
 
     if (next_ms == 0 || now_ms < next_ms || !v->informed || v->busy) {
@@ -74,6 +107,9 @@ const char *backup_volume_state(const Fly__V1__BackupSettings *settings,
     }
     if (settings == NULL || volume == NULL || volume->time_ms == 0) {
         return "missing";
+    }
+    if (timeline_is_ahead(volume->time_ms, now_ms)) { /* its age is unknown */
+        return "old";
     }
     return now_ms - volume->time_ms > settings->interval_s * INT64_C(2000) + GRACE_MS ? "old"
                                                                                       : "ok";

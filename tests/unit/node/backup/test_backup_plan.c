@@ -106,6 +106,26 @@ static void test_sftp_words_stay_words(void **state)
 
 /* --- retention --- */
 
+static size_t add(struct backup_age *list, size_t count, struct backup_age made)
+{
+    memmove(list + 1, list, count * sizeof list[0]);
+    list[0] = made;
+    return count + 1;
+}
+
+/* At the time of the newest backup. */
+static size_t prune(const Fly__V1__BackupRetention *policy, struct backup_age *list, size_t count)
+{
+    size_t kept = 0;
+
+    backup_retain(policy, list, count, list[0].time_ms);
+    for (size_t i = 0; i < count; i++) {
+        list[kept] = list[i];
+        kept += list[i].keep;
+    }
+    return kept;
+}
+
 /* One backup a day, pruned after each, as a cluster does it. */
 static size_t live_through(const Fly__V1__BackupRetention *policy, int days, int last_complete,
                            struct backup_age *list)
@@ -113,16 +133,9 @@ static size_t live_through(const Fly__V1__BackupRetention *policy, int days, int
     size_t count = 0;
 
     for (int day = 0; day < days; day++) {
-        memmove(list + 1, list, count++ * sizeof list[0]);
-        list[0] = (struct backup_age){.time_ms = MONDAY_MS + day * DAY_MS + HOUR_MS,
-                                      .complete = day <= last_complete};
-        backup_retain(policy, list, count);
-        size_t kept = 0;
-        for (size_t i = 0; i < count; i++) {
-            list[kept] = list[i];
-            kept += list[i].keep;
-        }
-        count = kept;
+        const struct backup_age made = {.time_ms = MONDAY_MS + day * DAY_MS + HOUR_MS,
+                                        .complete = day <= last_complete};
+        count = prune(policy, list, add(list, count, made));
     }
     return count;
 }
@@ -157,6 +170,43 @@ static void test_retention(void **state)
                 fail_msg("%s: backup %zu", cases[i].what, k);
             }
         }
+    }
+}
+
+/* Two clusters make the same daily backups, and one also makes five under a wrong clock. */
+static void test_misdated_backups_displace_none(void **state)
+{
+    static const int64_t wrong_dates[] = {HOUR_MS, MONDAY_MS - 400 * DAY_MS,
+                                          MONDAY_MS + 9000 * DAY_MS};
+    Fly__V1__BackupRetention policy = FLY__V1__BACKUP_RETENTION__INIT;
+    struct backup_age control[32];
+    struct backup_age list[32];
+
+    (void)state;
+    policy.last = 3;
+    policy.daily = 7;
+    policy.weekly = 4;
+    policy.monthly = 6;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(wrong_dates); i++) {
+        size_t control_count = live_through(&policy, 200, INT32_MAX, control);
+        size_t count = live_through(&policy, 200, INT32_MAX, list);
+        for (int64_t k = 0; k < 5; k++) {
+            count =
+                add(list, count,
+                    (struct backup_age){.time_ms = wrong_dates[i] + k * DAY_MS, .complete = true});
+        }
+        for (int day = 200; day < 400; day++) {
+            const struct backup_age made = {.time_ms = MONDAY_MS + day * DAY_MS, .complete = true};
+            size_t found = 0;
+            control_count = prune(&policy, control, add(control, control_count, made));
+            count = prune(&policy, list, add(list, count, made));
+            for (size_t k = 0; k < count && found < control_count; k++) {
+                found += list[k].time_ms == control[found].time_ms;
+            }
+            assert_int_equal(found, control_count);
+            assert_true(day > 200 || count == control_count + 5);
+        }
+        assert_int_equal(count, control_count);
     }
 }
 
@@ -273,6 +323,8 @@ static void test_volume_states(void **state)
     v.time_ms = MONDAY_MS;
     assert_string_equal(backup_volume_state(&w.settings, &v, MONDAY_MS + 49 * HOUR_MS), "ok");
     assert_string_equal(backup_volume_state(&w.settings, &v, MONDAY_MS + 50 * HOUR_MS), "old");
+    assert_string_equal(backup_volume_state(&w.settings, &v, MONDAY_MS - HOUR_MS), "ok");
+    assert_string_equal(backup_volume_state(&w.settings, &v, MONDAY_MS - 2 * DAY_MS), "old");
     v.error = TEXT("host b does not answer");
     assert_string_equal(backup_volume_state(&w.settings, &v, MONDAY_MS), "failed");
 }
@@ -283,6 +335,7 @@ static void test_partial_and_slow_backups(void **state)
     Fly__V1__BackupSettings settings = FLY__V1__BACKUP_SETTINGS__INIT;
     Fly__V1__BackupReport report = FLY__V1__BACKUP_REPORT__INIT;
     Fly__V1__BackupRun run = FLY__V1__BACKUP_RUN__INIT;
+    const struct backup_view view = {.settings = &settings, .report = &report};
     char id[] = "91dc35ac";
 
     (void)state;
@@ -291,11 +344,62 @@ static void test_partial_and_slow_backups(void **state)
     report.run = &run;
     run.started_ms = run.ended_ms = MONDAY_MS;
     run.failures = 3;
-    assert_true(backup_next_ms(&settings, &report) < MONDAY_MS + DAY_MS);
+    assert_true(backup_next_ms(&view, MONDAY_MS) < MONDAY_MS + DAY_MS);
     run.backup = id;
-    assert_int_equal(backup_next_ms(&settings, &report), MONDAY_MS + DAY_MS);
+    assert_int_equal(backup_next_ms(&view, MONDAY_MS), MONDAY_MS + DAY_MS);
     run.ended_ms = MONDAY_MS + 2 * DAY_MS;
-    assert_true(backup_next_ms(&settings, &report) > run.ended_ms);
+    assert_true(backup_next_ms(&view, run.ended_ms) > run.ended_ms);
+}
+
+static void test_future_dates_are_discarded(void **state)
+{
+    static const struct {
+        const char *what;
+        int64_t first_ms; /* all relative to now */
+        bool has_run;
+        int64_t started_ms;
+        int64_t ended_ms;
+        int64_t held_ms;
+        int64_t next_ms;
+    } cases[] = {
+        {"a first backup in a day", DAY_MS, false, 0, 0, 0, DAY_MS},
+        {"a setup a year ahead", 365 * DAY_MS, false, 0, 0, 0, BACKUP_REPLAN_MS},
+        {"a small step back repeats no backup", 0, true, HOUR_MS, HOUR_MS, 0, 25 * HOUR_MS},
+        {"a backup a year ahead", 0, true, 365 * DAY_MS, 365 * DAY_MS, 0, BACKUP_REPLAN_MS},
+        {"its wait ends", 0, true, 365 * DAY_MS, 365 * DAY_MS, BACKUP_REPLAN_MS, 0},
+        {"a jump during the backup", 0, true, 0, 365 * DAY_MS, 0, BACKUP_REPLAN_MS},
+        {"a correction during the backup", 0, true, 365 * DAY_MS, 0, 0, BACKUP_REPLAN_MS},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(cases); i++) {
+        Fly__V1__BackupRun run = FLY__V1__BACKUP_RUN__INIT;
+        struct world w;
+        world_init(&w);
+        w.settings.first_ms = MONDAY_MS + cases[i].first_ms;
+        run.started_ms = MONDAY_MS + cases[i].started_ms;
+        run.ended_ms = MONDAY_MS + cases[i].ended_ms;
+        w.reports[0].run = cases[i].has_run ? &run : NULL;
+        const struct backup_view view = {
+            .settings = &w.settings, .report = &w.reports[0], .held_ms = cases[i].held_ms};
+        if (backup_next_ms(&view, MONDAY_MS) != MONDAY_MS + cases[i].next_ms) {
+            fail_msg("%s", cases[i].what);
+        }
+    }
+}
+
+static void test_correct_date_replaces_a_future_report(void **state)
+{
+    Fly__V1__BackupRun run = FLY__V1__BACKUP_RUN__INIT;
+    Fly__V1__BackupReport report = FLY__V1__BACKUP_REPORT__INIT;
+
+    (void)state;
+    run.started_ms = MONDAY_MS + 365 * DAY_MS;
+    report.run = &run;
+    const int64_t before = backup_report_version(&report);
+    run.started_ms = MONDAY_MS;
+    report.version = backup_next_version(before, MONDAY_MS);
+    assert_true(backup_report_version(&report) > before);
 }
 
 int main(void)
@@ -308,6 +412,9 @@ int main(void)
         cmocka_unit_test(test_retention),
         cmocka_unit_test(test_one_surviving_node_keeps_the_schedule),
         cmocka_unit_test(test_volume_states),
+        cmocka_unit_test(test_misdated_backups_displace_none),
+        cmocka_unit_test(test_future_dates_are_discarded),
+        cmocka_unit_test(test_correct_date_replaces_a_future_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
