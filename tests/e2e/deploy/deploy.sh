@@ -24,6 +24,9 @@ for word in "flyrpc regions" "flyrpc launch --region SIN" "deploy/down"; do
     expect_text "$out" "$word"
 done
 expect_equal "$(stat -c %a "$dir/env")" 600 "mode of env"
+expect_equal "$(stat -c %a "$dir/pub")" 700 "mode of the PUB socket's directory"
+expect_text "$out" "Only $(id -un) "
+subscribe=$(grep '^  nngcat ' "$out") || fail "up shows no nngcat command"
 expect_text "$out" "The dashboard is http://127.0.0.1:$((port + 2))."
 for at in 2 12; do
     expect_equal "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$((port + at))/")" 200 "the dashboard's page"
@@ -39,6 +42,22 @@ step "what it says works, at either edge"
         FLYRPC_EDGE=$edge expect_exit 0 flyrpc launch --region SIN --memory 6 --cores 4 --json
     done
 ) || exit 1
+
+step "the nngcat command that it shows receives a launch's event"
+if command -v nngcat >/dev/null; then
+    bash -c "exec $subscribe" >"$tmp/events" 2>&1 </dev/null &
+    subscriber=$!
+    # Nothing tells when a SUB socket has connected, and it misses earlier events.
+    launch_is_published() {
+        expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --name published --json
+        expect_exit 0 flyrpc destroy "$(json_get .id)"
+        grep -q '^"vm_started\.SIN .*published' "$tmp/events"
+    }
+    (. "$dir/env" && wait_for 30 "the event" launch_is_published) || exit 1
+    kill "$subscriber"
+else
+    skip_part "the PUB socket: needs nngcat"
+fi
 
 step "up again says so"
 expect_exit 0 "${up[@]}"
