@@ -282,6 +282,8 @@ void command_begin(struct command *command, const struct command_spec *spec, int
     }
     session_init(&command->session, command->settings.addr, command->settings.token);
     command->session.ca_pem = command->ca_pem[0] != '\0' ? command->ca_pem : NULL;
+    command->session.prefers_nng =
+        spec->over_nng && command->settings.transport != SETTINGS_TRANSPORT_SOCKET;
     begin_trace(command);
     if (finds_app) {
         complete_words(command, spec, spec->app->find(command, spec));

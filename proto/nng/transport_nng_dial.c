@@ -1,6 +1,9 @@
+#include <errno.h>
+#include <netdb.h>
 #include <nng/nng.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -42,6 +45,48 @@ static void stop(struct transport_dial *dial)
     nng_stream_dialer_close(FLY_CONTAINER(dial, struct dial, base)->dialer);
 }
 
+/* libnng has one error for an unreachable network and an unreachable host. Connecting a UDP socket
+ * tells them apart, and sends nothing. */
+static int unreachable_errno(const struct transport_address *address)
+{
+    const int fd = socket(address->socket.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+    if (fd < 0) {
+        return EHOSTUNREACH;
+    }
+    const bool no_route =
+        connect(fd, &address->socket.any, address->size) != 0 && errno == ENETUNREACH;
+    (void)close(fd);
+    return no_route ? ENETUNREACH : EHOSTUNREACH;
+}
+
+/* libnng adds the negative codes of getaddrinfo to NNG_ESYSERR, and has no text for the sums. */
+static const char *error_text(int failure)
+{
+    const bool from_resolver = failure < NNG_ESYSERR && failure > NNG_ESYSERR / 2;
+
+    return from_resolver ? gai_strerror(failure - NNG_ESYSERR) : nng_strerror(failure);
+}
+
+/* Reports a failure of the network with the same message as a plain socket. */
+static enum fly_status explain(int failure, const struct transport_address *address,
+                               struct fly_error *error)
+{
+    switch (failure) {
+    case NNG_ECONNREFUSED:
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(ECONNREFUSED));
+    case NNG_ECONNRESET:
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(ECONNRESET));
+    case NNG_ETIMEDOUT:
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(ETIMEDOUT));
+    case NNG_EUNREACHABLE:
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(unreachable_errno(address)));
+    default:
+        return fly_error_set(error, TRANSPORT_NNG_CANNOT_DIAL, "libnng cannot dial: %s",
+                             error_text(failure));
+    }
+}
+
 static struct transport *finish(struct transport_dial *dial, struct fly_error *why)
 {
     struct dial *d = FLY_CONTAINER(dial, struct dial, base);
@@ -49,7 +94,7 @@ static struct transport *finish(struct transport_dial *dial, struct fly_error *w
     struct transport *transport = NULL;
 
     if (failure != 0) {
-        (void)fly_error_set(why, FLY_UNAVAILABLE, "%s", nng_strerror(failure));
+        (void)explain(failure, &d->address, why);
     } else {
         transport =
             transport_nng_make(nng_aio_get_output(d->aio, 0), &dial->config, &d->address, d->tls);
@@ -112,7 +157,7 @@ static enum fly_status begin(struct transport_dial **out, const struct transport
     const int failure = prepare(d);
     if (failure != 0) {
         dial_free(d);
-        return fly_error_set(error, FLY_UNAVAILABLE, "libnng: %s", nng_strerror(failure));
+        return explain(failure, address, error);
     }
     *out = &d->base;
     nng_stream_dialer_dial(d->dialer, d->aio);

@@ -32,6 +32,7 @@ struct connection {
     /* Only the receive callback uses these. */
     uint8_t *received;              /* RECEIVE_SIZE */
     struct transport_buffer frames; /* plaintext that does not yet form a frame */
+    bool shut_down;                 /* the last receive failed with NNG_ECONNSHUT */
 
     pthread_mutex_t lock; /* guards the rest; never held while base.lock is taken */
     struct transport_buffer wire;
@@ -308,9 +309,13 @@ static void on_received(void *user)
 {
     struct connection *c = user;
     const size_t size = nng_aio_count(c->receive_aio);
-    bool alive = nng_aio_result(c->receive_aio) == 0 && size > 0;
+    const int failure = nng_aio_result(c->receive_aio);
+    /* After a reset, libnng fails the pending receive without reading. The peer's last bytes, such
+     * as a refusal, may still be in the kernel, and a further receive returns them. */
+    bool alive = failure == NNG_ECONNSHUT && !c->shut_down;
 
-    if (alive) {
+    c->shut_down = failure == NNG_ECONNSHUT;
+    if (failure == 0 && size > 0) {
         lock(c);
         c->unanswered_ms = 0;
         c->probed = false;

@@ -442,6 +442,7 @@ static int run(int argc, char **argv, bool as_worker)
 {
     const struct command_spec spec = {
         .name = "flyrpc doctor",
+        .over_nng = !as_worker,
         .doc =
             "Checks the cluster for problems and suggests a fix for each.\v"
             "Checks nodes, ports, clocks, certificates, keys, versions, runtimes, the disk "
@@ -459,6 +460,9 @@ static int run(int argc, char **argv, bool as_worker)
     FLY_CHECK(d.findings != NULL && d.alerts != NULL && d.unknown != NULL);
     command_begin(&command, &spec, argc, argv);
     if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {
+        if (!as_worker) {
+            doctor_show_transport(&d);
+        }
         look_at_all(&d, (const Fly__V1__MembersReply *)reply.message);
         if (as_worker) {
             limit_findings(&d);

@@ -53,3 +53,13 @@ void doctor_check_networks(struct doctor *d, const struct machine_list *list)
                    NULL);
     }
 }
+
+void doctor_show_transport(struct doctor *d)
+{
+    char transport[DOCTOR_TEXT_SIZE];
+
+    session_describe_transport(&d->command->session, transport, sizeof transport);
+    doctor_put(d, "transport",
+               doctor_text(d, "lookups, launches and watches reach the edge through %s", transport),
+               NULL);
+}

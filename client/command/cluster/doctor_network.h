@@ -6,5 +6,7 @@
 #include "client/command/cluster/doctor_report.h"
 
 void doctor_check_networks(struct doctor *d, const struct machine_list *list);
+/* Says what carries this command's connection to the edge. */
+void doctor_show_transport(struct doctor *d);
 
 #endif

@@ -145,6 +145,7 @@ COMMAND_MAIN(command_regions)
     struct input input = {.order = REGIONS_BY_CODE};
     const struct command_spec spec = {
         .name = "flyrpc regions",
+        .over_nng = true,
         .doc = "Lists the regions with their machines and free capacity.",
         .options = options,
         .take = take,

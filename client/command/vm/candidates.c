@@ -86,6 +86,7 @@ COMMAND_MAIN(command_candidates)
     };
     const struct command_spec spec = {
         .name = "flyrpc candidates",
+        .over_nng = true,
         .doc = "Lists machines that probably have capacity for a VM, the best first.\v"
                "The edge answers from its cache and reserves nothing. FITS is the number of such "
                "VMs that fit on the machine. AGE is the time since the edge heard from the "

@@ -259,6 +259,7 @@ COMMAND_MAIN(command_launch)
     static struct launch_input input;
     const struct command_spec spec = {
         .name = "flyrpc launch",
+        .over_nng = true,
         .args_doc = "[-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
         .usual = " region memory cores name count image port env wait ",

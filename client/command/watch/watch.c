@@ -329,6 +329,7 @@ COMMAND_MAIN(command_watch)
     static struct watch w = {.input = {.since = ""}};
     const struct command_spec spec = {
         .name = "flyrpc watch",
+        .over_nng = true,
         .doc = "Streams each event once, as it happens, and reconnects automatically.\v"
                "A terminal shows a live summary. Other output is one line per event.\n\n"
                "COND is one of\n"

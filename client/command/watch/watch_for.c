@@ -27,6 +27,7 @@ void watch_for_begin(struct watch_for *w, const struct command *command)
 {
     session_init(&w->session, command->session.addr, command->session.token);
     w->session.ca_pem = command->session.ca_pem;
+    w->session.prefers_nng = command->session.prefers_nng;
     w->look = true;
 }
 

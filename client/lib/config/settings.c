@@ -90,6 +90,18 @@ static enum fly_status from_variable(const char *name, char *to, size_t max,
     return FLY_OK;
 }
 
+static enum fly_status transport_from_environment(struct settings *out, struct fly_error *error)
+{
+    char text[64] = "";
+    const enum fly_status status = from_variable("FLYRPC_TRANSPORT", text, sizeof text, error);
+
+    if (status == FLY_OK && text[0] != '\0' && !settings_parse_transport(text, &out->transport)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "FLYRPC_TRANSPORT: must be nng or socket");
+    }
+    return status;
+}
+
 static enum fly_status from_environment(struct settings *out, struct fly_error *error)
 {
     char edge[SETTINGS_ADDR_SIZE] = "";
@@ -106,6 +118,7 @@ static enum fly_status from_environment(struct settings *out, struct fly_error *
     }
     status = status == FLY_OK ? from_variable("FLYRPC_TOKEN", out->token, sizeof out->token, error)
                               : status;
+    status = status == FLY_OK ? transport_from_environment(out, error) : status;
     return status == FLY_OK ? from_variable("FLYRPC_CA", out->ca, sizeof out->ca, error) : status;
 }
 
@@ -136,6 +149,9 @@ static void merge(struct settings *into, const struct settings *from)
     }
     if (into->ca[0] == '\0') {
         (void)fly_copy_string(into->ca, sizeof into->ca, from->ca);
+    }
+    if (into->transport == SETTINGS_TRANSPORT_UNSET) {
+        into->transport = from->transport;
     }
     /* the two are one setting: a token file of a stronger source beats a token of a weaker one */
     if (into->token[0] == '\0' && into->token_file[0] == '\0') {
@@ -171,7 +187,7 @@ static bool resolve_to_tls(const char *list, struct settings *out)
 static void borrow_context(struct settings *out)
 {
     struct settings context = {0};
-    struct settings borrowed = {0};
+    struct settings borrowed = {.transport = out->transport};
     struct fly_error error;
 
     if (out->ca[0] == '\0' && out->token[0] == '\0' && out->token_file[0] == '\0' &&

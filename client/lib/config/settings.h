@@ -5,9 +5,9 @@
  *
  * Files, each optional, the first one that says a thing wins: $XDG_CONFIG_HOME/flylight/flyrpc.json
  * (~/.config without the variable), /etc/flylight/flyrpc.json. Keys: addr (a text, or a list of
- * them), token, token_file, ca. An unknown or repeated key is an error. `addr` has a second name,
- * `edge`, everywhere: a source that says both is an error. Who says no address gets that of this
- * machine's own node (own_node.h). Shell: reads files and the environment.
+ * them), token, token_file, ca, transport. An unknown or repeated key is an error. `addr` has a
+ * second name, `edge`, everywhere: a source that says both is an error. Who says no address gets
+ * that of this machine's own node (own_node.h). Shell: reads files and the environment.
  */
 #ifndef FLY_CLIENT_SETTINGS_H
 #define FLY_CLIENT_SETTINGS_H
@@ -26,6 +26,12 @@ enum {
 
 #define SETTINGS_ADDR_DEFAULT "tcp://127.0.0.1:7401"
 
+enum settings_transport {
+    SETTINGS_TRANSPORT_UNSET, /* means libnng */
+    SETTINGS_TRANSPORT_NNG,
+    SETTINGS_TRANSPORT_SOCKET,
+};
+
 /* What one source says; empty: nothing. */
 struct settings {
     char addr[SETTINGS_ADDR_SIZE]; /* of one edge or several, with commas between */
@@ -33,6 +39,7 @@ struct settings {
     char token_file[SETTINGS_PATH_SIZE];
     char ca[SETTINGS_PATH_SIZE]; /* file with the cluster's TLS certificate authority */
     char context[64];            /* whose token it is; empty: of another source */
+    enum settings_transport transport;
 };
 
 /* Resolves all sources; `flags` is what the command line said. Afterwards addr is set and token is
@@ -48,6 +55,8 @@ bool settings_add_addr(struct settings *settings, const char *addr);
 enum fly_status settings_read_ca(const char *path, char out[static SETTINGS_CA_MAX],
                                  struct fly_error *error);
 
+/* False if `text` is neither "nng" nor "socket". */
+bool settings_parse_transport(const char *text, enum settings_transport *out);
 /* One config file's bytes; `name` stands for it in messages. */
 enum fly_status settings_parse(struct fly_bytes text, const char *name, struct settings *out,
                                struct fly_error *error);

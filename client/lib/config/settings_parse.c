@@ -42,6 +42,18 @@ static enum fly_status take_addr(const char *name, const char *key, const json_t
                     key, sizeof out->addr - 1);
 }
 
+bool settings_parse_transport(const char *text, enum settings_transport *out)
+{
+    if (strcmp(text, "nng") == 0) {
+        *out = SETTINGS_TRANSPORT_NNG;
+    } else if (strcmp(text, "socket") == 0) {
+        *out = SETTINGS_TRANSPORT_SOCKET;
+    } else {
+        return false;
+    }
+    return true;
+}
+
 static enum fly_status take_key(const char *name, const char *key, const json_t *value,
                                 struct settings *out, struct fly_error *error)
 {
@@ -57,6 +69,13 @@ static enum fly_status take_key(const char *name, const char *key, const json_t 
 
     if (strcmp(key, "addr") == 0 || strcmp(key, "edge") == 0) {
         return take_addr(name, key, value, out, error);
+    }
+    if (strcmp(key, "transport") == 0) {
+        return json_is_string(value) &&
+                       settings_parse_transport(json_string_value(value), &out->transport)
+                   ? FLY_OK
+                   : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                   "%s: transport: must be nng or socket", name);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(known); i++) {
         if (!fly_text_same_name(key, known[i].key)) {
@@ -76,7 +95,8 @@ static enum fly_status take_key(const char *name, const char *key, const json_t 
         return FLY_OK;
     }
     return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "%s: '%.40s' is not a setting (addr, token, token_file, ca)", name, key);
+                         "%s: '%.40s' is not a setting (addr, token, token_file, ca, transport)",
+                         name, key);
 }
 
 enum fly_status settings_parse(struct fly_bytes text, const char *name, struct settings *out,

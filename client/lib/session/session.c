@@ -178,7 +178,7 @@ static enum fly_status connect_to(struct session *session, const char *url, int6
     /* who the node is, HELLO tells; that it belongs to the cluster, its certificate proves */
     const struct rpc_tls tls = {
         .ca_pem = session->ca_pem, .server_name = TLS_SERVER_NAME, .verify_peer = true};
-    struct rpc_channel_config config = {
+    const struct rpc_channel_config config = {
         .url = url,
         .tls = address_url_tls(url) ? &tls : NULL,
         .hello = {packed, fly__v1__hello__pack(&hello, packed)},
@@ -186,7 +186,7 @@ static enum fly_status connect_to(struct session *session, const char *url, int6
         .keepalive_ms = KEEPALIVE_MS,
     };
     atomic_store(&connecting, true);
-    status = rpc_channel_open_detailed(&session->channel, &config, &refusal);
+    status = session_open_channel(session, config, &refusal);
     atomic_store(&connecting, false);
     explicit_bzero(packed, sizeof packed);
     if (status != FLY_OK) {

@@ -31,6 +31,13 @@ struct session_limits {
     uint32_t answers; /* that came */
 };
 
+/* What carries a connection's bytes. */
+enum session_transport {
+    SESSION_SOCKET,
+    SESSION_NNG_STREAM,  /* libnng's TCP stream, to the RPC port */
+    SESSION_NNG_GATEWAY, /* libnng's REQ socket, for an address that begins with nng+ */
+};
+
 struct session {
     const char *addr; /* a list of edges (address.h) */
     const char *token;
@@ -49,6 +56,10 @@ struct session {
     char early[ADDRESS_URL_SIZE]; /* an edge that had just started when it was asked; or empty */
     bool patient; /* it is amid several calls: an edge that is gone may be restarting */
     int stop_fd;  /* while it is readable this session is as good as interrupted; -1: none */
+
+    bool prefers_nng;                    /* dial with libnng where it can; false by default */
+    enum session_transport transport;    /* of the last connection */
+    char fallback_reason[RPC_TEXT_SIZE]; /* why libnng could not dial it; or empty */
 };
 
 /* A refusal as a person and a program need it. */
@@ -80,6 +91,8 @@ struct rpc_call_options session_options(const struct session *session, int64_t t
  * FLY_OK, or `failure` is filled. */
 enum fly_status session_connect(struct session *session, int64_t timeout_ms,
                                 struct failure *failure);
+/* Names the transport of the last connection for people. */
+void session_describe_transport(const struct session *session, char *out, size_t size);
 /* Connects if need be and calls once; with several edges to go to, a call gets half of the time, so
  * that some is left for another. FLY_OK: `reply` holds the message; else `failure` is filled.
  * Finish both in every case. `failure` may be NULL. */

@@ -1,9 +1,12 @@
-/* session_parts - what session.c and session_end.c share. Nobody else includes it. */
+/* session_parts - what the session*.c files share. Nobody else includes it. */
 #ifndef FLY_CLIENT_SESSION_PARTS_H
 #define FLY_CLIENT_SESSION_PARTS_H
 
 #include "client/lib/session/session.h"
 
+/* Like rpc_channel_open_detailed for session->channel, with the session's preferred transport. */
+enum fly_status session_open_channel(struct session *session, struct rpc_channel_config config,
+                                     struct rpc_reply *refusal);
 /* When a call that may take so long must have ended; boot clock. */
 int64_t session_end_of(const struct session *session, int64_t timeout_ms);
 /* The time of all calls was over in a later one: it is not that one that was slow. */

@@ -224,6 +224,53 @@ static void test_silent_wire_is_cut(void **state)
     fixture_stop(&f);
 }
 
+enum { RESETS = 100 };
+
+/* Answers each connection in another protocol. Closing with unread bytes resets the connection. */
+static void *answer_and_reset(void *listener)
+{
+    static const char answer[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: "
+                                 "0\r\nServer: other\r\n\r\n";
+
+    for (unsigned i = 0; i < RESETS; i++) {
+        struct pollfd end = {.fd = accept4(*(int *)listener, NULL, NULL, SOCK_CLOEXEC),
+                             .events = POLLIN};
+        FLY_CHECK(poll(&end, 1, PATIENCE_MS) == 1);
+        (void)send(end.fd, answer, sizeof answer - 1, MSG_NOSIGNAL);
+        (void)close(end.fd);
+    }
+    return NULL;
+}
+
+static void test_bytes_before_a_reset_arrive(void **state)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof at;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct rpc_channel *channel = NULL;
+    struct fly_error over_socket;
+    struct fly_error over_nng;
+    pthread_t thread;
+    char url[64];
+
+    (void)state;
+    FLY_CHECK(bind(listener, (struct sockaddr *)&at, size) == 0 && listen(listener, 1) == 0 &&
+              getsockname(listener, (struct sockaddr *)&at, &size) == 0 &&
+              pthread_create(&thread, NULL, answer_and_reset, &listener) == 0);
+    (void)snprintf(url, sizeof url, "tcp://127.0.0.1:%u", ntohs(at.sin_port));
+    struct rpc_channel_config config = config_for(url, NULL);
+    config.dialer = NULL;
+    assert_int_equal(rpc_channel_open(&channel, &config, &over_socket), FLY_UNAVAILABLE);
+    assert_null(strstr(over_socket.text, "closed the connection"));
+    config.dialer = &transport_nng_dialer;
+    for (unsigned i = 1; i < RESETS; i++) {
+        assert_int_equal(rpc_channel_open(&channel, &config, &over_nng), FLY_UNAVAILABLE);
+        assert_string_equal(over_nng.text, over_socket.text);
+    }
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    (void)close(listener);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +279,7 @@ int main(void)
         cmocka_unit_test(test_untrusted_servers),
         cmocka_unit_test(test_abandoned_dials),
         cmocka_unit_test(test_silent_wire_is_cut),
+        cmocka_unit_test(test_bytes_before_a_reset_arrive),
     };
 
     load("ca.pem", ca);
