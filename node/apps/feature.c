@@ -5,6 +5,7 @@
 #include "node/apps/host_ports.h"
 #include "node/apps/reconcile.h"
 #include "node/apps/release_fetch.h"
+#include "node/apps/runtime_needs.h"
 #include "node/server/handler.h"
 
 extern const struct front_method app_change_methods[], app_read_methods[], release_copy_methods[],
@@ -17,6 +18,7 @@ static void create(struct front *f)
     fly_list_init(&apps_state(f)->successions);
     f->sharing = &app_sharing;
     host_ports_create(f);
+    runtime_needs_create(f);
     reconciler_create(f);
 }
 
@@ -64,6 +66,7 @@ static void destroy(struct front *f)
     host_ports_destroy(f);
     front_failover_destroy(f);
     reconciler_destroy(f);
+    runtime_needs_destroy(f);
 }
 
 const struct feature apps_feature = {

@@ -5,6 +5,7 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/apps/feature_state.h"
+#include "node/apps/runtime_needs.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
 #include "node/storage/host_search.h"
@@ -58,10 +59,13 @@ static void finish(void *user, const struct fly_error *error)
     free(c);
 }
 
-static void on_stored(void *user, const struct fly_error *error, bool fetching)
+static void on_stored(void *user, const struct fly_error *error,
+                      const struct release_result *result)
 {
-    (void)fetching;
-    finish(user, error);
+    struct copy *c = user;
+
+    runtime_needs_note(c->front, result);
+    finish(c, error);
 }
 
 /* False: `release` is not the process that was asked for. */

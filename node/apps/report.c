@@ -12,6 +12,7 @@
 #include "node/apps/host_ports.h"
 #include "node/apps/local.h"
 #include "node/apps/progress.h"
+#include "node/apps/runtime_needs.h"
 #include "node/apps/schedule_runs.h"
 #include "node/apps/schedules.h"
 #include "node/net/private/private_network.h"
@@ -98,6 +99,10 @@ static void add_stocks(const struct builder *b, const struct app_entry *entry,
                 (unrouted == NULL || app_release_of(entry->app, all[i]) == entry->app->current);
             report->fetching =
                 report->fetching || (stock != NULL && stock->state == APP_STOCK_FETCHING);
+        }
+        if (entry->app->rollout == NULL && app_host_keeps(entry->app, all[i], slice) &&
+            (stock == NULL || stock->state != APP_STOCK_STORED)) {
+            report->lacks_release = true;
         }
         if (unrouted != NULL || (stock != NULL && progress_reports(stock, b->now_ms))) {
             Fly__V1__AppRefusal *refusal = pool_message(b->pool, &fly__v1__app_refusal__descriptor);
@@ -279,6 +284,7 @@ static void add_app(struct builder *b, const char *name, const char *owner, bool
     report->owner = pool_text(b->pool, owner);
     add_replicas(b, report);
     host_ports_report(b->r->f, report);
+    runtime_needs_report(b->r->f, b->pool, report);
     if (entry != NULL && !app_is_unmanaged(entry->app)) {
         add_progress(b, entry, report);
     } else {
@@ -357,6 +363,9 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
 
     local_refresh(r, b.now_ms);
     b.reply->host = local_host(r, pool);
+    if (b.reply->host != NULL) {
+        runtime_needs_report_host(r->f, pool, b.reply->host);
+    }
     b.reply->reports = pool_take(pool, q->n_apps * OWNERS_MAX, sizeof(void *));
     b.reply->records = pool_take(pool, q->n_apps * OWNERS_MAX, sizeof b.reply->records[0]);
     for (size_t i = 0; i < q->n_apps; i++) {

@@ -5,6 +5,7 @@
 
 #include "node/apps/app_access.h"
 #include "node/apps/feature_state.h"
+#include "node/apps/runtime_needs.h"
 #include "node/placement/launch.h"
 #include "node/server/front_timers.h"
 #include "node/storage/release_store.h"
@@ -140,17 +141,19 @@ static void on_timer(struct front *f, struct front_timer *timer)
     }
 }
 
-static void on_stored(void *user, const struct fly_error *error, bool fetching)
+static void on_stored(void *user, const struct fly_error *error,
+                      const struct release_result *result)
 {
     struct staging *s = user;
     struct rpc_call *call = take_call(s);
 
+    runtime_needs_note(s->front, result);
     if (error->status == FLY_OK || (call == NULL && s->front->stopping)) {
         reply(call, false);
         free_staging(s);
         return;
     }
-    explain(s, error, fetching);
+    explain(s, error, result->fetching);
     if (call != NULL) {
         refusal_send(call, &s->refusal);
         free_staging(s);

@@ -18,6 +18,7 @@ struct store {
     Fly__V1__Workload *workload;
     char uploader[FLY_SUBJECT_SIZE];
     uint32_t busy; /* how often the agent did not accept the question */
+    uint32_t runtimes;
     bool fetched_directory;
     size_t next_layer;
     size_t size;
@@ -26,7 +27,7 @@ struct store {
 
 static void finish(struct store *s, const struct fly_error *error, bool fetching)
 {
-    s->done(s->user, error, fetching);
+    s->done(s->user, error, &(struct release_result){s->workload, fetching, s->runtimes});
     fly__v1__workload__free_unpacked(s->workload, NULL);
     free(s);
 }
@@ -79,6 +80,7 @@ static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
     } else if (missing && told->have == AGENT_LACKS_LAYER && s->next_layer == 0) {
         front_timer_set(s->front, &s->timer, 0, fetch_layer);
     } else {
+        s->runtimes = told->error.status == FLY_OK ? (uint32_t)told->have : 0;
         finish(s, &told->error, false);
     }
 }

@@ -12,8 +12,14 @@
 
 struct front;
 
-/* `error` is the agent's (see agent_store), or file_fetch's if `fetching` is set. */
-typedef void release_stored(void *user, const struct fly_error *error, bool fetching);
+struct release_result {
+    const Fly__V1__Workload *workload;
+    bool fetching;     /* the error is file_fetch's, and not the agent's (see agent_store) */
+    uint32_t runtimes; /* that a stored workload needs, as in proto/model/runtimes.h */
+};
+
+typedef void release_stored(void *user, const struct fly_error *error,
+                            const struct release_result *result);
 
 /* Copies `staged`, whose workload has passed workload_check and has a release. Calls `done` once,
  * after this function has returned. This node must have an agent. */

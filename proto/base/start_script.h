@@ -14,6 +14,9 @@
 #define START_SCRIPT_HOME "/data/flylight" /* the working directory is `app` in it */
 #define START_SCRIPT_SOURCE_VIEW "/run/flysource"
 #define START_SCRIPT_HOME_VIEW "/run/flycopy"
+/* Directories in the app's directory: Python's packages, and a package manager. */
+#define START_SCRIPT_PACKAGES ".packages"
+#define START_SCRIPT_TOOLS ".flylight-tools"
 /* A host recognizes a start script, the third word of the command, by this prefix. */
 #define START_SCRIPT_PREFIX "d=" START_SCRIPT_HOME "; "
 /* Begins the script of a VM that builds. Since 0.14.0, its host grants the capabilities with which

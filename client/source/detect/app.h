@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "fly/v1/apps.pb-c.h"
+#include "proto/base/start_script.h"
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
 #include "proto/model/ports/published.h"
@@ -150,9 +151,9 @@ void python_note_django_hosts(struct app *app, const char *folder);
 #define APP_OLD_DJANGO_START "python3 manage.py runserver --noreload 0.0.0.0:$PORT"
 
 /* Where in its folder an app has the packages of Python. */
-#define APP_PYTHON_PACKAGES ".packages"
+#define APP_PYTHON_PACKAGES START_SCRIPT_PACKAGES
 /* Its package manager, and the warnings of its installation. */
-#define APP_TOOLS ".flylight-tools"
+#define APP_TOOLS START_SCRIPT_TOOLS
 #define APP_WARNINGS APP_TOOLS "/warnings"
 
 /* A link to the archive that a Java build made. */

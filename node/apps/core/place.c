@@ -74,10 +74,39 @@ static struct room room_of(const Fly__V1__App *app, const struct app_view *v,
     return room;
 }
 
+/* NULL: no host has reported that the process needs a runtime. */
+static const Fly__V1__AppRuntimes *runtimes_of(const struct app_view *v,
+                                               const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < v->report_count; i++) {
+        for (size_t k = 0; k < v->reports[i]->n_runtimes; k++) {
+            if (strcmp(v->reports[i]->runtimes[k]->digest, p->digest) == 0) {
+                return v->reports[i]->runtimes[k];
+            }
+        }
+    }
+    return NULL;
+}
+
+const char *place_missing_runtime(const struct app_view *v, const Fly__V1__AppProcess *p,
+                                  const struct app_host *host)
+{
+    const Fly__V1__AppRuntimes *needed = runtimes_of(v, p);
+
+    for (size_t i = 0; needed != NULL && i < needed->n_programs; i++) {
+        if (app_names_include(host->up->missing_runtimes, host->up->n_missing_runtimes,
+                              needed->programs[i])) {
+            return needed->programs[i];
+        }
+    }
+    return NULL;
+}
+
 /* The later an obstacle, the nearer the host is to taking the replica. */
 enum obstacle {
     OBSTACLE_OTHER_HOST, /* the volumes are elsewhere, or the host's region is excluded */
     OBSTACLE_ARCH,
+    OBSTACLE_RUNTIME,
     OBSTACLE_ACCESS,
     OBSTACLE_SIZE,
     OBSTACLE_UNREACHABLE,
@@ -104,6 +133,9 @@ static enum obstacle obstacle_of(const Fly__V1__App *app, const struct app_view 
     }
     if (p->arch[0] != '\0' && strcmp(p->arch, up->arch) != 0) {
         return OBSTACLE_ARCH;
+    }
+    if (place_missing_runtime(v, p, host) != NULL) {
+        return OBSTACLE_RUNTIME;
     }
     if (app_is_refused_by(p, host->slice)) {
         return OBSTACLE_ACCESS;
@@ -345,6 +377,12 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
         return app_refuse(out, FLY_FAILED_PRECONDITION, full,
                           "`flyrpc machines` shows each host's architecture",
                           "machine %s is %s, not %s", host->name, host->up->arch, p->arch);
+    case OBSTACLE_RUNTIME:
+        return app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                          "install it on the hosts, or deploy with --runtime image",
+                          "machine %s%s has no %s, which %s needs", host->name,
+                          p->slice != 0 ? ", which has the app's volume," : "",
+                          place_missing_runtime(v, p, host), p->name);
     case OBSTACLE_ACCESS:
         return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_HOST_ACCESS, NULL,
                           "machine %s%s does not allow the host access that %s needs", host->name,

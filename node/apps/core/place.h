@@ -26,6 +26,10 @@ enum { PLACE_NO_REGION = 1000 };
 
 /* The position of a region in a list such as "SIN,any"; PLACE_NO_REGION: the list excludes it. */
 uint32_t place_region_rank(const char *list, const char *region);
+/* A language runtime that the process needs and that the host lacks; NULL: there is none. The host
+ * must be up. */
+const char *place_missing_runtime(const struct app_view *v, const Fly__V1__AppProcess *p,
+                                  const struct app_host *host);
 /* Whether the host can take one more replica of the process, beside the app's other slots. */
 bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
                 const struct app_host *host);

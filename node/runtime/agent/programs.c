@@ -2,6 +2,8 @@
  * programs - where the programs are that an agent needs, and whether the host has those that users
  * want to run.
  */
+#include "node/runtime/agent/programs.h"
+
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <stdio.h>
@@ -92,18 +94,26 @@ static const char *take_word(const char *at, char out[static NAME_MAX + 1])
     return at + size;
 }
 
-/* The beginning of a file in a user's folder, and of nothing outside; "" if there is none. */
-static void read_line(struct agent *a, ProtobufCBinaryData folder, const char *path,
-                      char out[static NAME_MAX + 1])
+struct user_folder {
+    struct agent *agent;
+    ProtobufCBinaryData digest;
+};
+
+/* The beginning of a file in a user's folder, and of nothing outside. False: there is none. */
+static bool read_beginning(void *user, const char *path, char *out, size_t max)
 {
+    const struct user_folder *folder = user;
     struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK,
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     char name[2 * FLY_WORKLOAD_SIZE + 1];
 
-    fly_hex_encode(folder.data, folder.len, name);
-    int dir = openat(a->folders.dir.fd, name, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (folder->digest.len != FLY_WORKLOAD_SIZE) {
+        return false;
+    }
+    fly_hex_encode(folder->digest.data, folder->digest.len, name);
+    int dir = openat(folder->agent->folders.dir.fd, name, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int fd = dir >= 0 ? (int)syscall(SYS_openat2, dir, path, &how, sizeof how) : -1;
-    ssize_t size = fd >= 0 ? read(fd, out, NAME_MAX) : 0;
+    ssize_t size = fd >= 0 ? read(fd, out, max - 1) : -1;
     out[size > 0 ? size : 0] = '\0';
     if (fd >= 0) {
         (void)close(fd);
@@ -111,6 +121,7 @@ static void read_line(struct agent *a, ProtobufCBinaryData folder, const char *p
     if (dir >= 0) {
         (void)close(dir);
     }
+    return size >= 0;
 }
 
 /* What runs a script of the folder: of "#!/usr/bin/env node" that is node. False: it is none. */
@@ -122,11 +133,9 @@ static bool read_interpreter(struct agent *a, const Fly__V1__Workload *w,
     char line[NAME_MAX + 1];
 
     script += strncmp(script, app, sizeof app - 1) == 0 ? sizeof app - 1 : 0;
-    if (w->folder.len != FLY_WORKLOAD_SIZE || strchr(w->command[0], '/') == NULL) {
-        return false;
-    }
-    read_line(a, w->folder, script, line);
-    if (strncmp(line, "#!", 2) != 0) {
+    if (strchr(w->command[0], '/') == NULL ||
+        !read_beginning(&(struct user_folder){a, w->folder}, script, line, sizeof line) ||
+        strncmp(line, "#!", 2) != 0) {
         return false;
     }
     const char *at = take_word(line + 2, out);
@@ -153,6 +162,23 @@ enum fly_status programs_check(struct agent *a, struct fly_bytes description,
     }
     const char *program = read_interpreter(a, w, interpreter) ? interpreter : w->command[0];
     return is_there(program) ? FLY_OK : fly_error_set(error, FLY_UNIMPLEMENTED, "%s", program);
+}
+
+uint32_t programs_needed_runtimes(struct agent *a, const Fly__V1__Workload *w)
+{
+    struct user_folder folder = {a, w->folder};
+
+    return runtimes_of_workload(w, &(struct runtimes_files){read_beginning, &folder});
+}
+
+uint32_t programs_missing_runtimes(void)
+{
+    uint32_t missing = 0;
+
+    for (size_t i = 0; i < RUNTIMES_COUNT; i++) {
+        missing |= is_there(runtimes_programs[i]) ? 0 : UINT32_C(1) << i;
+    }
+    return missing;
 }
 
 enum fly_status programs_find(struct agent *a, const struct agent_config *given,

@@ -4,6 +4,7 @@
 #include "fly/v1/slice.pb-c.h"
 #include "node/runtime/agent/access/grant.h"
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/programs.h"
 #include "proto/base/id.h"
 #include "proto/model/workload.h"
 
@@ -76,8 +77,10 @@ static void stage(struct agent *a, const Fly__V1__StagedWorkload *q, struct agen
         told->have = AGENT_LACKS_FOLDER;
     } else if (layers_check(a, of.bytes, error) != FLY_OK) {
         told->have = AGENT_LACKS_LAYER;
-    } else if (variables_write(a, &of, error) == FLY_OK) {
-        (void)store_write(a, &of.digest, of.bytes, error);
+    } else if (variables_write(a, &of, error) == FLY_OK &&
+               store_write(a, &of.digest, of.bytes, error) == FLY_OK) {
+        /* With its own PATH, a workload may find a runtime anywhere. */
+        told->have = variables_have(a, &of, "PATH") ? 0 : programs_needed_runtimes(a, w);
     }
 }
 

@@ -30,6 +30,9 @@ const char *hosts_obstacle(const struct host_search *s, const struct app_host *h
         if (p.arch[0] != '\0' && strcmp(p.arch, up->arch) != 0) {
             return "has another architecture";
         }
+        if (place_missing_runtime(s->v, &p, host) != NULL) {
+            return "lacks the app's language runtime";
+        }
         millicores += (uint64_t)RESERVED_PB(&p).millicores * p.count;
         memory_bytes += RESERVED_PB(&p).memory_bytes * p.count;
         p.slice = 0;
