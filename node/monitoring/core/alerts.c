@@ -29,6 +29,12 @@ static struct alert *find(struct alerts *t, const char *key)
     return NULL;
 }
 
+/* A notice reports something that has happened, so it has no end to report. */
+static bool is_notice(const char *key)
+{
+    return strncmp(key, ALERT_PROMOTION_PREFIX, strlen(ALERT_PROMOTION_PREFIX)) == 0;
+}
+
 static bool is_settled(const struct alert *a)
 {
     return !alert_is_open(a) && a->sent == a->decided;
@@ -129,8 +135,9 @@ bool alerts_observe(struct alerts *t, const struct alert_observation *seen)
     size_t kept = 0;
 
     for (struct alert *a = t->list; a < t->list + t->count; a++) {
-        if (alert_is_open(a) && !is_reported(seen, seen->problem_count, a->key) &&
-            !is_unknown(seen, a->key) && contradict(t, a->key, a->decided)) {
+        if (alert_is_open(a) && !is_notice(a->key) &&
+            !is_reported(seen, seen->problem_count, a->key) && !is_unknown(seen, a->key) &&
+            contradict(t, a->key, a->decided)) {
             decide(a, seen->time_ms);
             changed = true;
         }
@@ -152,6 +159,21 @@ bool alerts_observe(struct alerts *t, const struct alert_observation *seen)
     }
     t->doubt_count = kept;
     return changed;
+}
+
+/* It displaces only older alerts, so a notice that a full table has forgotten cannot return. */
+bool alerts_announce(struct alerts *t, const struct alert_problem *notice, int64_t time_ms)
+{
+    FLY_CHECK(is_notice(notice->key));
+    struct alert *a = find(t, notice->key) == NULL ? make_room(t, time_ms) : NULL;
+    if (a == NULL) {
+        return false;
+    }
+    *a = (struct alert){.decided = 1, .changed_ms = time_ms, .began_ms = time_ms};
+    (void)fly_copy_string(a->key, sizeof a->key, notice->key);
+    copy_text(a->summary, notice->summary);
+    copy_text(a->fix, notice->fix);
+    return true;
 }
 
 const struct alert *alerts_next(const struct alerts *t, unsigned turn)
@@ -191,6 +213,9 @@ void alerts_sent(struct alerts *t, const char *key, uint32_t number)
 {
     struct alert *a = find(t, key);
 
+    if (is_notice(key)) {
+        number += number % 2; /* the end counts as sent too */
+    }
     if (a != NULL && a->sent < number) {
         a->sent = number;
         a->decided = a->decided > number ? a->decided : number;
@@ -235,6 +260,9 @@ const char *alert_event(const char *key)
                                             {"memory:", "memory_kill"},
                                             {"schedule:", "schedule_failed"},
                                             {"standby:", "standby_missing"},
+                                            {ALERT_PROMOTION_PREFIX, "standby_promoted"},
+                                            {"old_copy:", "old_copy_ahead"},
+                                            {"token:", "token_expiring"},
                                             {"certificate:", "certificate_expiring"}};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(events); i++) {

@@ -209,10 +209,34 @@ static void test_an_overdue_problem_needs_one_observation(void **state)
     assert_int_equal(table.list[0].decided, 2);
 }
 
+static void test_a_promotion_is_one_event(void **state)
+{
+    const struct alert_problem promotion = {"promotion:ada/shop/1/2", "promoted", "look", true};
+
+    (void)state;
+    clear();
+    assert_true(alerts_announce(&tables[0], &promotion, 1000));
+    assert_true(alerts_announce(&tables[1], &promotion, 1000));
+    for (int64_t time_ms = 2000; time_ms < 5000; time_ms += 1000) { /* the webhook is down */
+        observe(&tables[0], "", time_ms);
+    }
+    const struct alert *due = alerts_next(&tables[0], 0);
+    assert_string_equal(alert_event(due->key), "standby_promoted");
+    assert_string_equal(due->summary, "promoted");
+    assert_int_equal(due->decided, 1);
+    alerts_sent(&tables[0], promotion.key, 1);
+    assert_true(alerts_merge(&tables[1], &tables[0].list[0]));
+    for (size_t i = 0; i < 2; i++) {
+        assert_false(alerts_announce(&tables[i], &promotion, 1000));
+        assert_null(alerts_next(&tables[i], 0));
+        assert_false(alert_is_open(&tables[i].list[0]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_rules), cmocka_unit_test(test_a_promotion_is_one_event),
         cmocka_unit_test(test_an_overdue_problem_needs_one_observation),
         cmocka_unit_test(test_simulation), cmocka_unit_test(test_webhook)};
 
