@@ -314,7 +314,7 @@ static void add_owner(const char *owners[static OWNERS_MAX], size_t *count, cons
     }
 }
 
-/* The users who have an existing app or replicas of this name. */
+/* The users who have an existing app, replicas or a staged workload of this name. */
 static size_t owners_of(const struct reconciler *r, const char *name,
                         const char *owners[static OWNERS_MAX])
 {
@@ -335,6 +335,10 @@ static size_t owners_of(const struct reconciler *r, const char *name,
                 }
             }
         }
+    }
+    size_t cursor = 0;
+    for (const char *owner; (owner = runtime_needs_next_owner(r->f, name, &cursor)) != NULL;) {
+        add_owner(owners, &count, owner);
     }
     return count;
 }

@@ -93,6 +93,19 @@ void runtime_needs_note(struct front *f, const struct release_result *stored)
     needs->count = kept + 1;
 }
 
+const char *runtime_needs_next_owner(const struct front *f, const char *name, size_t *cursor)
+{
+    const struct runtime_needs *needs = apps_state(f)->runtime_needs;
+
+    while (*cursor < needs->count) {
+        const struct runtime_need *need = &needs->list[(*cursor)++];
+        if (strcmp(need->app, name) == 0) {
+            return need->owner;
+        }
+    }
+    return NULL;
+}
+
 void runtime_needs_report(const struct front *f, struct pool *pool, Fly__V1__AppReport *report)
 {
     const struct runtime_needs *needs = apps_state(f)->runtime_needs;
