@@ -71,6 +71,14 @@ static bool deploys_routed(const Fly__V1__ChangeAppRequest *q)
     return routed;
 }
 
+/* An older coordinator would ignore these settings. */
+static bool bounds_loss(const Fly__V1__ChangeAppRequest *q)
+{
+    return (q->standby != NULL && (q->standby->max_loss_ms != 0 || q->standby->force)) ||
+           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT && q->protection != NULL &&
+            q->protection->max_loss_ms != 0);
+}
+
 static bool is_allowed(struct front *f, const struct front_request *in,
                        const Fly__V1__ChangeAppRequest *q)
 {
@@ -86,6 +94,7 @@ static bool is_allowed(struct front *f, const struct front_request *in,
             front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) &&
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||
             front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
+           (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE || nodes_agree(f, in->call));
 }
 

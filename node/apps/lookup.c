@@ -10,8 +10,12 @@
 #include "node/apps/parts.h"
 #include "node/apps/progress.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
-enum { DECISION_MS = 3000 }; /* for the coordinator to find other hosts */
+enum {
+    DECISION_MS = 3000, /* for the coordinator to find other hosts */
+    RECORD_MS = 30000,  /* for a quorum to record the shutdown of a primary */
+};
 
 const Fly__V1__App *apps_find(const struct front *f, const char *owner, const char *name)
 {
@@ -118,6 +122,21 @@ static bool awaits_proof(const Fly__V1__App *app, uint32_t slice)
            app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
 }
 
+/* A coordinator before 0.15.0 does not record a shutdown. */
+static bool awaits_record(const struct front *f)
+{
+    const struct reconciler *r = reconciler_of(f);
+    const int64_t limit_ms =
+        front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL ? RECORD_MS : DECISION_MS;
+
+    for (size_t i = 0; i < r->table.count; i++) {
+        if (groups_miss_shutdown(r->table.entries[i]->app, f->config.tag)) {
+            return fly_clock_boot_ms() - r->evacuating_ms < limit_ms;
+        }
+    }
+    return false;
+}
+
 bool apps_evacuated(const struct front *f)
 {
     const struct reconciler *r = reconciler_of(f);
@@ -127,6 +146,9 @@ bool apps_evacuated(const struct front *f)
     const struct led_slice *own = NULL;
     bool others = false;
 
+    if (awaits_record(f)) {
+        return false;
+    }
     for (size_t i = 0; i < r->host_count; i++) {
         others = others || (r->hosts[i].slice != slice && r->hosts[i].away_since_ms == 0);
     }

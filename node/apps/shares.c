@@ -5,6 +5,7 @@
 
 #include "node/apps/actions.h"
 #include "node/apps/core/adopt.h"
+#include "node/apps/core/standby/groups.h"
 #include "node/apps/local.h"
 #include "node/apps/progress.h"
 #include "node/apps/stored_times.h"
@@ -182,14 +183,24 @@ static void remove_surplus(struct pass *pass, struct app_entry *entry)
     }
 }
 
+static void set_attention(struct reconciler *r, struct app_entry *entry, bool attention)
+{
+    r->attention_is_new = r->attention_is_new || (attention && !progress_of(entry)->attention);
+    progress_of(entry)->attention = attention;
+}
+
 static void look_at(struct pass *pass, struct app_entry *entry)
 {
     struct reconciler *r = pass->r;
     const int64_t now_ms = pass->now.boot_ms;
     const int64_t waited_ms = earlier_ms(now_ms - r->records_ms, DISK_WAIT_MAX_MS);
-    bool attention = r->standby->needs_attention(r->f, entry->app);
+    bool attention = r->standby->needs_attention(r->f, entry->app) ||
+                     (r->evacuating && groups_miss_shutdown(entry->app, r->f->config.tag));
 
     if (!table_is_durable(&r->table, entry)) {
+        if (attention) { /* a lease may depend on it, also while the disk is full */
+            set_attention(r, entry, true);
+        }
         pass->due_ms = earlier_ms(pass->due_ms, now_ms + DISK_POLL_MS + waited_ms / 16);
         r->awaits_disk = true;
         if (waited_ms >= DISK_FULL_MS) {
@@ -209,8 +220,7 @@ static void look_at(struct pass *pass, struct app_entry *entry)
         }
     }
     if (attention || entry->progress != NULL) {
-        r->attention_is_new = r->attention_is_new || (attention && !progress_of(entry)->attention);
-        progress_of(entry)->attention = attention;
+        set_attention(r, entry, attention);
     }
 }
 

@@ -88,10 +88,9 @@ void watch_attend(struct reconciler *r, Fly__V1__AppKey *const *keys, size_t cou
         struct app_watch *w = fly_name_ok(keys[i]->name) && fly_name_ok(keys[i]->owner)
                                   ? watch_of(r, keys[i]->name, keys[i]->owner, now_ms)
                                   : NULL;
-        if (w != NULL && w->attention_ms <= now_ms) {
-            w->changed_ms = w->due_ms = r->watches_ms = now_ms;
-        }
         if (w != NULL) {
+            w->changed_ms = w->attention_ms <= now_ms ? now_ms : w->changed_ms;
+            w->due_ms = r->watches_ms = now_ms;
             w->attention_ms = now_ms + ATTENTION_MS;
         }
     }

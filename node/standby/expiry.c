@@ -3,6 +3,7 @@
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
 #include "node/standby/calls.h"
+#include "node/standby/core/loss.h"
 #include "node/standby/table.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -36,7 +37,7 @@ static bool is_spare(const struct standby *s, const Fly__V1__StandbyCopy *old, i
         return false;
     }
     return entry->standby != s->front->config.tag ||
-           (copy_is_complete(copy) && wall_ms - copy->round->time_ms < DUTY_STALE_MS);
+           (copy_is_complete(copy) && wall_ms - copy->round->time_ms < loss_bound_ms(entry));
 }
 
 static void on_removed(void *user, uint64_t context, const Fly__V1__StandbyAnswer *answer,

@@ -42,7 +42,6 @@ static void describe_copy(const struct duty_facts *facts, struct pool *pool,
         report->volumes[i] = pool_text(pool, copy->volumes[i]);
     }
     report->tracked = copy->tracked && !copy->sealed;
-    report->age_ms = report->time_ms != 0 ? facts->wall_ms - report->time_ms : 0;
     report->percent = copy->round != NULL ? copy->round->percent : 0;
 }
 

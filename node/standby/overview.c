@@ -6,7 +6,9 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/standby/core/loss.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 enum { BEHIND_INTERVALS = 3, OTHERS_MAX = 64 };
 
@@ -100,11 +102,30 @@ static void add_told(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
     }
 }
 
+/* Fills in the loss. Returns whether a fence leads to a promotion without a user. */
+static bool judge_loss(const struct overview *o, Fly__V1__VolumeGroup *g,
+                       const Fly__V1__AppStandby *entry)
+{
+    const bool tracks_lag = front_older_than(o->front, SOFTWARE_LOSS_BOUND) == NULL;
+    Fly__V1__StandbyReport copy = FLY__V1__STANDBY_REPORT__INIT;
+
+    if (entry == NULL || g->standby == NULL || g->standby->time_ms == 0) {
+        return true;
+    }
+    copy.age_ms = g->standby->age_ms;
+    g->loss_ms = loss_judge(entry, &copy, tracks_lag).span_ms;
+    copy.fence = entry->fence;
+    return entry_is_forced(entry) || loss_judge(entry, &copy, tracks_lag).verdict == LOSS_ACCEPTED;
+}
+
 static const char *state_of(const Fly__V1__VolumeGroup *g, const Fly__V1__AppStandby *entry,
-                            bool answered)
+                            bool answered, bool may_fail_over)
 {
     if (entry == NULL || entry->standby == 0) {
         return "none";
+    }
+    if (entry->fence != 0 && !may_fail_over) {
+        return "behind";
     }
     if (entry->fence != 0 || entry->move != 0) {
         return entry->fence != 0 ? "failing over" : "moving";
@@ -112,8 +133,8 @@ static const char *state_of(const Fly__V1__VolumeGroup *g, const Fly__V1__AppSta
     if (!answered || g->standby == NULL || g->standby->time_ms == 0 || g->standby->n_lacks > 0) {
         return answered ? "copying" : "unknown";
     }
-    return g->standby->age_ms > (int64_t)BEHIND_INTERVALS * entry->interval_ms ? "behind"
-                                                                               : "current";
+    const bool is_late = g->standby->age_ms > (int64_t)BEHIND_INTERVALS * entry->interval_ms;
+    return is_late || g->standby->age_ms > loss_bound_ms(entry) ? "behind" : "current";
 }
 
 static void describe(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1__AppStandby *entry)
@@ -136,11 +157,12 @@ static void describe(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
             }
         }
     }
-    g->state = (char *)(uintptr_t)state_of(g, entry, answered);
+    g->state = (char *)(uintptr_t)state_of(g, entry, answered, judge_loss(o, g, entry));
     if (entry != NULL) {
         g->standby_machine = name_of(o, entry->standby);
         g->interval_ms = entry->interval_ms;
         g->failover_s = entry->failover_s;
+        g->max_loss_ms = entry->interval_ms != 0 ? loss_bound_ms(entry) : 0;
         g->failover_armed = entry->armed;
         g->failover_suspended = entry->suspended && entry->failover_s != 0;
         g->epoch = entry->epoch;

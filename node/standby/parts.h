@@ -80,6 +80,7 @@ struct standby {
     Fly__V1__StandbyAnswer *list; /* of the host's copies; NULL: the agent has not told yet */
     Fly__V1__StandbyAnswer *partial;
     bool listing;
+    bool agent_silent; /* the latest request for a list has failed */
     uint64_t lists_begun;
     uint64_t lists_done;
     uint64_t lists_wanted;

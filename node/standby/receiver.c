@@ -151,10 +151,26 @@ static bool admits(const struct duty_facts *facts, const Fly__V1__StandbyRound *
             round->roster == copy_roster(facts->entry->volumes, facts->entry->n_volumes));
 }
 
+static void hear_renewal(struct front *f, struct rpc_call *call, uint64_t id)
+{
+    const Fly__V1__StandbyExchangeReply nothing = FLY__V1__STANDBY_EXCHANGE_REPLY__INIT;
+    struct group *g = group_find(standby_of(f), id);
+
+    if (g != NULL) {
+        const struct duty_facts facts = group_facts(g);
+        duty_hear_renewal(&g->duty, &facts, caller_of(call));
+    }
+    rpc_call_reply(call, &nothing.base);
+}
+
 static void exchange(struct front *f, const struct front_request *in)
 {
     const Fly__V1__StandbyExchangeRequest *q = in->message;
 
+    if (q->topic == STANDBY_TOPIC(RENEWED)) {
+        hear_renewal(f, in->call, q->id);
+        return;
+    }
     if (standby_of(f)->list == NULL || standby_of(f)->closed) {
         front_refuse(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE, true, NULL,
                      "its agent is not ready");

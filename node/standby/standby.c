@@ -127,6 +127,26 @@ static void begin_step(struct group *g, const struct duty_facts *facts)
 
 /* --- the lease, which no step may delay --- */
 
+static void on_announced(struct group *g, uint64_t context,
+                         const Fly__V1__StandbyExchangeReply *reply, const char *error)
+{
+    (void)g;
+    (void)context;
+    (void)reply;
+    (void)error;
+}
+
+/* A renewal is only a read, so the standby would not otherwise notice when renewals stop. */
+static void announce_renewal(struct group *g, const struct duty_facts *facts)
+{
+    Fly__V1__StandbyExchangeRequest request = FLY__V1__STANDBY_EXCHANGE_REQUEST__INIT;
+
+    if (facts->tracks_lag && duty_renews(&g->duty, facts) && facts->entry->fence == 0) {
+        request.topic = STANDBY_TOPIC(RENEWED);
+        calls_exchange(g, facts->entry->standby, &request, ASK_MS, on_announced, 0);
+    }
+}
+
 static void on_proved(struct store_read *read, bool ok)
 {
     struct group *g = FLY_CONTAINER(read, struct group, proof);
@@ -134,6 +154,7 @@ static void on_proved(struct store_read *read, bool ok)
 
     if (ok) {
         duty_proved(&g->duty, &facts, g->proof_ms);
+        announce_renewal(g, &facts);
     }
     g->proof_ms = 0;
     g->standby->due_ms =

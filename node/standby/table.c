@@ -11,6 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 
 enum { LIST_MS = 1000, FIRST_LIST_MS = 200, PATIENT_LISTS = 100 };
 
@@ -64,6 +65,8 @@ struct duty_facts group_facts(struct group *g)
                                      .copy = g->copy,
                                      .quorum = store_guards(apps_reconciler(f), app),
                                      .synced = apps_synced(f),
+                                     .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
+                                     .agent_silent = g->standby->agent_silent,
                                      .now_ms = fly_clock_boot_ms(),
                                      .wall_ms = fly_clock_wall_ms()};
 
@@ -144,6 +147,7 @@ static void on_page(void *user, uint64_t context, const Fly__V1__StandbyAnswer *
 
     (void)context;
     s->listing = false;
+    s->agent_silent = error != NULL;
     s->due_ms = 0;
     if (error != NULL) { /* a node without an agent goes on asking, but seldom */
         message_free(s->partial);

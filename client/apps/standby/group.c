@@ -268,13 +268,16 @@ static const char *trouble_of(const Fly__V1__VolumeGroup *g)
 
 static int await(struct group_view *view, judge *verdict_of, uint64_t epoch)
 {
-    int64_t fine_ms = fly_clock_boot_ms();
+    const int64_t began_ms = fly_clock_boot_ms();
+    int64_t fine_ms = began_ms;
     int code = group_read(view);
 
     while (code == EXIT_DONE && verdict_of(view->group, epoch) == GOES_ON) {
         const Fly__V1__VolumeGroup *g = view->group;
-        /* a move gives up by itself */
-        const bool ends_itself = strcmp(g->state, "moving") == 0 && g->reachable;
+        /* a move gives up by itself, and a failover only waits for the end of the lease */
+        const bool ends_itself = (strcmp(g->state, "moving") == 0 && g->reachable) ||
+                                 (strcmp(g->state, "failing over") == 0 && g->standby != NULL &&
+                                  fly_clock_boot_ms() - began_ms < (int64_t)g->failover_s * 1000);
         fine_ms = trouble_of(g)[0] == '\0' || ends_itself ? fly_clock_boot_ms() : fine_ms;
         if (g->standby != NULL && g->standby->percent < 100) {
             progress_show("copying the volume", g->standby->percent, 100);

@@ -1,10 +1,12 @@
 #include "client/apps/standby/options.h"
 
-#include "client/cli/command.h"
+#include <stdio.h>
+
+#include "client/cli/cluster_version.h"
 #include "proto/base/time.h"
 #include "proto/model/failover.h"
 
-enum { DAY_MS = 86400000 };
+enum { DAY_MS = 86400000, MAX_LOSS_MIN_MS = 2000, MAX_LOSS_MAX_MS = 7 * DAY_MS };
 
 uint32_t standby_read_interval(const char *text)
 {
@@ -26,4 +28,27 @@ uint32_t standby_read_failover(const char *text)
                       text);
     }
     return (uint32_t)(ms / 1000);
+}
+
+uint32_t standby_read_max_loss(const char *text)
+{
+    int64_t ms = 0;
+
+    if (!fly_duration_parse(text, &ms) || ms < MAX_LOSS_MIN_MS || ms > MAX_LOSS_MAX_MS) {
+        command_usage("--max-loss takes a time from 2s to 7d, not '%.40s'", text);
+    }
+    return (uint32_t)ms;
+}
+
+int standby_require_version(struct command *command, const char *option)
+{
+    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
+
+    if (!cluster_version_below(command, SOFTWARE_LOSS_BOUND)) {
+        return EXIT_DONE;
+    }
+    (void)snprintf(failure.message, sizeof failure.message,
+                   "%s requires 0.15.0 on every node; nothing was changed", option);
+    (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade");
+    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
 }

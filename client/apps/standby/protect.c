@@ -16,7 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
 
-enum { KEY_OFF = 0x200, KEY_INTERVAL, KEY_FAILOVER, KEY_NO_WAIT };
+enum { KEY_OFF = 0x200, KEY_INTERVAL, KEY_FAILOVER, KEY_MAX_LOSS, KEY_NO_WAIT };
 enum { SAY_MS = 5000, RETRY_MS = 30000, DEPLOY_RETRY_MS = 3000, PREPARE_MS = 120000 };
 
 struct input {
@@ -33,6 +33,8 @@ static void take(int key, const char *value, void *user)
         in->protection.interval_ms = standby_read_interval(value);
     } else if (key == KEY_FAILOVER) {
         in->protection.failover_s = standby_read_failover(value);
+    } else if (key == KEY_MAX_LOSS) {
+        in->protection.max_loss_ms = standby_read_max_loss(value);
     } else {
         *(key == KEY_OFF ? &in->off : &in->no_wait) = true;
     }
@@ -239,6 +241,8 @@ COMMAND_MAIN(command_protect)
         {"interval", KEY_INTERVAL, "TIME", 0, "Time between two updates of the standby", 0},
         {"failover", KEY_FAILOVER, "TIME", 0,
          "Promote the standby when the volumes' host has been unreachable for this long [15s]", 0},
+        {"max-loss", KEY_MAX_LOSS, "TIME", 0,
+         "Fail over only to a copy that was at most this far behind [30s, or three intervals]", 0},
         {"off", KEY_OFF, NULL, 0, "End the protection, and remove all standbys of the app", 0},
         {"no-wait", KEY_NO_WAIT, NULL, 0, "Return once the change is accepted", 0},
         {0},
@@ -265,7 +269,8 @@ COMMAND_MAIN(command_protect)
 
     command_begin(&command, &spec, argc, argv);
     const char *name = command_plain(command.words[0]);
-    if (in.off && (in.protection.interval_ms != 0 || in.protection.failover_s != 0)) {
+    if (in.off && (in.protection.interval_ms != 0 || in.protection.failover_s != 0 ||
+                   in.protection.max_loss_ms != 0)) {
         command_usage("--off contradicts the other options");
     }
     int code = app_get(&command, "", name, &view);
@@ -276,7 +281,9 @@ COMMAND_MAIN(command_protect)
             fail_for_now(&command, "protection requires 0.14.0 on every node; nothing was changed",
                          "finish the upgrade, or use `flyrpc volume standby`");
     } else if (code == EXIT_DONE) {
-        code = protect(&command, &in, view.app);
+        code =
+            in.protection.max_loss_ms != 0 ? standby_require_version(&command, "--max-loss") : code;
+        code = code == EXIT_DONE ? protect(&command, &in, view.app) : code;
     }
     app_view_fini(&view);
     return command_end(&command, code);

@@ -7,13 +7,14 @@
 
 #define ALERT_KEY "standby:%s/%s"
 
-enum { BEHIND_MIN_MS = 30000 }; /* with a short interval, one slow round is no problem */
+enum { BEHIND_MIN_MS = 30000 }; /* for nodes before 0.15.0, which report no bound */
 
 static void look_at_group(struct doctor *d, const Fly__V1__VolumeGroup *g)
 {
     const bool is_silent = strcmp(g->state, "unknown") == 0;
+    const int64_t bound_ms = g->max_loss_ms != 0 ? g->max_loss_ms : BEHIND_MIN_MS;
     const bool is_behind =
-        strcmp(g->state, "behind") == 0 && g->standby != NULL && g->standby->age_ms > BEHIND_MIN_MS;
+        strcmp(g->state, "behind") == 0 && g->standby != NULL && g->standby->age_ms > bound_ms;
     const bool fails = strcmp(g->state, "copying") == 0 && g->cause[0] != '\0';
     char fix[DOCTOR_TEXT_SIZE];
 
@@ -58,12 +59,31 @@ void doctor_check_standbys(struct doctor *d)
     rpc_reply_fini(&reply);
 }
 
+/* The app's own alert may have been sent before the cluster knew that the failover cannot come. */
+static void check_waiting(struct doctor *d, const Fly__V1__App *app,
+                          const Fly__V1__AppSurvival *survival)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        if (entry->failover_s != 0 && entry->fence != 0 &&
+            strcmp(entry->volumes[0], survival->promotable) == 0) {
+            doctor_put(d, "protection",
+                       doctor_text(d, "%.63s waits: %s", app->name, survival->cause),
+                       "start or repair the volume's host to lose nothing, or run that command");
+            doctor_alert(d, "app:%s/%s/%s", app->owner, app->name, survival->promotable);
+        }
+    }
+}
+
 void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
 {
     const Fly__V1__AppSurvival *survival = status->survival;
     const Fly__V1__App *app = status->app;
     char fix[DOCTOR_TEXT_SIZE];
 
+    if (survival != NULL) {
+        check_waiting(d, app, survival);
+    }
     if (survival == NULL || survival->unprotected[0] == '\0') {
         return;
     }

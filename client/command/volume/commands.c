@@ -20,6 +20,8 @@ enum {
     KEY_INTERVAL,
     KEY_FAILOVER,
     KEY_NO_FAILOVER,
+    KEY_MAX_LOSS,
+    KEY_FORCE,
     KEY_END,
     KEY_NO_WAIT,
     KEY_YES = 'y',
@@ -48,6 +50,10 @@ static void take(int key, const char *value, void *user)
         in->change.failover_s = value != NULL ? standby_read_failover(value) : FAILOVER_S;
     } else if (key == KEY_NO_FAILOVER) {
         in->change.no_failover = true;
+    } else if (key == KEY_MAX_LOSS) {
+        in->change.max_loss_ms = standby_read_max_loss(value);
+    } else if (key == KEY_FORCE) {
+        in->change.force = true;
     } else {
         *(key == KEY_END ? &in->ends : key == KEY_YES ? &in->yes : &in->no_wait) = true;
     }
@@ -89,6 +95,10 @@ static void put_summary(const struct group_view *view, const char *did)
                        g->failover_suspended ? ", but suspended: see `flyrpc store`" : "");
         command_put_line("failover",
                          g->failover_s != 0 ? text : "off: use `flyrpc volume promote`");
+    }
+    if (g->failover_s != 0 && g->max_loss_ms != 0) {
+        (void)snprintf(text, sizeof text, "%g s", (double)g->max_loss_ms / 1000);
+        command_put_line("max loss", text);
     }
 }
 
@@ -144,6 +154,8 @@ int standby_command(int argc, char **argv)
         {"failover", KEY_FAILOVER, "TIME", OPTION_ARG_OPTIONAL,
          "Promote the standby when the volume's host has been unreachable for this long [15s]", 0},
         {"no-failover", KEY_NO_FAILOVER, NULL, 0, "Turn failover off", 0},
+        {"max-loss", KEY_MAX_LOSS, "TIME", 0,
+         "Fail over only to a copy that was at most this far behind [30s, or three intervals]", 0},
         {"off", KEY_END, NULL, 0, "Remove the standby", 0},
         NO_WAIT_OPTION,
         SUBJECT_OPTION,
@@ -172,14 +184,17 @@ int standby_command(int argc, char **argv)
     }
     change->failover_s =
         command.word_count > 1 ? standby_read_failover(command.words[1]) : change->failover_s;
-    const bool sets =
-        change->machine[0] != '\0' || change->interval_ms != 0 || change->failover_s != 0;
+    const bool sets = change->machine[0] != '\0' || change->interval_ms != 0 ||
+                      change->failover_s != 0 || change->max_loss_ms != 0;
     if ((in.ends && sets) || (change->no_failover && change->failover_s != 0)) {
         command_usage("%s contradicts the other options", in.ends ? "--off" : "--no-failover");
     }
     change->action = in.ends ? ACTION(OFF) : ACTION(ON);
     struct group_view view = view_of(&command, &in);
     int code = group_read(&view);
+    if (code == EXIT_DONE && change->max_loss_ms != 0) {
+        code = standby_require_version(&command, "--max-loss");
+    }
     const bool restarts = code == EXIT_DONE && in.ends == (view.group->interval_ms != 0);
     code = code == EXIT_DONE ? group_change(&view, change) : code;
     if (code == EXIT_DONE && restarts) {
@@ -187,6 +202,11 @@ int standby_command(int argc, char **argv)
                     "the processes of %.63s that use the volume, or one that shares its standby, "
                     "restart once",
                     view.group->app);
+    }
+    if (code == EXIT_DONE && change->max_loss_ms != 0 && change->failover_s == 0 &&
+        (change->no_failover || view.group->failover_s == 0)) {
+        command_say(&command,
+                    "failover is off, so --max-loss limits nothing until you add --failover");
     }
     if (code == EXIT_DONE && view.paused) {
         command_say(&command,
@@ -203,7 +223,7 @@ int standby_move_command(int argc, char **argv)
     static const struct argp_option options[] = {
         {"to", KEY_TO, "MACHINE", 0, "The new host [the standby's, or else the cluster chooses]",
          0},
-        {"cancel", KEY_END, NULL, 0, "Abandon the move that is in progress", 0},
+        {"cancel", KEY_END, NULL, 0, "Abandon the move or forced promotion that is in progress", 0},
         NO_WAIT_OPTION,
         SUBJECT_OPTION,
         {0},
@@ -258,7 +278,8 @@ static const Fly__V1__VolumeCopy *copy_to_promote(struct group_view *view, const
         }
     }
     if (g->standby_machine[0] == '\0' || copy == NULL || copy->time_ms == 0) {
-        (void)snprintf(view->why, sizeof view->why, "host %.63s is unreachable, and %s", g->machine,
+        (void)snprintf(view->why, sizeof view->why, "host %.63s %s, and %s", g->machine,
+                       g->reachable ? "has the volume" : "is unreachable",
                        g->standby_machine[0] == '\0' ? "the volume has no standby"
                        : machine[0] != '\0' ? "that host has no complete copy, or does not answer"
                                             : "no host that answers has a complete copy");
@@ -275,18 +296,20 @@ static int confirm(struct group_view *view, const Fly__V1__VolumeCopy *copy, boo
     char answer[16] = "";
 
     fly_time_format(copy->time_ms, time);
-    command_age_text((uint64_t)copy->age_ms + 999, age);
-    command_say(
-        view->command,
-        "host %.63s is unreachable. The copy on %.63s is from %s: up to %s of writes may be lost.",
-        g->machine, copy->machine, time, age);
+    const int64_t loss_ms = copy == g->standby && g->loss_ms != 0 ? g->loss_ms : copy->age_ms;
+    command_age_text((uint64_t)loss_ms + 999, age);
+    command_say(view->command,
+                "host %.63s %s. The copy on %.63s is from %s: up to %s of writes may be lost.",
+                g->machine,
+                g->reachable ? "answers, but is not asked to hand over" : "is unreachable",
+                copy->machine, time, age);
     for (size_t i = 0; i < copy->n_lacks; i++) {
         command_say(view->command,
                     "the copy lacks volume '%.63s', which stays on %.63s; a process that also has "
                     "a copied volume starts with an empty one",
                     copy->lacks[i], g->machine);
     }
-    if (!g->failover_armed) {
+    if (!g->failover_armed && !g->reachable) {
         command_say(
             view->command,
             "if %.63s is only cut off, the app keeps running there until it reconnects, and those "
@@ -309,10 +332,11 @@ static int prepare_promotion(struct group_view *view, struct input *in)
 {
     static char machine[FLY_NAME_SIZE];
 
-    if (view->group->reachable) {
+    if (view->group->reachable && !in->change.force) {
         if (view->group->standby_machine[0] != '\0') {
             command_say(view->command,
-                        "host %.63s is reachable, so the volume moves and nothing is lost",
+                        "host %.63s is reachable, so the volume moves and nothing is lost; if the "
+                        "host cannot hand over, use --force",
                         view->group->machine);
             group_say_snapshots(view);
         }
@@ -332,6 +356,8 @@ int standby_promote_command(int argc, char **argv)
 {
     static const struct argp_option options[] = {
         {"yes", KEY_YES, NULL, 0, "Accept the loss without a prompt", 0},
+        {"force", KEY_FORCE, NULL, 0,
+         "Promote even if the volume's host answers, instead of moving the volume", 0},
         {"to", KEY_TO, "MACHINE", 0, "Promote the copy on this host [the standby's]", 0},
         SUBJECT_OPTION,
         {0},
@@ -340,8 +366,8 @@ int standby_promote_command(int argc, char **argv)
         .name = "flyrpc volume promote",
         .args_doc = "NAME",
         .doc = "Starts an app on the standby of its volume.\v"
-               "If the volume's host is unreachable, the command first says how much may be lost, "
-               "and asks. "
+               "If the volume's host is unreachable, or with --force, the command first says how "
+               "much may be lost, and asks. "
                "When that host returns, it keeps its data as an old copy until 'flyrpc volume "
                "remove NAME "
                "--old'. Needs a token with scope run.",
@@ -357,6 +383,9 @@ int standby_promote_command(int argc, char **argv)
     int code = group_read(&view);
     const uint64_t epoch = code == EXIT_DONE ? view.group->epoch : 0;
     in.change.epoch = epoch;
+    if (code == EXIT_DONE && in.change.force) {
+        code = standby_require_version(&command, "--force");
+    }
     code = code == EXIT_DONE ? prepare_promotion(&view, &in) : code;
     code = code == EXIT_DONE ? group_change(&view, &in.change) : code;
     code = code == EXIT_DONE ? group_await_primary(&view, epoch) : code;

@@ -219,8 +219,10 @@ static json_t *follow_of(const Fly__V1__AppFollow *follow)
 static json_t *protection_of(const Fly__V1__AppProtection *p)
 {
     return p == NULL ? json_null()
-                     : json_pack("{s:o,s:o,s:b}", "interval_ms", number(p->interval_ms),
-                                 "failover_s", number(p->failover_s), "paused", p->paused);
+                     : json_pack("{s:o,s:o,s:o,s:b}", "interval_ms", number(p->interval_ms),
+                                 "failover_s", number(p->failover_s), "max_loss_ms",
+                                 p->max_loss_ms != 0 ? number(p->max_loss_ms) : json_null(),
+                                 "paused", p->paused);
 }
 
 static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *status)
@@ -288,6 +290,10 @@ const char *shape_app_protection_text(const Fly__V1__App *app, char *out, size_t
     (void)snprintf(out, size, "%s: a copy every %g s, failover after %u s",
                    p->paused ? "paused until the next start or deploy" : "on",
                    p->interval_ms / 1000.0, p->failover_s);
+    if (p->max_loss_ms != 0) {
+        (void)snprintf(out + strlen(out), size - strlen(out), ", maximum loss %g s",
+                       p->max_loss_ms / 1000.0);
+    }
     return out;
 }
 

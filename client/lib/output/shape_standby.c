@@ -51,20 +51,20 @@ json_t *shape_volume_group(const Fly__V1__VolumeGroup *group)
         (void)json_array_append_new(volumes, shape_text(group->volumes[i]));
     }
     return json_pack(
-        "{s:o, s:o, s:o, s:b, s:b, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:b, s:b, s:o, s:{s:I, "
-        "s:I, "
-        "s:I}}",
+        "{s:o, s:o, s:o, s:b, s:b, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:o, s:b, s:b, s:o, "
+        "s:{s:I, s:I, s:I}}",
         "app", shape_text(group->app), "volumes", volumes, "primary", shape_text(group->machine),
         "reachable", (int)group->reachable, "writable", (int)group->writable, "epoch",
         (json_int_t)group->epoch, "state", shape_text(group->state), "cause",
         optional_text(group->cause), "machine", optional_text(group->standby_machine), "copy",
         group->standby != NULL ? shape_copy(group->standby) : json_null(), "other_copies",
         shape_volume_copies(group->others, group->n_others), "interval_ms",
-        (json_int_t)group->interval_ms, "failover_s", (json_int_t)group->failover_s,
-        "failover_armed", (int)group->failover_armed, "failover_suspended",
-        (int)group->failover_suspended, "move_failure", optional_text(group->move_failure),
-        "last_round", "changed_bytes", (json_int_t)group->round_bytes, "sent_bytes",
-        (json_int_t)group->round_sent_bytes, "duration_ms", (json_int_t)group->round_ms);
+        (json_int_t)group->interval_ms, "failover_s", (json_int_t)group->failover_s, "max_loss_ms",
+        group->max_loss_ms != 0 ? json_integer(group->max_loss_ms) : json_null(), "failover_armed",
+        (int)group->failover_armed, "failover_suspended", (int)group->failover_suspended,
+        "move_failure", optional_text(group->move_failure), "last_round", "changed_bytes",
+        (json_int_t)group->round_bytes, "sent_bytes", (json_int_t)group->round_sent_bytes,
+        "duration_ms", (json_int_t)group->round_ms);
 }
 
 json_t *shape_stranded_snapshots(const Fly__V1__ListStandbysReply *list, const char *owner,

@@ -64,7 +64,8 @@ void api_protect_app(struct api *api, struct http_call *call, const char *rest)
     static const struct input_field fields[] = {
         {"enabled", .type = INPUT_BOOLEAN},
         {"interval_ms", INPUT_NUMBER, 1000, 86400000},
-        {"failover_s", INPUT_NUMBER, FAILOVER_MIN_S, FAILOVER_MAX_S}};
+        {"failover_s", INPUT_NUMBER, FAILOVER_MIN_S, FAILOVER_MAX_S},
+        {"max_loss_ms", INPUT_NUMBER, 2000, 604800000}};
     Fly__V1__ChangeAppRequest request = request_for(rest, FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT);
     Fly__V1__AppProtection protection = FLY__V1__APP_PROTECTION__INIT;
     json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
@@ -74,6 +75,7 @@ void api_protect_app(struct api *api, struct http_call *call, const char *rest)
     }
     protection.interval_ms = (uint32_t)input_number(body, "interval_ms");
     protection.failover_s = (uint32_t)input_number(body, "failover_s");
+    protection.max_loss_ms = (uint32_t)input_number(body, "max_loss_ms");
     request.protection = json_is_true(json_object_get(body, "enabled")) ? &protection : NULL;
     if (!input_has(body, "enabled") || (request.protection == NULL && json_object_size(body) > 1)) {
         api_refuse_input(call, "for example {\"enabled\":true}",

@@ -349,6 +349,8 @@ static void change_standby(struct task *task, struct session *session)
     change.machine = input_text(body, "machine");
     change.failover_s = (uint32_t)input_number(body, "failover_s");
     change.no_failover = input_has(body, "failover_s") && change.failover_s == 0;
+    change.max_loss_ms = (uint32_t)input_number(body, "max_loss_ms");
+    change.force = json_is_true(json_object_get(body, "force"));
     change.accept_loss_ms = (int64_t)input_number(body, "accept_time_ms");
     if (open_target(&r, task, session)) {
         request.name = r.app->name;
@@ -415,6 +417,8 @@ void api_change_standby(struct api *api, struct http_call *call, const char *res
                                                 {"action", .type = INPUT_TEXT},
                                                 {"machine", .type = INPUT_TEXT},
                                                 {"failover_s", INPUT_NUMBER, 0, DAY_S},
+                                                {"max_loss_ms", INPUT_NUMBER, 2000, 604800000},
+                                                {"force", .type = INPUT_BOOLEAN},
                                                 {"accept_time_ms", INPUT_NUMBER, 1, INT64_MAX}};
     json_t *body = take_body(call, rest, fields, FLY_ARRAY_COUNT(fields));
     const int action = action_of(body, standby_actions);
@@ -428,6 +432,12 @@ void api_change_standby(struct api *api, struct http_call *call, const char *res
     } else if (input_has(body, "failover_s") &&
                action != FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON) {
         api_refuse_input(call, "", "failover_s applies only to the action on");
+    } else if (input_has(body, "max_loss_ms") &&
+               action != FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON) {
+        api_refuse_input(call, "", "max_loss_ms applies only to the action on");
+    } else if (input_has(body, "force") &&
+               action != FLY__V1__STANDBY_ACTION__STANDBY_ACTION_PROMOTE) {
+        api_refuse_input(call, "", "force applies only to the action promote");
     } else if (input_has(body, "accept_time_ms") &&
                action != FLY__V1__STANDBY_ACTION__STANDBY_ACTION_PROMOTE) {
         api_refuse_input(call, "", "accept_time_ms applies only to the action promote");

@@ -18,6 +18,12 @@ struct draft_release {
     Fly__V1__AppProcess *pointers[APP_PROCESSES_MAX];
 };
 
+/* A new promotion, and the list of its entry. */
+struct draft_promotion {
+    Fly__V1__StandbyPromotion pb;
+    Fly__V1__StandbyPromotion *list[STANDBY_PROMOTIONS_MAX];
+};
+
 /* Too large for a stack. */
 struct app_draft {
     Fly__V1__App app;
@@ -36,6 +42,8 @@ struct app_draft {
     Fly__V1__AppStandby *standby_pointers[APP_STANDBYS_MAX];
     char *standby_volumes[4 * STANDBY_VOLUMES_MAX]; /* of new and changed entries */
     size_t standby_volume_count;
+    struct draft_promotion promotions[APP_STANDBYS_MAX];
+    size_t promotion_count;
     Fly__V1__AppProtection protection;
     Fly__V1__AppProcessAddress addresses[2 * APP_PROCESSES_MAX]; /* once addresses_assign has run */
     Fly__V1__AppProcessAddress *address_pointers[2 * APP_PROCESSES_MAX];

@@ -34,6 +34,7 @@ struct app_view {
     uint64_t step_id;   /* random and not 0, for the next version of the record */
     bool has_old_nodes; /* a member predates SOFTWARE_DATA_SAFETY */
     bool may_regroup;   /* no member predates SOFTWARE_PROTECTION */
+    bool tracks_lag;    /* no member predates SOFTWARE_LOSS_BOUND */
     bool has_store; /* the records are in etcd; unlike `store`, an edge without a slice knows this
                        too */
     bool store_at_risk;                   /* etcd would lose its quorum with one more member */

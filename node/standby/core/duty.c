@@ -1,8 +1,15 @@
 #include "node/standby/core/duty.h"
 
+#include "node/standby/core/loss.h"
 #include "proto/model/failover.h"
 
-enum { LEASE_MARGIN_MS = 1000, ASK_MS = 1000, STOCK_MS = 1000 };
+enum {
+    LEASE_MARGIN_MS = 1000,
+    ASK_MS = 1000,
+    STOCK_MS = 1000,
+    FENCED_READ_MS = 1000, /* between two checks of the quorum by a standby */
+    EXCESS_STEP_MS = 15000 /* the least by which the recorded lag exceeds the actual one */
+};
 
 static bool is_named(const struct duty_facts *f)
 {
@@ -46,6 +53,27 @@ static bool is_unrivalled(const struct duty_facts *f)
                                      : copy_is_complete(f->copy) && !f->copy->round->last;
 }
 
+static void observe_lease(struct duty *d, const struct duty_facts *f, bool new_epoch)
+{
+    const Fly__V1__AppStandby *e = f->entry;
+
+    if (new_epoch || e->standby != d->lag_peer) {
+        d->lag_peer = e->standby;
+        d->lag_peer_ms = f->now_ms;
+        d->copied_ms = d->round_began_ms = 0;
+    }
+    if (new_epoch || e->standby != f->self || !e->armed || e->fence != 0 || !f->tracks_lag) {
+        d->renewed_ms = f->now_ms;
+    }
+    if (e->fence != d->fence) {
+        d->fence = e->fence;
+        d->fence_ms = d->fence_count_ms = f->now_ms;
+    }
+    if (f->now_ms - d->read_ms > DUTY_FRESH_MS && f->now_ms - d->fence_ms > DUTY_FRESH_MS) {
+        d->fence_count_ms = 0;
+    }
+}
+
 void duty_observe(struct duty *d, const struct duty_facts *f)
 {
     const Fly__V1__AppStandby *e = f->entry;
@@ -58,16 +86,13 @@ void duty_observe(struct duty *d, const struct duty_facts *f)
     if (is_named(f) && (writes || (!f->quorum && (appointed || is_unrivalled(f))))) {
         d->confirmed_epoch = e->epoch;
     }
+    observe_lease(d, f, e->epoch != d->seen_epoch);
     if (e->epoch != d->seen_epoch) {
         d->seen_epoch = e->epoch;
         d->retry_ms = d->round_ms = 0;
         d->protector = 0;
         d->lease_s = 0;
         d->dispensable = false;
-    }
-    if (e->fence != d->fence) {
-        d->fence = e->fence;
-        d->fence_ms = f->now_ms;
     }
     if (e->move != d->move) {
         d->move = e->move;
@@ -81,7 +106,14 @@ void duty_observe(struct duty *d, const struct duty_facts *f)
 
 bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
 {
-    if (!f->quorum || !is_named(f) || (f->copy == NULL && f->entry->standby == 0)) {
+    if (!f->quorum || f->entry == NULL || f->disk_failed) {
+        return false;
+    }
+    if (!is_named(f)) {
+        return f->entry->fence != 0 && has_role(f, ROLE_STANDBY) &&
+               f->now_ms - d->read_ms >= FENCED_READ_MS;
+    }
+    if (f->copy == NULL && f->entry->standby == 0) {
         return false;
     }
     return d->confirmed_epoch != f->entry->epoch ||
@@ -91,10 +123,45 @@ bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
 
 void duty_proved(struct duty *d, const struct duty_facts *f, int64_t asked_ms)
 {
+    if (f->entry == NULL || f->disk_failed) {
+        return;
+    }
+    d->read_epoch = f->entry->epoch;
+    d->read_ms = asked_ms;
+    if (d->fence_count_ms == 0) {
+        d->fence_count_ms = f->now_ms;
+    }
     if (is_named(f) && f->entry->fence == 0) {
         d->confirmed_epoch = d->proof_epoch = f->entry->epoch;
         d->proof_ms = asked_ms;
     }
+}
+
+bool duty_renews(const struct duty *d, const struct duty_facts *f)
+{
+    return is_named(f) && entry_failover_s(f->entry) != 0 && !f->disk_failed && !f->agent_silent &&
+           d->read_epoch == f->entry->epoch && f->now_ms - d->read_ms <= DUTY_FRESH_MS;
+}
+
+void duty_hear_renewal(struct duty *d, const struct duty_facts *f, uint32_t primary)
+{
+    if (f->entry != NULL && f->entry->primary == primary) {
+        d->renewed_ms = f->now_ms;
+    }
+}
+
+/* The lease counts from the last proof, but not from a time at which the promise did not hold. */
+static int64_t lease_start_ms(const struct duty *d, const struct duty_facts *f)
+{
+    const int64_t promised_until_ms = d->copied_ms + f->entry->promised_lag_ms;
+
+    if (!f->tracks_lag || f->entry->promised_lag_ms == 0) {
+        return d->proof_ms;
+    }
+    if (d->copied_ms == 0) {
+        return INT32_MIN;
+    }
+    return promised_until_ms < d->proof_ms ? promised_until_ms : d->proof_ms;
 }
 
 int64_t duty_lease_ms(const struct duty *d, const struct duty_facts *f)
@@ -102,13 +169,13 @@ int64_t duty_lease_ms(const struct duty *d, const struct duty_facts *f)
     const Fly__V1__AppStandby *e = f->entry;
 
     if (!is_named(f) || d->confirmed_epoch != e->epoch || d->rival_epoch > e->epoch ||
-        duty_is_deposed(d, f) || (f->copy != NULL && f->copy->epoch > e->epoch)) {
+        f->disk_failed || duty_is_deposed(d, f) || (f->copy != NULL && f->copy->epoch > e->epoch)) {
         return 0;
     }
     if (entry_failover_s(e) == 0) {
         return STANDBY_NO_LEASE;
     }
-    const int64_t until_ms = d->proof_ms + failover_lease_ms(e->failover_s);
+    const int64_t until_ms = lease_start_ms(d, f) + failover_lease_ms(e->failover_s);
     return d->proof_epoch == e->epoch && until_ms > f->now_ms + LEASE_MARGIN_MS ? until_ms : 0;
 }
 
@@ -138,6 +205,7 @@ static enum duty_step next_round(struct duty *d, const struct duty_facts *f)
         return DUTY_WAIT;
     }
     d->round_peer = f->entry->standby;
+    d->round_began_ms = f->now_ms;
     d->round_ms = f->now_ms + f->entry->interval_ms;
     return DUTY_ROUND;
 }
@@ -209,7 +277,7 @@ static enum duty_step follow(const struct duty *d, const struct duty_facts *f)
 
 enum duty_step duty_next(struct duty *d, const struct duty_facts *f)
 {
-    if (f->now_ms < d->retry_ms) {
+    if (f->now_ms < d->retry_ms || f->disk_failed) {
         return DUTY_WAIT;
     }
     if (f->copy == NULL) {
@@ -222,6 +290,7 @@ enum duty_step duty_next(struct duty *d, const struct duty_facts *f)
 
 static void round_done(struct duty *d, const struct duty_facts *f, const struct duty_outcome *o)
 {
+    d->copied_ms = d->round_began_ms;
     if (!o->complete) {
         d->round_ms = 0;
         return;
@@ -320,12 +389,74 @@ void duty_answer(const struct duty *d, const struct duty_facts *f, uint32_t aske
                                    e->standby != 0 && d->protector == e->standby;
 }
 
+/* --- the report --- */
+
+/* Rounded up, so that the record changes ever more seldom while the lag grows. */
+static uint32_t excess_lag_ms(const struct duty *d, const Fly__V1__AppStandby *e, int64_t lag_ms)
+{
+    const int64_t step_ms = lag_ms / 4 > EXCESS_STEP_MS ? lag_ms / 4 : EXCESS_STEP_MS;
+
+    if (d->copied_ms == 0 || lag_ms + step_ms >= LOSS_LAG_UNKNOWN) {
+        return LOSS_LAG_UNKNOWN;
+    }
+    const bool still_holds = lag_ms <= e->excess_lag_ms && e->excess_lag_ms != LOSS_LAG_UNKNOWN;
+    return still_holds ? e->excess_lag_ms : (uint32_t)(lag_ms + step_ms);
+}
+
+/* A new promise needs half of the bound to spare, since it takes time to reach the record. */
+static void report_lag(const struct duty *d, const struct duty_facts *f,
+                       Fly__V1__StandbyReport *report)
+{
+    const Fly__V1__AppStandby *e = f->entry;
+    const int64_t bound_ms = loss_bound_ms(e);
+    const int64_t lag_ms = f->now_ms - (d->copied_ms != 0 ? d->copied_ms : d->lag_peer_ms);
+    const bool may_promise = d->protector == e->standby && lag_ms <= bound_ms / 2;
+
+    if (d->copied_ms != 0 && lag_ms <= bound_ms && (e->promised_lag_ms != 0 || may_promise)) {
+        report->promised_lag_ms = (uint32_t)bound_ms;
+    } else if (lag_ms > bound_ms || e->excess_lag_ms != 0) {
+        report->excess_lag_ms = excess_lag_ms(d, e, lag_ms);
+    }
+}
+
+static void report_lease(const struct duty *d, const struct duty_facts *f,
+                         Fly__V1__StandbyReport *report)
+{
+    if (f->entry == NULL || entry_failover_s(f->entry) == 0) {
+        return;
+    }
+    if (!is_named(f)) {
+        report->unrenewed = f->now_ms - d->renewed_ms > failover_lease_ms(f->entry->failover_s);
+        return;
+    }
+    report->renewal = f->disk_failed      ? STANDBY_RENEWAL(DISK_FAILED)
+                      : duty_renews(d, f) ? STANDBY_RENEWAL(WORKS)
+                                          : STANDBY_RENEWAL(STALLED);
+    if (f->tracks_lag) {
+        report_lag(d, f, report);
+    }
+}
+
+static void report_fence(const struct duty *d, const struct duty_facts *f,
+                         Fly__V1__StandbyReport *report)
+{
+    const int64_t fenced_age_ms = report->age_ms - (f->now_ms - d->fence_ms);
+
+    report->fenced_age_ms = fenced_age_ms > 0 ? fenced_age_ms : 1;
+    if (d->fence_count_ms != 0 &&
+        f->now_ms - d->fence_count_ms >= (int64_t)f->entry->failover_s * 1000) {
+        report->fence = d->fence;
+        report->stale = loss_judge(f->entry, report, f->tracks_lag).verdict != LOSS_ACCEPTED;
+    }
+}
+
 void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__StandbyReport *report)
 {
     const Fly__V1__AppStandby *e = f->entry;
     const Fly__V1__StandbyCopy *c = f->copy;
 
     report->failed_move = d->failed_move;
+    report_lease(d, f, report);
     if (c == NULL || c->role == ROLE_OLD) {
         return;
     }
@@ -334,13 +465,12 @@ void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__Stan
     report->lease_s = c->role == ROLE_PRIMARY ? d->lease_s : 0;
     report->idle = c->role == ROLE_PRIMARY && !c->sealed && d->move == 0;
     if (copy_whole_volumes(c) == 0 || e == NULL || c->round->pairing != e->pairing ||
-        is_doomed(d, c)) {
+        is_doomed(d, c) || f->disk_failed) {
         return;
     }
     report->time_ms = c->round->time_ms;
-    if (d->fence != 0 && f->now_ms - d->fence_ms >= (int64_t)e->failover_s * 1000) {
-        const int64_t fenced_ms = f->wall_ms - (f->now_ms - d->fence_ms);
-        report->stale = fenced_ms - c->round->time_ms > e->interval_ms + DUTY_STALE_MS;
-        report->fence = d->fence;
+    report->age_ms = f->wall_ms - c->round->time_ms;
+    if (d->fence != 0) {
+        report_fence(d, f, report);
     }
 }

@@ -3,7 +3,8 @@
  *
  * A host writes only to a copy that is the primary of the record's epoch, and only after it has
  * confirmed, since its node started, that no later epoch exists. With failover it must also hold a
- * lease, which it renews by reading the record from a quorum.
+ * lease, which it renews by reading the record from a quorum. loss.h describes how the standby's
+ * lag limits that lease.
  */
 #ifndef FLY_NODE_STANDBY_CORE_DUTY_H
 #define FLY_NODE_STANDBY_CORE_DUTY_H
@@ -13,11 +14,11 @@
 
 enum {
     DUTY_RETRY_MS = 1000,
-    DUTY_PROOF_MS = 1500,   /* between two renewals of a lease */
-    DUTY_QUICK_MS = 700,    /* after a round this short, a move stops the app */
-    DUTY_MOVE_ROUNDS = 5,   /* or after this many */
-    DUTY_MOVE_MS = 30000,   /* a move is abandoned if its steps fail for so long */
-    DUTY_STALE_MS = 600000, /* a copy that is this far overdue is not promoted automatically */
+    DUTY_PROOF_MS = 1500, /* between two renewals of a lease */
+    DUTY_QUICK_MS = 700,  /* after a round this short, a move stops the app */
+    DUTY_MOVE_ROUNDS = 5, /* or after this many */
+    DUTY_MOVE_MS = 30000, /* a move is abandoned if its steps fail for so long */
+    DUTY_FRESH_MS = 4000, /* a read from the quorum shows for so long that there is one */
 };
 
 struct duty_facts {
@@ -27,6 +28,9 @@ struct duty_facts {
     bool quorum;                      /* changes of this record go through etcd */
     bool synced;                      /* the node has compared its records with the live peers' */
     bool regroups;                    /* the entry has other volumes than the copy */
+    bool tracks_lag;                  /* no member predates SOFTWARE_LOSS_BOUND */
+    bool disk_failed;                 /* the host neither renews a lease nor takes a step */
+    bool agent_silent;                /* the agent has not answered the latest question */
     int64_t now_ms;                   /* by the boot clock */
     int64_t wall_ms;
 };
@@ -41,8 +45,18 @@ struct duty {
     uint64_t proof_epoch;
     int64_t proof_ms; /* when the last read began that found no fence */
     uint32_t lease_s; /* for which the tracker is known to have a lease */
+    uint64_t read_epoch;
+    int64_t read_ms; /* when the last read began that a quorum answered, with or without a fence */
+    int64_t
+        renewed_ms; /* a standby: when the primary last announced a renewal, or had no need to */
     uint64_t fence;
-    int64_t fence_ms; /* since when the host has known it */
+    int64_t fence_ms;       /* since when the host has known it */
+    int64_t fence_count_ms; /* since when it has known it with a quorum; 0: it has none */
+
+    uint32_t lag_peer;   /* the standby that the next three describe */
+    int64_t lag_peer_ms; /* since when this node has known it as such */
+    int64_t copied_ms;   /* its copy is no older; 0: not known */
+    int64_t round_began_ms;
 
     int64_t retry_ms;    /* no step begins before */
     int64_t round_ms;    /* when the next round is due */
@@ -100,6 +114,10 @@ void duty_heard(struct duty *duty, const struct duty_facts *facts,
 bool duty_needs_proof(const struct duty *duty, const struct duty_facts *facts);
 /* The facts include the result of a read that began at `asked_ms`. */
 void duty_proved(struct duty *duty, const struct duty_facts *facts, int64_t asked_ms);
+/* Whether the host is a primary that has just renewed its lease, or would without the fence. */
+bool duty_renews(const struct duty *duty, const struct duty_facts *facts);
+/* The host `primary` has announced a renewal. */
+void duty_hear_renewal(struct duty *duty, const struct duty_facts *facts, uint32_t primary);
 /* Until when the host may write: STANDBY_NO_LEASE, a time, or 0 if it must not begin to. */
 int64_t duty_lease_ms(const struct duty *duty, const struct duty_facts *facts);
 /* Whether the host is a former primary, which must stop writing at once. */

@@ -1,5 +1,22 @@
 #include "node/standby/core/entry.h"
 
+void entry_lift_fence(Fly__V1__AppStandby *entry)
+{
+    entry->fence = 0;
+    entry->forced_by = "";
+}
+
+bool entry_is_forced(const Fly__V1__AppStandby *entry)
+{
+    return entry->fence != 0 && entry->forced_by[0] != '\0';
+}
+
+static void forget_lag(Fly__V1__AppStandby *entry)
+{
+    entry->promised_lag_ms = 0;
+    entry->excess_lag_ms = 0;
+}
+
 static void set_primary(Fly__V1__AppStandby *entry, uint32_t slice, uint64_t epoch)
 {
     if (slice != entry->primary) {
@@ -8,7 +25,9 @@ static void set_primary(Fly__V1__AppStandby *entry, uint32_t slice, uint64_t epo
     entry->primary = slice;
     entry->epoch = epoch;
     entry->armed = false;
-    entry->fence = 0;
+    entry->shutting_down = false;
+    entry_lift_fence(entry);
+    forget_lag(entry);
     entry_end_move(entry, "");
 }
 
@@ -19,6 +38,9 @@ void entry_promote(Fly__V1__AppStandby *entry, uint32_t slice)
 
 void entry_pair(Fly__V1__AppStandby *entry, uint32_t slice, uint64_t random)
 {
+    if (slice != entry->standby) {
+        forget_lag(entry);
+    }
     entry->pairing = entry->standby == 0 ? random : entry->pairing;
     entry->standby = slice;
 }
@@ -32,12 +54,15 @@ void entry_end_move(Fly__V1__AppStandby *entry, const char *failure)
 
 void entry_turn_off(Fly__V1__AppStandby *entry)
 {
-    entry->paused_interval_ms = entry->paused_failover_s = 0;
+    entry->paused_interval_ms = entry->paused_failover_s = entry->paused_max_loss_ms = 0;
+    entry->max_loss_ms = 0;
     entry->interval_ms = 0;
     entry->failover_s = 0;
     entry->suspended = false;
     entry->armed = false;
-    entry->fence = 0;
+    entry->shutting_down = false;
+    entry_lift_fence(entry);
+    forget_lag(entry);
     entry_end_move(entry, "");
 }
 
@@ -71,19 +96,37 @@ static bool ends_move(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyRe
 
 static bool outlasts_lease(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
 {
-    return entry->fence != 0 && report->fence == entry->fence && !report->stale &&
-           entry_can_promote(entry, report);
+    return entry->fence != 0 && report->fence == entry->fence &&
+           (!report->stale || entry_is_forced(entry)) && entry_can_promote(entry, report);
+}
+
+static bool renews(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
+{
+    return report->renewal == STANDBY_RENEWAL(WORKS) && report->epoch <= entry->epoch;
+}
+
+static bool changes_lag(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
+{
+    return entry->fence == 0 && renews(entry, report) &&
+           (report->promised_lag_ms != entry->promised_lag_ms ||
+            report->excess_lag_ms != entry->excess_lag_ms);
+}
+
+static bool doubts_primary(const Fly__V1__StandbyReport *report)
+{
+    return report->unrenewed || report->renewal == STANDBY_RENEWAL(DISK_FAILED);
 }
 
 bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
 {
     return report->epoch > entry->epoch || arms(entry, report) || ends_move(entry, report) ||
-           outlasts_lease(entry, report);
+           outlasts_lease(entry, report) || changes_lag(entry, report) ||
+           (entry->fence == 0 ? entry->armed && doubts_primary(report) : renews(entry, report));
 }
 
 bool entry_is_steady(const Fly__V1__AppStandby *entry, bool primary_away)
 {
-    return entry->fence == 0 && !(entry->armed && primary_away);
+    return entry->fence == 0 && !entry->shutting_down && !(entry->armed && primary_away);
 }
 
 static enum entry_change hear(Fly__V1__AppStandby *entry, const struct entry_witness *witness,
@@ -111,32 +154,112 @@ static enum entry_change follow_store(Fly__V1__AppStandby *entry, enum entry_sto
     }
     entry->suspended = !entry->suspended;
     entry->armed = false;
-    entry->fence = 0;
+    entry_lift_fence(entry);
+    forget_lag(entry);
     return entry->suspended ? ENTRY_SUSPENDED : ENTRY_RESUMED;
+}
+
+/* What the reports say, taken together. */
+struct findings {
+    const struct entry_witness *primary;  /* NULL: it has not reported */
+    const Fly__V1__StandbyReport *latest; /* of the highest later epoch; NULL: there is none */
+    bool promotable;
+    bool stale;
+    bool doubted;
+};
+
+static struct findings collect(const Fly__V1__AppStandby *entry, const struct entry_view *view)
+{
+    struct findings all = {.doubted = view->primary_away};
+
+    for (size_t i = 0; i < view->count; i++) {
+        const Fly__V1__StandbyReport *report = view->witnesses[i].report;
+        if (report->primary != 0 &&
+            report->epoch > (all.latest != NULL ? all.latest->epoch : entry->epoch)) {
+            all.latest = report;
+        }
+        if (view->witnesses[i].slice == entry->primary) {
+            all.primary = &view->witnesses[i];
+        }
+        all.promotable = all.promotable || entry_can_promote(entry, report);
+        all.stale = all.stale || report->stale;
+        all.doubted = all.doubted || doubts_primary(report);
+    }
+    return all;
+}
+
+/* Only membership can speak for a primary that does not report on its lease. */
+static bool keeps_role(const Fly__V1__AppStandby *entry, const struct entry_view *view,
+                       const struct entry_witness *primary)
+{
+    if (primary == NULL) {
+        return !view->tracks_lag && !view->primary_away;
+    }
+    if (primary->report->renewal == STANDBY_RENEWAL(UNKNOWN)) {
+        return !view->primary_away;
+    }
+    return renews(entry, primary->report) && !primary->runs_no_programs;
+}
+
+/* Whether the standby has had a round since the shutdown, or the record says that it is behind. */
+static bool has_settled_lag(const Fly__V1__AppStandby *entry, const struct entry_view *view,
+                            const struct entry_witness *primary)
+{
+    return !view->tracks_lag || entry_failover_s(entry) == 0 || entry->excess_lag_ms != 0 ||
+           (primary != NULL && primary->report->promised_lag_ms != 0);
+}
+
+/* A host whose disk has failed has no writes to save, so its shutdown does not delay a failover. */
+static bool note_shutdown(Fly__V1__AppStandby *entry, const struct entry_view *view,
+                          const struct entry_witness *primary)
+{
+    const bool before = entry->shutting_down;
+    const bool failed = primary != NULL && primary->report->renewal == STANDBY_RENEWAL(DISK_FAILED);
+
+    if (view->primary_stops && entry_failover_s(entry) != 0 && !failed) {
+        entry->shutting_down = true;
+    } else if (view->primary_stays && keeps_role(entry, view, primary) &&
+               has_settled_lag(entry, view, primary)) {
+        entry->shutting_down = false;
+    }
+    return entry->shutting_down != before;
+}
+
+/* A promise must be about this version of the record, but any report may withdraw one. */
+static bool note_lag(Fly__V1__AppStandby *entry, const struct entry_view *view,
+                     const struct entry_witness *primary)
+{
+    if (!view->tracks_lag) {
+        const bool had_lag = entry->promised_lag_ms != 0 || entry->excess_lag_ms != 0;
+        forget_lag(entry);
+        return had_lag;
+    }
+    if (primary == NULL || !changes_lag(entry, primary->report) ||
+        (primary->report->promised_lag_ms != 0 && !primary->current)) {
+        return false;
+    }
+    entry->promised_lag_ms = primary->report->promised_lag_ms;
+    entry->excess_lag_ms = primary->report->excess_lag_ms;
+    return true;
 }
 
 enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view *view)
 {
     const bool in_etcd = view->store != ENTRY_STORE_ABSENT;
-    const Fly__V1__StandbyReport *latest = NULL;
-    bool promotable = false;
-    bool stale = false;
+    const struct findings found = collect(entry, view);
 
-    for (size_t i = 0; i < view->count; i++) {
-        const Fly__V1__StandbyReport *report = view->witnesses[i].report;
-        if (report->primary != 0 &&
-            report->epoch > (latest != NULL ? latest->epoch : entry->epoch)) {
-            latest = report;
-        }
-        promotable = promotable || entry_can_promote(entry, report);
-        stale = stale || report->stale;
-    }
-    if (latest != NULL) { /* a handover, or a promotion that another change has superseded */
-        set_primary(entry, latest->primary, latest->epoch);
+    if (found.latest != NULL) { /* a handover, or a promotion that another change has superseded */
+        set_primary(entry, found.latest->primary, found.latest->epoch);
         return ENTRY_MOVED;
     }
-    if (entry->fence != 0 && !view->primary_away) {
-        entry->fence = 0;
+    const bool stays = keeps_role(entry, view, found.primary);
+    const bool lifts = entry->fence != 0 && stays && !(entry_is_forced(entry) && found.promotable);
+    if (lifts) {
+        entry_lift_fence(entry);
+    }
+    const bool noted_shutdown = note_shutdown(entry, view, found.primary);
+    const bool noted_lag = note_lag(entry, view, found.primary);
+    if (lifts || noted_shutdown || noted_lag) {
         return ENTRY_ADJUSTED;
     }
     for (size_t i = 0; i < view->count; i++) {
@@ -145,10 +268,14 @@ enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view
             return change;
         }
     }
-    const bool fails_over = in_etcd && entry->armed && view->primary_away && promotable;
+    const bool is_lost = entry->fence != 0 || (found.doubted && !stays);
+    const bool fails_over = in_etcd && entry->armed && is_lost && found.promotable;
     if (fails_over && entry->fence == 0) {
         entry->fence = view->random;
+        entry->forced_by = "";
         return ENTRY_ADJUSTED;
     }
-    return fails_over && !stale ? ENTRY_UNCHANGED : follow_store(entry, view->store);
+    return fails_over && (!found.stale || entry_is_forced(entry))
+               ? ENTRY_UNCHANGED
+               : follow_store(entry, view->store);
 }

@@ -4,7 +4,9 @@
  *
  * A move ends when the primary reports that it has handed over; the record only follows. A failover
  * takes two changes. The first sets a fence, after which the primary cannot renew its lease. The
- * second promotes the standby, once that has known the fence for longer than any lease lasts.
+ * second promotes the standby, once that has known the fence for longer than any lease lasts, and
+ * only if loss.h finds its copy current. Any doubt about the primary sets the fence, and only the
+ * primary's report that it can renew its lease lifts the fence.
  *
  * Leases need etcd, so the coordinator suspends failover before the cluster leaves etcd. That
  * change goes through etcd too, and therefore no promotion can follow it.
@@ -24,13 +26,21 @@ enum {
     STANDBY_INTERVAL_MIN_MS = 1000,
     STANDBY_INTERVAL_MAX_MS = 86400000,
     STANDBY_FAILOVER_S = 15,
+    STANDBY_MAX_LOSS_MS = 30000,    /* by default, … */
+    STANDBY_MAX_LOSS_INTERVALS = 3, /* … or so many intervals if that is more */
+    STANDBY_MAX_LOSS_MIN_INTERVALS = 2,
+    STANDBY_MAX_LOSS_MAX_MS = 7 * 86400000,
+    STANDBY_PROMOTIONS_MAX = 16, /* that an entry remembers */
 };
+
+#define STANDBY_RENEWAL(name) FLY__V1__STANDBY_RENEWAL__STANDBY_RENEWAL_##name
 
 /* One host's report on the group. */
 struct entry_witness {
     uint32_t slice;
     bool current; /* the host has this very version of the record */
     const Fly__V1__StandbyReport *report;
+    bool runs_no_programs;
 };
 
 /* What the cluster's use of etcd means for failover. */
@@ -47,6 +57,9 @@ struct entry_view {
     bool primary_away; /* by membership */
     uint64_t random;   /* not 0 */
     enum entry_store store;
+    bool tracks_lag;    /* no member predates SOFTWARE_LOSS_BOUND */
+    bool primary_stops; /* its host is shutting down */
+    bool primary_stays; /* its host has this version of the record, and is not shutting down */
 };
 
 enum entry_change {
@@ -75,6 +88,9 @@ bool entry_can_promote(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyR
 void entry_promote(Fly__V1__AppStandby *entry, uint32_t slice);
 /* Names the standby. `random` is not 0. */
 void entry_pair(Fly__V1__AppStandby *entry, uint32_t slice, uint64_t random);
+void entry_lift_fence(Fly__V1__AppStandby *entry);
+/* Whether a user has ordered a promotion that waits only for the end of the lease. */
+bool entry_is_forced(const Fly__V1__AppStandby *entry);
 void entry_end_move(Fly__V1__AppStandby *entry, const char *failure);
 void entry_turn_off(Fly__V1__AppStandby *entry);
 

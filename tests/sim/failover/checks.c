@@ -1,12 +1,20 @@
 /* checks - what must hold at every tick. sim_standby's disk.c checks the volume's writers. */
+#include <inttypes.h>
+#include <string.h>
+
 #include "proto/model/failover.h"
 #include "tests/sim/failover/cluster.h"
 
-enum { SERVES_AGAIN_MS = 30000 };
+enum { SERVES_AGAIN_MS = 30000, DEFAULT_MAX_LOSS_MS = 30000 };
 
 static bool is_healthy(const struct cluster *c, int host)
 {
     return c->w.hosts[host].powered && !c->peers[host].isolated;
+}
+
+static bool is_sick(const struct cluster *c, int host)
+{
+    return c->w.hosts[host].ailments.disk_failed || c->peers[host].stall_ms != 0;
 }
 
 void check_leases(struct cluster *c)
@@ -17,8 +25,9 @@ void check_leases(struct cluster *c)
         const bool ends =
             (m->tracked && m->vm_runs && m->lease_ms <= c->w.now_ms) ||
             (replicas_serve(c, i, WORKER, MAIN) && replica_ms <= c->w.now_ms + TICK_MS);
-        const bool could_renew = c->w.now_ms >= c->peers[i].mended_ms + SECOND;
-        check(&c->w, !ends || !is_healthy(c, i) || !could_renew,
+        /* a fence takes a read to lift, and the lease another one */
+        const bool could_renew = c->w.now_ms >= c->peers[i].mended_ms + 2 * (int64_t)SECOND;
+        check(&c->w, !ends || !is_healthy(c, i) || is_sick(c, i) || !could_renew,
               "n%d is healthy, and loses its lease", i);
     }
 }
@@ -30,6 +39,52 @@ static bool may_serve(const struct cluster *c, int host)
     return p->m.phase == SERVING && p->m.evacuating_ms == 0 && quorate(c, host);
 }
 
+void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1__App *after)
+{
+    const Fly__V1__AppStandby *old = entry_of(before);
+    const Fly__V1__AppStandby *entry = entry_of(after);
+    const struct host *former = &c->w.hosts[old->primary - 1];
+    const int64_t copied_ms = c->w.hosts[entry->primary - 1].disk.round.pb.time_ms;
+    const int64_t lost_ms = former->disk.written_ms - copied_ms;
+    const int64_t bound_ms = c->max_loss_ms != 0 ? c->max_loss_ms : DEFAULT_MAX_LOSS_MS;
+    const Fly__V1__StandbyPromotion *report =
+        entry->n_promotions > 0 ? entry->promotions[entry->n_promotions - 1] : NULL;
+
+    c->w.counts->failovers++;
+    c->tally->sick_failovers += is_sick(c, (int)old->primary - 1);
+    check(&c->w, c->sudden || lost_ms < 0, "orderly events have lost %" PRId64 " ms of writes",
+          lost_ms);
+    check(&c->w, lost_ms <= bound_ms + failover_lease_ms(FAILOVER_S),
+          "a failover has lost %" PRId64 " ms of writes", lost_ms);
+    check(&c->w,
+          report != NULL && report->ended_epoch == old->epoch && report->loss_ms >= lost_ms &&
+              report->copy_time_ms <= copied_ms,
+          "the record does not show that a failover has lost %" PRId64 " ms of writes", lost_ms);
+    bool told = false;
+    for (size_t i = 0; i < after->n_history && after->history[i]->time_ms == c->w.now_ms; i++) {
+        told = told || strstr(after->history[i]->text, "of writes after") != NULL;
+    }
+    check(&c->w, told, "the history does not show what a failover has lost");
+}
+
+/* After a single event, the standby is current whatever the record says. */
+static bool may_fail_over(const struct cluster *c, const Fly__V1__AppStandby *e)
+{
+    return e->armed && (!c->overlapped || (e->promised_lag_ms != 0 && !e->shutting_down));
+}
+
+/* A slow disk delays every step, and a slow node may renew its lease just often enough. */
+static bool is_delayed(const struct cluster *c)
+{
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        if (c->w.hosts[i].ailments.disk_slow ||
+            (c->peers[i].stall_ms != 0 && c->peers[i].stall_ms != HANG_MS)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A host with a quorum is the primary, or a standby to which the shop may fail over. Without
  * failover, a primary that has rebooted needs the answer of its standby. */
 static bool shop_is_owed(const struct cluster *c)
@@ -37,12 +92,13 @@ static bool shop_is_owed(const struct cluster *c)
     for (int i = 0; i < HOSTS_MAX; i++) {
         const Fly__V1__AppStandby *e = entry_of(c->peers[i].records[SHOP]);
         const struct disk *d = &c->w.hosts[i].disk;
-        if (e == NULL || !may_serve(c, i)) {
+        if (e == NULL || !may_serve(c, i) || is_sick(c, i) || is_delayed(c)) {
             continue;
         }
         const bool current = d->has_copy && copy_is_complete(&d->copy) && d->copy.epoch == e->epoch;
-        if (e->primary == (uint32_t)i + 1 ? !e->suspended || connected(c, i, (int)e->standby - 1)
-                                          : e->standby == (uint32_t)i + 1 && e->armed && current) {
+        if (e->primary == (uint32_t)i + 1
+                ? !e->suspended || connected(c, i, (int)e->standby - 1)
+                : e->standby == (uint32_t)i + 1 && may_fail_over(c, e) && current) {
             return true;
         }
     }
@@ -67,7 +123,7 @@ static bool worker_is_owed(const struct cluster *c)
 }
 
 /* The main service must be on the same side of a partition as the others. */
-static bool app_serves(const struct cluster *c, int app)
+bool app_serves(const struct cluster *c, int app)
 {
     const int services = app == SHOP && c->is_whole ? SERVICES : 1;
 
@@ -93,7 +149,7 @@ void check_apps(struct cluster *c)
 
     for (int app = 0; app < APPS; app++) {
         const bool serves = app_serves(c, app);
-        if (serves || c->event_ms == c->w.now_ms ||
+        if (serves || c->event_ms >= c->w.now_ms ||
             !(app == SHOP ? shop_is_owed(c) : worker_is_owed(c))) {
             c->owed_ms[app] = c->w.now_ms;
         }
@@ -131,8 +187,9 @@ bool has_current_standby(const struct cluster *c)
 
     check(&c->w, c->stored[SHOP]->n_standbys == 1 && e->n_volumes == (c->is_whole ? 2U : 1U),
           "the shop's volumes are not in one group");
-    return e->armed && e->fence == 0 && e->move == 0 && c->peers[e->standby - 1].member &&
-           d->has_copy && d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
+    return e->armed && (e->promised_lag_ms != 0 || c->w.has_old_nodes) && !e->shutting_down &&
+           e->fence == 0 && e->move == 0 && c->peers[e->standby - 1].member && d->has_copy &&
+           d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
 }
 
 bool is_protected(const struct cluster *c)

@@ -11,7 +11,7 @@
 #include "node/apps/core/merge.h"
 #include "proto/base/check.h"
 
-enum { MEMBER_START_MS = 1000 };
+enum { MEMBER_START_MS = 1000, BURST_MS = 300 };
 
 void check(const struct world *w, bool ok, const char *format, ...)
 {
@@ -78,6 +78,13 @@ bool connected(const struct cluster *c, int from, int to)
     const struct peer *b = &c->peers[to];
 
     return a->m.phase != OFF && b->m.phase != OFF && (from == to || (!a->isolated && !b->isolated));
+}
+
+bool is_stalled(const struct cluster *c, int node)
+{
+    const int64_t stall_ms = c->peers[node].stall_ms;
+
+    return stall_ms != 0 && c->w.now_ms % stall_ms >= BURST_MS;
 }
 
 bool reaches(const struct world *w, const struct host *from, const struct host *to)

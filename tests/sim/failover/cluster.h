@@ -19,6 +19,7 @@
 enum { SHOP, WORKER, APPS };
 enum { MAIN, FILES, CACHE, SERVICES }; /* of the shop */
 enum { NOBODY = -1, VMS_MAX = 10, VERSIONS_MAX = 4096, SECOND = 1000, FAILOVER_S = 15 };
+enum { HANG_MS = INT32_MAX }; /* as peer.stall_ms: the duty does not run again */
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 #define VM_MEMORY UINT64_C(100000000)
@@ -72,6 +73,7 @@ struct peer {
     bool left;   /* its node said good-bye */
     bool isolated;
     int64_t mended_ms;  /* when its isolation ended */
+    int64_t stall_ms;   /* its duty runs only briefly once in this time; 0: all the time */
     bool halts;         /* its host powers off once the node has stopped */
     int64_t start_ms;   /* when its node starts; 0: not by itself */
     int64_t silence_ms; /* after which the others declare it dead */
@@ -92,7 +94,7 @@ struct peer {
 
 struct tally {
     uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions, stand_ins,
-        roots_lost, replacements;
+        roots_lost, replacements, waits, sick_failovers, survivals, refusals;
 };
 
 struct cluster {
@@ -113,6 +115,9 @@ struct cluster {
     size_t version_count;
     int64_t event_ms;      /* of the latest event */
     bool excused;          /* the events so far may cost a healthy host its quorum */
+    bool overlapped;       /* more than one event has happened since the apps were protected */
+    bool sudden;           /* one of these was neither planned nor a full or slow disk */
+    uint32_t max_loss_ms;  /* as the user has set it; 0: the default */
     int64_t owed_ms[APPS]; /* since when the app could have served, and has not */
     struct tally *tally;
 };
@@ -125,6 +130,8 @@ void *cluster_alloc(struct cluster *c, size_t size);
 bool chance(struct cluster *c, unsigned per_mille);
 int between(struct cluster *c, int low, int high);
 bool connected(const struct cluster *c, int from, int to);
+/* Whether a slow host's duty stands still now. The rest of its node goes on, so it seems well. */
+bool is_stalled(const struct cluster *c, int node);
 struct node_id id_of(int node);
 /* Whether the node of this etcd member runs it. */
 bool member_runs(const struct cluster *c, const struct council_member *m);
@@ -167,11 +174,17 @@ void coordinator_turn(struct cluster *c, int node);
 /* False: no coordinator has committed the change. */
 bool coordinator_change(struct cluster *c, int app, Fly__V1__ChangeAppRequest *request);
 
+/* Whether `flyrpc apps` says that the app survives the loss of a host. */
+bool coordinator_predicts_survival(struct cluster *c, int app);
+
 /* --- checks.c --- */
 
 /* Before the machines take their turn. */
 void check_leases(struct cluster *c);
 void check_apps(struct cluster *c);
+/* The coordinator has committed `after`, in which the standby of `before` is the primary. */
+void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1__App *after);
+bool app_serves(const struct cluster *c, int app);
 bool has_current_standby(const struct cluster *c);
 /* Whether any one host may fail. */
 bool is_protected(const struct cluster *c);
@@ -180,8 +193,10 @@ bool is_protected(const struct cluster *c);
 
 void start_node(struct cluster *c, int node);
 void tick(struct cluster *c);
-/* One to three events, and then the recovery from them. */
+/* One to four events, which may overlap, and then the recovery from them. */
 void play_episode(struct cluster *c);
+/* The shop's standby fails or shuts down, and then its primary does. The standby is back first. */
+void play_double_fault(struct cluster *c);
 /* The host of the shop's standby stays off until the cluster has chosen another one. */
 void play_long_absence(struct cluster *c);
 /* The first node is removed while the slices are local. */

@@ -1,6 +1,7 @@
 /* coordinator - gathers reports, and drives app_plan and app_change as node/apps does.
  */
 #include "node/apps/core/decide/plan.h"
+#include "node/apps/core/standby/survival.h"
 #include "tests/sim/failover/cluster.h"
 
 struct gathering {
@@ -53,12 +54,13 @@ static void add_report(struct cluster *c, int host, int app, struct gathering *g
 
     fly__v1__app_report__init(report);
     out->report = report;
-    if (app == SHOP && entry_of(p->records[SHOP]) != NULL) {
+    if (app == SHOP && entry_of(p->records[SHOP]) != NULL && !is_stalled(c, host)) {
         const struct duty_facts facts = facts_of(&c->w, &c->w.hosts[host]);
         Fly__V1__StandbyReport *copy = g->copy_pointers[host] = &g->copies[host];
         fly__v1__standby_report__init(copy);
         duty_report(&c->w.hosts[host].node.duty, &facts, copy);
         copy->id = facts.entry->id;
+        copy->tracked = facts.copy != NULL && facts.copy->tracked && !facts.copy->sealed;
         copy->failure = TEXT("the standby is unreachable");
         report->standbys = &g->copy_pointers[host];
         report->n_standbys = 1;
@@ -81,6 +83,18 @@ static void add_report(struct cluster *c, int host, int app, struct gathering *g
     report->busy = replicas_reconcile(c, host, host, app, false);
 }
 
+/* As members_describe. */
+static bool store_is_at_risk(const struct cluster *c, int node)
+{
+    size_t voters = 0;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        const struct council_member *m = &c->members[i];
+        voters += !m->learns && c->peers[node].m.rumors[m->node.bytes[0]].node.lives;
+    }
+    return voters < COUNCIL_LEAST || voters <= c->member_count - voters + 1;
+}
+
 /* The view lasts until the next call. */
 static const struct app_view *gather(struct cluster *c, int node, int app)
 {
@@ -97,6 +111,9 @@ static const struct app_view *gather(struct cluster *c, int node, int app)
                                .store = outlook(c, node, app),
                                .has_store = c->peers[node].shares,
                                .may_regroup = true,
+                               .tracks_lag = !c->w.has_old_nodes,
+                               .store_at_risk = store_is_at_risk(c, node),
+                               .peers = (uint32_t)c->w.count,
                                .wall_ms = c->w.now_ms,
                                .boot_ms = c->w.now_ms,
                                .step_id = random_id(&c->w)};
@@ -148,13 +165,19 @@ static bool commit(struct cluster *c, int node, int app)
     const Fly__V1__AppStandby *entry = entry_of(record);
     if (entry != NULL && entry_of(before) != NULL) {
         c->tally->suspensions += entry->suspended && !entry_of(before)->suspended;
-        c->w.counts->failovers +=
-            entry->epoch > entry_of(before)->epoch && entry->epoch != c->w.handed_epoch;
     }
     trace(c, "n%d commits %s%s%s %s", node, record->name,
           entry != NULL && entry->armed ? ", armed" : "",
           entry != NULL && entry->fence != 0 ? ", fenced" : "",
           draft.event_count > 0 ? record->history[0]->text : "");
+    if (entry != NULL) {
+        trace(c, "   promised lag %u ms, excess lag %u ms%s", entry->promised_lag_ms,
+              entry->excess_lag_ms, entry->shutting_down ? ", shutting down" : "");
+    }
+    if (entry != NULL && entry_of(before) != NULL && entry->epoch > entry_of(before)->epoch &&
+        entry->epoch != c->w.handed_epoch) {
+        check_failover(c, before, record);
+    }
     return true;
 }
 
@@ -193,6 +216,22 @@ bool coordinator_change(struct cluster *c, int app, Fly__V1__ChangeAppRequest *r
                 return commit(c, node, app);
             }
             trace(c, "refused: %s", refusal.text);
+        }
+    }
+    return false;
+}
+
+bool coordinator_predicts_survival(struct cluster *c, int app)
+{
+    static struct app_survival survival;
+
+    for (int node = 0; node < HOSTS_MAX; node++) {
+        if (coordinates(c, node) && !c->peers[node].isolated) {
+            const struct app_view *view = gather(c, node, app);
+            const Fly__V1__AppSurvival *verdict =
+                survival_judge(&survival, c->peers[node].records[app], view);
+            trace(c, "survives: %s", verdict->survives ? "yes" : verdict->cause);
+            return verdict->survives;
         }
     }
     return false;

@@ -1,16 +1,36 @@
 /* events - the life of each node, and what admins and failures do to the hosts. */
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/standbys.h"
+#include "proto/base/check.h"
+#include "proto/model/failover.h"
 #include "tests/sim/failover/cluster.h"
 
 enum {
     DECISION_MS = 3000,
+    RECORD_MS = 30000,
     EVACUATE_MS = 90000,
+    SURVIVAL_MS = 120000,
     NOTICED_MS = 20000, /* by then the cluster has adapted to the previous event */
     RECOVERY_MS = 180000,
 };
 
-enum event { RESTART, UPGRADE, SHUT_DOWN, STORE_LOCAL, REMOVE, CRASH, CUT_POWER, ISOLATE, EVENTS };
+enum event {
+    RESTART,
+    UPGRADE,
+    SHUT_DOWN,
+    STORE_LOCAL,
+    REMOVE,
+    FILL_DISK,
+    SLOW_DISK,
+    /* The others are sudden. */
+    CRASH,
+    CUT_POWER,
+    ISOLATE,
+    FAIL_DISK,
+    SLOW_HOST,
+    HANG,
+    EVENTS
+};
 
 void start_node(struct cluster *c, int node)
 {
@@ -58,6 +78,10 @@ static bool is_evacuated(const struct cluster *c, int node)
     const uint32_t slice = (uint32_t)node + 1;
     const Fly__V1__App *worker = p->records[WORKER];
 
+    if (p->records[SHOP] != NULL && groups_miss_shutdown(p->records[SHOP], slice) &&
+        waited_ms < RECORD_MS) {
+        return false;
+    }
     if (waited_ms >= EVACUATE_MS || p->leader != node) {
         return true;
     }
@@ -80,7 +104,7 @@ static void peer_turn(struct cluster *c, int node)
     gossip_turn(c, node);
     seats_turn(c, node);
     coordinator_turn(c, node);
-    if (p->m.phase != STARTING && entry_of(p->records[SHOP]) != NULL) {
+    if (p->m.phase != STARTING && !is_stalled(c, node) && entry_of(p->records[SHOP]) != NULL) {
         node_turn(&c->w, &c->w.hosts[node]);
     }
     if (p->m.phase == STARTING && p->leader == node && c->w.now_ms >= p->m.began_ms + SECOND) {
@@ -155,15 +179,45 @@ static void remove_host(struct cluster *c, int node)
     }
 }
 
+static void fall_ill(struct cluster *c, enum event event, int node)
+{
+    struct ailments *ailments = &c->w.hosts[node].ailments;
+
+    if (event == FILL_DISK) {
+        ailments->disk_full = true;
+    } else if (event == SLOW_DISK) {
+        ailments->disk_slow = true;
+    } else if (event == FAIL_DISK && !ailments->disk_failed) {
+        ailments->disk_failed = true;
+        ailments->noticed_ms = c->w.now_ms + between(c, 0, 3 * SECOND);
+    } else if (event == SLOW_HOST) {
+        c->peers[node].stall_ms = between(c, 2, 14) * (int64_t)SECOND;
+    } else if (event == HANG) { /* it shows only when the lease ends */
+        c->peers[node].stall_ms = HANG_MS;
+        c->event_ms += failover_lease_ms(FAILOVER_S);
+    }
+}
+
 static void happen(struct cluster *c, enum event event, int node)
 {
-    static const char *const names[] = {"restarts",           "is upgraded",      "shuts down",
-                                        "gets `store local`", "is to be removed", "crashes",
-                                        "loses power",        "is cut off"};
+    static const char *const names[] = {"restarts",
+                                        "is upgraded",
+                                        "shuts down",
+                                        "gets `store local`",
+                                        "is to be removed",
+                                        "has a full disk",
+                                        "has a slow disk",
+                                        "crashes",
+                                        "loses power",
+                                        "is cut off",
+                                        "has a failed disk",
+                                        "is slow",
+                                        "hangs"};
     struct peer *p = &c->peers[node];
 
     trace(c, "== n%d %s", node, names[event]);
-    c->event_ms = c->w.now_ms;
+    c->event_ms = c->event_ms > c->w.now_ms ? c->event_ms : c->w.now_ms;
+    c->sudden = c->sudden || event >= CRASH;
     if (event == RESTART || event == UPGRADE) {
         p->m.is_old = event == UPGRADE;
         begin_leaving(c, node);
@@ -175,8 +229,10 @@ static void happen(struct cluster *c, enum event event, int node)
     } else if (event == ISOLATE) {
         p->isolated = true;
         c->election_ms = c->w.now_ms + between(c, 0, SECOND);
-    } else {
+    } else if (event == CRASH || event == CUT_POWER) {
         stop_node(c, node, event == CUT_POWER);
+    } else {
+        fall_ill(c, event, node);
     }
     if (event == REMOVE && c->w.count < HOSTS_MAX) {
         remove_host(c, node);
@@ -187,7 +243,7 @@ static bool any_is_down(const struct cluster *c)
 {
     for (int i = 0; i < (int)c->w.count; i++) {
         const struct peer *p = &c->peers[i];
-        if (p->m.phase != SERVING || p->isolated || p->m.evacuating_ms != 0) {
+        if (p->m.phase != SERVING || p->isolated || p->m.evacuating_ms != 0 || p->stall_ms != 0) {
             return true;
         }
     }
@@ -196,19 +252,38 @@ static bool any_is_down(const struct cluster *c)
 
 /* --- recovery --- */
 
+/* A failed disk works again after a power cycle, as if its cable had been loose. */
+static void mend(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+    struct ailments *ailments = &c->w.hosts[node].ailments;
+    const bool was_apart = p->isolated || p->stall_ms != 0;
+
+    if (ailments->disk_failed && p->m.phase != OFF) {
+        c->excused = true;
+        stop_node(c, node, true);
+    }
+    if (was_apart || ailments->disk_full || ailments->disk_slow ||
+        (p->member && p->m.phase == OFF && p->start_ms == 0)) {
+        trace(c, "== n%d returns", node);
+        c->event_ms = c->w.now_ms;
+    }
+    if (p->member && p->m.phase == OFF && p->start_ms == 0) {
+        p->start_ms = c->w.now_ms + between(c, 0, 5 * SECOND);
+    }
+    p->mended_ms = was_apart ? c->w.now_ms : p->mended_ms;
+    p->isolated = false;
+    p->stall_ms = 0;
+    *ailments = (struct ailments){.disk_failed = false};
+}
+
 static void heal(struct cluster *c)
 {
     int members = 0;
 
     for (int i = 0; i < (int)c->w.count; i++) {
         struct peer *p = &c->peers[i];
-        if (p->member && (p->isolated || (p->m.phase == OFF && p->start_ms == 0))) {
-            trace(c, "== n%d returns", i);
-            p->start_ms = p->m.phase == OFF ? c->w.now_ms + between(c, 0, 5 * SECOND) : 0;
-            p->mended_ms = p->isolated ? c->w.now_ms : p->mended_ms;
-            p->isolated = false;
-            c->event_ms = c->w.now_ms;
-        }
+        mend(c, i);
         if (p->m.phase == SERVING && council_is_local(p->choice) && chance(c, 100) &&
             seats_choose(c, i, false)) {
             trace(c, "== n%d gets `store together`", i);
@@ -230,34 +305,126 @@ void await_protection(struct cluster *c)
         since_ms = is_protected(c) ? since_ms : c->w.now_ms;
         check(&c->w, c->w.now_ms < until_ms, "protection does not come back");
     }
-    c->excused = false;
+    c->excused = c->overlapped = c->sudden = false;
+}
+
+/* --- episodes --- */
+
+/* Most events hit the shop's primary or standby. */
+static int choose_node(struct cluster *c)
+{
+    const Fly__V1__AppStandby *e = entry_of(c->stored[SHOP]);
+
+    if (e == NULL || chance(c, 400)) {
+        return between(c, 0, (int)c->w.count - 1);
+    }
+    return (int)(chance(c, 500) ? e->primary : e->standby) - 1;
+}
+
+static bool is_calm(const struct cluster *c)
+{
+    for (int i = 0; i < (int)c->w.count; i++) {
+        const struct peer *p = &c->peers[i];
+        if (p->m.evacuating_ms != 0 || p->stall_ms != 0 || p->start_ms != 0) {
+            return false;
+        }
+    }
+    return c->w.now_ms - c->event_ms >= NOTICED_MS;
+}
+
+/* Whatever is wrong already: if the cluster says that the app survives, any host may lose power. */
+static void test_survival(struct cluster *c)
+{
+    const int app = c->has[SHOP] && (!c->has[WORKER] || chance(c, 700)) ? SHOP : WORKER;
+    const int node = choose_node(c);
+
+    if (!c->has[app] || !is_calm(c) || c->peers[node].m.phase != SERVING) {
+        return;
+    }
+    if (!coordinator_predicts_survival(c, app)) {
+        c->tally->refusals++;
+        return;
+    }
+    c->excused = c->overlapped = true;
+    happen(c, CUT_POWER, node);
+    const int64_t until_ms = c->w.now_ms + SURVIVAL_MS;
+    for (wait_ms(c, NOTICED_MS); !app_serves(c, app); tick(c)) {
+        check(&c->w, c->w.now_ms < until_ms, "the %s was said to survive, and does not serve again",
+              app == SHOP ? "shop" : "worker");
+    }
+    c->tally->survivals++;
+}
+
+static bool shop_waits(const struct cluster *c)
+{
+    const Fly__V1__AppStandby *e = entry_of(c->stored[SHOP]);
+
+    return e != NULL && e->fence != 0 && (e->shutting_down || e->excess_lag_ms != 0);
 }
 
 /* No single event may cost a healthy host its lease. Neither may a planned one while other hosts
  * are down, once the cluster has noticed that. Only a sudden second failure may. */
 void play_episode(struct cluster *c)
 {
+    static const enum event orderly[] = {SHUT_DOWN, SHUT_DOWN, SHUT_DOWN,
+                                         RESTART,   FILL_DISK, SLOW_DISK};
     const uint64_t failovers = c->w.counts->failovers;
-    const int count = between(c, 1, 3);
-    bool sudden = false;
+    const int count = between(c, 1, 4);
+    const bool is_orderly = chance(c, 250);
+    int early = 0;
 
     c->tally->episodes++;
     for (int i = 0; i < count; i++) {
-        const enum event event = (enum event)between(c, 0, EVENTS - 1);
-        const int node = between(c, 0, (int)c->w.count - 1);
+        const enum event event = is_orderly ? orderly[between(c, 0, FLY_ARRAY_COUNT(orderly) - 1)]
+                                            : (enum event)between(c, 0, EVENTS - 1);
+        const int node = choose_node(c);
         const struct peer *p = &c->peers[node];
-        if (p->m.phase != SERVING || p->m.evacuating_ms != 0 || p->isolated) {
+        if (p->m.phase != SERVING || p->m.evacuating_ms != 0 || p->isolated || p->stall_ms != 0) {
             continue;
         }
         const bool recent = c->w.now_ms - c->event_ms < NOTICED_MS;
         c->excused =
             c->excused || recent || (any_is_down(c) && (event >= CRASH || event == UPGRADE));
-        sudden = sudden || event >= CRASH;
+        c->overlapped = i > 0;
+        early = i == 0 || chance(c, 300) ? node : early;
         happen(c, event, node);
         wait_ms(c, chance(c, 250) ? between(c, 0, 10 * SECOND) : between(c, 25, 130) * SECOND);
     }
-    check(&c->w, count > 1 || sudden || c->w.counts->failovers == failovers,
-          "a planned event has lost writes in a failover");
+    check(&c->w, count > 1 || c->sudden || c->w.counts->failovers == failovers,
+          "a planned event has caused a failover");
+    if (chance(c, 600)) { /* one host is back before the others */
+        c->overlapped = true;
+        mend(c, early);
+        wait_ms(c, between(c, 10, 60) * SECOND);
+    }
+    if (!is_orderly) {
+        test_survival(c);
+    }
+    c->tally->waits += shop_waits(c);
+    await_protection(c);
+}
+
+void play_double_fault(struct cluster *c)
+{
+    static const enum event of_standby[] = {SHUT_DOWN, SHUT_DOWN, FILL_DISK,
+                                            SLOW_DISK, CUT_POWER, ISOLATE};
+    static const enum event of_primary[] = {SHUT_DOWN, SHUT_DOWN, SHUT_DOWN,
+                                            CUT_POWER, ISOLATE,   FAIL_DISK};
+    const int primary = (int)entry_of(c->stored[SHOP])->primary - 1;
+    const int standby = (int)entry_of(c->stored[SHOP])->standby - 1;
+
+    c->tally->episodes++;
+    c->excused = c->overlapped = true;
+    happen(c, of_standby[between(c, 0, FLY_ARRAY_COUNT(of_standby) - 1)], standby);
+    wait_ms(c, between(c, 0, 70 * SECOND));
+    happen(c, of_primary[between(c, 0, FLY_ARRAY_COUNT(of_primary) - 1)], primary);
+    while (c->peers[primary].m.evacuating_ms != 0 || c->peers[standby].m.evacuating_ms != 0) {
+        tick(c);
+    }
+    wait_ms(c, between(c, 0, 40 * SECOND));
+    mend(c, standby);
+    wait_ms(c, between(c, 20, 60) * SECOND);
+    c->tally->waits += shop_waits(c);
     await_protection(c);
 }
 

@@ -1,10 +1,12 @@
 /*
  * sim_failover [--seed FIRST] [--seeds COUNT] [--verbose] - etcd's membership, leases and the app
- * reconciler together, through restarts, upgrades, shutdowns, removals, crashes and partitions.
+ * reconciler together, through overlapping restarts, upgrades, shutdowns, removals, crashes and
+ * partitions, failed, full and slow disks, and slow hosts.
  *
- * Safety: a volume has one writer, a replica with a lease runs once, and a planned event loses no
- * write. Availability: no healthy host loses its lease, an app with a quorum and a current copy
- * serves again within 30 s, and protection comes back by itself.
+ * Safety: a volume has one writer, a replica with a lease runs once, orderly events lose no write,
+ * and a failover loses at most the bound and the lease, and says so. Availability: no healthy host
+ * loses its lease, an app with a quorum and a current copy serves again within 30 s, an app that is
+ * said to survive the loss of a host does, and protection comes back by itself.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -89,6 +91,7 @@ static void protect(struct cluster *c)
     Fly__V1__AppProtection protection = FLY__V1__APP_PROTECTION__INIT;
     Fly__V1__StandbyChange change = FLY__V1__STANDBY_CHANGE__INIT;
 
+    protection.max_loss_ms = change.max_loss_ms = c->max_loss_ms;
     if (c->is_whole) {
         q.change = FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT;
         q.protection = &protection;
@@ -110,6 +113,8 @@ static void run(struct cluster *c)
     c->w.now_ms = 60 * SECOND;
     c->w.count = c->w.seed % 4 == 0 ? 4 : 3;
     c->is_whole = c->w.seed % 3 == 1;
+    c->max_loss_ms = c->w.seed % 7 == 1 ? 6 * SECOND : c->w.seed % 7 == 2 ? 90 * SECOND : 0;
+    c->w.has_old_nodes = c->w.seed % 14 == 3 && c->is_whole;
     c->rotation = (unsigned)between(c, 0, HOSTS_MAX - 1);
     c->w.stored = record_of(c, NULL);
     for (int i = 0; i < HOSTS_MAX; i++) {
@@ -133,6 +138,8 @@ static void run(struct cluster *c)
             play_long_absence(c);
         } else if (c->w.count < HOSTS_MAX && chance(c, 40)) {
             play_lost_root(c);
+        } else if (c->has[SHOP] && chance(c, 200)) {
+            play_double_fault(c);
         } else {
             play_episode(c);
         }
@@ -149,7 +156,11 @@ static bool report(uint64_t seeds, const struct counts *n, const struct tally *t
                  seeds, t->episodes, n->moves, n->failovers, t->successions, t->kept, t->shrunk,
                  t->inherited, t->suspensions, t->homes, t->stand_ins, t->roots_lost,
                  t->replacements);
-    return n->moves > 0 && n->failovers > 0 && t->successions > 0 && t->kept > 0 && t->shrunk > 0 &&
+    (void)printf("%" PRIu64 " failovers from sick hosts, %" PRIu64 " waits for a primary, %" PRIu64
+                 " losses survived as predicted, %" PRIu64 " predicted not to be\n",
+                 t->sick_failovers, t->waits, t->survivals, t->refusals);
+    return t->sick_failovers > 0 && t->waits > 0 && t->survivals > 0 && t->refusals > 0 &&
+           n->moves > 0 && n->failovers > 0 && t->successions > 0 && t->kept > 0 && t->shrunk > 0 &&
            t->inherited > 0 && t->suspensions > 0 && t->homes > 0 && t->stand_ins > 0 &&
            t->replacements > 0 && t->roots_lost > 0;
 }

@@ -25,6 +25,9 @@ struct duty_facts facts_of(struct world *w, struct host *h)
                                      .copy = h->disk.has_copy ? copy : NULL,
                                      .quorum = uses_etcd(w, h),
                                      .synced = true,
+                                     .tracks_lag = !w->has_old_nodes,
+                                     .disk_failed = h->ailments.disk_failed &&
+                                                    w->now_ms >= h->ailments.noticed_ms,
                                      .now_ms = w->now_ms,
                                      .wall_ms = w->now_ms};
 
@@ -140,6 +143,9 @@ bool perform(struct world *w, struct host *h, enum duty_step step)
     const bool primary = d->has_copy && d->copy.role == ROLE_PRIMARY;
     const bool standby = d->has_copy && d->copy.role == ROLE_STANDBY;
 
+    if (h->ailments.disk_failed) {
+        return false;
+    }
     if (step == DUTY_ADOPT && !d->has_copy && d->live) {
         create_copy(d, ROLE_PRIMARY, h->node.entry.epoch, random_id(w));
     } else if (step == DUTY_TRACK && primary) {
@@ -166,11 +172,16 @@ bool perform(struct world *w, struct host *h, enum duty_step step)
 
 /* --- rounds --- */
 
+static bool has_no_room(const struct host *h)
+{
+    return h->ailments.disk_failed || h->ailments.disk_full;
+}
+
 bool take_offer(struct world *w, struct host *h, const struct round *round)
 {
     struct disk *d = &h->disk;
 
-    if (!d->has_copy && d->live) {
+    if (has_no_room(h) || (!d->has_copy && d->live)) {
         return false;
     }
     if (!d->has_copy) {
@@ -192,7 +203,7 @@ bool cut_round(struct world *w, struct host *h, struct host *standby)
     const uint64_t copied = round->cursor.volume > 0 ? BLOCKS : round->cursor.offset;
     const uint64_t next = copied == 0 ? BLOCKS / 2 : BLOCKS;
 
-    if (!h->machine.tracked ||
+    if (!h->machine.tracked || has_no_room(h) ||
         (since == NULL && copy_round(&standby->disk.copy) != round->pb.base_round)) {
         return false;
     }
@@ -223,7 +234,7 @@ bool take_round(struct world *w, struct host *h, const struct round *round)
     struct round received = *round;
 
     received.pb.cursor = &received.cursor;
-    if (!d->has_copy || !copy_continues(&d->copy, &received.pb)) {
+    if (has_no_room(h) || !d->has_copy || !copy_continues(&d->copy, &received.pb)) {
         return false;
     }
     copy_store(&d->copy, keep_round(d, round));
@@ -250,6 +261,7 @@ void machine_turn(struct world *w, struct host *h)
     }
     m->vm_runs = m->vm_runs ||
                  (h->node_runs && d->live && (!d->has_copy || (m->tracked && h->node.permitted)));
+    m->vm_runs = m->vm_runs && !h->ailments.disk_failed;
     if (!m->vm_runs) {
         return;
     }
@@ -262,6 +274,7 @@ void machine_turn(struct world *w, struct host *h)
     }
     const unsigned block = (unsigned)fly_rng_below(&w->rng, BLOCKS);
     d->image.blocks[block] = ++w->writes;
+    d->written_ms = w->now_ms;
     m->bitmaps[0].dirty |= 1U << block;
     m->bitmaps[1].dirty |= 1U << block;
 }

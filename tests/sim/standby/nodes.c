@@ -3,11 +3,19 @@
 
 enum { DELAY_MS = 400, SLOW_MS = 12000 };
 
-static void delay(struct world *w, struct node *n)
+static bool has_slow_disk(const struct host *h)
 {
-    n->due_ms =
-        w->now_ms + (int64_t)fly_rng_below(
-                        &w->rng, fly_rng_chance(&w->rng, w->slow_per_mille) ? SLOW_MS : DELAY_MS);
+    return h != NULL && h->ailments.disk_slow;
+}
+
+static void delay(struct world *w, struct host *h)
+{
+    struct node *n = &h->node;
+    const bool is_slow = has_slow_disk(h) ||
+                         (n->step == DUTY_ROUND && has_slow_disk(host_of(w, n->entry.standby))) ||
+                         fly_rng_chance(&w->rng, w->slow_per_mille);
+
+    n->due_ms = w->now_ms + (int64_t)fly_rng_below(&w->rng, is_slow ? SLOW_MS : DELAY_MS);
 }
 
 static void end_step(struct world *w, struct host *h, bool ok)
@@ -74,7 +82,7 @@ static void continue_round(struct world *w, struct host *h)
         end_step(w, h, ok);
     } else {
         n->stage = n->stage == OFFERING ? CUTTING : COMMITTING;
-        delay(w, n);
+        delay(w, h);
     }
 }
 
@@ -101,7 +109,7 @@ static void begin_step(struct world *w, struct host *h)
         n->round.pb.origin = facts.copy->origin;
         n->round.pb.last = facts.copy->sealed;
     }
-    delay(w, n);
+    delay(w, h);
 }
 
 static void continue_step(struct world *w, struct host *h)
@@ -121,6 +129,16 @@ static void continue_step(struct world *w, struct host *h)
     }
 }
 
+static void announce_renewal(struct world *w, struct host *h, const struct duty_facts *facts)
+{
+    struct host *standby = host_of(w, facts->entry->standby);
+
+    if (duty_renews(&h->node.duty, facts) && facts->entry->fence == 0 && reaches(w, h, standby)) {
+        const struct duty_facts theirs = facts_of(w, standby);
+        duty_hear_renewal(&standby->node.duty, &theirs, h->slice);
+    }
+}
+
 /* etcd answers at one tick, and the answer may arrive much later. */
 static void prove(struct world *w, struct host *h)
 {
@@ -136,6 +154,7 @@ static void prove(struct world *w, struct host *h)
         take_record(h, &n->proof);
         facts = facts_of(w, h);
         duty_proved(&n->duty, &facts, n->proof_ms);
+        announce_renewal(w, h, &facts);
         n->proof_ms = 0;
         n->proof_read = false;
     }

@@ -38,7 +38,8 @@ static void gather(struct world *w, struct host *h, struct gathering *g)
     g->draft = h->disk.record;
     g->view = (struct entry_view){.witnesses = g->witnesses,
                                   .primary_away = is_away(w, h, g->draft.entry.primary),
-                                  .random = random_id(w)};
+                                  .random = random_id(w),
+                                  .tracks_lag = true};
     for (size_t i = 0; i < w->count; i++) {
         struct host *other = &w->hosts[i];
         if (reaches(w, h, other)) {
@@ -46,8 +47,10 @@ static void gather(struct world *w, struct host *h, struct gathering *g)
             fly__v1__standby_report__init(&g->reports[i]);
             duty_report(&other->node.duty, &facts, &g->reports[i]);
             g->reports[i].failure = "the standby is unreachable";
-            g->witnesses[g->view.count++] = (struct entry_witness){
-                other->slice, other->disk.record.id == g->draft.id, &g->reports[i]};
+            g->witnesses[g->view.count++] =
+                (struct entry_witness){.slice = other->slice,
+                                       .current = other->disk.record.id == g->draft.id,
+                                       .report = &g->reports[i]};
         }
     }
 }

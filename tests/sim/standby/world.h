@@ -46,6 +46,7 @@ struct disk {
     struct image image;
     struct image old[OLD_MAX];
     size_t old_count;
+    int64_t written_ms; /* when a VM last wrote to the image */
 };
 
 /* What survives a restart of the node. */
@@ -74,11 +75,20 @@ struct node {
     struct record proof;
 };
 
+/* What is wrong with a host that still runs. */
+struct ailments {
+    bool disk_failed;
+    int64_t noticed_ms; /* when its node knows of that */
+    bool disk_full;     /* it can neither cut nor store a round */
+    bool disk_slow;
+};
+
 struct host {
     uint32_t slice;
     bool powered;
     bool node_runs;
     int64_t seen_ms[HOSTS_MAX]; /* when it last reached each node */
+    struct ailments ailments;
     struct disk disk;
     struct machine machine;
     struct node node;
@@ -95,6 +105,7 @@ struct world {
     int64_t now_ms;
     size_t count;
     bool quorum;
+    bool has_old_nodes;      /* a member predates SOFTWARE_LOSS_BOUND */
     unsigned slow_per_mille; /* of a node's steps take seconds */
     struct host hosts[HOSTS_MAX];
     bool cut[HOSTS_MAX][HOSTS_MAX];

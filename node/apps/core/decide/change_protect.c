@@ -5,6 +5,7 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/standby/core/loss.h"
 
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
 #define REFUSE(c, hint, ...)                                                                       \
@@ -17,6 +18,16 @@ bool change_may_unprotect(const struct change *c)
            app_refuse(c->refusal, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                       "ask the app's owner or an admin",
                       "a collaborator cannot turn off protection, a standby or its failover");
+}
+
+bool change_check_max_loss(const struct change *c, uint32_t max_loss_ms, uint32_t interval_ms)
+{
+    return loss_bound_is_valid(max_loss_ms, interval_ms) ||
+           app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
+                      "change --max-loss or --interval",
+                      "the maximum loss of %g s must be at least twice the interval of %g s, and "
+                      "at most 7 days",
+                      max_loss_ms / 1000.0, interval_ms / 1000.0);
 }
 
 static void note(const struct change *c, const char *text)
@@ -69,6 +80,9 @@ static void adjust(const struct change *c, Fly__V1__AppStandby *entry)
     if (given->interval_ms != 0 || entry->interval_ms > interval_ms) {
         entry->interval_ms = interval_ms;
     }
+    if (given->max_loss_ms != 0 || entry->max_loss_ms == 0) {
+        entry->max_loss_ms = c->d->protection.max_loss_ms;
+    }
     /* The primary must take the new lease before a failover may count on it. */
     if (given->failover_s != 0 && entry->failover_s != 0 &&
         given->failover_s != entry->failover_s) {
@@ -99,7 +113,12 @@ static bool turn_on(const struct change *c)
         given->interval_ms != 0 ? given->interval_ms : d->protection.interval_ms;
     d->protection.failover_s =
         given->failover_s != 0 ? given->failover_s : d->protection.failover_s;
+    d->protection.max_loss_ms =
+        given->max_loss_ms != 0 ? given->max_loss_ms : d->protection.max_loss_ms;
     d->protection.paused = false;
+    if (!change_check_max_loss(c, d->protection.max_loss_ms, d->protection.interval_ms)) {
+        return false;
+    }
     for (size_t i = 0; i < d->app.n_standbys; i++) {
         const struct app_host *primary = view_host(c->v, d->standbys[i].primary);
         if (d->standbys[i].interval_ms != 0 && given->failover_s != 0 &&
@@ -109,6 +128,9 @@ static bool turn_on(const struct change *c)
         }
         if (d->standbys[i].interval_ms != 0) {
             adjust(c, &d->standbys[i]);
+        }
+        if (!change_check_max_loss(c, d->standbys[i].max_loss_ms, d->standbys[i].interval_ms)) {
+            return false;
         }
     }
     note(c, "turned protection on");

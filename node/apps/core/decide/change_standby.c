@@ -6,6 +6,7 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/hosts.h"
 #include "node/apps/core/standby/pause.h"
+#include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
 #include "node/standby/core/entry.h"
@@ -169,6 +170,17 @@ static bool is_settled(const struct change *c, const Fly__V1__AppStandby *entry)
                       "%s is being deployed", c->d->app.name);
 }
 
+/* The default, or a shorter one that suits the requested bound. */
+static uint32_t first_interval(uint32_t max_loss_ms)
+{
+    const uint32_t share_ms = max_loss_ms / STANDBY_MAX_LOSS_INTERVALS / 1000 * 1000;
+
+    if (max_loss_ms == 0 || share_ms > STANDBY_INTERVAL_MS) {
+        return STANDBY_INTERVAL_MS;
+    }
+    return share_ms > STANDBY_INTERVAL_MIN_MS ? share_ms : STANDBY_INTERVAL_MIN_MS;
+}
+
 /* A volume that joins a group does not weaken the protection of the others. */
 static uint32_t interval_for(const struct change *c, const Fly__V1__AppStandby *entry)
 {
@@ -176,7 +188,7 @@ static uint32_t interval_for(const struct change *c, const Fly__V1__AppStandby *
     const bool joined = entry->volumes == c->d->standby_volumes;
 
     if (entry->interval_ms == 0) {
-        return given != 0 ? given : STANDBY_INTERVAL_MS;
+        return given != 0 ? given : first_interval(c->q->standby->max_loss_ms);
     }
     return given == 0 || (joined && given > entry->interval_ms) ? entry->interval_ms : given;
 }
@@ -186,8 +198,9 @@ static bool turn_on(const struct change *c, Fly__V1__AppStandby *entry)
     const Fly__V1__StandbyChange *q = c->q->standby;
     const struct app_host *present = view_host(c->v, entry->standby);
     /* a change of settings does not replace a standby whose host is only away */
-    const bool stays = q->machine[0] == '\0' && entry->standby != 0 && present->up == NULL &&
-                       (q->interval_ms != 0 || q->failover_s != 0 || q->no_failover);
+    const bool stays =
+        q->machine[0] == '\0' && entry->standby != 0 && present->up == NULL &&
+        (q->interval_ms != 0 || q->failover_s != 0 || q->no_failover || q->max_loss_ms != 0);
     const struct app_host *host =
         stays                   ? present
         : q->machine[0] == '\0' ? hosts_for_standby(&c->d->app, c->v, entry, c->caller->region)
@@ -209,10 +222,14 @@ static bool turn_on(const struct change *c, Fly__V1__AppStandby *entry)
     c->d->protection.paused = c->d->protection.paused || q->no_failover;
     entry->armed = entry->armed && failover_s == entry->failover_s;
     entry->failover_s = failover_s;
-    entry->fence = 0;
+    entry_lift_fence(entry);
     entry->failure = "";
     entry_pair(entry, stays ? entry->standby : host->slice, c->v->step_id);
     entry->interval_ms = interval_for(c, entry);
+    entry->max_loss_ms = q->max_loss_ms != 0 ? q->max_loss_ms : entry->max_loss_ms;
+    if (!change_check_max_loss(c, entry->max_loss_ms, entry->interval_ms)) {
+        return false;
+    }
     NOTE(c, SETTINGS, "put a standby of volume %s on %s, %s failover", q->volume, host->name,
          failover_s != 0 ? "with" : "without");
     return true;
@@ -292,11 +309,32 @@ static bool move(const struct change *c, Fly__V1__AppStandby *entry)
 
 static bool cancel(const struct change *c, Fly__V1__AppStandby *entry)
 {
+    if (entry->move == 0 && entry_is_forced(entry)) {
+        entry->forced_by = "";
+        NOTE(c, SETTINGS, "cancelled the promotion of volume %s", c->q->standby->volume);
+        return true;
+    }
     if (entry->move == 0) {
         return REFUSE(c, NULL, "volume '%s' is not moving", c->q->standby->volume);
     }
     entry_end_move(entry, "a user cancelled it");
     NOTE(c, SETTINGS, "cancelled the move of volume %s", c->q->standby->volume);
+    return true;
+}
+
+/* The coordinator promotes the standby once the primary's lease has ended. */
+static bool force(const struct change *c, Fly__V1__AppStandby *entry, const struct app_host *host)
+{
+    const char *volume = c->q->standby->volume;
+
+    if (host->slice != entry->standby) {
+        return REFUSE(c, "omit --to", "host %s does not have the standby of volume '%s'",
+                      host->name, volume);
+    }
+    entry->fence = entry->fence != 0 ? entry->fence : c->v->step_id;
+    entry->forced_by = (char *)(uintptr_t)c->caller->subject;
+    NOTE(c, SETTINGS, "ordered the promotion of volume %s, once the lease of %s has ended", volume,
+         view_host(c->v, entry->primary)->name);
     return true;
 }
 
@@ -313,7 +351,7 @@ static bool promote(const struct change *c, Fly__V1__AppStandby *entry)
     }
     const struct app_host *host =
         q->machine[0] != '\0' ? find_host(c, q->machine) : view_host(c->v, entry->standby);
-    if (host == NULL || primary->up != NULL) {
+    if (host == NULL || (primary->up != NULL && !q->force)) {
         return host != NULL && move_to(c, entry, host->name);
     }
     const Fly__V1__StandbyReport *report = standbys_report(host, entry->id);
@@ -325,19 +363,20 @@ static bool promote(const struct change *c, Fly__V1__AppStandby *entry)
             q->volume);
     }
     if (q->accept_loss_ms == 0 || report->time_ms < q->accept_loss_ms) {
-        return REFUSE(c, "run `flyrpc volume promote` again",
-                      "host %s is unreachable, so promoting volume '%s' loses its latest writes",
-                      primary->name, q->volume);
+        const bool answers = primary->report != NULL;
+        return REFUSE(c,
+                      answers ? "run `flyrpc volume promote --force`"
+                              : "run `flyrpc volume promote` again",
+                      "host %s %s, so promoting volume '%s' loses its latest writes", primary->name,
+                      answers ? "does not hand over" : "is unreachable", q->volume);
     }
     if (entry->armed && (entry->fence == 0 || report->fence != entry->fence)) {
-        return app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY, "try again",
-                          "host %s may still hold its lease on volume '%s'", primary->name,
-                          q->volume);
+        return q->force ? force(c, entry, host)
+                        : app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                                     "try again", "host %s may still hold its lease on volume '%s'",
+                                     primary->name, q->volume);
     }
-    entry_promote(entry, host->slice);
-    standbys_keep_copied(entry, report);
-    standbys_repoint(c->d, entry);
-    NOTE(c, MOVED, "promoted the standby of volume %s on %s", q->volume, host->name);
+    promotion_apply(c->d, c->v, entry, host, c->caller->subject);
     return true;
 }
 

@@ -136,6 +136,18 @@ bool groups_evacuate(const Fly__V1__AppStandby *entry)
     return entry->armed;
 }
 
+bool groups_miss_shutdown(const Fly__V1__App *app, uint32_t slice)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        if (entry->primary == slice && entry->failover_s != 0 && !entry->suspended &&
+            !entry->shutting_down) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool groups_delay_shutdown(const Fly__V1__App *app, uint32_t slice, bool undecided)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {

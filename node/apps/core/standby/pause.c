@@ -14,6 +14,7 @@ void pause_standby(struct app_draft *d, const struct app_view *v, Fly__V1__AppSt
     if (d->app.protection == NULL) { /* protection brings its standbys back by itself */
         entry->paused_interval_ms = before.interval_ms;
         entry->paused_failover_s = before.failover_s;
+        entry->paused_max_loss_ms = before.max_loss_ms;
     }
     while (id == 0 || groups_entry(&d->app, id) != NULL) {
         id++;
@@ -25,7 +26,7 @@ void pause_standby(struct app_draft *d, const struct app_view *v, Fly__V1__AppSt
 
 static void drop_settings(struct app_draft *d, Fly__V1__AppStandby *entry)
 {
-    entry->paused_interval_ms = entry->paused_failover_s = 0;
+    entry->paused_interval_ms = entry->paused_failover_s = entry->paused_max_loss_ms = 0;
     d->changed = true;
 }
 
@@ -115,6 +116,7 @@ static bool resume(struct app_draft *d, const struct app_view *v, const Fly__V1_
     entry_pair(entry, host->slice, v->step_id);
     entry->interval_ms = paused->paused_interval_ms;
     entry->failover_s = paused->paused_failover_s;
+    entry->max_loss_ms = paused->paused_max_loss_ms;
     entry->suspended = entry->failover_s != 0 && !v->has_store;
     (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                       "put a new standby of volume %s on %s, after the restore", entry->volumes[0],

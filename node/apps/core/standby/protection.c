@@ -125,6 +125,7 @@ static void create(const struct work *w, struct volume_names *group)
     }
     entry_pair(entry, host->slice, w->v->step_id);
     entry->interval_ms = w->d->protection.interval_ms;
+    entry->max_loss_ms = w->d->protection.max_loss_ms;
     entry->failure = "";
     (void)draft_event(w->d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, w->v->wall_ms, "",
                       "put a standby of the volumes of %s on %s",

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/core/services/services.h"
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/hosts.h"
+#include "node/apps/core/standby/promotion.h"
 #include "node/standby/core/entry.h"
 
 #define ABANDONED "abandoned the move of volume %s: "
@@ -52,49 +52,6 @@ bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v)
     return true;
 }
 
-const Fly__V1__StandbyReport *standbys_report(const struct app_host *host, uint64_t id)
-{
-    for (size_t i = 0; host->report != NULL && i < host->report->n_standbys; i++) {
-        if (host->report->standbys[i]->id == id) {
-            return host->report->standbys[i];
-        }
-    }
-    return NULL;
-}
-
-static void repoint(struct app_draft *d, const Fly__V1__AppStandby *entry, Fly__V1__AppProcess *p)
-{
-    if (!groups_include(entry, p)) {
-        return;
-    }
-    p->slice = entry->primary;
-    for (size_t i = 0; i < d->app.n_slots; i++) {
-        if (app_process_is(p, d->slots[i].release, d->slots[i].digest)) {
-            d->slots[i].slice = entry->primary;
-        }
-    }
-}
-
-void standbys_repoint(struct app_draft *d, const Fly__V1__AppStandby *entry)
-{
-    const Fly__V1__App *app = &d->app;
-
-    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
-        Fly__V1__AppProcess *p = &d->current.processes[i];
-        repoint(d, entry, p);
-        if (groups_include(entry, p)) {
-            services_hold(d, p);
-        }
-    }
-    for (size_t i = 0; app->rollout != NULL && i < app->rollout->release->n_processes; i++) {
-        repoint(d, entry, &d->next.processes[i]);
-    }
-    if (app->rollout != NULL && app->rollout->command != NULL) {
-        repoint(d, entry, &d->command);
-    }
-    d->changed = true;
-}
-
 static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
                               const Fly__V1__AppStandby *entry)
 {
@@ -107,21 +64,6 @@ static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
                  strncmp(app->history[i]->text, prefix, strlen(prefix)) == 0;
     }
     return count;
-}
-
-void standbys_keep_copied(Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
-{
-    const size_t count = report != NULL ? groups_copied(entry, report) : 0;
-
-    entry->n_volumes = count > 0 ? count : entry->n_volumes;
-}
-
-bool standbys_need_consent(const Fly__V1__App *app, const Fly__V1__AppStandby *entry,
-                           const Fly__V1__StandbyReport *report)
-{
-    const size_t count = groups_copied(entry, report);
-
-    return report->stale || count == 0 || groups_left_behind(app, entry, count) != NULL;
 }
 
 static void replace_standby(struct app_draft *d, const struct app_view *v,
@@ -153,36 +95,55 @@ static bool evacuates(const struct app_draft *d, const struct app_view *v,
            groups_left_behind(&d->app, entry, entry->n_volumes) == NULL;
 }
 
-static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry)
+/* Changes `entry`, which need not be in the draft. */
+static enum entry_change decide(const Fly__V1__App *app, const struct app_view *v,
+                                Fly__V1__AppStandby *entry)
 {
+    const struct app_host *primary = view_host(v, entry->primary);
+    const bool stops = primary->up != NULL && primary->up->evacuating;
     struct entry_witness witnesses[WITNESSES_MAX];
-    Fly__V1__StandbyReport reports[WITNESSES_MAX];
+    Fly__V1__StandbyReport copy;
     struct entry_view view = {.witnesses = witnesses,
                               .primary_away = is_away(v, entry->primary),
                               .random = v->step_id,
-                              .store = v->store};
-    const struct app_host *former = view_host(v, entry->primary);
-    const char *from = former->name;
+                              .store = v->store,
+                              .tracks_lag = v->tracks_lag,
+                              .primary_stops = stops,
+                              .primary_stays = !stops && host_acts(primary, app)};
 
     for (size_t i = 0; i < v->host_count && view.count < WITNESSES_MAX; i++) {
         const struct app_host *host = &v->hosts[i];
         const Fly__V1__StandbyReport *report = standbys_report(host, entry->id);
+        if (report != NULL && host->slice == entry->standby) {
+            copy = *report;
+            copy.stale = promotion_judge(app, v, entry).obstacle != PROMOTION_CLEAR;
+            report = &copy;
+        }
         if (report != NULL) {
-            reports[view.count] = *report;
-            reports[view.count].stale = standbys_need_consent(&d->app, entry, report);
-            witnesses[view.count] =
-                (struct entry_witness){host->slice, host_acts(host, &d->app), &reports[view.count]};
-            view.count++;
+            witnesses[view.count++] =
+                (struct entry_witness){host->slice, host_acts(host, app), report, host->up == NULL};
         }
     }
-    const enum entry_change change = entry_plan(entry, &view);
-    const char *to = view_host(v, entry->primary)->name;
+    return entry_plan(entry, &view);
+}
+
+static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry)
+{
+    const struct app_host *former = view_host(v, entry->primary);
+    Fly__V1__AppStandby next = *entry;
+    const enum entry_change change = decide(&d->app, v, &next);
+
+    if (change == ENTRY_PROMOTED) {
+        promotion_apply(d, v, entry, view_host(v, next.primary), entry->forced_by);
+        return;
+    }
+    *entry = next;
     d->changed = d->changed || change != ENTRY_UNCHANGED;
-    if (change == ENTRY_UNCHANGED && evacuates(d, v, entry)) {
+    if ((change == ENTRY_UNCHANGED || change == ENTRY_ADJUSTED) && evacuates(d, v, entry)) {
         entry->move = v->step_id;
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           "began to move volume %s, because %s is shutting down", entry->volumes[0],
-                          from);
+                          former->name);
     } else if (change == ENTRY_SUSPENDED || change == ENTRY_RESUMED) {
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           change == ENTRY_RESUMED
@@ -194,16 +155,14 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
     } else if (change == ENTRY_MOVE_FAILED) {
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           ABANDONED "%s", entry->volumes[0], entry->failure);
-    } else if (change == ENTRY_MOVED || change == ENTRY_PROMOTED) {
+    } else if (change == ENTRY_MOVED) {
+        const struct app_host *primary = view_host(v, entry->primary);
         standbys_keep_copied(entry, standbys_report(former, entry->id));
-        standbys_keep_copied(entry, standbys_report(view_host(v, entry->primary), entry->id));
+        standbys_keep_copied(entry, standbys_report(primary, entry->id));
         standbys_repoint(d, entry);
-        (void)draft_event(
-            d, FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED, v->wall_ms, "",
-            change == ENTRY_MOVED
-                ? "moved volume %s to %s from %s"
-                : "promoted the standby of volume %s on %s, because %s is unreachable",
-            entry->volumes[0], to, from);
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED, v->wall_ms, "",
+                          "moved volume %s to %s from %s", entry->volumes[0], primary->name,
+                          former->name);
     }
 }
 

@@ -17,9 +17,6 @@ void standbys_repoint(struct app_draft *d, const Fly__V1__AppStandby *entry);
 /* Before a new primary gets the entry's processes: drops the volumes that its copy lacks, which
  * stay on their host. `report` may be NULL. */
 void standbys_keep_copied(Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);
-/* Whether only a user may promote the copy: it is stale, or lacks a volume of a process. */
-bool standbys_need_consent(const Fly__V1__App *app, const Fly__V1__AppStandby *entry,
-                           const Fly__V1__StandbyReport *report);
 /* Whether membership shows a host that serves, other than `primary`. */
 bool standbys_have_spare_host(const struct app_view *v, uint32_t primary);
 /* Ends the app's protection. Its volumes stay where they are, without standbys. */

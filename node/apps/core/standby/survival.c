@@ -6,6 +6,7 @@
 #include "node/apps/core/place.h"
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/hosts.h"
+#include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
 
@@ -71,7 +72,7 @@ static void judge_lost_primary(const struct judge *j, const Fly__V1__AppStandby 
     if (copy == NULL || groups_copied(entry, copy) == 0) {
         object(j, RANK_DATA, "host %s is unreachable, and no other host has a copy of volume %s",
                primary, entry->volumes[0]);
-    } else if (entry->armed && !standbys_need_consent(j->app, entry, copy)) {
+    } else if (promotion_judge(j->app, j->v, entry).obstacle == PROMOTION_CLEAR) {
         object(j, RANK_FAILING_OVER, "host %s is unreachable, and volume %s is failing over",
                primary, entry->volumes[0]);
     } else {
@@ -117,6 +118,8 @@ static void judge_failover(const struct judge *j, const Fly__V1__AppStandby *ent
     const struct host_search search = {j->app, j->v, entry, "", true};
     const char *obstacle = hosts_obstacle(&search, standby);
     const bool follows = j->app->protection != NULL && !j->app->protection->paused;
+    const struct promotion_verdict verdict = promotion_judge(j->app, j->v, entry);
+    char cause[APP_TEXT_SIZE];
 
     if (!j->v->has_store || j->v->store == ENTRY_STORE_ENDS || entry->suspended) {
         object_to_store(j, RANK_DATA);
@@ -126,6 +129,9 @@ static void judge_failover(const struct judge *j, const Fly__V1__AppStandby *ent
         object(j, RANK_RETRYING, "the host of volume %s has no lease yet", entry->volumes[0]);
     } else if (j->v->store_at_risk) {
         object(j, RANK_DATA, "the loss of another peer would end the quorum that failover needs");
+    } else if (verdict.obstacle == PROMOTION_BEHIND || verdict.obstacle == PROMOTION_SHUT_DOWN) {
+        promotion_explain(j->v, entry, &verdict, cause);
+        object(j, RANK_RETRYING, "%s", cause);
     } else if (obstacle != NULL) {
         object(j, RANK_DATA, "host %s has the standby, and %s", standby->name, obstacle);
     }

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "node/apps/core/decide/plan.h"
+#include "node/apps/core/standby/promotion.h"
 #include "tests/unit/node/apps/fixture.h"
 
 #define ACTION(name) FLY__V1__STANDBY_ACTION__STANDBY_ACTION_##name
@@ -58,6 +59,7 @@ static void report_from(uint32_t slice, uint64_t epoch, uint32_t primary, int64_
     report.epoch = epoch;
     report.primary = primary;
     report.time_ms = time_ms;
+    report.age_ms = 1000;
     for (size_t i = 0; i < HOSTS; i++) {
         x.reports[i].standbys = reports;
         x.reports[i].n_standbys = i + 1 == slice;
@@ -160,6 +162,127 @@ static void test_failover(void **state)
     assert_string_equal(spread(), "010");
 }
 
+/* The primary is lost, and the standby has known the fence for the failover time. */
+static void outlast_lease(int64_t age_ms)
+{
+    report_from(2, 1, 1, 500);
+    lose_host(1, 1000);
+    assert_true(plan());
+    report.fence = x.app->standbys[0]->fence;
+    report.age_ms = report.fenced_age_ms = age_ms;
+    (void)plan();
+}
+
+static void report_lag(uint32_t promised_ms, uint32_t excess_ms)
+{
+    x.view.tracks_lag = true;
+    report_from(1, 1, 1, 0);
+    report.renewal = STANDBY_RENEWAL(WORKS);
+    report.promised_lag_ms = promised_ms;
+    report.excess_lag_ms = excess_ms;
+    assert_true(plan());
+}
+
+static void test_promise_outweighs_age(void **state)
+{
+    (void)state;
+    arm();
+    report_lag(30000, 0);
+    outlast_lease(3600000); /* all hosts were off for an hour */
+    assert_string_equal(spread(), "010");
+    const Fly__V1__StandbyPromotion *promotion = x.app->standbys[0]->promotions[0];
+    assert_int_equal(promotion->ended_epoch, 1);
+    assert_int_equal(promotion->lag_ms, 30000);
+    assert_int_equal(promotion->loss_ms, 37500);
+    assert_int_equal(x.app->standbys[0]->promised_lag_ms, 0);
+}
+
+static void test_lagging_copy_waits(void **state)
+{
+    char text[APP_TEXT_SIZE];
+
+    (void)state;
+    arm();
+    report_lag(0, 60000);
+    outlast_lease(3600000);
+    assert_string_equal(spread(), "100");
+    const struct promotion_verdict verdict = promotion_judge(x.app, &x.view, x.app->standbys[0]);
+    promotion_explain(&x.view, x.app->standbys[0], &verdict, text);
+    assert_non_null(strstr(text, "`flyrpc volume promote data` loses up to 68 s of writes"));
+    report.age_ms = report.fenced_age_ms = 1; /* the standby's clock was set back */
+    (void)plan();
+    assert_string_equal(spread(), "100");
+    prepare_action(ACTION(PROMOTE), "");
+    change.accept_loss_ms = 500;
+    expect("a user accepts the loss", FLY_OK, NULL);
+    assert_string_equal(spread(), "010");
+}
+
+/* An older standby's host accepts ten minutes, and tells only the copy's present age. */
+static void test_older_standby(void **state)
+{
+    (void)state;
+    arm();
+    lose_host(1, 1000);
+    assert_true(plan());
+    report.fence = x.app->standbys[0]->fence;
+    report.age_ms = 41000;
+    (void)plan();
+    assert_string_equal(spread(), "100");
+    report.age_ms = 40000;
+    assert_true(plan());
+    assert_string_equal(spread(), "010");
+}
+
+static void test_max_loss(void **state)
+{
+    (void)state;
+    begin(10);
+    prepare_action(ACTION(ON), "");
+    change.max_loss_ms = 19999;
+    expect("less than two intervals", FLY_INVALID_ARGUMENT, "twice the interval of 10 s");
+    change.max_loss_ms = 20000;
+    expect("two intervals", FLY_OK, NULL);
+    assert_int_equal(loss_bound_ms(x.app->standbys[0]), 20000);
+    prepare_action(ACTION(ON), "");
+    change.interval_ms = 60000;
+    expect("a longer interval", FLY_INVALID_ARGUMENT, "maximum loss of 20 s");
+}
+
+static void test_forced_promotion(void **state)
+{
+    static Fly__V1__StandbyReport own;
+    static Fly__V1__StandbyReport *own_reports[] = {&own};
+
+    (void)state;
+    arm();
+    own = report;
+    own.time_ms = 0;
+    own.renewal = STANDBY_RENEWAL(WORKS);
+    x.reports[0].standbys = own_reports;
+    x.reports[0].n_standbys = 1;
+    prepare_action(ACTION(PROMOTE), "");
+    change.force = true;
+    expect("without consent", FLY_FAILED_PRECONDITION, "does not hand over");
+    change.accept_loss_ms = 500;
+    expect("with consent", FLY_OK, NULL);
+    prepare_action(ACTION(CANCEL), "");
+    expect("a change of mind", FLY_OK, NULL);
+    assert_true(plan());
+    assert_int_equal(x.app->standbys[0]->fence, 0);
+    prepare_action(ACTION(PROMOTE), "");
+    change.force = true;
+    change.accept_loss_ms = 500;
+    expect("again", FLY_OK, NULL);
+    assert_false(plan()); /* the primary cannot lift the fence, but its lease lasts */
+    assert_string_equal(spread(), "100");
+    report.fence = x.app->standbys[0]->fence;
+    report.stale = true;
+    assert_true(plan());
+    assert_string_equal(spread(), "010");
+    assert_string_equal(x.app->standbys[0]->promotions[0]->by, x.caller.subject);
+}
+
 static void test_suspension(void **state)
 {
     (void)state;
@@ -239,6 +362,11 @@ int main(void)
         cmocka_unit_test(test_move),
         cmocka_unit_test(test_promotion),
         cmocka_unit_test(test_failover),
+        cmocka_unit_test(test_promise_outweighs_age),
+        cmocka_unit_test(test_lagging_copy_waits),
+        cmocka_unit_test(test_older_standby),
+        cmocka_unit_test(test_max_loss),
+        cmocka_unit_test(test_forced_promotion),
         cmocka_unit_test(test_suspension),
         cmocka_unit_test(test_no_failover_without_etcd),
         cmocka_unit_test(test_shutdown_tries_three_moves),

@@ -1,0 +1,226 @@
+#include "node/apps/core/standby/promotion.h"
+
+#include <stdio.h>
+
+#include "node/apps/core/standby/groups.h"
+#include "node/apps/core/standby/standbys.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+enum { MINUTE_S = 60, HOUR_S = 3600, SECONDS_MAX = 300, MINUTES_MAX = 300 };
+
+/* --- the verdict --- */
+
+static struct loss judge_loss(const struct app_view *v, const Fly__V1__AppStandby *entry,
+                              const Fly__V1__StandbyReport *report)
+{
+    Fly__V1__StandbyReport copy = *report;
+
+    if (copy.n_volumes == 0 && copy.age_ms == 0) { /* a host before 0.14.0 tells neither */
+        copy.age_ms = v->wall_ms - copy.time_ms;
+    }
+    return loss_judge(entry, &copy, v->tracks_lag);
+}
+
+static enum promotion_obstacle find_obstacle(const Fly__V1__App *app,
+                                             const Fly__V1__AppStandby *entry,
+                                             const Fly__V1__StandbyReport *report,
+                                             enum loss_verdict loss)
+{
+    if (groups_left_behind(app, entry, groups_copied(entry, report)) != NULL) {
+        return PROMOTION_LACKS_VOLUME;
+    }
+    if (entry->failover_s == 0) {
+        return PROMOTION_NO_FAILOVER;
+    }
+    if (entry->suspended) {
+        return PROMOTION_SUSPENDED;
+    }
+    if (!entry->armed) {
+        return PROMOTION_NO_LEASE;
+    }
+    if (loss == LOSS_SHUT_DOWN) {
+        return PROMOTION_SHUT_DOWN;
+    }
+    return loss == LOSS_BEHIND || report->stale ? PROMOTION_BEHIND : PROMOTION_CLEAR;
+}
+
+struct promotion_verdict promotion_judge(const Fly__V1__App *app, const struct app_view *v,
+                                         const Fly__V1__AppStandby *entry)
+{
+    const Fly__V1__StandbyReport *report = standbys_report(view_host(v, entry->standby), entry->id);
+
+    if (report == NULL || !entry_can_promote(entry, report) || groups_copied(entry, report) == 0) {
+        return (struct promotion_verdict){.obstacle = PROMOTION_NO_COPY};
+    }
+    const struct loss loss = judge_loss(v, entry, report);
+    if (entry_is_forced(entry)) {
+        return (struct promotion_verdict){PROMOTION_CLEAR, loss};
+    }
+    return (struct promotion_verdict){find_obstacle(app, entry, report, loss.verdict), loss};
+}
+
+/* --- texts --- */
+
+void promotion_format_span(int64_t span_ms, char out[static PROMOTION_SPAN_SIZE])
+{
+    const long long seconds = (span_ms + 999) / 1000;
+    const long long minutes = (seconds + MINUTE_S - 1) / MINUTE_S;
+
+    if (seconds <= SECONDS_MAX) {
+        (void)snprintf(out, PROMOTION_SPAN_SIZE, "%lld s", seconds);
+    } else if (minutes <= MINUTES_MAX) {
+        (void)snprintf(out, PROMOTION_SPAN_SIZE, "%lld min", minutes);
+    } else {
+        (void)snprintf(out, PROMOTION_SPAN_SIZE, "%lld h", (seconds + HOUR_S - 1) / HOUR_S);
+    }
+}
+
+void promotion_describe_loss(const Fly__V1__StandbyPromotion *promotion,
+                             char out[static APP_TEXT_SIZE])
+{
+    char span[PROMOTION_SPAN_SIZE];
+    char time[FLY_TIME_TEXT_SIZE];
+
+    promotion_format_span(promotion->loss_ms, span);
+    fly_time_format(promotion->copy_time_ms, time);
+    (void)snprintf(out, APP_TEXT_SIZE, "up to %s of writes after %s may be lost%s", span, time,
+                   promotion->unleased ? ", or more if the former primary still runs" : "");
+}
+
+static void explain_wait(const struct app_view *v, const Fly__V1__AppStandby *entry,
+                         const struct promotion_verdict *verdict, char out[static APP_TEXT_SIZE])
+{
+    const struct app_host *primary = view_host(v, entry->primary);
+    const char *state = verdict->obstacle == PROMOTION_SHUT_DOWN ? "shut down without a handover"
+                        : primary->report != NULL                ? "cannot serve"
+                                                                 : "is unreachable";
+    const char *reason = verdict->obstacle == PROMOTION_BEHIND ? ", whose standby was behind"
+                         : verdict->obstacle == PROMOTION_LACKS_VOLUME
+                             ? ", whose standby lacks a volume"
+                             : "";
+    char span[PROMOTION_SPAN_SIZE];
+
+    promotion_format_span(verdict->loss.span_ms, span);
+    (void)snprintf(out, APP_TEXT_SIZE,
+                   "host %.40s %s, and only a user can promote volume %.40s%s: `flyrpc volume "
+                   "promote %.63s%s` loses up to %s of writes",
+                   primary->name, state, entry->volumes[0], reason, entry->volumes[0],
+                   primary->report != NULL ? " --force" : "", span);
+}
+
+static void explain_lag(const Fly__V1__AppStandby *entry, const struct promotion_verdict *verdict,
+                        char out[static APP_TEXT_SIZE])
+{
+    char lag[PROMOTION_SPAN_SIZE];
+    char bound[PROMOTION_SPAN_SIZE];
+
+    promotion_format_span(verdict->loss.lag_ms, lag);
+    promotion_format_span(loss_bound_ms(entry), bound);
+    if (verdict->loss.lag_ms > loss_bound_ms(entry)) {
+        (void)snprintf(out, APP_TEXT_SIZE,
+                       "the standby of volume %.63s is %s behind, and a failover accepts %s",
+                       entry->volumes[0], lag, bound);
+    } else {
+        (void)snprintf(out, APP_TEXT_SIZE,
+                       "the standby of volume %.63s is not yet known to stay within %s",
+                       entry->volumes[0], bound);
+    }
+}
+
+void promotion_explain(const struct app_view *v, const Fly__V1__AppStandby *entry,
+                       const struct promotion_verdict *verdict, char out[static APP_TEXT_SIZE])
+{
+    static const char *const states[] = {
+        [PROMOTION_CLEAR] = "can fail over",
+        [PROMOTION_NO_COPY] = "has no complete copy on another host that answers",
+        [PROMOTION_LACKS_VOLUME] = "has a standby that lacks a volume of the same process",
+        [PROMOTION_NO_FAILOVER] = "has a standby without failover",
+        [PROMOTION_SUSPENDED] = "cannot fail over until three nodes use etcd",
+        [PROMOTION_NO_LEASE] = "is on a host that has no lease yet",
+        [PROMOTION_SHUT_DOWN] = "cannot fail over until its standby has the writes of a shutdown",
+    };
+    const bool is_lost = view_host(v, entry->primary)->up == NULL || entry->fence != 0;
+
+    if (is_lost && verdict->obstacle != PROMOTION_CLEAR && verdict->obstacle != PROMOTION_NO_COPY) {
+        explain_wait(v, entry, verdict, out);
+    } else if (verdict->obstacle == PROMOTION_BEHIND) {
+        explain_lag(entry, verdict, out);
+    } else {
+        (void)snprintf(out, APP_TEXT_SIZE, "volume %.63s %s", entry->volumes[0],
+                       states[verdict->obstacle]);
+    }
+}
+
+/* --- the promotion --- */
+
+/* A full list forgets its oldest promotion within the bound, or else its oldest. */
+static size_t index_to_forget(const Fly__V1__AppStandby *entry)
+{
+    for (size_t i = 0; i < entry->n_promotions; i++) {
+        const Fly__V1__StandbyPromotion *p = entry->promotions[i];
+        if (p->lag_ms <= p->max_loss_ms && !p->unleased && !p->shutting_down) {
+            return i;
+        }
+    }
+    return 0;
+}
+
+static Fly__V1__StandbyPromotion *add_promotion(struct app_draft *d, Fly__V1__AppStandby *entry)
+{
+    const size_t forgotten =
+        entry->n_promotions >= STANDBY_PROMOTIONS_MAX ? index_to_forget(entry) : SIZE_MAX;
+    size_t count = 0;
+
+    FLY_CHECK(d->promotion_count < APP_STANDBYS_MAX);
+    struct draft_promotion *added = &d->promotions[d->promotion_count++];
+    for (size_t i = 0; i < entry->n_promotions && count < STANDBY_PROMOTIONS_MAX - 1; i++) {
+        if (i != forgotten) {
+            added->list[count++] = entry->promotions[i];
+        }
+    }
+    added->pb = (Fly__V1__StandbyPromotion)FLY__V1__STANDBY_PROMOTION__INIT;
+    added->list[count++] = &added->pb;
+    entry->promotions = added->list;
+    entry->n_promotions = count;
+    return &added->pb;
+}
+
+void promotion_apply(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry,
+                     const struct app_host *host, const char *by)
+{
+    const struct app_host *former = view_host(v, entry->primary);
+    const Fly__V1__StandbyReport *report = standbys_report(host, entry->id);
+    Fly__V1__AppStandby judged = *entry;
+    char loss_text[APP_TEXT_SIZE];
+    char cause[APP_TEXT_SIZE] = "";
+
+    if (host->slice != entry->standby) { /* the record knows only the standby's lag */
+        judged.promised_lag_ms = judged.excess_lag_ms = 0;
+    }
+    const struct loss loss = judge_loss(v, &judged, report);
+    Fly__V1__StandbyPromotion *promotion = add_promotion(d, entry);
+    promotion->ended_epoch = entry->epoch;
+    promotion->former_primary = entry->primary;
+    promotion->primary = host->slice;
+    promotion->time_ms = v->wall_ms;
+    promotion->by = (char *)(uintptr_t)by;
+    promotion->copy_time_ms = report->time_ms;
+    promotion->lag_ms = loss.lag_ms;
+    promotion->loss_ms = loss.span_ms;
+    promotion->max_loss_ms = loss_bound_ms(entry);
+    promotion->unleased = !entry->armed;
+    promotion->shutting_down = entry->shutting_down;
+
+    entry_promote(entry, host->slice);
+    standbys_keep_copied(entry, report);
+    standbys_repoint(d, entry);
+    promotion_describe_loss(promotion, loss_text);
+    if (by[0] == '\0') {
+        (void)snprintf(cause, sizeof cause, ", because %s %s", former->name,
+                       former->report != NULL ? "did not renew its lease" : "is unreachable");
+    }
+    (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED, v->wall_ms, by,
+                      "promoted the standby of volume %s on %s%s: %s", entry->volumes[0],
+                      host->name, cause, loss_text);
+}
