@@ -285,10 +285,10 @@ static void front_set(struct front *f, const struct front_request *in)
         return;
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);
-    note.expires_ms = note.setting_size > 0 ? INT64_MAX : note.set_ms + REMOVED_MS;
     if (before != NULL && before->set_ms >= note.set_ms) { /* by a clock that was ahead */
         note.set_ms = before->set_ms + 1;
     }
+    note.expires_ms = note.setting_size > 0 ? INT64_MAX : note.set_ms + REMOVED_MS;
     if (front_hosts_agree(f, in->call, sets_audience ? SOFTWARE_ACCESS_ENDS : SOFTWARE_SETTINGS) &&
         front_tokens_note(f, in->call, &note, in->now)) {
         fly_log_info(sets_audience                   ? "audience.set"

@@ -23,17 +23,14 @@ static bool is_run_of(const struct work *work, const struct work_job *job, const
     return strcmp(entry, name) == 0;
 }
 
-/* The schedule's latest job in the list, unless it ended before `since_ms`. NULL: there is none. */
+/* The schedule's latest job in the list. NULL: there is none. */
 static const struct work_job *find_run(const struct work *work, const struct work_list *list,
-                                       const char *name, int64_t since_ms)
+                                       const char *name)
 {
     uint32_t at = list->tail;
 
     for (unsigned i = 0; i < RECENT_JOBS && at != 0; i++) {
         const struct work_job *job = work_job_at(work, at - 1);
-        if (job->changed_ms < since_ms) {
-            return NULL;
-        }
         if (is_run_of(work, job, name)) {
             return job;
         }
@@ -73,13 +70,13 @@ static const struct work_job *find_failure(const struct work *work, const struct
         return NULL;
     }
     if (last->place != WORK_FAILED) {
-        failed = find_run(work, &queue->lists[WORK_FAILED], name, 0);
+        failed = find_run(work, &queue->lists[WORK_FAILED], name);
         if (failed == NULL || !is_previous_run(work, queue, plan, failed, last)) {
             return NULL;
         }
     }
-    return find_run(work, &queue->lists[WORK_WORKED], name, failed->changed_ms) == NULL ? failed
-                                                                                        : NULL;
+    const struct work_job *worked = find_run(work, &queue->lists[WORK_WORKED], name);
+    return worked == NULL || worked->number < failed->number ? failed : NULL;
 }
 
 /* The errors are those of node/jobs/front_work_cron.c. */

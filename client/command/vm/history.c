@@ -17,6 +17,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/base/timeline.h"
 #include "proto/events/cursors.h"
 
 enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_LIMIT = 'n' };
@@ -210,7 +211,8 @@ static bool take_page(struct history *h, const Fly__V1__HistoryReply *page)
     for (size_t i = 0; i < page->n_events; i++) {
         const Fly__V1__Event *event = page->events[i];
         add_app_events_after(h, event->time_ms);
-        if (event->time_ms < h->from_ms || is_full(h)) {
+        /* an event from a boot in 1970 may be followed by older events that are in range */
+        if ((event->time_ms < h->from_ms && timeline_is_possible(event->time_ms)) || is_full(h)) {
             return false;
         }
         if ((h->input->by == NULL || strcmp(event->by, h->input->by) == 0) &&

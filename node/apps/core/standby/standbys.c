@@ -7,6 +7,7 @@
 #include "node/apps/core/standby/hosts.h"
 #include "node/apps/core/standby/promotion.h"
 #include "node/standby/core/entry.h"
+#include "proto/base/timeline.h"
 
 #define ABANDONED "abandoned the move of volume %s: "
 
@@ -61,6 +62,7 @@ static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
     (void)snprintf(prefix, sizeof prefix, ABANDONED, entry->volumes[0]);
     for (size_t i = 0; i < app->n_history; i++) {
         count += app->history[i]->time_ms > v->wall_ms - EVACUATION_MS &&
+                 !timeline_is_ahead(app->history[i]->time_ms, v->wall_ms) &&
                  strncmp(app->history[i]->text, prefix, strlen(prefix)) == 0;
     }
     return count;
