@@ -11,6 +11,7 @@
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/answer.h"
+#include "node/loop/node_clock.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
@@ -206,6 +207,7 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     const bool alone = n->directory.member_count == 0;
     uint32_t count = n->directory.member_count + alone;
     Fly__V1__MembersReply reply = FLY__V1__MEMBERS_REPLY__INIT;
+    Fly__V1__ClockJump jump;
     struct gossip_member self; /* messages point into it */
     struct member_message *messages = calloc(count + 1, sizeof *messages);
     struct member_message **order = calloc(count + 1, sizeof(void *));
@@ -239,6 +241,7 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     }
     seating_summary(&n->directory, missing, copies);
     reply.copies = copies;
+    reply.clock_jump = node_clock_jump(&jump);
     reply.n_members = count;
     reply.members = pointers;
     if (n->gossip != NULL) {

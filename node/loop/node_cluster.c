@@ -639,6 +639,14 @@ static void bound_slice(struct node *n)
     if (n->host != NULL && front_older_than(n->front, SOFTWARE_SERIES) == NULL) {
         host_allow_series(n->host);
     }
+    if (n->host != NULL && front_older_than(n->front, SOFTWARE_CLOCKS) == NULL) {
+        host_allow_clock(n->host);
+        for (size_t i = 0; i < STANDBYS_MAX; i++) {
+            if (n->standbys[i].leads) {
+                host_allow_clock(n->standbys[i].host);
+            }
+        }
+    }
 }
 
 bool node_knows_cluster(const struct node *n, int64_t now_ms)

@@ -6,9 +6,12 @@
 #include "node/apps/reconcile.h"
 #include "node/loop/node_parts.h"
 #include "node/slice/ticket.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/base/sleep_time.h"
 #include "proto/model/failover.h"
+
+enum { CLOCK_MS = 1000 };
 
 enum { RENEWALS = 5 /* in the time of one lease */ };
 
@@ -49,7 +52,7 @@ static int64_t lease_ms(struct node_programs *p, const struct slice_record *r)
 static void tell(struct node *n, const struct slice_state *s, const struct slice_record *r)
 {
     struct node_programs *p = &n->programs;
-    const int64_t age_ms = host_now().wall_ms - r->created_ms;
+    const int64_t age_ms = clock_watch_age_ms(r->created_ms);
 
     if (r->kind != RECORD_VM || !workload_given(&r->workload)) {
         return;
@@ -72,7 +75,7 @@ static void tell(struct node *n, const struct slice_state *s, const struct slice
                           .seq = r->seq,
                           .state = r->state,
                           .seen = r->seen,
-                          .age_ms = age_ms > 0 ? age_ms : 0,
+                          .age_ms = age_ms,
                           .lease_ms = lease_ms(p, r)};
     (void)fly_copy_string(vm.name, sizeof vm.name, r->name);
     if (r->turn == 1 && r->state == VM_CREATING && r->seen.restarts == 0 &&
@@ -119,6 +122,22 @@ void node_programs_tell(struct node *n, const struct slice_state *s)
     agent_settled(n->agent.agent); /* and what was destroyed before can go */
 }
 
+/* A long downtime adds to the VMs' ages at the moment when the clock settles. */
+static void follow_clock(struct node *n, int64_t now_ms)
+{
+    struct node_programs *p = &n->programs;
+
+    if (now_ms < p->clock_ms || !n->agent.told || host_ready_owner(n->host) == NULL) {
+        return;
+    }
+    const bool was_unsettled = p->clock_unsettled;
+    p->clock_ms = now_ms + CLOCK_MS;
+    p->clock_unsettled = !clock_watch_is_settled();
+    if (was_unsettled && !p->clock_unsettled) {
+        node_programs_tell(n, host_state(n->host));
+    }
+}
+
 /* --- leases --- */
 
 int64_t node_programs_deadline(const struct node *n)
@@ -135,6 +154,7 @@ void node_programs_turn(struct node *n, struct owner_now now)
     const struct owner_call question = {
         .kind = OWNER_DESTROY, .ticket = ticket_encode((struct ticket){.kind = TICKET_LEASE})};
 
+    follow_clock(n, now.boot_ms);
     if (node_programs_deadline(n) <= now.boot_ms) {
         n->programs.asked_ms = now.boot_ms;
         host_call(n->host, &question, now);

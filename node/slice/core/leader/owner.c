@@ -82,11 +82,6 @@ const struct owner_counters *owner_counters(const struct owner *o)
 
 /* --- the log's side --- */
 
-bool owner_may_speak(const struct owner *o)
-{
-    return owner_ready(o) && o->quarantine_status == FLY_OK;
-}
-
 size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, size_t max)
 {
     struct flight *f = book_first(&o->book, FLIGHT_WAITING);

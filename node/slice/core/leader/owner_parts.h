@@ -44,7 +44,11 @@ struct owner {
 };
 
 /* It leads, and is not quarantined. */
-bool owner_may_speak(const struct owner *o);
+static inline bool owner_may_speak(const struct owner *o)
+{
+    return o->ready && !o->stopped && o->quarantine_status == FLY_OK;
+}
+
 /* owner_time.c. The slice time at which a new leader begins. */
 int64_t owner_time_at_lead(const struct owner *o, int64_t wall_ms);
 
