@@ -2,7 +2,7 @@
 
 # model_test(NAME LABELS ARGUMENT...)
 function(model_test name labels)
-    fly_test(NAME model.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${ARGN} NEEDS ${product})
+    fly_test(NAME model.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${ARGN} NEEDS ${product} fly_clock)
     set_tests_properties(model.${name} PROPERTIES LABELS "${labels}" COST 200
         ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin)
 endfunction()

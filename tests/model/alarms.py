@@ -85,6 +85,9 @@ class Alarms:
         try:
             while True:
                 time.sleep(0.5)
+                if self.driver.cluster.clocks.prevent_work:  # doctor cannot be asked either
+                    self.allow_alerts()
+                    continue
                 if self.outage:
                     self.allow_alerts(self.outage.victims)
                 for name, visitor in list(self.visitors.items()):

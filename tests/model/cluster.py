@@ -8,6 +8,7 @@ import subprocess
 import time
 
 from audiences import DOMAIN
+from clocks import Clocks
 from failure import NotYet, Violation, eventually
 from private import PrivateServer
 from registry import Registry, output_of
@@ -41,7 +42,9 @@ class Cluster:
         self.user = "nobody" if variant.has_agent else "root"  # of the nodes
         self.restarted = False
         self.restarted_at = 0  # when a process was last killed or returned
+        self.edge_holds_keys = variant.edge_holds_keys
         self.prepare_machine()
+        self.clocks = Clocks(directory, self.names, variant.shifts_clocks)
         self.registry = Registry(directory)
         self.private = PrivateServer(directory, self.registry)
         founded = output_of("flynode", "init", *self.identity("host"), "--advertise", ADDRESSES["host"], "--region",
@@ -53,8 +56,7 @@ class Cluster:
         for name in self.names[1:]:
             output_of("flynode", "join", *self.identity(name), json.loads(founded)["join_token"])
             self.start(name)
-        self.tokens = {user: self.make_token(user, SCOPES) for user in USERS}
-        self.tokens["admin"] = self.make_token("admin", SCOPES + ",admin")
+        self.make_tokens()
         os.environ.update(FLYRPC_EDGE=self.edge, FLYRPC_CA=str(directory / "host/tls-ca.pem"))
 
     def prepare_machine(self):
@@ -78,7 +80,19 @@ class Cluster:
 
     def make_token(self, user, scopes):
         return output_of("flyrpc", "token", "create", "--state", self.directory / "host", "--subject", user, "--scope",
-                         scopes, "--ttl", "1d").strip()
+                         scopes, "--ttl", "1d", env=os.environ | self.clocks.environment()).strip()
+
+    def make_tokens(self):
+        self.tokens = {user: self.make_token(user, SCOPES + ",admin" * (user == "admin")) for user in (*USERS, "admin")}
+
+    def clocks_changed(self):
+        """Tokens expire by the wall clock. As after a restart, the nodes need a moment to serve again."""
+        self.make_tokens()
+        self.restarted, self.restarted_at = True, time.monotonic()
+
+    def can_start(self, name):
+        """Only a key holder can replace its credential after that has expired."""
+        return name != "edge" or self.edge_holds_keys or self.clocks.errors[name] < self.clocks.valid_s
 
     def log(self, name):
         return (self.directory / f"{name}.log").read_text(errors="replace")
@@ -101,7 +115,8 @@ class Cluster:
                 raise NotYet("a node does not start", self.log(name)[-2000:])
         eventually(is_logged, 60)
 
-    def start(self, name):
+    def spawn(self, name):
+        """Returns how often the node has served before."""
         if name not in self.processes:
             self.hand_over(self.directory / name)
         ports = 20000 + 1000 * self.names.index(name)
@@ -114,17 +129,27 @@ class Cluster:
         with open(self.directory / f"{name}.log", "a") as log:
             starts = self.log(name).count(" node.serving ")
             self.processes[name] = subprocess.Popen(
-                ["flynode", "run", "--state", self.directory / name, "--rpc", ADDRESSES[name], "--beacon=off",
-                 "--mdns=off", *options], stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
-                user=self.user)
-        self.await_log(name, " node.serving ", starts)
+                [self.clocks.flynode(name), "run", "--state", self.directory / name, "--rpc", ADDRESSES[name],
+                 "--beacon=off", "--mdns=off", *options], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                start_new_session=True, user=self.user, env=os.environ | self.clocks.environment(name))
+        return starts
 
-    def restart(self, name, how):
+    def start(self, name):
+        self.await_log(name, " node.serving ", self.spawn(name))
+
+    def start_all(self):
+        for name, starts in [(name, self.spawn(name)) for name in self.names]:
+            self.await_log(name, " node.serving ", starts)
+
+    def stop(self, name, how):
         self.restarted_at = time.monotonic()
         self.processes[name].send_signal(signal.Signals[how])
         code = self.processes[name].wait()
         if how == "SIGTERM" and code != 0:
             raise Violation("a node does not stop cleanly", f"exit code {code}", self.log(name)[-2000:])
+
+    def restart(self, name, how):
+        self.stop(name, how)
         self.start_agent() if name == "agent" else self.start(name)
         self.restarted, self.restarted_at = True, time.monotonic()
 

@@ -49,7 +49,7 @@ class Driver:
     def spawn(self, user, words, stdin=subprocess.DEVNULL, **options):
         """`words` follow "flyrpc", unless they begin with "git"."""
         environment = {**os.environ, "FLYRPC_TOKEN": self.cluster.tokens[user], "RESTIC_PASSWORD": "hush-restic",
-                       "FLYRPC_TIMEOUT": "" if self.cluster.has_outage() else "30s"}
+                       "FLYRPC_TIMEOUT": "" if self.cluster.has_outage() else "30s", **self.cluster.clocks.environment()}
         command = [*GIT, *words[1:]] if words[0] == "git" else ["flyrpc", *map(str, words)]
         return subprocess.Popen(command, env=environment, cwd=self.cluster.directory, stdin=stdin, **options)
 

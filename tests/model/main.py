@@ -26,7 +26,8 @@ def parse_arguments():
     parser.add_argument("--length", type=int, default=40, help="operations for each seed (default: 40)")
     parser.add_argument("--variant", choices=VARIANTS, default="plain",
                         help="outages: faults that last a minute; hosts: three hosts with etcd; "
-                             "sources: git, credentials, domains and databases (default: plain)")
+                             "sources: git, credentials, domains and databases; clocks, host-clocks: wrong clocks "
+                             "and years, on one or three hosts (default: plain)")
     parser.add_argument("--jobs", type=int, default=4, help="sequences at a time (default: 4)")
     parser.add_argument("--shrink", type=int, default=60, metavar="N",
                         help="shorten the first failure with at most N replays (default: 60)")
@@ -46,10 +47,11 @@ def find_etcd():
 def missing_requirement(variants):
     if os.geteuid() != 0:
         return "root"
-    if "hosts" in variants and not os.environ.setdefault("FLY_ETCD", find_etcd()):
+    has_hosts = any(VARIANTS[name or "plain"].hosts > 1 for name in variants)
+    if has_hosts and not os.environ.setdefault("FLY_ETCD", find_etcd()):
         return "etcd"
     for program in ["crun", "slirp4netns", "mke2fs", "skopeo", "restic", "openssl", "perl", "haproxy", "curl", "git",
-                    *["nft"] * ("outages" in variants), *["qemu-storage-daemon"] * ("hosts" in variants)]:
+                    *["nft"] * ("outages" in variants), *["qemu-storage-daemon"] * has_hosts]:
         if not shutil.which(program, path="/usr/sbin:/usr/bin"):
             return program
     with tempfile.TemporaryDirectory() as directory:

@@ -27,7 +27,7 @@ from routes import check_routes
 from sources import Sources
 from summary import check_summaries
 from turn import OPERATIONS, Skip, Turn
-from variants import DURING_OUTAGE, VARIANTS
+from variants import DURING_CLOCK_ERROR, DURING_OUTAGE, VARIANTS
 
 APPS = (("shop",), ("cache", "site"), ("shop", "cache"), ("shop", "site"))
 # Each seed favours one group of operations, so that rare ones meet. A new operation need not be in any.
@@ -93,7 +93,10 @@ class Player:
             del self.steps[-1], self.lines[line_count:]
             return False
         self.sources = t.sources
-        if t.result or t.only_waits or step["op"] == "restart_node":
+        if self.cluster.clocks.prevent_work:  # the check follows the correction
+            self.operations.append(step["op"])
+            self.model = t.model
+        elif t.result or t.only_waits or step["op"] == "restart_node":
             self.operations.append(step["op"])
             self.check(t)
         elif self.alarms.outage and not outage:  # the next step meets the fault
@@ -137,6 +140,8 @@ class Player:
             if len(self.operations) >= length and not self.alarms.outage:
                 return
             weights = DURING_OUTAGE if self.alarms.outage else usual
+            if self.cluster.clocks.prevent_work:
+                weights = DURING_CLOCK_ERROR
             randoms = {name: Random(f"{self.seed} {number} {name}") for name in weights}
             for name in sorted(weights, key=lambda each: randoms[each].expovariate(weights[each])):
                 if self.play({"id": number, "op": name}, randoms[name]):
@@ -152,6 +157,7 @@ class Player:
                 for service in [name for name, count in app.counts.items() if count == 0]:
                     play("scale", app=app.name, service=service)
                 play("start", app=app.name)
+        play("correct_clocks")
         start_all()
         for entry in list(self.model.trash):
             if entry.kind == "app":

@@ -18,8 +18,8 @@ PROGRAM = Path(__file__).with_name("service.pl")
 MEDIA = "application/vnd.oci.image."
 
 
-def output_of(*command):
-    ended = subprocess.run(command, capture_output=True, text=True)
+def output_of(*command, env=None):
+    ended = subprocess.run(command, capture_output=True, text=True, env=env)
     if ended.returncode != 0:
         raise RuntimeError(f"{command[0]} has failed: {ended.stderr}")
     return ended.stdout

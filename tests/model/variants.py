@@ -4,6 +4,10 @@ from dataclasses import dataclass, field
 # The operations that may follow a fault before it is repaired.
 DURING_OUTAGE = {"rename_service": 6, "rollback": 6, "restore_app": 6, "set_variable": 1, "share_or_unshare": 2,
                  "restart_node": 2, "stop": 1, "destroy": 1, "wait": 2}
+# The operations that may follow while a wrong clock makes tokens or certificates invalid.
+DURING_CLOCK_ERROR = {"restart_node": 3, "keep_wrong_clocks": 1, "correct_clocks": 3}
+CLOCKS = {"set_clocks": 6, "correct_clocks": 8, "keep_wrong_clocks": 1, "let_year_pass": 1, "restart_node": 3,
+          "set_secret": 3, "destroy": 2, "remove_volume": 2, "restore_from_trash": 2, "set_schedule": 1}
 COMMON = {"deploy_project": 3, "deploy_image": 4, "deploy_directory": 4, "edit_image": 1, "rename_service": 1,
           "set_secret": 1, "write_file": 3, "rollback": 1, "back_up": 3, "restore_app": 1, "share_or_unshare": 2,
           "start": 10, "restart_node": 1}
@@ -22,6 +26,7 @@ class Variant:
     hosts: int = 1
     edge_holds_keys: bool = False
     has_agent: bool = False  # as with the Debian package, the nodes run without root, and flyagent runs the VMs
+    shifts_clocks: bool = False
 
 
 VARIANTS = {
@@ -31,4 +36,6 @@ VARIANTS = {
                         "wake_app": 1, "add_http_check": 3}, edge_holds_keys=True, has_agent=True),
     "hosts": Variant({**COMMON, "write_file": 6, "protect": 8, "unprotect": 1, "restore_copy": 2, "edit_mounts": 1},
                      hosts=3, edge_holds_keys=True),
+    "clocks": Variant(COMMON | CLOCKS, shifts_clocks=True),
+    "host-clocks": Variant(COMMON | CLOCKS | {"protect": 3}, hosts=3, edge_holds_keys=True, shifts_clocks=True),
 }

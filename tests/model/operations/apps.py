@@ -211,5 +211,6 @@ def destroy(t):
 @operation(weight=2)
 def restart_node(t):
     name, how = t.pick("node", t.cluster.names), t.pick("signal", ["SIGKILL", "SIGTERM"])
+    t.require(t.cluster.can_start(name))
     t.log(f"# the node {name} gets {how}, and starts again")
     t.cluster.restart(name, how)
