@@ -6,8 +6,10 @@
 #include "fly/v1/trash.pb-c.h"
 #include "node/apps/app_ports.h"
 #include "node/apps/core/record.h"
+#include "node/apps/core/tombstone.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/model/archive.h"
 #include "proto/model/software.h"
 
@@ -59,6 +61,13 @@ void destroyed_note(const struct front *f, const struct domain_set *domains,
         note->n_routes--; /* they are only reminders, and must not keep the app out of the trash */
     }
     after->trashed = fly__v1__trashed_app__get_packed_size(note) <= NOTE_BYTES_MAX ? note : NULL;
+}
+
+bool destroyed_trim(struct app_draft *d, uint64_t step_id)
+{
+    const struct timeline timeline = clock_watch_timeline();
+
+    return tombstone_trim(d, &timeline, step_id);
 }
 
 bool destroyed_keep(struct front *f, const Fly__V1__App *app, fetch_done *done, uint64_t ticket)

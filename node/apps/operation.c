@@ -330,7 +330,7 @@ static void decide_plan(struct operation *op)
 
     free(op->packed);
     op->packed = NULL;
-    if (app_plan(op->r->draft, &view, op->timers)) {
+    if (app_plan(op->r->draft, &view, op->timers) || destroyed_trim(op->r->draft, view.step_id)) {
         (void)claim_ports(op, NULL); /* for an adopted app */
         commit(op, op->r->draft);
     } else {

@@ -6,6 +6,7 @@
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/plan.h"
 #include "node/apps/core/services/services.h"
+#include "node/apps/core/tombstone.h"
 #include "node/apps/members.h"
 #include "node/apps/operation.h"
 #include "node/apps/parts.h"
@@ -13,6 +14,7 @@
 #include "node/apps/stored_times.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
 #include "proto/model/software.h"
 
@@ -136,14 +138,17 @@ static void on_planned(struct reconciler *r, void *user, bool changed)
     r->watches_ms = now_ms;
 }
 
-/* Looks only at the records that have changed, unless membership has. */
+/* Looks only at the records that have changed, unless membership has, and at old tombstones. */
 static void scan(struct reconciler *r, int64_t now_ms)
 {
     const bool all = r->scanned_members != r->members_version;
+    const struct timeline timeline = clock_watch_timeline();
 
     for (size_t i = 0; i < r->table.count; i++) {
         struct app_entry *entry = r->table.entries[i];
-        if ((all || entry->version > r->scanned_version) && !is_steady(r, entry->app, now_ms)) {
+        const bool has_news = all || entry->version > r->scanned_version;
+        if ((has_news && !is_steady(r, entry->app, now_ms)) ||
+            (entry->watch == NULL && tombstone_is_due(entry->app, &timeline))) {
             struct app_watch *w = watch_of(r, entry->app->name, entry->app->owner, now_ms);
             w->changed_ms = w->due_ms = r->watches_ms = now_ms;
         }

@@ -1,6 +1,7 @@
 /* app_merge: which version prevails, what is reported as superseded, and that nodes converge. */
 #include "node/apps/core/decide/host.h"
 #include "node/apps/core/merge.h"
+#include "node/apps/core/tombstone.h"
 #include "tests/unit/node/apps/fixture.h"
 
 enum { BASE, STOPPED, SCALED_TWICE, STARTED, DESTROYED, SHARED, VERSIONS };
@@ -139,6 +140,38 @@ static void test_superseded_stop_revives(void **state)
     assert_false(app_host_revives(versions[BASE], versions[SHARED], 1));
 }
 
+static void test_old_tombstone_shrinks_and_still_prevails(void **state)
+{
+    const int64_t due_ms = TOMBSTONE_DETAIL_DAYS * INT64_C(86400000);
+    const int64_t destroyed_ms = versions[DESTROYED]->destroyed_ms;
+    struct timeline young = {.count = 0};
+
+    (void)state;
+    timeline_start(&young, "boot", (struct timeline_reading){0, destroyed_ms});
+    struct timeline jumped = young;
+    struct timeline old = young;
+    (void)timeline_advance(&young,
+                           (struct timeline_reading){due_ms - 1, destroyed_ms + due_ms - 1});
+    (void)timeline_advance(&jumped, (struct timeline_reading){1, destroyed_ms + due_ms});
+    (void)timeline_advance(&old, (struct timeline_reading){due_ms, destroyed_ms + due_ms});
+    draft_begin(&x.draft, versions[STOPPED]);
+    assert_false(tombstone_trim(&x.draft, &old, 7));
+    draft_begin(&x.draft, versions[DESTROYED]);
+    assert_false(tombstone_trim(&x.draft, &young, 7));
+    assert_false(tombstone_trim(&x.draft, &jumped, 7));
+    assert_true(tombstone_trim(&x.draft, &old, 7));
+    assert_false(tombstone_trim(&x.draft, &old, 8));
+    Fly__V1__App *trimmed = copy_record(&x.draft.app);
+    Fly__V1__App *stored = copy_record(versions[DESTROYED]);
+    assert_true(fly__v1__app__get_packed_size(trimmed) < 100);
+    assert_true(receive(&stored, trimmed));
+    assert_false(receive(&stored, versions[DESTROYED]));
+    assert_false(receive(&stored, versions[BASE]));
+    assert_true(are_equal(stored, trimmed));
+    fly__v1__app__free_unpacked(stored, NULL);
+    fly__v1__app__free_unpacked(trimmed, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +179,7 @@ int main(void)
         cmocka_unit_test(test_any_order_converges),
         cmocka_unit_test(test_forgotten_ancestor_is_no_loss),
         cmocka_unit_test(test_superseded_stop_revives),
+        cmocka_unit_test(test_old_tombstone_shrinks_and_still_prevails),
     };
     return cmocka_run_group_tests(tests, make_versions, free_versions);
 }
