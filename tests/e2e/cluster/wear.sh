@@ -29,6 +29,8 @@ done
 
 count_runs() { fly work stats --json </dev/null | jq "map(.$1) | add // 0"; }
 has_runs() { [ "$(count_runs worked_total 2>"$err")" -ge "$1" ] 2>/dev/null; }
+# A step of the clocks ends all connections, and a login lasts only 30 days.
+logs_in() { at 1 flyrpc invite ada >"$out" 2>"$err" </dev/null && fly login "$(cat "$out")" >"$err" 2>&1 </dev/null; }
 has_quorum() { [ "$(cat "$tmp"/home*/state/slices/*/moved 2>/dev/null | grep -c 'etcd members')" -ge 3 ]; }
 is_healthy() {
     fly apps --json </dev/null 2>"$err" | jq -e 'length == 3 and all(.healthy == 1)' >/dev/null && has_hosts 3
@@ -63,19 +65,20 @@ step "three hosts with three sites, each with $schedules_per_site daily schedule
 with_etcd
 app_hosts_up 3
 wait_for 200 "etcd" has_quorum
+hour=$(date -u -d "12 hours" +%-H) # only the steps of the clocks reach it
 mkdir "$tmp/brief"
 for site in "${sites[@]}"; do
     mkdir "$tmp/$site"
     echo "$site" >"$tmp/$site/index.html"
-    { echo '[cron]' && seq -f 'run%g = "0 3 * * * true"' "$schedules_per_site"; } >"$tmp/$site/flylight.toml"
+    { echo '[cron]' && seq -f "run%g = '0 $hour * * * true'" "$schedules_per_site"; } \
+        >"$tmp/$site/flylight.toml"
     expect_exit 0 fly deploy "$tmp/$site"
 done
 
 for ((round = 1; round <= rounds; round++)); do
     step "round $round: day $((round * days))"
     pass_days $((round * days))
-    expect_exit 0 at 1 flyrpc invite ada
-    expect_exit 0 fly login "$(cat "$out")"
+    wait_for 120 "a new login" logs_in
     wait_for 120 "the sites" is_healthy
     wait_for 300 "the scheduled runs" has_runs $((round * 3 * schedules_per_site))
     deploy_sites "$round"
