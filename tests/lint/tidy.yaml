@@ -1,11 +1,18 @@
 # What clang-tidy looks for in newer files: faults, not taste. What is switched off finds none here:
 # gcc's -Wconversion sees narrowing, strerror is safe with threads in glibc, memcpy has no memcpy_s.
+# Handles and containers exist only in C++.
+# The compiler finds reserved identifiers, for which bugprone's check takes as long as all others together.
 Checks: >-
   -*,
   bugprone-*,
+  -bugprone-dangling-handle,
+  -bugprone-sizeof-container,
   -bugprone-easily-swappable-parameters,
   -bugprone-implicit-widening-of-multiplication-result,
   -bugprone-narrowing-conversions,
+  -bugprone-reserved-identifier,
+  clang-diagnostic-reserved-identifier,
+  clang-diagnostic-reserved-macro-identifier,
   clang-analyzer-*,
   -clang-analyzer-optin.performance.Padding,
   -clang-analyzer-security.insecureAPI.DeprecatedOrUnsafeBufferHandling,
@@ -15,4 +22,4 @@ Checks: >-
   concurrency-thread-canceltype-asynchronous
 WarningsAsErrors: '*'
 # how far it follows the paths through a function: with clang's own 225000 it found no more, in five times as long
-ExtraArgsBefore: [-Xclang, -analyzer-config, -Xclang, max-nodes=20000]
+ExtraArgsBefore: [-Xclang, -analyzer-config, -Xclang, max-nodes=20000, -Wreserved-identifier]
