@@ -98,12 +98,13 @@ void downtime_close(struct downtime *d)
     free(d);
 }
 
-/* Whether the log's wall clock and its slice time have parted since the note. */
+/* Whether the log has skipped time since the note, or its clock could not tell. */
 static bool is_pending(const struct note *note, const struct slice_totals *sum)
 {
     const int64_t apart_ms = (sum->wall_ms - note->wall_ms) - (sum->slice_ms - note->slice_ms);
 
-    return note->boot != 0 && note->boot == sum->boot && llabs(apart_ms) > TIMELINE_JUMP_MS;
+    return note->boot != 0 && note->boot == sum->boot &&
+           (apart_ms > TIMELINE_JUMP_MS || !timeline_is_possible(sum->wall_ms));
 }
 
 void downtime_lead(struct downtime *d, const struct slice_state *state, bool shared,

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define MAGIC "flylight-clock 1\n"
@@ -93,18 +94,30 @@ static void begin_era(struct timeline *t, int64_t wall_ms, int64_t unseen_ms)
         (struct timeline_era){.from_ms = in_range(wall_ms - unseen_ms), .to_ms = wall_ms};
 }
 
-/* The skipped time now counts for the eras whose clock was credible. The stamps of a short era
- * between them keep their measured age. */
+/* The era that the present clock is compared with. */
+static const struct timeline_era *last_credible(const struct timeline *t)
+{
+    const struct timeline_era *settled = last_settled(t);
+
+    return settled != NULL ? settled : first_possible(t);
+}
+
+/* The skipped time now counts for the credible eras, and for those that agreed with them, as a
+ * corrected clock does. The stamps of any other era keep their measured age. */
 static void settle(struct timeline *t)
 {
     const struct timeline_era *first = first_possible(t);
+    const int64_t credible_ms = continued_ms(last_credible(t));
     const int64_t wall_ms = current(t)->to_ms;
 
     for (uint32_t i = 0; i + 1 < t->count; i++) {
         struct timeline_era *era = &t->eras[i];
-        if (era->settled || era == first) {
-            era->since_ms = in_range(greatest(era->since_ms, wall_ms - era->to_ms));
+        int64_t skipped_ms = wall_ms - continued_ms(era);
+        if (!era->settled && era != first) {
+            const bool agreed = llabs(continued_ms(era) - credible_ms) <= TIMELINE_DOWNTIME_MS;
+            skipped_ms = agreed ? least(skipped_ms, wall_ms - credible_ms) : 0;
         }
+        era->since_ms = in_range(era->since_ms + greatest(skipped_ms, 0));
     }
     t->eras[t->count - 1].settled = true;
 }
@@ -211,9 +224,7 @@ int64_t timeline_passed_ms(const struct timeline *t)
 
 int64_t timeline_error_ms(const struct timeline *t)
 {
-    const struct timeline_era *settled = last_settled(t);
-
-    return current(t)->to_ms - continued_ms(settled != NULL ? settled : first_possible(t));
+    return current(t)->to_ms - continued_ms(last_credible(t));
 }
 
 bool timeline_is_ahead(int64_t stored_ms, int64_t wall_ms)

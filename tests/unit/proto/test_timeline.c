@@ -135,6 +135,21 @@ static void a_corrected_error_changes_no_age(void **state)
     }
 }
 
+static void a_downtime_after_a_correction_counts_too(void **state)
+{
+    struct host h = settled_host();
+
+    (void)state;
+    jump(&h, YEAR);
+    run_for(&h, HOUR);
+    jump(&h, -YEAR);
+    run_for(&h, HOUR);
+    const int64_t corrected_ms = h.now.wall_ms;
+    reboot(&h, 10 * DAY);
+    run_for(&h, DAY);
+    assert_int_equal(timeline_age_ms(&h.t, corrected_ms), 11 * DAY);
+}
+
 static void the_year_1970_never_settles(void **state)
 {
     struct host h = {.now.wall_ms = 100000};
@@ -209,6 +224,7 @@ int main(void)
         cmocka_unit_test(skipped_time_counts_after_a_day_of_uptime),
         cmocka_unit_test(small_jumps_do_not_add_up),
         cmocka_unit_test(a_corrected_error_changes_no_age),
+        cmocka_unit_test(a_downtime_after_a_correction_counts_too),
         cmocka_unit_test(the_year_1970_never_settles),
         cmocka_unit_test(a_settled_error_ends_with_its_correction),
         cmocka_unit_test(a_first_start_trusts_only_a_short_past),
