@@ -51,6 +51,18 @@ void gather_add(struct gather *g, const char *name, const char *owner)
     g->keys[g->key_count++] = key;
 }
 
+bool gather_has(const struct gather *g, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < g->key_count; i++) {
+        const Fly__V1__AppKey *key = g->keys[i];
+        if (strcmp(key->name, app->name) == 0 &&
+            (key->owner[0] == '\0' || strcmp(key->owner, app->owner) == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void gather_free(struct gather *g)
 {
     leave_calls(g);

@@ -30,6 +30,8 @@ struct gather {
     struct pool pool; /* freed with the gather; views are in it too */
     Fly__V1__AppKey *keys[GATHER_KEYS_MAX];
     size_t key_count;
+    size_t listed_count; /* of a listing: the other keys are apps that these first ones link to */
+    struct survival_cache *survival; /* listing_survival.c */
     bool with_records;
     bool with_edges;                /* also asks the nodes that are only edges */
     Fly__V1__PublishedPort **ports; /* that every edge checks */
@@ -44,6 +46,8 @@ struct gather {
 
 /* An empty owner asks about every owner. */
 void gather_add(struct gather *g, const char *name, const char *owner);
+/* Whether a key names the app. */
+bool gather_has(const struct gather *g, const Fly__V1__App *app);
 /* `done` runs once, on a later turn. The replies are complete unless the front is stopping. */
 void gather_begin(struct reconciler *r, struct gather *g, gather_done *done);
 /* Leaves the gather all zero. */

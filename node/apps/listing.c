@@ -6,9 +6,55 @@
 #include "node/apps/app_ports.h"
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/status.h"
+#include "node/apps/listing_survival.h"
 #include "proto/base/check.h"
 
 enum { REPLICA_BYTES = 400, CURSOR_SIZE = FLY_NAME_SIZE + FLY_SUBJECT_SIZE };
+
+/* The apps of a reply, and those that they link to. */
+struct page {
+    const Fly__V1__App *apps[GATHER_KEYS_MAX];
+    size_t count;
+    size_t size; /* of a reply about all of them, roughly */
+};
+
+/* False: the page is full. */
+static bool add_to_page(const struct reconciler *r, struct page *page, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < page->count; i++) {
+        if (page->apps[i] == app) {
+            return true;
+        }
+    }
+    if (page->count == GATHER_KEYS_MAX || page->size > PAGE_BYTES) {
+        return false;
+    }
+    page->size += table_find(&r->table, app->name, app->owner)->size + app->n_slots * REPLICA_BYTES;
+    page->apps[page->count++] = app;
+    return true;
+}
+
+/* False: the page lacks the app, or some that it links to. */
+static bool add_with_links(const struct reconciler *r, struct page *page, const Fly__V1__App *app)
+{
+    struct linked_apps linked;
+    bool fits = add_to_page(r, page, app);
+
+    listing_linked_apps(r, app, &linked);
+    for (size_t i = 0; i < linked.count && fits; i++) {
+        fits = add_to_page(r, page, linked.apps[i]);
+    }
+    return fits;
+}
+
+static void ask_about_page(struct gather *g, const struct page *page)
+{
+    for (size_t i = 0; i < page->count && g->key_count < GATHER_KEYS_MAX; i++) {
+        if (!gather_has(g, page->apps[i])) {
+            gather_add(g, page->apps[i]->name, page->apps[i]->owner);
+        }
+    }
+}
 
 char *listing_page(struct reconciler *r, struct gather *g, const char *after)
 {
@@ -16,23 +62,43 @@ char *listing_page(struct reconciler *r, struct gather *g, const char *after)
     const char *slash = strchr(after, '/');
     char *next = pool_take(&g->pool, 1, CURSOR_SIZE);
     char name[FLY_NAME_SIZE];
-    size_t size = 0;
+    struct page page = {.count = 0};
 
     g->with_edges = true;
     (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(after, "/"), after);
     for (size_t i = table_seek(t, name, slash != NULL ? slash + 1 : ""); i < t->count; i++) {
-        const struct app_entry *entry = t->entries[i];
-        if (!app_exists(entry->app)) {
+        const Fly__V1__App *app = t->entries[i]->app;
+        if (!app_exists(app)) {
             continue;
         }
-        if (g->key_count == GATHER_KEYS_MAX || size > PAGE_BYTES) {
-            (void)snprintf(next, CURSOR_SIZE, "%s/%s", entry->app->name, entry->app->owner);
+        const struct page before = page;
+        if (!add_with_links(r, &page, app) && before.count > 0) {
+            page = before;
+            (void)snprintf(next, CURSOR_SIZE, "%s/%s", app->name, app->owner);
             break;
         }
-        gather_add(g, entry->app->name, entry->app->owner);
-        size += entry->size + entry->app->n_slots * REPLICA_BYTES;
+        gather_add(g, app->name, app->owner);
     }
+    g->listed_count = g->key_count;
+    ask_about_page(g, &page);
     return next;
+}
+
+void listing_one(struct reconciler *r, struct gather *g, const char *name, const char *owner)
+{
+    const struct app_table *t = &r->table;
+    struct page page = {.count = 0};
+
+    g->with_edges = true;
+    gather_add(g, name, owner);
+    g->listed_count = g->key_count;
+    for (size_t i = table_seek(t, name, "");
+         i < t->count && strcmp(t->entries[i]->app->name, name) == 0; i++) {
+        if (app_exists(t->entries[i]->app)) {
+            (void)add_with_links(r, &page, t->entries[i]->app);
+        }
+    }
+    ask_about_page(g, &page);
 }
 
 /* Only this edge knows under which name it serves a replica. */
@@ -64,36 +130,6 @@ static void leave_in_pool(void *pool, void *pointer)
     (void)pointer;
 }
 
-/* A link leads to the owner's app of that name, or else to another user's. */
-static const Fly__V1__App *link_target(const struct app_table *t, const char *name,
-                                       const char *owner)
-{
-    const Fly__V1__App *found = NULL;
-
-    for (size_t i = table_seek(t, name, "");
-         i < t->count && strcmp(t->entries[i]->app->name, name) == 0; i++) {
-        const Fly__V1__App *app = t->entries[i]->app;
-        if (app_exists(app) && (found == NULL || strcmp(app->owner, owner) == 0)) {
-            found = app;
-        }
-    }
-    return found;
-}
-
-static void judge_links(const struct app_table *t, const Fly__V1__App *app,
-                        struct app_survival *survival)
-{
-    for (size_t i = 0; i < app->current->n_processes; i++) {
-        const Fly__V1__AppProcess *p = app->current->processes[i];
-        for (size_t k = 0; p->count > 0 && k < p->n_links; k++) {
-            const Fly__V1__App *target = link_target(t, p->links[k], app->owner);
-            if (target != NULL) {
-                survival_judge_link(survival, target);
-            }
-        }
-    }
-}
-
 Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const char *name,
                                    const char *owner)
 {
@@ -116,9 +152,7 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
         d->app.n_history = events;
     }
     app_status_fill(&status, &d->app, &view);
-    if (status.pb.survival != NULL) {
-        judge_links(&r->table, &d->app, &status.survival);
-    }
+    status.pb.survival = listing_survival(r, g, &d->app, &view);
     uint8_t *packed = pool_take(&g->pool, 1, fly__v1__app_status__get_packed_size(&status.pb));
     const size_t size = fly__v1__app_status__pack(&status.pb, packed);
     for (size_t i = 0; i < view.replica_count; i++) { /* the replies must not free this */

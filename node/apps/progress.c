@@ -100,6 +100,7 @@ int64_t progress_tidy(struct app_entry *entry, int64_t now_ms)
     progress->revived = entry->revives ? entry->version : progress->revived;
     for (size_t i = progress->stock_count; i-- > 0;) {
         struct stock *stock = &progress->stocks[i];
+        stock->was_stored = progress_has_files(stock);
         if (app_process_of(entry->app, stock->release, stock->digest) == NULL) {
             *stock = progress->stocks[--progress->stock_count];
         } else if (stock->state == APP_STOCK_REFUSED && (afresh || stock->retry_ms <= now_ms)) {
@@ -136,6 +137,14 @@ int64_t progress_pace_retries(struct app_entry *entry, bool refused, bool retrie
         progress->restart_ms = now_ms + RESTART_PAUSE_MS;
     }
     return progress->restart_ms > now_ms ? progress->restart_ms : now_ms + PAUSE_MS;
+}
+
+bool progress_has_files(const struct stock *stock)
+{
+    if (stock == NULL || (stock->state == APP_STOCK_REFUSED && !stock->launch_failed)) {
+        return false;
+    }
+    return stock->state == APP_STOCK_STORED || stock->was_stored;
 }
 
 bool progress_reports(const struct stock *stock, int64_t now_ms)

@@ -17,6 +17,7 @@ struct stock {
     enum app_stock state;
     uint32_t failures; /* in a row; 0: `cause` is not valid */
     int64_t retry_ms;
+    bool was_stored;    /* it stays set while the host repeats the fetch to verify that */
     bool launch_failed; /* rather than the fetch */
     bool transient;
     char cause[APP_TEXT_SIZE];
@@ -66,6 +67,8 @@ void progress_put_snapshot(struct app_entry *entry, Fly__V1__AppSnapshotReport *
 void progress_refuse(struct stock *stock, bool transient, const char *cause, int64_t now_ms);
 /* After a step of the host's own share. Returns when the next retry of refused replicas is due. */
 int64_t progress_pace_retries(struct app_entry *entry, bool refused, bool retried, int64_t now_ms);
+/* Whether the host has the workload and its files. `stock` may be NULL. */
+bool progress_has_files(const struct stock *stock);
 /* Whether the coordinator should still hear of the last failure. */
 bool progress_reports(const struct stock *stock, int64_t now_ms);
 

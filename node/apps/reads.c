@@ -142,12 +142,12 @@ static void exchange(struct front *f, const struct front_request *in)
 /* --- Get --- */
 
 /* The caller's own replicas without a record are an app too. */
-static bool has_replicas(const struct gather *g, const char *owner)
+static bool has_replicas(const struct gather *g, const char *name, const char *owner)
 {
     for (size_t i = 0; i < g->target_count; i++) {
         const Fly__V1__AppExchangeReply *reply = g->targets[i].reply;
         for (size_t k = 0; reply != NULL && k < reply->n_reports; k++) {
-            if (reply->reports[k]->n_unmanaged > 0 &&
+            if (reply->reports[k]->n_unmanaged > 0 && strcmp(reply->reports[k]->name, name) == 0 &&
                 strcmp(reply->reports[k]->owner, owner) == 0) {
                 return true;
             }
@@ -170,7 +170,7 @@ static void on_got(struct reconciler *r, struct gather *g)
     const Fly__V1__GetAppRequest *q = (const void *)rpc_call_request(call);
     const struct gate_peer *user = front_user(call);
     const char *wanted =
-        q->owner[0] == '\0' && has_replicas(g, user->subject) ? user->subject : q->owner;
+        q->owner[0] == '\0' && has_replicas(g, q->name, user->subject) ? user->subject : q->owner;
     const Fly__V1__App *app = apps_resolve(r->f, user, wanted, q->name);
     const char *owner = app != NULL ? app->owner : wanted[0] != '\0' ? wanted : user->subject;
     reply.status = listing_status(r, g, q->name, owner);
@@ -197,8 +197,8 @@ static void get(struct front *f, const struct front_request *in)
     }
     struct read *read = hold(f, in->call);
     if (read != NULL) {
-        gather_add(&read->gather, q->name, q->owner);
-        read->gather.with_records = read->gather.with_edges = true;
+        listing_one(reconciler_of(f), &read->gather, q->name, q->owner);
+        read->gather.with_records = true;
         gather_begin(reconciler_of(f), &read->gather, on_got);
     }
 }
@@ -215,7 +215,7 @@ static void on_listed(struct reconciler *r, struct gather *g)
     if (call == NULL) {
         return;
     }
-    for (size_t i = 0; i < g->key_count; i++) {
+    for (size_t i = 0; i < g->listed_count; i++) {
         all[reply.n_apps] = listing_status(r, g, g->keys[i]->name, g->keys[i]->owner);
         summaries_hide(all[reply.n_apps]->app, front_user(call));
         app_ports_hide_domains(all[reply.n_apps], front_user(call));

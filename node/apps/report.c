@@ -101,7 +101,7 @@ static void add_stocks(const struct builder *b, const struct app_entry *entry,
                 report->fetching || (stock != NULL && stock->state == APP_STOCK_FETCHING);
         }
         if (entry->app->rollout == NULL && app_host_keeps(entry->app, all[i], slice) &&
-            (stock == NULL || stock->state != APP_STOCK_STORED)) {
+            !progress_has_files(stock)) {
             report->lacks_release = true;
         }
         if (unrouted != NULL || (stock != NULL && progress_reports(stock, b->now_ms))) {

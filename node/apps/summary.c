@@ -18,7 +18,7 @@ struct summary {
 
 static void on_page(struct reconciler *r, struct gather *g)
 {
-    for (size_t i = 0; i < g->key_count && !r->closed; i++) {
+    for (size_t i = 0; i < g->listed_count && !r->closed; i++) {
         struct app_entry *entry = table_find(&r->table, g->keys[i]->name, g->keys[i]->owner);
         Fly__V1__AppStatus *status = listing_status(r, g, g->keys[i]->name, g->keys[i]->owner);
         status->n_replicas = status->app->n_history = status->app->n_slots = 0;

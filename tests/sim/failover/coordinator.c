@@ -223,13 +223,22 @@ bool coordinator_change(struct cluster *c, int app, Fly__V1__ChangeAppRequest *r
 
 bool coordinator_predicts_survival(struct cluster *c, int app)
 {
+    static struct survival_round verdicts;
     static struct app_survival survival;
 
     for (int node = 0; node < HOSTS_MAX; node++) {
         if (coordinates(c, node) && !c->peers[node].isolated) {
             const struct app_view *view = gather(c, node, app);
+            const Fly__V1__App *records[APPS];
+            size_t count = 0;
+            for (int i = 0; i < APPS; i++) {
+                if (c->peers[node].records[i] != NULL) {
+                    records[count++] = c->peers[node].records[i];
+                }
+            }
+            survival_begin(&verdicts, records, count);
             const Fly__V1__AppSurvival *verdict =
-                survival_judge(&survival, c->peers[node].records[app], view);
+                survival_judge(&survival, &verdicts, c->peers[node].records[app], view);
             trace(c, "survives: %s", verdict->survives ? "yes" : verdict->cause);
             return verdict->survives;
         }

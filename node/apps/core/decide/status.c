@@ -319,7 +319,6 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
     pb->unreachable = out->unreachable;
     pb->replicas = (Fly__V1__AppReplica **)(uintptr_t)v->replicas;
     pb->n_replicas = v->replica_count;
-    pb->survival = survival_judge(&out->survival, app, v);
     pb->cause = cause;
     cause[0] = '\0';
     for (size_t i = 0; i < v->replica_count; i++) {

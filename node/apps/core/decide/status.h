@@ -5,7 +5,6 @@
 #define FLY_NODE_APPS_CORE_DECIDE_STATUS_H
 
 #include "node/apps/core/health/health.h"
-#include "node/apps/core/standby/survival.h"
 #include "node/apps/core/view.h"
 
 enum { APP_UNREACHABLE_MAX = 32 };
@@ -18,10 +17,9 @@ struct app_status {
     char causes[APP_PROCESSES_MAX + 1][2 * APP_TEXT_SIZE];
     char *unreachable[APP_UNREACHABLE_MAX];
     struct app_health health;
-    struct app_survival survival;
 };
 
-/* Also sets `process` in the view's replicas. */
+/* Also sets `process` in the view's replicas. Leaves `survival` to survival.h. */
 void app_status_fill(struct app_status *out, const Fly__V1__App *app, const struct app_view *v);
 
 #endif

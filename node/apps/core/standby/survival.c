@@ -4,13 +4,14 @@
 #include <stdio.h>
 
 #include "node/apps/core/place.h"
+#include "node/apps/core/slots.h"
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/hosts.h"
 #include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
 
-enum { BEHIND_INTERVALS = 3, BEHIND_MIN_MS = 30000, QUORUM_PEERS = 3 };
+enum { QUORUM_PEERS = 3 };
 
 /* The status names the first cause of the highest rank. Work in progress outranks what will remain
  * afterwards, so that a client can wait for it. */
@@ -27,214 +28,372 @@ enum rank {
 
 struct judge {
     struct app_survival *out;
+    struct survival_round *round;
     const Fly__V1__App *app;
     const struct app_view *v;
 };
 
-__attribute__((format(printf, 3, 4))) static void object(const struct judge *j, enum rank rank,
+__attribute__((format(printf, 3, 4))) static void object(struct app_survival *out, enum rank rank,
                                                          const char *format, ...)
 {
+    static const char *const activities[] = {"",         "",        "",          "",
+                                             "retrying", "copying", "preparing", "failing over"};
     va_list arguments;
 
-    if ((int)rank > j->out->rank) {
-        j->out->rank = (int)rank;
+    if ((int)rank > out->rank) {
+        out->rank = (int)rank;
+        out->pb.survives = false;
+        out->pb.activity = (char *)(uintptr_t)activities[rank];
         va_start(arguments, format);
-        (void)vsnprintf(j->out->cause, sizeof j->out->cause, format, arguments);
+        (void)vsnprintf(out->cause, sizeof out->cause, format, arguments);
         va_end(arguments);
     }
 }
 
+/* --- explanations: each of these objects, because the dry run has failed --- */
+
 /* Names what keeps the records out of etcd. */
-static void object_to_store(const struct judge *j, enum rank rank)
+static void explain_store(const struct judge *j, enum rank rank)
 {
     const struct app_view *v = j->v;
 
     if (!v->has_store && v->etcd_peers < QUORUM_PEERS && v->without_etcd[0] != '\0') {
-        object(j, rank,
+        object(j->out, rank,
                "failover needs %s, and etcd is missing or disabled on %s: `apt install "
                "etcd-server`, and do not set `members` to 0",
                v->peers < QUORUM_PEERS ? "a quorum of three peers with etcd" : "etcd",
                v->without_etcd);
     } else if (v->peers < QUORUM_PEERS) {
-        object(j, rank, "failover needs a quorum of three peers");
+        object(j->out, rank, "failover needs a quorum of three peers");
     } else {
-        object(j, rank, "failover needs etcd, which the peers do not use now: see `flyrpc store`");
+        object(j->out, rank,
+               "failover needs etcd, which the peers do not use now: see `flyrpc store`");
     }
 }
 
-/* --- volumes with a standby --- */
-
-static void judge_lost_primary(const struct judge *j, const Fly__V1__AppStandby *entry,
-                               const Fly__V1__StandbyReport *copy)
+static void explain_quorum(const struct judge *j, enum rank rank)
 {
-    const char *primary = view_host(j->v, entry->primary)->name;
-
-    if (copy == NULL || groups_copied(entry, copy) == 0) {
-        object(j, RANK_DATA, "host %s is unreachable, and no other host has a copy of volume %s",
-               primary, entry->volumes[0]);
-    } else if (promotion_judge(j->app, j->v, entry).obstacle == PROMOTION_CLEAR) {
-        object(j, RANK_FAILING_OVER, "host %s is unreachable, and volume %s is failing over",
-               primary, entry->volumes[0]);
-    } else {
-        j->out->pb.promotable = entry->volumes[0];
-        object(j, RANK_DATA, "host %s is unreachable, and only a user can promote volume %s",
-               primary, entry->volumes[0]);
-    }
+    object(j->out, rank, "the loss of another peer would end the quorum that failover needs");
 }
 
-/* `own` is the primary's report, and `copy` that of a standby that can be promoted. */
-static void judge_copy(const struct judge *j, const Fly__V1__AppStandby *entry,
-                       const Fly__V1__StandbyReport *own, const Fly__V1__StandbyReport *copy)
-{
-    const struct app_host *standby = view_host(j->v, entry->standby);
-    const Fly__V1__StandbyReport *progress = standbys_report(standby, entry->id);
-    const size_t copied = copy != NULL ? groups_copied(entry, copy) : 0;
-    const char *volume = entry->volumes[copied < entry->n_volumes ? copied : 0];
-    const char *failure = own != NULL ? own->cause : "";
-    const int64_t limit_ms = (int64_t)BEHIND_INTERVALS * entry->interval_ms;
-
-    if (standby->up == NULL) {
-        object(j, RANK_DATA, "host %s has the standby of volume %s, and is unreachable",
-               standby->name, volume);
-    } else if (copied < entry->n_volumes && failure[0] != '\0') {
-        object(j, RANK_RETRYING, "volume %s cannot be copied: %s", volume, failure);
-    } else if (own == NULL || own->epoch != entry->epoch || !own->tracked ||
-               groups_copied(entry, own) < entry->n_volumes) {
-        object(j, failure[0] != '\0' ? RANK_RETRYING : RANK_PREPARING,
-               "host %s is preparing volume %s%s%s", view_host(j->v, entry->primary)->name, volume,
-               failure[0] != '\0' ? ": " : "", failure);
-    } else if (copied < entry->n_volumes) {
-        j->out->pb.percent = progress != NULL && progress->percent < 100 ? progress->percent : 0;
-        object(j, RANK_COPYING, "volume %s is being copied to %s", volume, standby->name);
-    } else if (copy->age_ms > limit_ms && copy->age_ms > BEHIND_MIN_MS) {
-        object(j, RANK_RETRYING, "the standby of volume %s is %lld s old%s%s", volume,
-               (long long)(copy->age_ms / 1000), failure[0] != '\0' ? ": " : "", failure);
-    }
-}
-
-static void judge_failover(const struct judge *j, const Fly__V1__AppStandby *entry)
-{
-    const struct app_host *standby = view_host(j->v, entry->standby);
-    const struct host_search search = {j->app, j->v, entry, "", true};
-    const char *obstacle = hosts_obstacle(&search, standby);
-    const bool follows = j->app->protection != NULL && !j->app->protection->paused;
-    const struct promotion_verdict verdict = promotion_judge(j->app, j->v, entry);
-    char cause[APP_TEXT_SIZE];
-
-    if (!j->v->has_store || j->v->store == ENTRY_STORE_ENDS || entry->suspended) {
-        object_to_store(j, RANK_DATA);
-    } else if (entry->failover_s == 0 && !follows) {
-        object(j, RANK_DATA, "volume %s has a standby without failover", entry->volumes[0]);
-    } else if (!entry->armed) {
-        object(j, RANK_RETRYING, "the host of volume %s has no lease yet", entry->volumes[0]);
-    } else if (j->v->store_at_risk) {
-        object(j, RANK_DATA, "the loss of another peer would end the quorum that failover needs");
-    } else if (verdict.obstacle == PROMOTION_BEHIND || verdict.obstacle == PROMOTION_SHUT_DOWN) {
-        promotion_explain(j->v, entry, &verdict, cause);
-        object(j, RANK_RETRYING, "%s", cause);
-    } else if (obstacle != NULL) {
-        object(j, RANK_DATA, "host %s has the standby, and %s", standby->name, obstacle);
-    }
-}
-
-static void judge_entry(const struct judge *j, const Fly__V1__AppStandby *entry)
+/* Says how far the copy has come. False: it is complete. */
+static bool explain_copy(const struct judge *j, const Fly__V1__AppStandby *entry)
 {
     const struct app_host *primary = view_host(j->v, entry->primary);
+    const struct app_host *standby = view_host(j->v, entry->standby);
     const Fly__V1__StandbyReport *own = standbys_report(primary, entry->id);
-    const Fly__V1__StandbyReport *copy =
-        standbys_report(view_host(j->v, entry->standby), entry->id);
+    const Fly__V1__StandbyReport *copy = standbys_report(standby, entry->id);
+    const size_t copied =
+        copy != NULL && entry_can_promote(entry, copy) ? groups_copied(entry, copy) : 0;
+    const char *volume = entry->volumes[copied < entry->n_volumes ? copied : 0];
+    const char *failure = own != NULL ? own->cause : "";
 
-    copy = copy != NULL && entry_can_promote(entry, copy) ? copy : NULL;
-    if (primary->up == NULL) {
-        judge_lost_primary(j, entry, copy);
-        return;
-    }
-    if (j->app->protection != NULL && !j->app->protection->paused &&
-        protection_is_split(j->app, entry)) {
-        object(j, RANK_PREPARING, "the standbys of host %s are about to be joined", primary->name);
-    }
-    judge_copy(j, entry, own, copy);
-    if (own == NULL || own->cause[0] == '\0' || entry->armed) {
-        judge_failover(j, entry);
+    if (standby->up == NULL) {
+        object(j->out, RANK_DATA, "host %s has the standby of volume %s, and is unreachable",
+               standby->name, volume);
+    } else if (copied == entry->n_volumes) {
+        return false;
+    } else if (failure[0] != '\0') {
+        object(j->out, RANK_RETRYING, "volume %s cannot be copied: %s", volume, failure);
+    } else if (own == NULL || own->epoch != entry->epoch || !own->tracked ||
+               groups_copied(entry, own) < entry->n_volumes) {
+        object(j->out, RANK_PREPARING, "host %s is preparing volume %s", primary->name, volume);
     } else {
-        object(j, RANK_RETRYING, "volume %s cannot fail over: %s", entry->volumes[0], own->cause);
+        j->out->pb.percent = copy != NULL && copy->percent < 100 ? copy->percent : 0;
+        object(j->out, RANK_COPYING, "volume %s is being copied to %s", volume, standby->name);
+    }
+    return true;
+}
+
+static void explain_verdict(const struct judge *j, const Fly__V1__AppStandby *entry,
+                            const struct promotion_verdict *verdict)
+{
+    const Fly__V1__StandbyReport *own = standbys_report(view_host(j->v, entry->primary), entry->id);
+    const char *failure = own != NULL ? own->cause : "";
+    const bool is_protected = j->app->protection != NULL && !j->app->protection->paused;
+    const bool lasts = verdict->obstacle == PROMOTION_NO_FAILOVER && !is_protected;
+    char text[APP_TEXT_SIZE];
+
+    promotion_explain(j->v, entry, verdict, text);
+    object(j->out, lasts ? RANK_DATA : RANK_RETRYING, "%s%s%s", text,
+           failure[0] != '\0' ? ": " : "", failure);
+}
+
+/* The entry's primary serves, and its processes would not start on the standby's host. */
+static void explain_entry(const struct judge *j, const Fly__V1__AppStandby *entry)
+{
+    const struct promotion_verdict verdict = promotion_judge(j->app, j->v, entry);
+    const struct app_host *standby = view_host(j->v, entry->standby);
+    const char *obstacle =
+        hosts_obstacle(&(struct host_search){j->app, j->v, entry, "", true}, standby);
+
+    if (entry->interval_ms == 0) {
+        object(j->out, RANK_DATA, "volume %s is moving, and has no standby", entry->volumes[0]);
+    } else if (explain_copy(j, entry)) {
+        return;
+    } else if (!trial_has_leases(j->v) || verdict.obstacle == PROMOTION_SUSPENDED) {
+        explain_store(j, RANK_DATA);
+    } else if (verdict.obstacle != PROMOTION_CLEAR) {
+        explain_verdict(j, entry, &verdict);
+    } else if (!j->round->trial.has_quorum) {
+        explain_quorum(j, RANK_DATA);
+    } else {
+        object(j->out, RANK_DATA, "host %s has the standby, and %s", standby->name,
+               obstacle != NULL ? obstacle : "has no capacity for the app");
     }
 }
 
-/* --- processes --- */
-
-static void judge_uncovered(const struct judge *j, const Fly__V1__AppProcess *p, char **volume)
+static void explain_lost_primary(const struct judge *j, const Fly__V1__AppStandby *entry)
 {
-    Fly__V1__AppStandby trial = FLY__V1__APP_STANDBY__INIT;
+    const struct promotion_verdict verdict = promotion_judge(j->app, j->v, entry);
+    const struct app_host *primary = view_host(j->v, entry->primary);
+    const char *state = primary->report != NULL ? "cannot serve" : "is unreachable";
+    char text[APP_TEXT_SIZE];
+
+    if (verdict.obstacle == PROMOTION_NO_COPY) {
+        object(j->out, RANK_DATA, "host %s %s, and no other host has a copy of volume %s",
+               primary->name, state, entry->volumes[0]);
+    } else if (verdict.obstacle == PROMOTION_CLEAR) {
+        object(j->out, RANK_FAILING_OVER, "host %s %s, and volume %s is failing over",
+               primary->name, state, entry->volumes[0]);
+    } else {
+        if (j->out->pb.promotable[0] == '\0') {
+            j->out->pb.promotable = entry->volumes[0];
+        }
+        promotion_explain(j->v, entry, &verdict, text);
+        object(j->out, RANK_DATA, "%s", text);
+    }
+}
+
+static void explain_uncovered(const struct judge *j, const Fly__V1__AppProcess *p, char **volume)
+{
+    Fly__V1__AppStandby wanted = FLY__V1__APP_STANDBY__INIT;
     const struct app_host *host = view_host(j->v, p->slice);
 
-    trial.volumes = volume;
-    trial.n_volumes = 1;
-    trial.primary = p->slice;
-    const bool spare = host->up != NULL && hosts_for_standby(j->app, j->v, &trial, "") != NULL;
+    wanted.volumes = volume;
+    wanted.n_volumes = 1;
+    wanted.primary = p->slice;
+    const bool spare = host->up != NULL && hosts_for_standby(j->app, j->v, &wanted, "") != NULL;
     if (j->out->pb.unprotected[0] == '\0') {
         j->out->pb.unprotected = *volume;
         j->out->pb.has_spare_host = spare;
     }
     if (j->app->protection == NULL) {
-        object(j, RANK_DATA, "volume %s has no standby", *volume);
+        object(j->out, RANK_DATA, "volume %s has no standby", *volume);
     } else if (host->up == NULL) {
-        object(j, RANK_DATA, "volume %s has no standby, and host %s is unreachable", *volume,
+        object(j->out, RANK_DATA, "volume %s has no standby, and host %s is unreachable", *volume,
                host->name);
     } else if (!spare) {
-        object(j, RANK_DATA, "no other host can keep a standby of volume %s", *volume);
+        object(j->out, RANK_DATA, "no other host can keep a standby of volume %s", *volume);
     } else if (!protection_wants(j->app, p)) {
-        object(j, RANK_DATA, "volume %s has no standby until the app is started or protected again",
-               *volume);
+        object(j->out, RANK_DATA,
+               "volume %s has no standby until the app is started or protected again", *volume);
     } else {
-        object(j, RANK_PREPARING, "volume %s gets a standby once the app has started", *volume);
+        object(j->out, RANK_PREPARING, "volume %s gets a standby once the app has started",
+               *volume);
     }
 }
 
-static void judge_replicas(const struct judge *j, const Fly__V1__AppProcess *p)
+static void explain_replica(const struct judge *j, const Fly__V1__AppProcess *p)
 {
-    const Fly__V1__App *app = j->app;
-    size_t hosts = 0;
-    uint32_t slice = 0;
+    const struct trial *t = &j->round->trial;
+    const Fly__V1__AppProcess *planned = app_process_of(&t->draft.app, p->release, p->digest);
+    const bool leased = app_is_leased(j->app, p);
+    struct app_refusal why = {.status = FLY_OK};
 
-    for (size_t i = 0; i < j->v->host_count; i++) {
-        if (j->v->hosts[i].up != NULL &&
-            app_slots(app, p, j->v->hosts[i].slice, SLOTS_ACTIVE) > 0) {
-            slice = j->v->hosts[i].slice;
-            hosts++;
-        }
-    }
-    if (hosts > 1) {
-        return;
-    }
-    if (!standbys_have_spare_host(j->v, slice)) {
-        object(j, RANK_REPLICA, "no other host is reachable");
-    } else if (app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF) {
-        object(j, RANK_REPLICA, "%s was deployed with --failover off", p->name);
-    } else if (app_is_leased(app, p) && (!j->v->has_store || j->v->store == ENTRY_STORE_ENDS)) {
-        object_to_store(j, RANK_REPLICA);
-    } else if (app_is_leased(app, p) && j->v->store_at_risk) {
-        object(j, RANK_REPLICA, "the failover of %s needs a quorum without its host", p->name);
-    } else if (!p->web && !app_is_leased(app, p) && !app_fails_over(app)) {
-        object(j, RANK_REPLICA, "%s is not replaced automatically", p->name);
-    } else if (place_choose(app, j->v, p, slice) == 0) {
-        object(j, RANK_REPLICA, "no other host can run %s", p->name);
+    if (!standbys_have_spare_host(j->v, t->lost)) {
+        object(j->out, RANK_REPLICA, "no other host is reachable");
+    } else if (j->app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF) {
+        object(j->out, RANK_REPLICA, "%s was deployed with --failover off", p->name);
+    } else if (leased && !trial_has_leases(j->v)) {
+        explain_store(j, RANK_REPLICA);
+    } else if (!leased && slots_patience_ms(&t->draft.app, planned) == INT64_MAX) {
+        object(j->out, RANK_REPLICA, "%s is not replaced automatically", p->name);
+    } else if (!t->has_quorum) {
+        explain_quorum(j, RANK_REPLICA);
+    } else {
+        (void)place_explain(&t->draft.app, &t->view, planned, &why);
+        object(j->out, RANK_REPLICA, "no other host can run %s: %s", p->name, why.text);
     }
 }
 
-static void judge_process(const struct judge *j, const Fly__V1__AppProcess *p)
+static bool is_lost(const struct judge *j, const Fly__V1__AppStandby *entry)
+{
+    return view_host(j->v, entry->primary)->up == NULL || entry->fence != 0;
+}
+
+static void explain_volumes(const struct judge *j, const Fly__V1__AppProcess *p)
 {
     for (size_t i = 0; i < p->n_volumes; i++) {
-        if (!groups_cover(j->app, p->volumes[i])) {
-            judge_uncovered(j, p, &p->volumes[i]);
+        const Fly__V1__AppStandby *entry = groups_entry_of(j->app, p->volumes[i]);
+        if (entry == NULL || entry->standby == 0) {
+            explain_uncovered(j, p, &p->volumes[i]);
+        } else if (is_lost(j, entry)) {
+            explain_lost_primary(j, entry);
+        } else {
+            explain_entry(j, entry);
         }
     }
-    if (p->host_bound) {
-        object(j, RANK_REPLICA, "%s uses paths, devices or the network of its host", p->name);
-    } else if (p->n_volumes == 0 && !p->completed) {
-        judge_replicas(j, p);
+}
+
+/* --- the dry runs --- */
+
+/* Whether the host answers, and has a replica of the process that has not failed for good. */
+static bool runs(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                 const struct app_host *host)
+{
+    uint32_t usable = host->up != NULL ? app_slots(app, p, host->slice, SLOTS_ACTIVE) : 0;
+
+    for (size_t i = 0; usable > 0 && i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (r->slice == host->slice && app_process_is(p, r->release, r->digest) &&
+            app_vm_state(r->vm) == APP_REPLICA_FAILED) {
+            usable--;
+        }
+    }
+    return usable > 0 && place_missing_runtime(v, p, host) == NULL;
+}
+
+/* The first host that runs the process; 0: none does. */
+static uint32_t find_runner(const Fly__V1__App *app, const struct app_view *v,
+                            const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < v->host_count; i++) {
+        if (runs(app, v, p, &v->hosts[i])) {
+            return v->hosts[i].slice;
+        }
+    }
+    return 0;
+}
+
+/* The host whose loss is the worst for the process. If several run it, any of them will do. */
+static uint32_t choose_host_to_lose(const struct judge *j, const Fly__V1__AppProcess *p)
+{
+    uint32_t slice = app_is_pinned(p) ? p->slice : find_runner(j->app, j->v, p);
+
+    for (size_t i = 0; slice == 0 && i < j->v->host_count; i++) {
+        const struct app_host *host = &j->v->hosts[i];
+        if (host->up != NULL && app_slots(j->app, p, host->slice, SLOTS_ACTIVE) > 0) {
+            slice = host->slice;
+        }
+    }
+    return slice != 0 ? slice : place_choose(j->app, j->v, p, 0);
+}
+
+/* A successor fetches the release from a host that stores it. */
+static void check_release(const struct judge *j, const Fly__V1__AppProcess *p)
+{
+    const struct trial *t = &j->round->trial;
+    const struct app_host *fetcher = NULL;
+
+    for (size_t i = 0; i < t->view.host_count; i++) {
+        const struct app_host *host = &t->view.hosts[i];
+        if (host->up == NULL ||
+            (!app_is_keeper(j->app, host->slice) && !groups_stand_by(j->app, p, host->slice))) {
+            continue;
+        }
+        if (host->report == NULL || !host->report->lacks_release) {
+            return;
+        }
+        fetcher = host;
+    }
+    if (fetcher == NULL) {
+        object(j->out, RANK_RETRYING, "no other host that answers has the release");
+    } else if (fetcher->report->n_refusals > 0) {
+        object(j->out, RANK_RETRYING, "host %s %s", fetcher->name,
+               fetcher->report->refusals[0]->cause);
+    } else {
+        object(j->out, RANK_COPYING, "the release is being copied to %s", fetcher->name);
     }
 }
+
+/* This overwrites the trial. */
+static void check_other_apps(const struct judge *j, uint32_t lost)
+{
+    struct survival_round *round = j->round;
+    size_t at = 0;
+
+    while (at < round->host_count && round->hosts[at].slice != lost) {
+        at++;
+    }
+    if (at == round->host_count) {
+        at = round->host_count < TRIAL_HOSTS_MAX ? round->host_count++ : 0;
+        round->hosts[at].slice = lost;
+        round->hosts[at].crowded =
+            trial_is_crowded(&round->trial, round->apps, round->app_count, j->v, lost);
+    }
+    if (round->hosts[at].crowded) {
+        object(j->out, RANK_REPLICA, "the other hosts lack the capacity for all apps of host %s",
+               view_host(j->v, lost)->name);
+    }
+}
+
+/* False: the process keeps running on another host, or would not run again. */
+static bool judge_process(const struct judge *j, const Fly__V1__AppProcess *p)
+{
+    struct trial *t = &j->round->trial;
+    const bool keeps_lease = !app_is_leased(j->app, p) || t->has_quorum;
+
+    if (!app_is_pinned(p) &&
+        (p->completed || (keeps_lease && find_runner(j->app, &t->view, p) != 0))) {
+        return false;
+    }
+    const bool has_place = p->n_volumes == 0 || p->slice != 0;
+    if (has_place && !p->host_bound && trial_has_successor(t, j->app, p)) {
+        check_release(j, p);
+        return true;
+    }
+    explain_volumes(j, p);
+    if (p->host_bound) {
+        object(j->out, RANK_REPLICA, "%s uses paths, devices or the network of its host", p->name);
+    } else if (p->n_volumes == 0) {
+        explain_replica(j, p);
+    }
+    return false;
+}
+
+struct host_list {
+    uint32_t slices[APP_PROCESSES_MAX + APP_STANDBYS_MAX];
+    size_t count;
+};
+
+static void add_host(struct host_list *list, uint32_t slice)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->slices[i] == slice) {
+            return;
+        }
+    }
+    list->slices[list->count++] = slice;
+}
+
+/* `hosts` has the host to lose for each process. */
+static void lose_host(const struct judge *j, const uint32_t *hosts, uint32_t lost)
+{
+    const Fly__V1__App *app = j->app;
+    struct trial *t = &j->round->trial;
+    bool needs_capacity = false;
+
+    trial_run(t, app, j->v, lost);
+    for (size_t i = 0; i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        if (p->count > 0 && hosts[i] == lost && judge_process(j, p)) {
+            needs_capacity = true;
+        }
+    }
+    for (size_t i = 0; i < app->n_standbys; i++) { /* also those that no process uses now */
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        if (entry->standby != 0 && entry->primary == lost && !is_lost(j, entry) &&
+            t->draft.standbys[i].primary == lost) {
+            explain_entry(j, entry);
+        }
+    }
+    if (needs_capacity && j->out->pb.survives) {
+        check_other_apps(j, lost);
+    }
+}
+
+/* --- the present state --- */
 
 static void note_moments(const struct judge *j, const Fly__V1__AppStandby *a,
                          const Fly__V1__AppStandby *b)
@@ -247,62 +406,92 @@ static void note_moments(const struct judge *j, const Fly__V1__AppStandby *a,
                        : "have separate standbys: `flyrpc protect` joins them");
 }
 
-Fly__V1__AppSurvival *survival_judge(struct app_survival *out, const Fly__V1__App *app,
-                                     const struct app_view *v)
+/* A group has no standby after a loss that has happened already, or when it joins another. */
+static void look_at_entries(const struct judge *j, struct host_list *list)
 {
-    static const char *const activities[] = {"",         "",        "",          "",
-                                             "retrying", "copying", "preparing", "failing over"};
-    const struct judge j = {out, app, v};
+    const bool is_protected = j->app->protection != NULL && !j->app->protection->paused;
     const Fly__V1__AppStandby *first = NULL;
+
+    for (size_t i = 0; i < j->app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = j->app->standbys[i];
+        if (entry->standby == 0) {
+            continue;
+        }
+        add_host(list, entry->primary);
+        if (is_lost(j, entry)) {
+            explain_lost_primary(j, entry);
+        } else if (is_protected && protection_is_split(j->app, entry)) {
+            object(j->out, RANK_PREPARING, "the standbys of host %s are about to be joined",
+                   view_host(j->v, entry->primary)->name);
+        }
+        if (entry->interval_ms != 0 && first != NULL) {
+            note_moments(j, first, entry);
+        } else if (entry->interval_ms != 0) {
+            first = entry;
+        }
+    }
+}
+
+void survival_begin(struct survival_round *round, const Fly__V1__App *const *apps, size_t count)
+{
+    round->apps = apps;
+    round->app_count = count;
+    round->host_count = 0;
+}
+
+Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_round *round,
+                                     const Fly__V1__App *app, const struct app_view *v)
+{
+    const struct judge j = {out, round, app, v};
+    uint32_t hosts[APP_PROCESSES_MAX] = {0};
+    struct host_list list = {.count = 0};
 
     if (app->current == NULL) {
         return NULL;
     }
     *out = (struct app_survival){.pb = FLY__V1__APP_SURVIVAL__INIT};
-    for (size_t i = 0; i < app->current->n_processes; i++) {
-        if (app->current->processes[i]->count > 0) {
-            judge_process(&j, app->current->processes[i]);
-        }
-    }
-    for (size_t i = 0; i < app->n_standbys; i++) {
-        const Fly__V1__AppStandby *entry = app->standbys[i];
-        if (entry->standby != 0 && entry->interval_ms == 0) {
-            object(&j, RANK_DATA, "volume %s is moving, and has no standby", entry->volumes[0]);
-        } else if (entry->standby != 0) {
-            judge_entry(&j, entry);
-            if (first != NULL) {
-                note_moments(&j, first, entry);
-            }
-            first = first != NULL ? first : entry;
-        }
-    }
-    out->pb.survives = out->rank == RANK_NONE;
+    out->pb.survives = true;
     out->pb.cause = out->cause;
     out->pb.note = out->note;
-    out->pb.activity = (char *)(uintptr_t)activities[out->rank];
+    if (!trial_can_run(v)) {
+        object(out, RANK_REPLICA, "the cluster has too many hosts or replicas for a dry run");
+        return &out->pb;
+    }
+    for (size_t i = 0; i < app->current->n_processes; i++) {
+        if (app->current->processes[i]->count > 0) {
+            hosts[i] = choose_host_to_lose(&j, app->current->processes[i]);
+            add_host(&list, hosts[i]);
+        }
+    }
+    look_at_entries(&j, &list);
+    for (size_t i = 0; i < list.count; i++) {
+        lose_host(&j, hosts, list.slices[i]);
+    }
     return &out->pb;
 }
 
-static bool fails_over(const Fly__V1__App *app, const char *volume)
-{
-    const Fly__V1__AppStandby *entry = groups_entry_of(app, volume);
+/* --- links --- */
 
-    return entry != NULL && entry->standby != 0 && entry->failover_s != 0 && !entry->suspended;
+void survival_add_link(struct app_survival *out, const Fly__V1__App *via,
+                       const Fly__V1__App *target, const Fly__V1__AppSurvival *verdict)
+{
+    const bool advises = target->protection == NULL && verdict->has_spare_host;
+
+    if (!verdict->survives) {
+        object(out, RANK_LINK, "it links %s%s%sto %s, which would not survive: %s%s%s%s",
+               via != target ? "through " : "", via != target ? via->name : "",
+               via != target ? " " : "", target->name, verdict->cause,
+               advises ? "; `flyrpc protect " : "", advises ? target->name : "",
+               advises ? "` adds one" : "");
+    }
 }
 
-void survival_judge_link(struct app_survival *out, const Fly__V1__App *target)
+void survival_add_linked_vm(struct app_survival *out, const char *name)
 {
-    const struct judge j = {.out = out};
+    object(out, RANK_LINK, "it depends on a link to %s, which is a VM that no app replaces", name);
+}
 
-    for (size_t i = 0; target->current != NULL && i < target->current->n_processes; i++) {
-        const Fly__V1__AppProcess *p = target->current->processes[i];
-        for (size_t k = 0; p->count > 0 && k < p->n_volumes; k++) {
-            if (!fails_over(target, p->volumes[k])) {
-                object(&j, RANK_LINK,
-                       "it links to %s, whose volume would not fail over: `flyrpc protect %s`",
-                       target->name, target->name);
-            }
-        }
-    }
-    out->pb.survives = out->rank == RANK_NONE;
+void survival_add_unchecked_links(struct app_survival *out)
+{
+    object(out, RANK_LINK, "it links to more apps than one check can cover");
 }

@@ -85,8 +85,10 @@ static void prepare_action(Fly__V1__StandbyAction action, const char *volume)
 static const Fly__V1__AppSurvival *expect_survival(const char *activity, const char *cause)
 {
     static struct app_survival survival;
-    const Fly__V1__AppSurvival *found = survival_judge(&survival, x.app, &x.view);
+    static struct survival_round cluster;
 
+    survival_begin(&cluster, NULL, 0);
+    const Fly__V1__AppSurvival *found = survival_judge(&survival, &cluster, x.app, &x.view);
     if (found->survives != (cause == NULL) || strcmp(found->activity, activity) != 0 ||
         (cause != NULL && strstr(found->cause, cause) == NULL)) {
         fail_msg("activity '%s', cause '%s'", found->activity, found->cause);
@@ -122,7 +124,7 @@ static void test_one_group(void **state)
     (void)expect_survival("", NULL);
     assert_true(app_is_steady(x.app, &x.view));
     reports[1].age_ms = 60000;
-    (void)expect_survival("retrying", "is 60 s old");
+    (void)expect_survival("retrying", "is 60 s behind");
     reports[1].age_ms = 0;
     x.view.store_at_risk = true;
     (void)expect_survival("", "would end the quorum");
@@ -137,24 +139,26 @@ static void test_one_group(void **state)
     assert_string_equal(expect_survival("", "no other host has a copy")->promotable, "");
 }
 
-static bool survives_a_link(void)
+/* `cause` NULL: an app that links to this one survives. */
+static void expect_link(const Fly__V1__AppSurvival *target, const char *cause)
 {
     struct app_survival caller = {.pb = FLY__V1__APP_SURVIVAL__INIT};
 
-    survival_judge_link(&caller, x.app);
-    return caller.pb.survives;
+    caller.pb.survives = true;
+    survival_add_link(&caller, x.app, x.app, target);
+    assert_int_equal(caller.pb.survives, cause == NULL);
+    assert_non_null(strstr(caller.cause, cause != NULL ? cause : ""));
 }
 
 static void test_a_link_needs_its_target(void **state)
 {
     (void)state;
     begin(true);
-    assert_false(survives_a_link());
-    prepare_protect(true);
-    expect("protection", FLY_OK, NULL);
-    report(2);
-    assert_true(plan());
-    assert_true(survives_a_link());
+    expect_link(expect_survival("", "has no standby"), "`flyrpc protect shop`");
+    protect();
+    expect_link(expect_survival("", NULL), NULL);
+    x.up[entry()->standby - 1].cordoned = true;
+    expect_link(expect_survival("", "is cordoned"), "it links to shop, which would not survive");
 }
 
 static void test_failover_follows_the_quorum(void **state)
