@@ -3,6 +3,7 @@
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
 #include "node/standby/calls.h"
+#include "node/standby/core/lead.h"
 #include "node/standby/core/loss.h"
 #include "node/standby/table.h"
 #include "proto/base/clock.h"
@@ -18,7 +19,8 @@ static const Fly__V1__AppStandby *entry_of(const struct standby *s,
 
 int64_t expiry_of(const struct standby *s, const Fly__V1__StandbyCopy *copy)
 {
-    return copy_expiry_ms(copy, entry_of(s, copy), s->list->copies, s->list->n_copies);
+    return lead_expiry_ms(copy, s->front->config.tag, entry_of(s, copy), s->list->copies,
+                          s->list->n_copies);
 }
 
 /* An old copy may be all that is left, so it stays while the group lacks one of its two hosts. */

@@ -6,6 +6,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/standby/core/lead.h"
 #include "node/standby/core/loss.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
@@ -25,6 +26,8 @@ Fly__V1__VolumeCopy *overview_copy(struct overview *o, uint32_t slice,
     const Fly__V1__StandbyCopy *copy = told->copy;
     Fly__V1__VolumeCopy *out = pool_message(&o->pool, &fly__v1__volume_copy__descriptor);
     const size_t size = strlen(copy->directory) + sizeof "/volumes";
+    const struct lead lead =
+        lead_of(copy, slice, groups_entry(apps_find(o->front, copy->owner, copy->app), copy->id));
 
     out->machine = name_of(o, slice);
     out->slice = slice;
@@ -33,6 +36,10 @@ Fly__V1__VolumeCopy *overview_copy(struct overview *o, uint32_t slice,
                    : copy_whole_volumes(copy) > 0 ? copy->round->time_ms
                                                   : 0;
     out->expires_ms = told->expires_ms;
+    out->lead = (char *)(uintptr_t)lead_name(lead.verdict);
+    out->lead_ms = lead.span_ms;
+    out->max_loss_ms = lead.bound_ms;
+    out->written_ms = copy->written_ms;
     out->age_ms = told->age_ms;
     out->percent = out->old || copy_is_complete(copy) ? 100
                    : copy->round != NULL              ? copy->round->percent

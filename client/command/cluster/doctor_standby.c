@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/command/cluster/doctor_old_copies.h"
 #include "fly/v1/standby.rpc.h"
 
 #define ALERT_KEY "standby:%s/%s"
@@ -56,6 +57,7 @@ void doctor_check_standbys(struct doctor *d)
     if (found == NULL) {
         doctor_unknown(d, "standby:");
     }
+    doctor_check_old_copies(d, found);
     rpc_reply_fini(&reply);
 }
 

@@ -6,6 +6,7 @@
 
 #include "client/cli/print.h"
 #include "client/command/volume/stranded.h"
+#include "client/lib/output/old_copy.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape_standby.h"
 #include "fly/v1/standby.rpc.h"
@@ -146,6 +147,7 @@ void standby_listing_notes(const struct standby_listing *listing, const struct c
 {
     char size[PROGRESS_SIZE_TEXT];
     char age[COMMAND_AGE_TEXT];
+    char lead[OLD_COPY_TEXT_SIZE];
 
     for (size_t i = 0; listing->list != NULL && i < listing->list->n_groups; i++) {
         const Fly__V1__VolumeGroup *g = listing->list->groups[i];
@@ -174,6 +176,10 @@ void standby_listing_notes(const struct standby_listing *listing, const struct c
                             copy->machine, g->volumes[0], size, age,
                             copy->expires_ms != 0 ? "it expires after a week, or " : "",
                             g->volumes[0]);
+                if (old_copy_describe(copy, lead)[0] != '\0') {
+                    command_say(command, "%sthat copy %s",
+                                old_copy_needs_owner(copy) ? "warning: " : "", lead);
+                }
             } else if (!copy->old && g->standby_machine[0] == '\0') {
                 command_say(command,
                             "%.63s still has a former standby of volume '%.63s' (%s): "

@@ -63,6 +63,7 @@ struct notify {
     /* the notifier */
     int64_t awake_ms;
     int64_t observe_ms;
+    int64_t announce_ms;
     struct notify_run observation;
     char token[TOKEN_TEXT_MAX + 1];
     int64_t token_until_ms;
@@ -105,6 +106,10 @@ front_handler checks_serve;
 void heartbeat_turn(struct notify *n, struct owner_now now);
 /* Forgets the requests for the previous URL. */
 void heartbeat_reset(struct notify *n);
+
+/* promotions.c */
+/* Returns whether the table of alerts has changed. */
+bool promotions_announce(struct notify *n, int64_t wall_ms);
 
 /* record.c */
 void notify_record_open(struct notify *n);

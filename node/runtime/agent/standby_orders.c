@@ -221,6 +221,10 @@ static void observe_volume(const struct agent *a, int dir, Fly__V1__StandbyCopy 
     (void)snprintf(path, sizeof path, "volumes/%s/disk", copy->volumes[i]);
     if (fstatat(dir, path, &info, 0) == 0) {
         copy->size_bytes += (uint64_t)info.st_blocks * S_BLKSIZE;
+        const int64_t written_ms = ((int64_t)info.st_mtim.tv_sec + 1) * 1000; /* rounded up */
+        if (copy->role == ROLE_OLD && written_ms > copy->written_ms) {
+            copy->written_ms = written_ms;
+        }
     }
     if (copy->role != ROLE_PRIMARY) {
         observe_snapshots(dir, copy, i);

@@ -123,25 +123,3 @@ bool copy_activate(Fly__V1__StandbyCopy *copy, uint64_t epoch, uint32_t standby)
     copy->handed_over = false;
     return true;
 }
-
-int64_t copy_expiry_ms(const Fly__V1__StandbyCopy *copy, const Fly__V1__AppStandby *entry,
-                       Fly__V1__StandbyCopy *const *all, size_t count)
-{
-    size_t covered = 0;
-    int64_t expires_ms = copy->retired_ms + COPY_OLD_MS;
-
-    if (copy->role != ROLE_OLD || copy->size_bytes == 0 || entry == NULL ||
-        entry->failover_s == 0) {
-        return 0;
-    }
-    for (size_t i = 0; i < entry->n_volumes; i++) {
-        covered += index_of(copy, entry->volumes[i]) < copy->n_volumes;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (all[i]->id == copy->id && all[i]->role == ROLE_OLD && all[i]->size_bytes != 0 &&
-            all[i]->retired_ms > copy->retired_ms && all[i]->retired_ms < expires_ms) {
-            expires_ms = all[i]->retired_ms;
-        }
-    }
-    return covered == copy->n_volumes ? expires_ms : 0; /* it may have a volume's only copy */
-}

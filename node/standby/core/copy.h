@@ -24,8 +24,6 @@
 
 enum { STANDBY_PIECE_BYTES = 61440 }; /* of a file, in one message */
 
-enum { COPY_OLD_MS = 7 * 86400000 };
-
 #define STANDBY_NO_LEASE INT64_MAX
 
 /* Whether the copy is a standby that shows all volumes at one moment. NULL is allowed. */
@@ -54,10 +52,6 @@ void copy_store(Fly__V1__StandbyCopy *copy, Fly__V1__StandbyRound *round);
 size_t copy_narrow(Fly__V1__StandbyCopy *copy, char **volumes, size_t count);
 /* The point of no return of a move: `peer` has applied `round`, and nothing was written since. */
 void copy_hand_over(Fly__V1__StandbyCopy *copy, Fly__V1__StandbyRound *round);
-/* When an old copy may be deleted, by the wall clock; 0: only a user deletes it. With failover, a
- * host keeps the group's latest one for a week. `entry` may be NULL, and `all` are the host's. */
-int64_t copy_expiry_ms(const Fly__V1__StandbyCopy *copy, const Fly__V1__AppStandby *entry,
-                       Fly__V1__StandbyCopy *const *all, size_t count);
 /* Makes a complete standby the primary of `epoch`. False: it cannot become that. */
 bool copy_activate(Fly__V1__StandbyCopy *copy, uint64_t epoch, uint32_t standby);
 

@@ -86,11 +86,12 @@ await_current
 wait_for 120 "equal images" images_are_equal
 
 step "a user promotes the standby"
+expect_exit 0 fly volume standby box_own --max-loss 2s
 from=$primary
 power_off "$from"
 reboot_mounts "$from"
 before=$(modified "$(image_on "$from" box_own)")
-await_group '.reachable | not'
+await_group '(.reachable | not) and .copy.age_ms > 2000'
 expect_exit 64 fly volume promote box_own
 expect_text "$err" "of writes may be lost"
 expect_exit 0 fly volume promote box_own --yes
@@ -108,6 +109,15 @@ expect_equal "$(modified "$(group_get '.other_copies[] | select(.old).directory'
     "the time of the last write to the old copy"
 expect_word three
 wait_for 60 "the old copy in the list" list_says "$err" "--old\` moves it to the trash"
+
+step "the old copy may be ahead by more than the bound, so doctor reports it"
+await_group '.other_copies[0] | .lead == "ahead" and .lead_ms > 2000 and .expires == null'
+wait_for 60 "the amount in the list" list_says "$err" "which exceeds the bound of 2 s"
+doctor_reports_old_copy() {
+    fly doctor --json >"$out" 2>"$err" </dev/null
+    jq -e 'any((.ok | not) and (.what | test("the old copy of volume box_.* may have up to")))' "$out" >/dev/null
+}
+wait_for 60 "doctor's finding" doctor_reports_old_copy
 
 step "a move names the volumes whose snapshots stay behind"
 await_current

@@ -101,6 +101,11 @@ await_group ".primary != \"host$from\" and .writable"
 expect_word one
 power_on "$from"
 await_current
+has_heard_of_promotion() {
+    jq -se 'any(.event == "standby_promoted" and (.summary | test("a failover promoted .* up to [0-9]+ s")))' \
+        "$tmp/events" >/dev/null
+}
+wait_for 240 "the event of the promotion" has_heard_of_promotion
 
 step "without failover, doctor advises each promotion, and none waits for another"
 expect_exit 0 fly protect shop --off

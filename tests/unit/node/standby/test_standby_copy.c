@@ -66,36 +66,10 @@ static void test_narrow(void **state)
     }
 }
 
-static void test_expiry(void **state)
-{
-    Fly__V1__AppStandby entry = FLY__V1__APP_STANDBY__INIT;
-    Fly__V1__StandbyCopy first = FLY__V1__STANDBY_COPY__INIT;
-    char *names[4];
-
-    (void)state;
-    entry.volumes = first.volumes = names;
-    entry.n_volumes = first.n_volumes = split("ab", names);
-    first.role = ROLE_OLD;
-    first.size_bytes = 1;
-    first.retired_ms = 1;
-    Fly__V1__StandbyCopy second = first;
-    Fly__V1__StandbyCopy *all[] = {&first, &second};
-    second.retired_ms = 5;
-    assert_int_equal(copy_expiry_ms(&first, &entry, all, 2), 0); /* without failover */
-    entry.failover_s = 15;
-    assert_int_equal(copy_expiry_ms(&first, &entry, all, 2), 5);
-    assert_int_equal(copy_expiry_ms(&second, &entry, all, 2), 5 + COPY_OLD_MS);
-    second.size_bytes = 0; /* a copy with only snapshots supersedes none */
-    assert_int_equal(copy_expiry_ms(&first, &entry, all, 2), 1 + COPY_OLD_MS);
-    entry.n_volumes = 1;
-    assert_int_equal(copy_expiry_ms(&first, &entry, all, 2), 0); /* only it has "b" */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_narrow),
-        cmocka_unit_test(test_expiry),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,11 @@
+/* doctor_old_copies - the findings about the copies that promotions have left behind. */
+#ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_OLD_COPIES_H
+#define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_OLD_COPIES_H
+
+#include "client/command/cluster/doctor_report.h"
+#include "fly/v1/standby.pb-c.h"
+
+/* `list` NULL: the cluster did not answer. */
+void doctor_check_old_copies(struct doctor *d, const Fly__V1__ListStandbysReply *list);
+
+#endif

@@ -1,0 +1,33 @@
+#include "client/lib/output/old_copy.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static long long seconds(int64_t span_ms)
+{
+    return (span_ms + 999) / 1000;
+}
+
+bool old_copy_needs_owner(const Fly__V1__VolumeCopy *copy)
+{
+    return strcmp(copy->lead, "ahead") == 0 || strcmp(copy->lead, "unknown") == 0;
+}
+
+const char *old_copy_describe(const Fly__V1__VolumeCopy *copy, char out[static OLD_COPY_TEXT_SIZE])
+{
+    out[0] = '\0';
+    if (strcmp(copy->lead, "unknown") == 0) {
+        (void)snprintf(out, OLD_COPY_TEXT_SIZE,
+                       "may have an unknown amount of writes that the volume lacks");
+    } else if (strcmp(copy->lead, "ahead") == 0) {
+        (void)snprintf(out, OLD_COPY_TEXT_SIZE,
+                       "may have up to %lld s of writes that the volume lacks, which exceeds the "
+                       "bound of %lld s",
+                       seconds(copy->lead_ms), seconds(copy->max_loss_ms));
+    } else if (copy->lead_ms > 0) {
+        (void)snprintf(out, OLD_COPY_TEXT_SIZE,
+                       "may have up to %lld s of writes that the volume lacks",
+                       seconds(copy->lead_ms));
+    }
+    return out;
+}
