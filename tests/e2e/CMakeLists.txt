@@ -15,9 +15,10 @@ add_executable(fly_liar tools/liar.c)
 add_executable(fly_churn tools/churn.c)
 add_executable(fly_halfclosed tools/halfclosed.c)
 add_executable(fly_image tools/image.c)
+add_executable(fly_release tools/release.c)
 foreach(program fly_audit fly_jobs fly_chaos fly_garbage fly_garbage_lan fly_caller fly_watcher
         fly_watch_check fly_liar fly_churn fly_halfclosed
-        fly_image)
+        fly_image fly_release)
     target_link_libraries(${program} PRIVATE fly_everything)
 endforeach()
 
