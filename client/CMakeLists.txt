@@ -7,9 +7,9 @@ set_property(SOURCE command/database/kinds.c APPEND PROPERTY COMPILE_DEFINITIONS
 embeds(command/database/kinds.c ${template_files})
 
 set(builder_script ${CMAKE_CURRENT_SOURCE_DIR}/deploy/builder/builder.sh)
-set_property(SOURCE deploy/deploy_host_build.c APPEND PROPERTY
+set_property(SOURCE deploy/builder/host_build.c APPEND PROPERTY
     COMPILE_DEFINITIONS FLY_BUILDER_SCRIPT="${builder_script}")
-embeds(deploy/deploy_host_build.c ${builder_script})
+embeds(deploy/builder/host_build.c ${builder_script})
 
 fly_library(fly_client GLOB lib/*.c lib/*/*.c source/compose/*.c source/detect/*.c source/toml/*.c
     LINK fly_rpc fly_nng fly_feed PkgConfig::JANSSON PkgConfig::UTF8PROC PkgConfig::YAML m)

@@ -12,8 +12,9 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/redact.h"
+#include "client/command/apps/deploy_command.h"
 #include "client/command/cluster/doctor.h"
-#include "client/deploy/deploy_side.h"
+#include "client/deploy/builder/side.h"
 #include "client/source/credentials/stored.h"
 #include "client/worker/arguments.h"
 #include "client/worker/credential.h"
@@ -88,6 +89,18 @@ static int run_command(int argc, char **argv)
         commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }
 
+/* The request borrows from the order, which therefore stays. */
+static int run_deploy_order(Fly__Worker__Order *order, int argc, char **argv)
+{
+    static Fly__Worker__Order *volatile kept;
+
+    kept = order;
+    variables_take_secrets_literally();
+    worker_enter(kept->deploy->git_push ? kept->deploy->branch : "");
+    begin(argc, argv);
+    return deploy_order_main(kept->deploy);
+}
+
 /* Frees the order. A job for an app runs as a command in the sandbox. */
 static int run_order(Fly__Worker__Order *order, int argc, char **argv)
 {
@@ -95,12 +108,17 @@ static int run_order(Fly__Worker__Order *order, int argc, char **argv)
     const Fly__Worker__Order__JobCase job = order->job_case;
 
     stored_take_pass(order->pass);
+    if (job == FLY__WORKER__ORDER__JOB_DEPLOY &&
+        (order->deploy->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY ||
+         order->deploy->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN)) {
+        return run_deploy_order(order, argc, argv);
+    }
     if (job == FLY__WORKER__ORDER__JOB_DEPLOY || job == FLY__WORKER__ORDER__JOB_FOLLOW ||
         job == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {
         deploy_arguments_of(order, argv[0], &arguments);
         fly__worker__order__free_unpacked(order, NULL);
         variables_take_secrets_literally();
-        worker_enter(arguments.pushed_branch);
+        worker_enter("");
         return run_command(arguments.count, arguments.list);
     }
     if (job == FLY__WORKER__ORDER__JOB_CREDENTIAL) {

@@ -152,6 +152,11 @@ void redact_learn(int argc, char *const *argv)
     }
 }
 
+void redact_learn_value(const char *value, bool is_variable)
+{
+    learn_word(value, is_variable);
+}
+
 /* Returns the end of the replacement. The text is cut if it would not fit. */
 static char *cover(char *from, const char *to, const char *limit)
 {

@@ -5,10 +5,13 @@
 #ifndef FLY_CLIENT_CLI_REDACT_H
 #define FLY_CLIENT_CLI_REDACT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Remembers the secret parts of a command line, in place of those of an earlier one. */
 void redact_learn(int argc, char *const *argv);
+/* Also remembers those of a value that is on no command line. */
+void redact_learn_value(const char *value, bool is_variable);
 /* Replaces each secret in text[max] with ***. */
 void redact(char *text, size_t max);
 

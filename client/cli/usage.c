@@ -18,6 +18,7 @@ enum { OPTIONS_MAX = HINT_OPTIONS_MAX };
 /* What command_usage needs when something is wrong before a struct command is whole. */
 static const char *usage_name = "flyrpc";
 static bool usage_json;
+static const char *usage_place;
 
 void usage_set(const char *name, bool json)
 {
@@ -30,14 +31,21 @@ void usage_set_name(const char *name)
     usage_name = name;
 }
 
+void usage_set_place(const char *place)
+{
+    usage_place = place;
+}
+
 _Noreturn void command_usage(const char *format, ...)
 {
     struct failure failure = {.status = FLY_INVALID_ARGUMENT};
     char text[RPC_TEXT_SIZE];
     va_list args;
 
+    const size_t used =
+        usage_place != NULL ? (size_t)snprintf(text, sizeof text, "%.300s: ", usage_place) : 0;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    (void)vsnprintf(text + used, sizeof text - used, format, args);
     va_end(args);
     redact(text, sizeof text);
     text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);

@@ -12,6 +12,8 @@
 /* Sets the command that errors name, and whether they are also printed as JSON. */
 void usage_set(const char *name, bool json);
 void usage_set_name(const char *name);
+/* Errors begin with this place in a file, such as "flylight.toml:3: disk", until it is NULL. */
+void usage_set_place(const char *place);
 /* Refuses an argument that the command has no place for. */
 _Noreturn void usage_refuse_word(const struct command_spec *spec, const char *word);
 /* Checks argv against the option tables, some of which may be NULL, and replaces other tools'

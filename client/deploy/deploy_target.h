@@ -59,7 +59,8 @@ struct deploy_target {
     bool detaches;          /* the command returns once the cluster has accepted the change */
     bool allow_single_host; /* waives the rule that two hosts store changed secrets */
     bool allow_downtime;    /* see AppRollout */
-    bool only_new;          /* --only-new: the command refuses an app that exists */
+    bool only_new;          /* the command refuses an app that exists */
+    bool hides_result;      /* a success prints nothing on stdout */
 
     enum deploy_network network; /* --network */
 

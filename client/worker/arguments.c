@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/usage.h"
 #include "client/lib/output/exits.h"
+#include "client/worker/named_settings.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"
 #include "proto/base/reservation.h"
@@ -17,8 +19,6 @@ static const struct action {
     const char *command;
     const char *subcommand; /* NULL: none */
 } actions[] = {
-    [ACTION(DEPLOY)] = {"deploy", NULL},
-    [ACTION(PLAN)] = {"deploy", "--plan"},
     [ACTION(ROLLBACK)] = {"rollback", NULL},
     [ACTION(SCALE)] = {"scale", NULL},
     [ACTION(SET_ENV)] = {"env", "set"},
@@ -86,16 +86,11 @@ static void add_number(struct deploy_arguments *a, const char *option, uint64_t 
     }
 }
 
-/* `option` NULL: as operands. */
-static void add_variables(struct deploy_arguments *a, const char *option,
-                          Fly__V1__DeployVariable *const *list, size_t count)
+static void add_variables(struct deploy_arguments *a, Fly__V1__DeployVariable *const *list,
+                          size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (option != NULL) {
-            deploy_arguments_add(a, "--%s=%s=%s", option, list[i]->name, list[i]->value);
-        } else {
-            add_operand(a, list[i]->name, "=", list[i]->value);
-        }
+        add_operand(a, list[i]->name, "=", list[i]->value);
     }
 }
 
@@ -104,49 +99,6 @@ static void add_texts(struct deploy_arguments *a, const char *option, char *cons
 {
     for (size_t i = 0; i < count; i++) {
         deploy_arguments_add(a, "--%s=%s", option, values[i]);
-    }
-}
-
-static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
-{
-    if (q->git_url[0] != '\0') {
-        deploy_arguments_add(a, "--isolated");
-        add_word(a, q->git_url);
-    } else if (q->archive_size != 0 || q->image[0] != '\0' || q->source_version[0] == '\0') {
-        add_text(a, "untrusted-source", q->archive_size != 0 ? "directory" : "image");
-        add_word(a, q->archive_size != 0 ? EDGE_WORKER_SOURCE : q->image);
-    }
-    add_text(a, "source-version", q->source_version);
-    for (size_t i = 0; i < q->n_edits; i++) {
-        deploy_arguments_add(a, "--source-path=%s", q->edits[i]->path);
-        deploy_arguments_add(a, "--source-text=%s", q->edits[i]->text);
-    }
-    add_text(a, "name", q->app);
-    if (q->git_push) {
-        (void)snprintf(a->pushed_branch, sizeof a->pushed_branch, "%s", q->branch);
-    } else {
-        add_text(a, "branch", q->branch);
-    }
-    add_text(a, "health", q->health);
-    add_text(a, "failover", q->failover);
-    add_text(a, "pull", q->pull);
-    add_number(a, "count", q->n_count > 0 ? q->count[0] : 0, "");
-    add_number(a, "port", q->port, "");
-    add_variables(a, "env", q->env, q->n_env);
-    add_variables(a, "secret", q->secrets, q->n_secrets);
-    for (size_t i = 0; i < q->n_volumes; i++) {
-        deploy_arguments_add(a, "--volume=%s", q->volumes[i]);
-    }
-    add_texts(a, "file", q->compose_files, q->n_compose_files);
-    add_texts(a, "profile", q->profiles, q->n_profiles);
-    if (q->worker) {
-        deploy_arguments_add(a, "--worker");
-    }
-    if (q->n_command > 0) {
-        deploy_arguments_add(a, "--");
-    }
-    for (size_t i = 0; i < q->n_command; i++) {
-        deploy_arguments_add(a, "%s", q->command[i]);
     }
 }
 
@@ -177,10 +129,16 @@ static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     if (q->release != 0 || q->n_count > 0) {
         deploy_arguments_add(a, "%u", q->n_count > 0 ? q->count[0] : q->release);
     }
-    add_variables(a, NULL, q->env, q->n_env);
-    add_variables(a, NULL, q->secrets, q->n_secrets);
+    add_variables(a, q->env, q->n_env);
+    add_variables(a, q->secrets, q->n_secrets);
     for (size_t i = 0; i < q->n_names; i++) {
         add_word(a, q->names[i]);
+    }
+    if (q->n_command > 0) {
+        deploy_arguments_add(a, "--");
+    }
+    for (size_t i = 0; i < q->n_command; i++) {
+        deploy_arguments_add(a, "%s", q->command[i]);
     }
 }
 
@@ -220,12 +178,13 @@ static void add_request(struct deploy_arguments *a, const Fly__V1__StartDeployRe
             q->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ? "--public" : "--unset=public");
     }
     add_number(a, "memory", q->memory_bytes, "B");
+    usage_set("flyrpc", true); /* the node reads a refusal as JSON */
     for (size_t i = 0; i < q->n_options; i++) {
-        deploy_arguments_add(a, "--%s=%s", q->options[i]->name, q->options[i]->value);
+        const struct app_setting *setting = worker_named_setting(q, q->options[i]);
+        deploy_arguments_add(a, "--%s%s%s", setting->name, setting->type == SETTING_FLAG ? "" : "=",
+                             q->options[i]->value);
     }
-    if (q->action == ACTION(DEPLOY) || q->action == ACTION(PLAN)) {
-        add_deploy(a, q);
-    } else if (q->database != NULL) {
+    if (q->database != NULL) {
         add_database(a, q);
     } else if (q->trash_id[0] != '\0') {
         add_text(a, "name", q->trash_name);
@@ -267,7 +226,6 @@ void deploy_arguments_of(const Fly__Worker__Order *order, char *program, struct 
 {
     a->size = 0;
     a->count = 0;
-    a->pushed_branch[0] = '\0';
     a->list[a->count++] = program;
     if (order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY) {
         add_request(a, order->deploy);

@@ -11,11 +11,11 @@ struct deploy_arguments {
     size_t size;
     char *list[EDGE_WORKER_ARGUMENTS_MAX + 2]; /* as main gets it */
     int count;
-    char pushed_branch[256]; /* "": the archive is not a git push */
 };
 
-/* For a deploy, a followed branch or a command line. Exits if the order exceeds a limit, or if the
- * command would take one of its values for an option. */
+/* For a change of an app, a followed branch or a command line; a deploy needs no arguments
+ * (client/deploy/request/node_order.h). Exits if the order exceeds a limit, or if the command would
+ * take one of its values for an option. */
 void deploy_arguments_of(const Fly__Worker__Order *order, char *program,
                          struct deploy_arguments *a);
 

@@ -35,7 +35,7 @@ struct launch_input {
 };
 
 /* Ends with {0}. */
-extern const struct argp_option launch_options[];
+const struct argp_option *launch_options(void);
 /* Those of these names, ungrouped, for a command that has few of them. */
 void launch_options_take(const char *const *names, size_t count, struct argp_option *out);
 /* `user`: a struct launch_input whose program is initialised. May call command_usage. */

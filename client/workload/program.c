@@ -15,7 +15,7 @@
 #include "proto/model/env.h"
 #include "proto/model/workload.h"
 
-enum { PORT_MAX = 65535, SITE_PORT = 8080 };
+enum { SITE_PORT = 8080 };
 
 static const struct {
     const char *name;
@@ -30,16 +30,6 @@ void program_init(struct program *program)
 {
     *program = (struct program){.given = false};
     fly__v1__workload__init(&program->workload);
-}
-
-static void take_port(struct program *program, const char *value)
-{
-    const uint32_t port = command_number(value, 5);
-
-    if (port == 0 || port > PORT_MAX) {
-        command_usage("--port: invalid port '%.40s': must be 1 to %d", value, PORT_MAX);
-    }
-    program->workload.port = port;
 }
 
 static void take_restart(struct program *program, const char *value)
@@ -67,44 +57,10 @@ static void take_ttl(struct program *program, const char *value)
     program->ttl = value;
 }
 
-static void take_disk(struct program *program, const char *value)
-{
-    uint64_t size = 0;
-
-    if (!fly_size_parse(value, &size) || size < WORKLOAD_DISK_MIN || size > WORKLOAD_DISK_MAX) {
-        command_usage("--disk: '%.40s' is not a size from 10MB to 10TB such as 2 (GB) or 500MB",
-                      value);
-    }
-    program->workload.disk_bytes = size;
-    program->disk = value;
-}
-
-static Fly__V1__Container *as_process_1(void)
-{
-    static Fly__V1__Container container = FLY__V1__CONTAINER__INIT;
-
-    container.pid1 = true;
-    container.port_variable = true;
-    return &container;
-}
-
 void program_take(struct program *program, int key, const char *value)
 {
     program->given = program->given || key != PROGRAM_TTL; /* an allocation may have that too */
-    if (key >= PROGRAM_CHECK && key < PROGRAM_CHECK + VM_HEALTH_OPTIONS) {
-        vm_health_take(&program->health, (enum vm_health_option)(key - PROGRAM_CHECK), value);
-        return;
-    }
     switch (key) {
-    case PROGRAM_PORT:
-        take_port(program, value);
-        break;
-    case PROGRAM_HEALTH:
-        program->workload.health = (char *)(uintptr_t)value;
-        break;
-    case PROGRAM_NO_HEALTHCHECK:
-        program->workload.health = (char *)(uintptr_t) "none";
-        break;
     case PROGRAM_RESTART:
         take_restart(program, value);
         break;
@@ -114,44 +70,11 @@ void program_take(struct program *program, int key, const char *value)
     case PROGRAM_USELESS:
         workload_make_useless(&program->workload);
         break;
-    case PROGRAM_DISK:
-        take_disk(program, value);
-        break;
-    case PROGRAM_LINK:
-        vm_links_take(&program->links, value);
-        break;
-    case PROGRAM_VOLUME:
-        vm_volumes_take(&program->volumes, value);
-        break;
-    case PROGRAM_OPEN:
-        program->workload.open = true;
-        break;
-    case PROGRAM_PRIVATE:
-        program->workload.unpublished = true;
-        break;
-    case PROGRAM_STOP_TIMEOUT:
-        vm_stop_take_timeout(&program->workload, value);
-        break;
-    case PROGRAM_STOP_SIGNAL:
-        vm_stop_take_signal(&program->workload, value);
-        break;
-    case PROGRAM_SLEEP:
-        vm_sleep_take(&program->workload, value);
-        break;
-    case PROGRAM_PID1:
-        program->workload.container = as_process_1();
-        break;
     case PROGRAM_DIR:
         program->dir.path = value;
         break;
     case PROGRAM_IMAGE:
         program->image_from = value;
-        break;
-    case PROGRAM_ENTRYPOINT:
-        program->entrypoint = value;
-        break;
-    case PROGRAM_ENV:
-        variables_take(&program->variables, value);
         break;
     case PROGRAM_ENV_FILE:
         variables_take_file(&program->variables, value);

@@ -19,30 +19,15 @@
 #include "fly/v1/common.pb-c.h"
 #include "proto/base/bytes.h"
 
-/* Keys of its options, beside those of launch. */
+/* Keys of the options that only a plain VM has. The others are in client/lib/app_settings.h. */
 enum {
-    PROGRAM_PORT = 0x100,
-    PROGRAM_HEALTH,
-    PROGRAM_RESTART,
+    PROGRAM_RESTART = 0x100,
     PROGRAM_TTL,
     PROGRAM_RM,
     PROGRAM_USELESS,
     PROGRAM_DIR,
-    PROGRAM_ENV,
     PROGRAM_ENV_FILE,
-    PROGRAM_DISK,
     PROGRAM_IMAGE,
-    PROGRAM_ENTRYPOINT,
-    PROGRAM_LINK,
-    PROGRAM_VOLUME,
-    PROGRAM_OPEN,
-    PROGRAM_PRIVATE,
-    PROGRAM_STOP_TIMEOUT,
-    PROGRAM_STOP_SIGNAL,
-    PROGRAM_SLEEP,
-    PROGRAM_PID1,
-    PROGRAM_NO_HEALTHCHECK,
-    PROGRAM_CHECK, /* plus an enum vm_health_option */
 };
 
 struct program {

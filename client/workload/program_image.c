@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/workload/host_arch.h"
+#include "client/workload/image_merge.h"
 #include "client/workload/program.h"
 #include "client/workload/vm_stop.h"
 #include "proto/base/check.h"
@@ -17,35 +18,15 @@ static char *text(const char *from)
     return (char *)(uintptr_t)from;
 }
 
-static void add_words(Fly__V1__Workload *workload, const char *const *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        workload->command[workload->n_command++] = text(words[i]);
-    }
-}
-
-/* The image's arguments are for its own entry point. */
 static void take_command(struct program *program, const struct command *command)
 {
-    const struct image *image = &program->image;
-    const struct image_words *own = &image->entrypoint;
-    const char *const *given = (const char *const *)(uintptr_t)command->program;
-    Fly__V1__Workload *workload = &program->workload;
+    char *const given[] = {text(program->entrypoint)};
+    const struct merge_words entrypoint = {given, 1};
 
-    workload->command =
-        calloc(command->program_count + (size_t)2 * WORKLOAD_WORDS_MAX, sizeof *workload->command);
-    FLY_CHECK(workload->command != NULL);
-    if (program->entrypoint == NULL) {
-        add_words(workload, own->list, own->count);
-    } else if (program->entrypoint[0] != '\0') {
-        add_words(workload, &program->entrypoint, 1);
-    }
-    if (command->program_count > 0) {
-        add_words(workload, given, command->program_count);
-    } else if (program->entrypoint == NULL) {
-        add_words(workload, image->arguments.list, image->arguments.count);
-    }
-    if (workload->n_command == 0) {
+    image_merge_command(&program->workload, program->image.config,
+                        program->entrypoint != NULL ? &entrypoint : NULL,
+                        (struct merge_words){command->program, command->program_count});
+    if (program->workload.n_command == 0) {
         command_usage("--image: %.80s has no default command: give a program after --",
                       program->image_from);
     }

@@ -7,13 +7,15 @@
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/lib/output/text.h"
+#include "client/workload/image_merge.h"
+#include "proto/base/check.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/time.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/software.h"
 #include "proto/model/workload.h"
 
-enum { DOCKER_INTERVAL_MS = 30000, NS_PER_MS = 1000000 };
+enum { DOCKER_INTERVAL_MS = 30000 };
 
 static const char *const names[VM_HEALTH_OPTIONS] = {
     "--health-cmd",          "--health-header",  "--health-interval",      "--health-timeout",
@@ -48,12 +50,34 @@ static void add_header(struct vm_health *h, const char *header)
     h->headers[h->settings.n_headers++] = (char *)(uintptr_t)header;
 }
 
+static void reset(Fly__V1__HealthSettings *s, enum vm_health_option option)
+{
+    if (option == VM_HEALTH_CMD) {
+        s->n_command = 0;
+    } else if (option == VM_HEALTH_HEADER) {
+        s->n_headers = 0;
+    } else if (option == VM_HEALTH_INTERVAL) {
+        s->interval_ms = 0;
+    } else if (option == VM_HEALTH_TIMEOUT) {
+        s->timeout_ms = 0;
+    } else if (option == VM_HEALTH_START_PERIOD) {
+        s->start_period_ms = 0;
+    } else if (option == VM_HEALTH_RETRIES) {
+        s->retries = 0;
+    } else {
+        s->no_restart = false;
+        s->restart_after_ms = 0;
+    }
+}
+
 void vm_health_take(struct vm_health *h, enum vm_health_option option, const char *value)
 {
     Fly__V1__HealthSettings *s = &h->settings;
 
     h->given[option] = value;
-    if (option == VM_HEALTH_HEADER) {
+    if (value == NULL) {
+        reset(s, option);
+    } else if (option == VM_HEALTH_HEADER) {
         add_header(h, value);
     } else if (option == VM_HEALTH_INTERVAL) {
         s->interval_ms = parse_time(option, value);
@@ -138,27 +162,19 @@ static void add_shell(struct vm_health *h, const char *script)
     add_word(h, script);
 }
 
-static int64_t image_ms(const json_t *check, const char *key)
-{
-    return json_integer_value(json_object_get(check, key)) / NS_PER_MS;
-}
-
-/* Test is ["NONE"], ["CMD", program, arguments...] or ["CMD-SHELL", script]. */
 static void take_image(struct vm_health *h, const json_t *image)
 {
-    const json_t *check = json_object_get(json_object_get(image, "config"), "Healthcheck");
-    const json_t *test = json_object_get(check, "Test");
+    const struct image_check check = image_merge_check(image);
+    const json_t *test = check.test;
     const char *kind = json_string_value(json_array_get(test, 0));
     const char *first = json_string_value(json_array_get(test, 1));
 
     if (kind == NULL || strcmp(kind, "NONE") == 0) {
         return;
     }
-    fill_times(&h->settings, image_ms(check, "Interval"), image_ms(check, "Timeout"),
-               image_ms(check, "StartPeriod"));
+    fill_times(&h->settings, check.interval_ms, check.timeout_ms, check.start_period_ms);
     fill_times(&h->settings, DOCKER_INTERVAL_MS, 0, 0);
-    fill(&h->settings.retries, json_integer_value(json_object_get(check, "Retries")), 1,
-         HEALTH_SETTINGS_RETRIES_MAX);
+    fill(&h->settings.retries, check.retries, 1, HEALTH_SETTINGS_RETRIES_MAX);
     if (h->settings.n_command > 0) {
         return;
     }
@@ -175,32 +191,94 @@ static void take_image(struct vm_health *h, const json_t *image)
 /* In an app from a directory, the command gets the program's working directory and PATH. */
 static void take_command(struct vm_health *h, const Fly__V1__Workload *workload)
 {
-    static char script[APP_SCRIPT_SIZE];
+    char *script = h->script;
 
     script[0] = '\0';
     if (app_volumes_has_script(workload)) {
         app_script_beside(script);
     }
     const size_t used = strlen(script);
-    (void)snprintf(script + used, sizeof script - used, "%s", h->given[VM_HEALTH_CMD]);
+    (void)snprintf(script + used, sizeof h->script - used, "%s", h->given[VM_HEALTH_CMD]);
     add_shell(h, script);
+}
+
+/* The last option that was given; NULL: none. */
+static const char *given_option(const struct vm_health *h)
+{
+    const char *option = NULL;
+
+    for (size_t i = 0; i < VM_HEALTH_OPTIONS; i++) {
+        option = h->given[i] != NULL ? names[i] : option;
+    }
+    return option;
+}
+
+static void point_at_lists(struct vm_health *h)
+{
+    static const Fly__V1__HealthSettings empty = FLY__V1__HEALTH_SETTINGS__INIT;
+
+    h->settings.base = empty.base;
+    h->settings.command = h->words;
+    h->settings.headers = h->headers;
+}
+
+/* Refuses options that would have no effect, and sets workload->check. */
+static void conclude(struct vm_health *h, Fly__V1__Workload *workload, bool may_get_command)
+{
+    Fly__V1__HealthSettings *s = &h->settings;
+    const bool checked = s->n_command > 0 || strcmp(workload_health(workload), "none") != 0;
+
+    if (given_option(h) != NULL && !checked && !may_get_command) {
+        command_usage("%s needs a health check: add %s", given_option(h),
+                      workload->service != NULL ? "--health, or healthcheck in the Compose file"
+                                                : "--port or --health-cmd");
+    }
+    if (s->n_headers > 0 && workload->health[0] != '/') {
+        command_usage("--health-header needs an HTTP check: add --health /PATH");
+    }
+    if (s->restart_after_ms != 0 && workload->restart == FLY__V1__RESTART__RESTART_NO) {
+        command_usage("--health-restart-after cannot be combined with %s",
+                      workload->service != NULL
+                          ? "a service that never restarts: set restart in the Compose file"
+                          : "--restart no");
+    }
+    workload->check = checked && fly__v1__health_settings__get_packed_size(s) > 0 ? s : NULL;
+}
+
+void vm_health_resume(struct vm_health *h, const Fly__V1__HealthSettings *check)
+{
+    FLY_CHECK(check->n_command <= HEALTH_SETTINGS_WORDS_MAX &&
+              check->n_headers <= HEALTH_SETTINGS_HEADERS_MAX);
+    h->settings = *check;
+    for (size_t i = 0; i < check->n_command; i++) {
+        h->words[i] = check->command[i];
+    }
+    for (size_t i = 0; i < check->n_headers; i++) {
+        h->headers[i] = check->headers[i];
+    }
+}
+
+void vm_health_update(struct vm_health *h, Fly__V1__Workload *workload, bool may_get_command)
+{
+    point_at_lists(h);
+    if (h->given[VM_HEALTH_CMD] != NULL) {
+        h->settings.n_command = 0;
+        take_command(h, workload);
+    }
+    if (h->given[VM_HEALTH_HEADER] == NULL && workload->health[0] != '/') {
+        h->settings.n_headers = 0;
+    }
+    conclude(h, workload, may_get_command);
 }
 
 void vm_health_finish(struct vm_health *h, Fly__V1__Workload *workload, const json_t *image,
                       struct command *command)
 {
-    static const Fly__V1__HealthSettings empty = FLY__V1__HEALTH_SETTINGS__INIT;
-    Fly__V1__HealthSettings *s = &h->settings;
     const char *how = workload->health;
-    const char *option = NULL;
+    const char *option = given_option(h);
 
-    s->base = empty.base;
-    s->command = h->words;
-    s->headers = h->headers;
-    s->n_command = 0;
-    for (size_t i = 0; i < VM_HEALTH_OPTIONS; i++) {
-        option = h->given[i] != NULL ? names[i] : option;
-    }
+    point_at_lists(h);
+    h->settings.n_command = 0;
     if (h->given[VM_HEALTH_CMD] != NULL) {
         take_command(h, workload);
     }
@@ -210,20 +288,10 @@ void vm_health_finish(struct vm_health *h, Fly__V1__Workload *workload, const js
     if (!h->ignore_image && (how[0] == '\0' || strcmp(how, "any") == 0)) {
         take_image(h, image);
     }
-    const bool checked = s->n_command > 0 || strcmp(workload_health(workload), "none") != 0;
     if (option != NULL && strcmp(how, "none") == 0) {
         command_usage("%s cannot be combined with --health none or --no-healthcheck", option);
     }
-    if (option != NULL && !checked) {
-        command_usage("%s needs a health check: add --port or --health-cmd", option);
-    }
-    if (s->n_headers > 0 && how[0] != '/') {
-        command_usage("--health-header needs an HTTP check: add --health /PATH");
-    }
-    if (s->restart_after_ms != 0 && workload->restart == FLY__V1__RESTART__RESTART_NO) {
-        command_usage("--health-restart-after cannot be combined with --restart no");
-    }
-    workload->check = checked && fly__v1__health_settings__get_packed_size(s) > 0 ? s : NULL;
+    conclude(h, workload, false);
     /* Files and images must still run on an old cluster. The edge refuses the options instead. */
     if (workload->check != NULL && option == NULL &&
         cluster_version_below(command, SOFTWARE_HEALTH_SETTINGS)) {

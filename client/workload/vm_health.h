@@ -28,14 +28,19 @@ struct vm_health {
     Fly__V1__HealthSettings settings;
     char *headers[HEALTH_SETTINGS_HEADERS_MAX];
     char *words[HEALTH_SETTINGS_WORDS_MAX];
+    char script[APP_SCRIPT_SIZE];
 };
 
-/* May call command_usage. */
+/* A `value` of NULL restores the default. May call command_usage. */
 void vm_health_take(struct vm_health *health, enum vm_health_option option, const char *value);
 /* Sets workload->check, which then points into `health`. The workload has its command, port and
  * health. `image`: the image's configuration, or NULL. May call command_usage. */
 void vm_health_finish(struct vm_health *health, Fly__V1__Workload *workload, const json_t *image,
                       struct command *command);
+/* These two change a finished check: call the first before vm_health_take, and the second in place
+ * of vm_health_finish. `may_get_command`: the image, which may have a check, is not read yet. */
+void vm_health_resume(struct vm_health *health, const Fly__V1__HealthSettings *check);
+void vm_health_update(struct vm_health *health, Fly__V1__Workload *workload, bool may_get_command);
 /* Prints the options on stderr, for a launch that is to be repeated. */
 void vm_health_put_options(const struct vm_health *health);
 

@@ -149,6 +149,7 @@ void api_add_database(struct api *api, struct http_call *call, const char *rest)
 void api_get_diff(struct api *api, struct http_call *call, const char *rest);
 void api_set_ports(struct api *api, struct http_call *call, const char *rest);
 void api_set_schedules(struct api *api, struct http_call *call, const char *rest);
+void api_set_settings(struct api *api, struct http_call *call, const char *rest);
 void api_set_mounts(struct api *api, struct http_call *call, const char *rest);
 void api_list_volumes(struct api *api, struct http_call *call, const char *rest);
 void api_change_volume(struct api *api, struct http_call *call, const char *rest);

@@ -113,6 +113,7 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/apps/{name}/databases", CHANGES_APPS, "addDatabase", api_add_database},
     {HTTP_GET, "/v1/apps/{name}/diff", RUNS_APPS, "diffReleases", api_get_diff},
     {HTTP_POST, "/v1/apps/{name}/outdated", RUNS_APPS, "checkImages", api_check_images},
+    {HTTP_POST, "/v1/apps/{name}/settings", CHANGES_APPS, "setSettings", api_set_settings},
     {HTTP_POST, "/v1/apps/{name}/ports", CHANGES_APPS, "setPorts", api_set_ports},
     {HTTP_POST, "/v1/apps/{name}/schedules", CHANGES_APPS, "setSchedules", api_set_schedules},
     {HTTP_POST, "/v1/apps/{name}/mounts", CHANGES_APPS, "setMounts", api_set_mounts},

@@ -16,9 +16,10 @@ add_executable(fly_churn tools/churn.c)
 add_executable(fly_halfclosed tools/halfclosed.c)
 add_executable(fly_image tools/image.c)
 add_executable(fly_release tools/release.c)
+add_executable(fly_settings tools/settings.c)
 foreach(program fly_audit fly_jobs fly_chaos fly_garbage fly_garbage_lan fly_caller fly_watcher
         fly_watch_check fly_liar fly_churn fly_halfclosed
-        fly_image fly_release)
+        fly_image fly_release fly_settings)
     target_link_libraries(${program} PRIVATE fly_everything)
 endforeach()
 
@@ -26,6 +27,9 @@ endforeach()
 add_executable(fly_tree tools/tree.c)
 target_link_libraries(fly_tree PRIVATE fly_options)
 target_link_options(fly_tree PRIVATE -static)
+add_executable(fly_responder tools/responder.c)
+target_link_libraries(fly_responder PRIVATE fly_options)
+target_link_options(fly_responder PRIVATE -static)
 
 # faults/descriptors.sh: those who come and go, and a preload
 add_executable(fly_crowd tools/crowd.c)

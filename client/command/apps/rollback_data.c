@@ -5,7 +5,7 @@
 
 #include "client/apps/trash/calls.h"
 #include "client/cli/confirm.h"
-#include "client/deploy/deploy_spec.h"
+#include "client/deploy/rollout/spec.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/time.h"
 #include "proto/model/snapshot.h"

@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-#include "client/deploy/deploy_again.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/narrowing.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/redeploy.h"
 #include "proto/model/container/env_names.h"
 #include "proto/model/ports/published.h"
 

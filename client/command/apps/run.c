@@ -7,7 +7,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/command/apps/run_job.h"
-#include "client/deploy/deploy_side.h"
+#include "client/deploy/builder/side.h"
 #include "client/deploy/deploy_target.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/run_label.h"

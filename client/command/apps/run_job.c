@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "client/command/jobs/work.h"
-#include "client/deploy/deploy_cron.h"
+#include "client/deploy/plan/cron.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
 

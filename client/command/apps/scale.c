@@ -7,7 +7,8 @@
 #include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
-#include "client/deploy/deploy_rollout.h"
+#include "client/deploy/plan/deploy_plan.h"
+#include "client/deploy/rollout/rollout.h"
 #include "proto/base/check.h"
 
 enum { KEY_DETACH = 0x200, KEY_DOWNTIME, KEY_PROCESS, COUNT_MAX = 1000 };
@@ -92,30 +93,11 @@ static struct deploy_process *find_process(struct deploy_target *t, const char *
     return &t->processes[0];
 }
 
-/* True: the size has changed. */
-static bool resize(struct deploy_process *p, const struct launch_input *size)
-{
-    const struct deploy_process before = *p;
-
-    if (size->cores != 0) {
-        p->cores = size->cores;
-        p->reserved.millicores = size->reserved.millicores;
-    }
-    if (size->memory != NULL) {
-        const bool keeps_limit = size->memory_bytes == 0 && size->reserved.memory_bytes != 0;
-        p->memory_bytes = keeps_limit ? p->memory_bytes : size->memory_bytes;
-        p->reserved.memory_bytes = size->reserved.memory_bytes;
-    }
-    return p->cores != before.cores || p->memory_bytes != before.memory_bytes ||
-           p->reserved.millicores != before.reserved.millicores ||
-           (p->reserved.memory_bytes == 0) != (before.reserved.memory_bytes == 0);
-}
-
 static int apply(struct deploy_target *t, void *user)
 {
     const struct scale *s = user;
     bool named[DEPLOY_PROCESSES_MAX] = {false};
-    bool resized = s->count_count == 0 && resize(find_process(t, s->process), &s->size);
+    bool resized = s->count_count == 0 && deploy_size_change(find_process(t, s->process), &s->size);
 
     for (size_t i = 0; i < s->count_count; i++) {
         struct deploy_process *p = find_process(t, s->counts[i].process);
@@ -124,7 +106,7 @@ static int apply(struct deploy_target *t, void *user)
         }
         named[p - t->processes] = true;
         p->count = s->counts[i].count;
-        resized = resize(p, &s->size) || resized;
+        resized = deploy_size_change(p, &s->size) || resized;
     }
     if (s->count_count == 1 && s->counts[0].process[0] == '\0' && t->process_count > 1) {
         command_say(t->command, "scaling only the process %s; %s=N scales another process",

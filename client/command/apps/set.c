@@ -1,37 +1,27 @@
-/* flyrpc apps set - changes an app's ports, schedules, mounts and network without its source. */
+/* flyrpc apps set - changes an app's settings and schedules without its source. */
 #include <stdio.h>
 #include <string.h>
 
 #include "client/apps/app_argument.h"
 #include "client/apps/app_audience.h"
+#include "client/apps/app_service.h"
 #include "client/cli/arguments.h"
+#include "client/cli/setting_option.h"
 #include "client/command/apps/app_commands.h"
 #include "client/command/apps/set_service.h"
-#include "client/deploy/deploy_network.h"
-#include "client/deploy/deploy_rollout.h"
+#include "client/command/apps/set_settings.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/take_settings.h"
+#include "client/deploy/request/command_line.h"
+#include "client/deploy/rollout/network.h"
+#include "client/deploy/rollout/rollout.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/cron.h"
 
-enum {
-    KEY_PUBLISH = 0x200,
-    KEY_UNPUBLISH,
-    KEY_SCHEDULE,
-    KEY_UNSCHEDULE,
-    KEY_VOLUME,
-    KEY_UNMOUNT,
-    KEY_PROCESS,
-    KEY_PUBLIC,
-    KEY_UNSET,
-    KEY_NETWORK,
-    KEY_DOWNTIME,
-    KEY_DETACH,
-    VALUES_MAX = 128,
-    CRON_FIELDS = 5,
-};
+enum { KEY_SCHEDULE = 0x200, KEY_UNSCHEDULE, KEY_PROCESS, VALUES_MAX = 128, CRON_FIELDS = 5 };
 
 struct values {
     const char *list[VALUES_MAX];
@@ -39,15 +29,13 @@ struct values {
 };
 
 static struct {
-    struct deploy_target target;
-    const char *process; /* NULL: the main process */
+    struct deploy_request request;
+    struct deploy *deploy; /* has the request's settings, and the target */
+    const char *process;   /* NULL: the main process */
     struct published publish;
     struct published unpublish;
     struct values schedule;
     struct values unschedule;
-    struct vm_volumes volumes;
-    struct values unmount;
-    Fly__V1__AppPublic public_ports;
 } set;
 
 /* A copy that lasts until the process ends. Takes over `string`. */
@@ -65,8 +53,8 @@ static char *keep(json_t *string)
 /* The digest of a process does not cover its workload, so `made_of` must reflect the change. */
 static void mark(const char *option, const char *value)
 {
-    deploy_release_mix(&set.target.of, option, strlen(option));
-    deploy_release_mix(&set.target.of, value, strlen(value));
+    deploy_release_mix(&set.deploy->target.of, option, strlen(option));
+    deploy_release_mix(&set.deploy->target.of, value, strlen(value));
 }
 
 /* --- ports --- */
@@ -90,6 +78,11 @@ static bool has_port(const struct published *list, const Fly__V1__PublishedPort 
     return false;
 }
 
+static bool resets_ports(void)
+{
+    return json_object_get(set.deploy->inherit.unset, "publish") != NULL;
+}
+
 /* Adds the ports of `before` that the command line neither replaces nor removes. No option says who
  * may reach a port, so a port on 127.0.0.1 stays there even if it is replaced. */
 static struct published merge_ports(const struct published *before)
@@ -99,7 +92,7 @@ static struct published merge_ports(const struct published *before)
 
     for (size_t i = 0; i < before->count; i++) {
         const Fly__V1__PublishedPort *port = &before->ports[i];
-        if (!has_port(&set.publish, port) && !has_port(&set.unpublish, port)) {
+        if (!has_port(&set.publish, port) && !has_port(&set.unpublish, port) && !resets_ports()) {
             published_format(port, text);
             add_ports(&after, "publish", text);
         }
@@ -113,21 +106,14 @@ static struct published merge_ports(const struct published *before)
 }
 
 /* The next deploy repeats the recorded --publish options of the main process. */
-static void record_ports(struct variables *variables)
+static void record_ports(const struct variables *variables)
 {
     json_t *record = record_read(variables);
     json_t *options = json_object_get(record, "options");
-    const char *at = json_string_value(json_object_get(options, "publish"));
-    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
     struct published before = {.count = 0};
     char text[PUBLISHED_TEXT_SIZE];
 
-    while (at != NULL) {
-        const size_t size = strcspn(at, ",");
-        (void)snprintf(text, sizeof text, "%.*s", (int)size, at);
-        add_ports(&before, "publish", text);
-        at = at[size] != '\0' ? at + size + 1 : NULL;
-    }
+    publishing_read(options, "publish", &before);
     const struct published after = merge_ports(&before);
     if (json_is_object(options)) {
         (void)json_object_del(options, "publish");
@@ -135,11 +121,7 @@ static void record_ports(struct variables *variables)
             published_format(&after.ports[i], text);
             publishing_take(options, "publish", text);
         }
-        const size_t size = json_dumpb(record, NULL, 0, JSON_COMPACT | JSON_SORT_KEYS);
-        variable.name = (char *)(uintptr_t)RECORD_VARIABLE;
-        variable.value = deploy_allocate(size + 1);
-        (void)json_dumpb(record, variable.value, size, JSON_COMPACT | JSON_SORT_KEYS);
-        variables_replace(variables, &variable);
+        set_write_record(&set.deploy->target, record);
     }
     json_decref(record);
 }
@@ -150,19 +132,18 @@ static void change_ports(struct deploy_process *p)
     struct published before = {.count = 0};
 
     if (w->unpublished && w->service == NULL && set.publish.count > 0 &&
-        p == &set.target.processes[0]) {
-        command_usage("%s is private: deploy it with --unset private to publish its ports",
-                      set.target.name);
+        p == &set.deploy->target.processes[0]) {
+        command_usage("%s is private: add --unset private to publish its ports",
+                      set.deploy->target.name);
     }
     for (; before.count < w->n_publish && before.count < PUBLISHED_MAX; before.count++) {
         before.ports[before.count] = *w->publish[before.count];
     }
     for (size_t i = 0; i < set.unpublish.count; i++) {
         const Fly__V1__PublishedPort *port = &set.unpublish.ports[i];
-        if (!has_port(&before, port) || has_port(&set.publish, port)) {
-            command_usage("--unpublish %u/%s: %s", port->port, published_protocol(port->udp),
-                          has_port(&before, port) ? "this command line also publishes that port"
-                                                  : "the process does not publish this port");
+        if (!has_port(&before, port)) {
+            command_usage("--unpublish %u/%s: the process does not publish this port", port->port,
+                          published_protocol(port->udp));
         }
     }
     const struct published after = merge_ports(&before);
@@ -171,7 +152,7 @@ static void change_ports(struct deploy_process *p)
     for (size_t i = 0; i < set.publish.count; i++) {
         if (after.ports[i].loopback) {
             command_say(
-                set.target.command,
+                set.deploy->target.command,
                 "port %u stays on 127.0.0.1: to open it to everyone, change the Compose file",
                 after.ports[i].port);
         }
@@ -182,7 +163,7 @@ static void change_ports(struct deploy_process *p)
         mark("publish", json_string_value(json_array_get(list, i)));
     }
     json_decref(list);
-    if (p == &set.target.processes[0]) {
+    if (p == &set.deploy->target.processes[0]) {
         record_ports(&p->program->variables);
     }
 }
@@ -234,13 +215,13 @@ static Fly__V1__Variable parse_schedule(const char *text, bool in_image)
 static void change_schedules(struct program *program)
 {
     if (set.schedule.count > 0 && workload_is_site(&program->workload)) {
-        command_usage("%s is a static site, which cannot run commands", set.target.name);
+        command_usage("%s is a static site, which cannot run commands", set.deploy->target.name);
     }
     for (size_t i = 0; i < set.unschedule.count; i++) {
         const char *name = set.unschedule.list[i];
         if (!persistent_unset(&program->variables,
                               schedule_variable("unschedule", name, strlen(name)))) {
-            command_usage("--unschedule: %s has no schedule %s", set.target.name, name);
+            command_usage("--unschedule: %s has no schedule %s", set.deploy->target.name, name);
         }
     }
     for (size_t i = 0; i < set.schedule.count; i++) {
@@ -278,35 +259,37 @@ static Fly__V1__Volume *remount(const Fly__V1__Volume *mounted, const Fly__V1__V
 
 static void change_mounts(struct deploy_process *p)
 {
+    const struct vm_volumes *volumes = &set.deploy->plan.input.program.volumes;
+    const json_t *unmount = set.deploy->inherit.unmount;
     Fly__V1__Workload *w = &p->program->workload;
-    Fly__V1__Volume **list = (Fly__V1__Volume **)deploy_allocate(
-        (w->n_volumes + set.volumes.count + 1) * sizeof(void *));
+    Fly__V1__Volume **list =
+        (Fly__V1__Volume **)deploy_allocate((w->n_volumes + volumes->count + 1) * sizeof(void *));
     size_t count = 0;
 
     for (; count < w->n_volumes; count++) {
         list[count] = w->volumes[count];
     }
     mark("mounts", p->name);
-    for (size_t i = 0; i < set.unmount.count; i++) {
-        const size_t at = find_mount(list, count, set.unmount.list[i]);
+    for (size_t i = 0; i < json_array_size(unmount); i++) {
+        const char *word = json_string_value(json_array_get(unmount, i));
+        const size_t at = find_mount(list, count, word);
         if (at == count) {
-            command_usage("--unmount: the process %s has no volume '%.80s'", p->name,
-                          set.unmount.list[i]);
+            command_usage("--unmount: the process %s has no volume '%.80s'", p->name, word);
         }
         memmove((void *)&list[at], (void *)&list[at + 1], (--count - at) * sizeof(void *));
-        mark("unmount", set.unmount.list[i]);
+        mark("unmount", word);
     }
-    for (size_t i = 0; i < set.volumes.count; i++) {
-        Fly__V1__Volume *volume = set.volumes.list[i];
+    for (size_t i = 0; i < volumes->count; i++) {
+        Fly__V1__Volume *volume = volumes->list[i];
         const size_t other = find_mount(list, count, volume->path);
         if (other < count && strcmp(list[other]->name, volume->name) != 0) {
             command_usage("volume '%s' is already mounted at %s: unmount it first",
                           list[other]->name, volume->path);
         }
         const size_t at = other < count ? other : find_mount(list, count, volume->name);
-        list[at] = at < count ? remount(list[at], volume, set.volumes.given[i]) : volume;
+        list[at] = at < count ? remount(list[at], volume, volumes->given[i]) : volume;
         count += at == count;
-        mark("volume", set.volumes.given[i]);
+        mark("volume", volumes->given[i]);
     }
     w->volumes = list;
     w->n_volumes = count;
@@ -327,14 +310,18 @@ static struct deploy_process *find_process(struct deploy_target *t)
 
 static int apply(struct deploy_target *t, void *user)
 {
-    const bool ports = set.publish.count + set.unpublish.count > 0;
+    struct deploy *d = set.deploy;
+    const bool ports = set.publish.count + set.unpublish.count > 0 || resets_ports();
     const bool schedules = set.schedule.count + set.unschedule.count > 0;
-    const bool mounts = set.volumes.count + set.unmount.count > 0;
+    const bool mounts = request_has(&set.request, "volume") || request_has(&set.request, "unmount");
     const bool network = t->network != DEPLOY_NETWORK_KEEP;
     struct deploy_process *p = find_process(t);
-    const int code = deploy_target_load(t);
+    struct deploy_process *chosen = set.process != NULL ? p : NULL;
 
     (void)user;
+    deploy_refuse_settings(d, SETTING_IN_APPS_SET, app_service_is_project(t->live));
+    int code = deploy_require_software(d);
+    code = code == EXIT_DONE ? deploy_target_load(t) : code;
     if (code != EXIT_DONE) {
         return code;
     }
@@ -344,6 +331,9 @@ static int apply(struct deploy_target *t, void *user)
     if (set.process == NULL && !set_service_confirm_main(t, &set.publish)) {
         return EXIT_ERROR;
     }
+    const bool options = set_options(d, chosen);
+    const bool links = set_links(d);
+    const bool placement = set_placement(d, chosen);
     if (ports) {
         change_ports(p);
     }
@@ -354,12 +344,13 @@ static int apply(struct deploy_target *t, void *user)
         deploy_network_switch(t);
     }
     change_schedules(p->program);
+    const bool is_mixed = options || links || placement || ports + schedules + mounts + network > 1;
     (void)snprintf(t->what, sizeof t->what, "%s changed",
-                   ports + schedules + mounts + network > 1 ? "settings"
-                   : network                                ? "network"
-                   : ports                                  ? "ports"
-                   : mounts                                 ? "volumes"
-                                                            : "schedules");
+                   is_mixed  ? "settings"
+                   : network ? "network"
+                   : ports   ? "ports"
+                   : mounts  ? "volumes"
+                             : "schedules");
     return EXIT_DONE;
 }
 
@@ -371,95 +362,95 @@ static void add_value(struct values *values, const char *value)
     values->list[values->count++] = value;
 }
 
-static void take_public(int key, const char *value)
-{
-    const Fly__V1__AppPublic wanted = key == KEY_PUBLIC ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
-                                                        : FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
-
-    if (key == KEY_UNSET && strcmp(value, "public") != 0) {
-        command_usage("--unset takes only public here: `flyrpc deploy` resets other settings");
-    }
-    if (set.public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP && set.public_ports != wanted) {
-        command_usage("--public cannot be combined with --unset public");
-    }
-    set.public_ports = wanted;
-}
-
 static void take(int key, const char *value, void *user)
 {
     (void)user;
-    if (key == KEY_PUBLISH) {
-        add_ports(&set.publish, "publish", value);
-    } else if (key == KEY_UNPUBLISH) {
-        add_ports(&set.unpublish, "unpublish", value);
-    } else if (key == KEY_VOLUME) {
-        vm_volumes_take(&set.volumes, value);
-    } else if (key == KEY_PUBLIC || key == KEY_UNSET) {
-        take_public(key, value);
-    } else if (key == KEY_NETWORK) {
-        set.target.network = deploy_network_parse(value);
-    } else if (key == KEY_PROCESS) {
+    if (key == KEY_PROCESS) {
         set.process = value;
-    } else if (key == KEY_DOWNTIME || key == KEY_DETACH) {
-        *(key == KEY_DETACH ? &set.target.detaches : &set.target.allow_downtime) = true;
+    } else if (key == KEY_SCHEDULE || key == KEY_UNSCHEDULE) {
+        add_value(key == KEY_SCHEDULE ? &set.schedule : &set.unschedule, value);
     } else {
-        add_value(key == KEY_SCHEDULE     ? &set.schedule
-                  : key == KEY_UNSCHEDULE ? &set.unschedule
-                                          : &set.unmount,
-                  value);
+        request_add(&set.request, setting_option_find(key), value);
+    }
+}
+
+/* --public and --unset public alone need no release. */
+static bool needs_release(const struct deploy *d)
+{
+    static const char *const others[] = {"public", "unset", "allow-downtime", "detach"};
+    bool needs = set.schedule.count + set.unschedule.count + set.request.command_count > 0 ||
+                 json_object_size(d->inherit.unset) > 0;
+
+    for (size_t i = 0; i < set.request.value_count; i++) {
+        needs = needs || !deploy_has_name((char *const *)(uintptr_t)others, FLY_ARRAY_COUNT(others),
+                                          set.request.values[i].setting->name);
+    }
+    return needs;
+}
+
+static void refuse_whole_app_settings(void)
+{
+    for (size_t i = 0; i < set.request.value_count; i++) {
+        const struct app_setting *setting = set.request.values[i].setting;
+        const bool is_whole =
+            (setting->scope == SETTING_OF_APP && strcmp(setting->name, "public") != 0) ||
+            strcmp(setting->name, "unlink") == 0;
+        if (is_whole) {
+            command_usage(
+                "--%s cannot be combined with --process or APP/SERVICE: it applies to an app "
+                "as a whole",
+                setting->name);
+        }
     }
 }
 
 int apps_set_main(int argc, char **argv)
 {
-    static const struct argp_option options[] = {
-        {"publish", KEY_PUBLISH, "PORT[:TARGET][/udp]", 0, "Publish a port on every edge", 0},
-        {"unpublish", KEY_UNPUBLISH, "PORT[/udp]", 0, "Stop publishing a port", 0},
+    enum { OWN_OPTIONS = 3 };
+    static struct argp_option options[OWN_OPTIONS + APP_SETTINGS_MAX + 1] = {
         {"schedule", KEY_SCHEDULE, "'NAME=TIMES COMMAND'", 0, "Add or replace a schedule", 0},
         {"unschedule", KEY_UNSCHEDULE, "NAME", 0, "Remove a schedule", 0},
-        {"volume", KEY_VOLUME, "NAME:PATH[:SIZE]", 0, "Mount a volume", 0},
-        {"unmount", KEY_UNMOUNT, "NAME", 0, "Unmount a volume, and keep its data", 0},
-        {"public", KEY_PUBLIC, NULL, 0, "Open the automatic ports to everyone", 0},
-        {"unset", KEY_UNSET, "public", 0, "Undo --public, without a new release", 0},
-        DEPLOY_NETWORK_OPTION(KEY_NETWORK),
         {"process", KEY_PROCESS, "NAME", 0, "The process to change (default: the main process)", 0},
-        DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
-        DEPLOY_DETACH_OPTION(KEY_DETACH),
-        {0},
     };
     const struct command_spec spec = {
         .name = "flyrpc apps set",
-        .example = "shop --schedule 'clean=@daily ./clean'",
-        .args_doc = "APP[/SERVICE]",
+        .example = "shop --sleep 5m --unlink cache",
+        .args_doc = "APP[/SERVICE] [-- PROGRAM [ARGUMENT...]]",
         .app = &app_argument,
-        .doc = "Changes an app's ports, schedules, volumes or network in a new release.\v"
-               "What the app's own files declare returns with the next deploy.",
+        .doc = "Changes an app's settings or schedules in a new release, without its source.\v"
+               "Later deploys keep the change, but what the app's own files declare returns.",
+        .usual = " publish unpublish schedule unschedule volume link unlink sleep process ",
         .options = options,
         .take = take,
         .words_min = 1,
         .words_max = 1,
+        .program = true,
     };
-    struct command command;
+    static struct command command;
 
+    (void)deploy_options_list(SETTING_IN_APPS_SET, options + OWN_OPTIONS);
     command_begin(&command, &spec, argc, argv);
+    set.request.command = command.program;
+    set.request.command_count = command.program_count;
     set.process = app_service_take(&command, set.process);
-    if (set.target.network != DEPLOY_NETWORK_KEEP && set.process != NULL) {
-        command_usage("--network cannot be combined with --process: an app switches as a whole");
+    struct deploy *d = set.deploy = deploy_create(&command, &set.request);
+    deploy_refuse_settings(d, SETTING_IN_APPS_SET, false);
+    publishing_read(d->plan.options, "publish", &set.publish);
+    publishing_read(d->plan.options, "unpublish", &set.unpublish);
+    if (set.process != NULL) {
+        refuse_whole_app_settings();
     }
-    if (set.target.network == DEPLOY_NETWORK_KEEP &&
-        set.publish.count + set.unpublish.count + set.schedule.count + set.unschedule.count +
-                set.volumes.count + set.unmount.count ==
-            0) {
-        if (set.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
+    if (!needs_release(d)) {
+        if (d->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
             command_usage("no change is given: see `flyrpc apps set --help`");
         }
         if (set.process != NULL) {
             command_usage("--process: an app is public as a whole");
         }
         return command_end(
-            &command, app_set_public(&command, command_plain(command.words[0]), set.public_ports));
+            &command, app_set_public(&command, command_plain(command.words[0]), d->public_ports));
     }
-    deploy_target_init(&set.target, &command, command_plain(command.words[0]));
-    set.target.public_ports = set.public_ports;
-    return command_end(&command, deploy_rollout_change(&set.target, apply, NULL));
+    deploy_target_init(&d->target, &command, command_plain(command.words[0]));
+    d->target.public_ports = d->public_ports;
+    return command_end(&command, deploy_rollout_change(&d->target, apply, NULL));
 }

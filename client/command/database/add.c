@@ -9,10 +9,10 @@
 #include "client/command/apps/secret_references.h"
 #include "client/command/database/database.h"
 #include "client/deploy/compose/stack.h"
-#include "client/deploy/deploy_rollout.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/deploy/rollout/rollout.h"
 #include "proto/base/id.h"
 #include "proto/model/mounts.h"
 

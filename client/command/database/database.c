@@ -12,6 +12,7 @@
 #include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/deploy/compose/stack.h"
+#include "client/deploy/driver/driver.h"
 #include "client/lib/scratch.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -174,52 +175,60 @@ static int run_step(const struct command *command, const char *argv[static ARGUM
     return code == EXIT_DONE && session_interrupted() ? EXIT_INTERRUPTED : code;
 }
 
-static bool write_project(const struct database *d, const char *directory)
+static bool write_project(const struct database *d, const char *path)
 {
     json_t *override = json_pack("{s:{s:{s:s*}}}", "services", d->kind->name, "image", d->image);
-    FILE *file = fopen(stack_format("%s/compose.yaml", directory), "we");
+    FILE *file = fopen(stack_format("%s/compose.yaml", path), "we");
     bool ok = file != NULL && fputs(d->kind->template, file) >= 0;
 
     ok = (file == NULL || fclose(file) == 0) && ok;
     ok = ok && (d->image == NULL ||
-                json_dump_file(override, stack_format("%s/compose.override.yaml", directory),
+                json_dump_file(override, stack_format("%s/compose.override.yaml", path),
                                JSON_INDENT(2)) == 0);
     json_decref(override);
     return ok;
 }
 
-/* The passwords travel in the environment, which other users cannot read. */
+static char directory[SCRATCH_PATH_SIZE];
+
+static void remove_directory(void)
+{
+    scratch_remove(directory);
+}
+
 static int create(const struct database *d)
 {
-    const char *argv[ARGUMENTS_MAX] = {
-        "flyrpc",     "deploy",        "--untrusted-source=directory",
-        "--only-new", "--no-replicas", stack_format("--name=%s", d->app.name)};
-    char directory[SCRATCH_PATH_SIZE];
-    size_t count = 6;
+    static struct deploy_request request = {.source = directory,
+                                            .trust = REQUEST_UNTRUSTED_DIRECTORY,
+                                            .only_new = true,
+                                            .without_replicas = true,
+                                            .hides_result = true};
 
     if (!scratch_folder(directory)) {
         return command_fail_text(d->app.command, stack_format("cannot create a temporary "
                                                               "directory: %s",
                                                               strerror(errno)));
     }
-    argv[count++] = directory;
+    FLY_CHECK(atexit(remove_directory) == 0);
+    request_add(&request, app_setting_named("name"), stack_format("%s", d->app.name));
     for (size_t i = 0; i < DATABASE_SECRETS_MAX && d->kind->secrets[i] != NULL; i++) {
         uint8_t random[PASSWORD_BYTES];
         char password[2 * PASSWORD_BYTES + 1];
         randombytes_buf(random, sizeof random);
         fly_hex_encode(random, sizeof random, password);
-        FLY_CHECK(setenv(d->kind->secrets[i], password, 1) == 0);
-        argv[count++] = stack_format("--secret=%s", d->kind->secrets[i]);
+        request_add(&request, app_setting_named("secret"),
+                    stack_format("%s=%s", d->kind->secrets[i], password));
     }
     if (d->region != NULL && d->region[0] != '\0') {
-        argv[count++] = stack_format("--region=%s", d->region);
+        request_add(&request, app_setting_named("region"), stack_format("%s", d->region));
     }
-    argv[count] = d->allow_single_host ? "--allow-single-host" : NULL;
+    if (d->allow_single_host) {
+        request_add(&request, app_setting_named("allow-single-host"), NULL);
+    }
     const int code = write_project(d, directory)
-                         ? run_step(d->app.command, argv)
+                         ? deploy_run(d->app.command, &request)
                          : command_fail_text(d->app.command, "cannot write a temporary file");
-    scratch_remove(directory);
-    return code;
+    return code == EXIT_DONE && session_interrupted() ? EXIT_INTERRUPTED : code;
 }
 
 static int start(const struct database *d)

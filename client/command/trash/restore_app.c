@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/command/trash/restore.h"
-#include "client/deploy/deploy_rollout.h"
+#include "client/deploy/rollout/rollout.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/trash.rpc.h"

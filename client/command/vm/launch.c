@@ -263,7 +263,7 @@ COMMAND_MAIN(command_launch)
         .args_doc = "[-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
         .usual = " region memory cores name count image port env wait ",
-        .options = launch_options,
+        .options = launch_options(),
         .take = launch_take,
         .user = &input,
         .program = true,

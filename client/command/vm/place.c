@@ -226,7 +226,7 @@ COMMAND_MAIN(command_place_vm)
                "the slice owner decides at launch. Exits 2 if no VM fits, or fewer than --count; "
                "'flyrpc why' shows the reasons.",
         .usual = " region memory cores count ",
-        .options = launch_options,
+        .options = launch_options(),
         .take = launch_take,
         .user = &input,
         .program = true,
@@ -384,7 +384,7 @@ COMMAND_MAIN(command_why)
                "needs, such as its image.",
         .words_max = 1,
         .usual = " region memory cores count ",
-        .options = launch_options,
+        .options = launch_options(),
         .take = launch_take,
         .user = &input,
         .program = true,

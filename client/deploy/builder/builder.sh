@@ -135,7 +135,7 @@ counts() {
     return 1
 }
 
-# explain - ends with one of the codes of deploy_host_build.c
+# explain - ends with one of the codes of host_build.c
 explain() {
     ! counts memory.events oom_kill && ! counts memory/memory.oom_control oom_kill || exit 101
     ! counts pids.events max && ! counts pids/pids.events max || exit 103

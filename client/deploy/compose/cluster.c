@@ -33,13 +33,20 @@ static int list_volumes(struct stack *stack, struct deploy_target *t)
     return code;
 }
 
+void cluster_take_address(struct stack *stack, const Fly__V1__AppRelease *live)
+{
+    for (size_t i = 0; live != NULL && i < live->n_processes; i++) {
+        const Fly__V1__AppProcess *process = live->processes[i];
+        if (process->web && process->service != NULL) {
+            (void)snprintf(stack->web_service, sizeof stack->web_service, "%s", process->name);
+            stack->web_port = process->port;
+        }
+    }
+}
+
 /* The host of a volume that is in use may be unreachable. */
 static void take_live(struct stack *stack, const Fly__V1__AppProcess *live)
 {
-    if (live->web && live->service != NULL) {
-        (void)snprintf(stack->web_service, sizeof stack->web_service, "%s", live->name);
-        stack->web_port = live->port;
-    }
     for (size_t i = 0; i < live->n_volumes; i++) {
         (void)json_object_set_new(stack->volumes, live->volumes[i], json_true());
     }
@@ -98,6 +105,7 @@ int cluster_describe(struct stack *stack, struct deploy_target *t)
     stack->seals = (stack_get(STACK_KEY(stack, "secrets")) != NULL ||
                     stack_get(STACK_KEY(stack, "configs")) != NULL) &&
                    cluster_version_reaches(t->command, SOFTWARE_ACCESS_ENDS);
+    cluster_take_address(stack, t->live);
     for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
         take_live(stack, t->live->processes[i]);
     }

@@ -3,11 +3,11 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "client/deploy/builder/host_build.h"
 #include "client/deploy/compose/local_path.h"
 #include "client/deploy/compose/values.h"
-#include "client/deploy/deploy_host_build.h"
-#include "client/deploy/deploy_source.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/deploy/source/source.h"
 #include "client/source/files/placeholders.h"
 #include "client/workload/host_arch.h"
 
@@ -323,7 +323,7 @@ static int load(const struct loading *l, struct stack_service *service, bool bui
 
 static struct loading loading_of(const struct stack *stack, struct deploy *d)
 {
-    return (struct loading){stack, &d->command, d->plan.input.arch, &d->plan, &d->target, d->pull};
+    return (struct loading){stack, d->command, d->plan.input.arch, &d->plan, &d->target, d->pull};
 }
 
 static const char *why_not_buildable(const struct stack_service *service)

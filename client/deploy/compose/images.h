@@ -3,7 +3,7 @@
 #define FLY_CLIENT_DEPLOY_COMPOSE_IMAGES_H
 
 #include "client/deploy/compose/stack.h"
-#include "client/deploy/deploy_options.h"
+#include "client/deploy/prepare/deploy.h"
 
 /* Sets `image` of every service, and reads or builds each image once. The app must have been read.
  * Returns an exit code, and has shown any failure. */

@@ -237,26 +237,6 @@ static void check_mapping(struct pending *parent)
     }
 }
 
-static void check_own_extension(const struct stack *stack)
-{
-    json_t *settings = stack_get(STACK_KEY(stack, "x-flylight"));
-    const char *name = NULL;
-    const json_t *value = NULL;
-
-    if (settings != NULL && !json_is_object(settings)) {
-        stack_refuse(STACK_KEY(stack, "x-flylight"), "must be a mapping, such as {protect: true}");
-    }
-    json_object_foreach(settings, name, value)
-    {
-        if (strcmp(name, "protect") != 0 && strcmp(name, "public") != 0) {
-            stack_refuse(STACK_KEY(stack, "x-flylight", name),
-                         "unknown key: only protect and public exist");
-        } else if (!json_is_boolean(value)) {
-            stack_refuse(STACK_KEY(stack, "x-flylight", name), "must be true or false");
-        }
-    }
-}
-
 void keys_check(const struct stack *stack)
 {
     struct pending top = {.mapping = stack->project.config, .scope = "", .key.stack = stack};
@@ -264,5 +244,4 @@ void keys_check(const struct stack *stack)
     for (struct pending *entry = &top; entry != NULL; entry = entry->next) {
         check_mapping(entry);
     }
-    check_own_extension(stack);
 }

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "client/cli/print.h"
+#include "client/deploy/builder/builder.h"
 #include "client/deploy/compose/values.h"
-#include "client/deploy/deploy_builder.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/shape_summary.h"

@@ -36,7 +36,7 @@ void project_default_source(struct deploy *d)
 {
     json_t *files = json_object_get(d->compose, "file");
 
-    if (d->command.word_count > 0 || json_array_size(files) == 0) {
+    if (d->plan.word != NULL || json_array_size(files) == 0) {
         return;
     }
     for (size_t i = 0; i < json_array_size(files); i++) {
@@ -45,8 +45,7 @@ void project_default_source(struct deploy *d)
             command_usage("--file: the path is not UTF-8 text");
         }
     }
-    d->command.words[d->command.word_count++] =
-        dirname(stack_format("%s", value_text(json_array_get(files, 0))));
+    d->plan.word = dirname(stack_format("%s", value_text(json_array_get(files, 0))));
 }
 
 bool project_is_only_choice(const struct deploy *d)
@@ -57,7 +56,7 @@ bool project_is_only_choice(const struct deploy *d)
     const char *directory = d->plan.source.path;
     struct fly_error ignored = {0};
 
-    if (d->plan.source.kind != DEPLOY_FOLDER || d->command.program_count > 0 ||
+    if (d->plan.source.kind != DEPLOY_FOLDER || d->request->command_count > 0 ||
         compose_find(directory) == NULL) {
         return false;
     }

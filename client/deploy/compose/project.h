@@ -8,7 +8,7 @@
 #define FLY_CLIENT_DEPLOY_COMPOSE_PROJECT_H
 
 #include "client/deploy/compose/stack.h"
-#include "client/deploy/deploy_options.h"
+#include "client/deploy/prepare/deploy.h"
 
 /* Without a source on the command line, the first --file's directory is the source. */
 void project_default_source(struct deploy *d);

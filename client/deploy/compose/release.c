@@ -3,14 +3,12 @@
 #include <string.h>
 
 #include "client/deploy/compose/secrets.h"
-#include "client/deploy/compose/summary.h"
 #include "client/deploy/compose/used_files.h"
 #include "client/deploy/compose/values.h"
-#include "client/deploy/deploy_again.h"
-#include "client/deploy/deploy_network.h"
 #include "client/deploy/kept/attached.h"
-#include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/redeploy.h"
+#include "client/deploy/prepare/whole_app.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
 
@@ -123,30 +121,33 @@ static void write_record(const struct stack *stack, struct deploy *d, const json
     json_t *own = json_deep_copy(selection);
     json_t *memory = json_object();
     json_t *count = json_object();
-    json_t *names = json_array();
 
     for (size_t i = 0; i < stack->count; i++) {
         const struct stack_service *service = &stack->services[i];
-        (void)json_array_append_new(names, json_string(service->name));
         (void)json_object_set_new(memory, service->name,
                                   service->states_memory ? json_true() : NULL);
         (void)json_object_set_new(count, service->name, service->states_count ? json_true() : NULL);
     }
     (void)json_object_set_new(own, STATED_MEMORY, memory);
     (void)json_object_set_new(own, STATED_COUNT, count);
+    if (json_object_size(stack->options) > 0) {
+        (void)json_object_set(own, RECORD_SERVICES, stack->options);
+    }
     json_t *options = json_pack("{s:o}", RECORD_COMPOSE, own);
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const char *name = app_settings[i].name;
+        if (app_settings[i].scope == SETTING_OF_APP &&
+            json_object_get(d->plan.from_file, name) == NULL) {
+            (void)json_object_set(options, name, json_object_get(d->plan.options, name));
+        }
+    }
     json_t *earlier = record_read(&d->target.previous->variables);
-    d->target.record_changes = !json_equal(options, json_object_get(earlier, "options"));
-    json_decref(earlier);
-    record_write(&stack->services[0].process.program->variables, options, d->plan.source.origin,
-                 d->plan.source.repository, names, NULL);
-    redeploy_note_options(d, &stack->services[0].process.program->variables);
-    if (isolation_keep(&stack->services[0].process.program->variables,
-                       &d->target.previous->variables, d->inherit.unset)) {
+    deploy_write_record(d, options, NULL);
+    if (!json_equal(options, json_object_get(earlier, "options"))) {
         d->target.record_changes = true;
     }
+    json_decref(earlier);
     json_decref(options);
-    json_decref(names);
 }
 
 /* NULL: a redeploy clones the repository. */
@@ -166,19 +167,13 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
 
     deploy_describe_source(d);
     identify(stack, &t->of);
-    write_record(stack, d, selection);
-    secrets_give(stack, d);
     t->process_count = stack->count;
     for (size_t i = 0; i < stack->count; i++) {
         t->processes[i] = stack->services[i].process;
-        t->processes[i].count = d->without_replicas ? 0 : t->processes[i].count;
+        t->processes[i].count = d->request->without_replicas ? 0 : t->processes[i].count;
     }
-    deploy_network_choose(t);
-    deploy_choose_failover(d);
-    const json_t *protect = stack_get(STACK_KEY(stack, "x-flylight", "protect"));
-    deploy_choose_protection(d, json_is_true(protect) && stack->originals == NULL,
-                             json_is_false(protect));
-    deploy_choose_public(d, stack_public(stack));
+    write_record(stack, d, selection);
+    secrets_give(stack, d);
     shape_summary_extend(t->ignored, stack->ignored);
     return redeploy_keep_files(d, describe_files(stack, d));
 }

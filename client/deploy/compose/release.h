@@ -3,7 +3,7 @@
 #define FLY_CLIENT_DEPLOY_COMPOSE_RELEASE_H
 
 #include "client/deploy/compose/stack.h"
-#include "client/deploy/deploy_options.h"
+#include "client/deploy/prepare/deploy.h"
 
 /* Gives each service the count and size that it has now, unless the file states them. `earlier`
  * is the previous release's selection (project.h), or NULL. Returns an exit code. */

@@ -3,7 +3,7 @@
 #define FLY_CLIENT_DEPLOY_COMPOSE_SECRETS_H
 
 #include "client/deploy/compose/stack.h"
-#include "client/deploy/deploy_options.h"
+#include "client/deploy/prepare/deploy.h"
 
 /* Reads the secrets of d->target, and sets stack->secret_names. Returns an exit code, and has shown
  * any failure. */

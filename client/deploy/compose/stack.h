@@ -8,6 +8,7 @@
 #define FLY_CLIENT_DEPLOY_COMPOSE_STACK_H
 
 #include "client/deploy/deploy_target.h"
+#include "client/deploy/kept/record.h"
 #include "client/source/compose/compose.h"
 
 /* Local files that travel with a service. */
@@ -56,9 +57,12 @@ struct stack {
     int64_t last_event_ms;  /* of the app, such as a failed deploy; 0: it has none */
     char web_service[64];   /* that has the address in the live release; "": none */
     uint32_t web_port;
+    json_t *kept_options;         /* of each service, by its name; may be NULL */
+    struct record_change request; /* the request's options; all zero: it has none */
 
     struct stack_service *services; /* the first one gets the app's address */
     size_t count;
+    json_t *options;               /* `kept_options` as the request changes them */
     struct stack_secrets *secrets; /* see secrets.h */
     bool wants_https;              /* a service publishes TCP port 443 */
     /* Arrays of sentences that begin with "FILE:LINE: KEY: ". */

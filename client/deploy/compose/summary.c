@@ -6,8 +6,8 @@
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/secrets.h"
 #include "client/deploy/compose/values.h"
-#include "client/deploy/deploy_network.h"
 #include "client/deploy/kept/outline.h"
+#include "client/deploy/prepare/whole_app.h"
 #include "client/lib/output/shape_summary.h"
 
 /* Adds the live volumes that the service has only because its image declares their paths. */
@@ -79,15 +79,6 @@ static void foresee_merges(const struct stack *stack, const struct deploy_target
     json_decref(seen);
 }
 
-Fly__V1__AppPublic stack_public(const struct stack *stack)
-{
-    const json_t *value = stack_get(STACK_KEY(stack, "x-flylight", "public"));
-
-    return json_is_true(value) && stack->originals == NULL ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
-           : json_is_false(value)                          ? FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF
-                                                           : FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
-}
-
 json_t *stack_summarise(struct stack *stack, struct deploy *d)
 {
     struct deploy_target *t = &d->target;
@@ -100,11 +91,7 @@ json_t *stack_summarise(struct stack *stack, struct deploy *d)
     for (size_t i = 0; i < stack->count; i++) {
         t->processes[i] = stack->services[i].process;
     }
-    deploy_network_choose(t);
-    deploy_take_failover(d);
-    deploy_choose_public(d, stack_public(stack));
-    json_t *summary = deploy_target_summarise_plan(t, outline, stack);
-    deploy_plan_audiences(d, summary);
+    json_t *summary = deploy_summarise(d, outline, stack);
     shape_summary_extend(summary, stack->ignored);
     foresee_merges(stack, t, summary);
     return summary;

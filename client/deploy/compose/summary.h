@@ -3,12 +3,10 @@
 #define FLY_CLIENT_DEPLOY_COMPOSE_SUMMARY_H
 
 #include "client/deploy/compose/stack.h"
-#include "client/deploy/deploy_options.h"
+#include "client/deploy/prepare/deploy.h"
 
 /* For a plan, after secrets_choose: a summary (client/lib/output/shape_summary.h), which the caller
  * owns. It gives the services their secrets. */
 json_t *stack_summarise(struct stack *stack, struct deploy *d);
-/* What x-flylight.public asks for. */
-Fly__V1__AppPublic stack_public(const struct stack *stack);
 
 #endif

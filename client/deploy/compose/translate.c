@@ -4,6 +4,7 @@
 
 #include "client/deploy/compose/keys.h"
 #include "client/deploy/compose/mount_list.h"
+#include "client/deploy/compose/service_settings.h"
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/isolation.h"
@@ -134,6 +135,7 @@ void stack_translate(struct stack *stack)
         return;
     }
     keys_check(stack);
+    (void)stack_settings_of_app(stack, NULL);
     for (size_t i = 0; i < stack->count; i++) {
         begin_service(&stack->services[i]);
     }
@@ -148,7 +150,11 @@ void stack_translate(struct stack *stack)
     const struct stack_service first = *web;
     memmove(stack->services + 1, stack->services, (size_t)(web - stack->services) * sizeof *web);
     stack->services[0] = first;
+    for (size_t i = 0; i < stack->count; i++) {
+        stack_settings_apply_file(&stack->services[i]);
+    }
     if (stack->originals != NULL) {
         isolate_copy(stack);
     }
+    stack_settings_apply_options(stack);
 }

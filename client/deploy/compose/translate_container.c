@@ -3,7 +3,8 @@
 
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
-#include "client/deploy/deploy_spec.h"
+#include "client/deploy/rollout/spec.h"
+#include "client/lib/app_settings.h"
 #include "proto/model/container/container.h"
 
 enum { CORES_MAX = 4096, CPU_PERIOD_US = 100000 };
@@ -284,7 +285,8 @@ void translate_container(struct stack_service *service)
     check_mounts(service, c);
     take_security(service, c);
     take_limits(service, c);
-    c->pid1 = !flag(service, "init");
+    c->pid1 =
+        !flag(service, "init") && strcmp(app_setting_named("pid1")->service_default, "on") == 0;
     c->read_only = flag(service, "read_only");
     c->tty = flag(service, "tty");
     c->stdin_open = flag(service, "stdin_open");

@@ -4,10 +4,12 @@
 
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
+#include "client/lib/app_settings.h"
+#include "client/workload/image_merge.h"
 #include "client/workload/vm_stop.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
 #include "proto/model/env.h"
-
-enum { DOCKER_INTERVAL_MS = 30000, DOCKER_TIMEOUT_MS = 30000, NS_PER_MS = 1000000 };
 
 /* A setting of the image, such as "Cmd"; NULL: the image lacks it, or has not been read. */
 static json_t *image_setting(const struct stack_service *service, const char *name)
@@ -17,27 +19,17 @@ static json_t *image_setting(const struct stack_service *service, const char *na
     return json_object_get(json_object_get(config, "config"), name);
 }
 
-/* An entry point of the service also removes the image's command. */
 static void translate_command(struct stack_service *service)
 {
     Fly__V1__Workload *w = stack_workload(service);
-    const json_t *entrypoint = stack_get(SERVICE_KEY(service, "entrypoint"));
-    const json_t *command = stack_get(SERVICE_KEY(service, "command"));
-    size_t first_count = 0;
-    size_t rest_count = 0;
+    const json_t *own = stack_get(SERVICE_KEY(service, "entrypoint"));
+    struct merge_words entrypoint = {.count = 0};
+    struct merge_words arguments = {.count = 0};
 
-    if (json_array_size(command) == 0 && entrypoint == NULL) {
-        command = image_setting(service, "Cmd");
-    }
-    char **first = value_texts(
-        entrypoint != NULL ? entrypoint : image_setting(service, "Entrypoint"), &first_count);
-    char **rest = value_texts(command, &rest_count);
-    first_count -= first_count == 1 && first[0][0] == '\0';
-    w->n_command = first_count + rest_count;
-    w->command = (char **)deploy_allocate(w->n_command * sizeof(char *));
-    for (size_t i = 0; i < w->n_command; i++) {
-        w->command[i] = i < first_count ? first[i] : rest[i - first_count];
-    }
+    entrypoint.list = value_texts(own, &entrypoint.count);
+    arguments.list = value_texts(stack_get(SERVICE_KEY(service, "command")), &arguments.count);
+    image_merge_command(w, service->image != NULL ? service->image->config : NULL,
+                        own != NULL ? &entrypoint : NULL, arguments);
     if (w->n_command == 0 && service->image != NULL) {
         stack_refuse(SERVICE_KEY(service, "command"),
                      "neither the service nor its image has a command");
@@ -134,27 +126,30 @@ static void translate_stop(struct stack_service *service)
     w->stop_timeout_ms = value_ms(SERVICE_KEY(service, "stop_grace_period"));
 }
 
-/* The service's time, or else the image's, or else `otherwise`. A time of 0 is not a setting. */
+/* The service's time, or else the image's, or else the default of the setting with this name. A
+ * time of 0 is not a setting. */
 static uint32_t check_time(const struct stack_service *service, const char *key,
-                           const char *setting, uint32_t otherwise)
+                           int64_t inherited_ms, const char *name)
 {
     const uint32_t own = value_ms(SERVICE_KEY(service, "healthcheck", key));
-    const json_int_t inherited =
-        json_integer_value(json_object_get(image_setting(service, "Healthcheck"), setting)) /
-        NS_PER_MS;
+    const char *otherwise = app_setting_named(name)->service_default;
+    int64_t default_ms = 0;
 
     if (own > 1) {
         return own;
     }
-    return inherited > 0 && inherited <= HEALTH_SETTINGS_TIME_MAX_MS ? (uint32_t)inherited
-                                                                     : otherwise;
+    if (inherited_ms > 0 && inherited_ms <= HEALTH_SETTINGS_TIME_MAX_MS) {
+        return (uint32_t)inherited_ms;
+    }
+    FLY_CHECK(otherwise == NULL || fly_duration_parse(otherwise, &default_ms));
+    return (uint32_t)default_ms;
 }
 
 /* A test is ["NONE"], ["CMD", PROGRAM, ARGUMENT...] or ["CMD-SHELL", SCRIPT]. */
-static void take_test(const struct stack_service *service, Fly__V1__HealthSettings *check)
+static void take_test(const struct stack_service *service, const json_t *inherited,
+                      Fly__V1__HealthSettings *check)
 {
     const struct stack_key key = SERVICE_KEY(service, "healthcheck", "test");
-    const json_t *inherited = json_object_get(image_setting(service, "Healthcheck"), "Test");
     size_t count = 0;
     char **test =
         value_texts(json_array_size(stack_get(key)) > 0 ? stack_get(key) : inherited, &count);
@@ -184,24 +179,25 @@ static void translate_health(struct stack_service *service)
     Fly__V1__Workload *w = stack_workload(service);
     Fly__V1__HealthSettings *check = deploy_allocate(sizeof *check);
     const double own_retries = value_number(SERVICE_KEY(service, "healthcheck", "retries"), 1e18);
-    const double retries =
-        own_retries > 0
-            ? own_retries
-            : json_number_value(json_object_get(image_setting(service, "Healthcheck"), "Retries"));
+    const struct image_check image =
+        image_merge_check(service->image != NULL ? service->image->config : NULL);
+    const double retries = own_retries > 0 ? own_retries : (double)image.retries;
 
     fly__v1__health_settings__init(check);
-    take_test(service, check);
-    check->interval_ms = check_time(service, "interval", "Interval", DOCKER_INTERVAL_MS);
+    take_test(service, image.test, check);
+    check->interval_ms = check_time(service, "interval", image.interval_ms, "health-interval");
     if (check->interval_ms < HEALTH_SETTINGS_INTERVAL_MIN_MS) {
         check->interval_ms = HEALTH_SETTINGS_INTERVAL_MIN_MS;
     }
-    check->timeout_ms = check_time(service, "timeout", "Timeout", DOCKER_TIMEOUT_MS);
-    check->start_period_ms = check_time(service, "start_period", "StartPeriod", 0);
+    check->timeout_ms = check_time(service, "timeout", image.timeout_ms, "health-timeout");
+    check->start_period_ms =
+        check_time(service, "start_period", image.start_period_ms, "health-start-period");
     check->retries = retries > HEALTH_SETTINGS_RETRIES_MAX ? HEALTH_SETTINGS_RETRIES_MAX
                      : retries > 0                         ? (uint32_t)retries
                                                            : 0;
-    check->no_restart = true;
-    w->health = stack_format("none");
+    check->no_restart =
+        strcmp(app_setting_named("health-restart-after")->service_default, "off") == 0;
+    w->health = stack_format("%s", app_setting_named("health")->service_default);
     w->check = check->n_command > 0 ? check : NULL;
 }
 

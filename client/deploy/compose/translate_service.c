@@ -102,12 +102,11 @@ static void take_links(const struct stack_service *service, Fly__V1__Service *ou
 static void take_link_ports(const struct stack_service *service, Fly__V1__Service *out)
 {
     const struct stack_key key = SERVICE_KEY(service, "x-flylight");
-    const json_t *settings = stack_get(key);
-    const json_t *ports = json_object_get(settings, "link_ports");
+    const json_t *ports = json_object_get(stack_get(key), "link_ports");
     int64_t port = 0;
 
-    if (settings != NULL && (json_object_size(settings) != 1 || !json_is_array(ports))) {
-        stack_refuse(key, "a service has only the key link_ports, such as {link_ports: [5432]}");
+    if (ports != NULL && !json_is_array(ports)) {
+        stack_refuse(key, "link_ports must be a list, such as [5432]");
     }
     out->link_ports = deploy_allocate(json_array_size(ports) * sizeof *out->link_ports);
     for (size_t i = 0; i < json_array_size(ports); i++) {

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/cli/command.h"
+#include "client/lib/app_settings.h"
 #include "client/workload/vm_stop.h"
 #include "proto/base/check.h"
 
@@ -28,18 +29,14 @@ static void note_override(struct app *app, const char *option)
     }
 }
 
-void file_settings_note_overrides(struct app *app, const json_t *options,
-                                  const struct launch_input *input)
+/* The file may repeat the value of a name, a region, a size or a port without a note. */
+static bool is_overridden(const struct app *app, const json_t *options,
+                          const struct launch_input *input, const char *name)
 {
-    static const char *const of_server[] = {"port",           "health",
-                                            "health-header",  "health-interval",
-                                            "health-timeout", "health-start-period",
-                                            "sleep"};
-    const uint32_t port = input->program.workload.port;
     const struct {
-        const char *option;
-        bool overrides;
-    } others[] = {
+        const char *name;
+        bool differs;
+    } compared[] = {
         {"name", app->name[0] != '\0' && strcmp(input->name, app->name) != 0},
         {"region", input->region[0] != '\0' && strcasecmp(input->region, app->region) != 0},
         {"count", input->count != 0 && input->count != app->count},
@@ -47,23 +44,32 @@ void file_settings_note_overrides(struct app *app, const json_t *options,
         {"memory", input->memory_bytes != 0 && app->memory_bytes != 0 &&
                        input->memory_bytes != app->memory_bytes},
         {"command", app->command != NULL && app->process[0] == '\0'},
-        {"stop-timeout", json_object_get(options, "stop-timeout") != NULL},
-        {"stop-signal", json_object_get(options, "stop-signal") != NULL},
+        {"port",
+         json_object_get(options, "port") != NULL && input->program.workload.port != app->port},
     };
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
-        if (others[i].overrides) {
-            note_override(app, others[i].option);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(compared); i++) {
+        if (strcmp(compared[i].name, name) == 0) {
+            return compared[i].differs;
         }
     }
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(of_server); i++) {
-        const char *place = place_of(app, of_server[i]);
-        const bool same = strcmp(of_server[i], "port") == 0 && port == app->port;
-        if (place != NULL && app->worker) {
+    return json_object_get(options, name) != NULL;
+}
+
+void file_settings_note_overrides(struct app *app, const json_t *options,
+                                  const struct launch_input *input)
+{
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        const char *place = setting->toml_key != NULL ? place_of(app, setting->name) : NULL;
+        /* A worker's check comes from health_cmd, which the file's times do not reach. */
+        const bool is_of_server =
+            setting->needs_port || strncmp(setting->name, "health-", strlen("health-")) == 0;
+        if (place != NULL && is_of_server && app->worker) {
             (void)json_array_append_new(
                 app->notes, json_sprintf("%s is ignored: the main process is a worker", place));
-        } else if (json_object_get(options, of_server[i]) != NULL && !same) {
-            note_override(app, of_server[i]);
+        } else if (place != NULL && is_overridden(app, options, input, setting->name)) {
+            note_override(app, setting->name);
         }
     }
 }

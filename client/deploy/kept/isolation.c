@@ -47,6 +47,14 @@ char *isolation_mark_record(char *record, const char *original)
     APPEND(json_object_get(parsed, ORIGINALS), "%s", original);
     (void)json_object_del(json_object_get(parsed, "options"), "publish");
     (void)json_object_del(json_object_get(parsed, "options"), "open");
+    json_t *services = json_object_get(
+        json_object_get(json_object_get(parsed, "options"), RECORD_COMPOSE), RECORD_SERVICES);
+    const char *name = NULL;
+    json_t *options = NULL;
+    json_object_foreach(services, name, options)
+    {
+        (void)json_object_del(options, "open");
+    }
     return record_text(parsed);
 }
 

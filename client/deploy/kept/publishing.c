@@ -25,7 +25,7 @@ static void add_text(struct published *list, const char *option, const char *tex
     }
 }
 
-static void read_list(const json_t *options, const char *option, struct published *out)
+void publishing_read(const json_t *options, const char *option, struct published *out)
 {
     out->count = 0;
     add_text(out, option, json_string_value(json_object_get(options, option)));
@@ -81,7 +81,7 @@ void publishing_take(json_t *given, const char *option, const char *value)
 {
     struct published list;
 
-    read_list(given, option, &list);
+    publishing_read(given, option, &list);
     add_text(&list, option, value);
     write_list(given, option, &list);
 }
@@ -97,8 +97,8 @@ void publishing_check(const json_t *given)
     if (has(given, "worker") && has(given, "http2")) {
         command_usage("--worker cannot be combined with --http2");
     }
-    read_list(given, "publish", &added);
-    read_list(given, "unpublish", &removed);
+    publishing_read(given, "publish", &added);
+    publishing_read(given, "unpublish", &removed);
     for (size_t i = 0; i < removed.count; i++) {
         if (has_port(&added, &removed.ports[i])) {
             command_usage("--unpublish %u: this command line also publishes that port",
@@ -118,12 +118,12 @@ void publishing_inherit(json_t *given, json_t *earlier, bool resets, json_t *kep
     if (has(given, "publish") && has(earlier, "private")) {
         command_usage("the app is private: add --unset private to publish its ports");
     }
-    read_list(earlier, "publish", &before);
+    publishing_read(earlier, "publish", &before);
     (void)json_object_del(earlier, "publish");
-    read_list(given, "unpublish", &removed);
+    publishing_read(given, "unpublish", &removed);
     add_missing(&unknown, &removed, &before);
     write_list(given, "unpublish", &unknown); /* publishing_apply explains these */
-    read_list(given, "publish", &now);
+    publishing_read(given, "publish", &now);
     const size_t first_kept = now.count;
     if (!resets && !has(given, "private")) {
         add_missing(&now, &before, &removed);
@@ -171,7 +171,7 @@ static void refuse_unpublish(const json_t *options, const struct app *app)
 {
     struct published unknown;
 
-    read_list(options, "unpublish", &unknown);
+    publishing_read(options, "unpublish", &unknown);
     if (unknown.count > 0) {
         command_usage("--unpublish %u/%s: %s", unknown.ports[0].port,
                       published_protocol(unknown.ports[0].udp),
@@ -186,7 +186,7 @@ void publishing_apply(json_t *options, struct app *app, Fly__V1__Workload *workl
     struct published list;
 
     refuse_unpublish(options, app);
-    read_list(options, "publish", &list);
+    publishing_read(options, "publish", &list);
     if (app->unpublished && list.count > 0) {
         command_usage("the app's configuration file says private = true, but --publish is set: "
                       "remove the key, or deploy with --unset publish");

@@ -14,6 +14,8 @@
 
 /* Adds the value of one --publish or --unpublish, as `option` says, to the given options. */
 void publishing_take(json_t *given, const char *option, const char *value);
+/* The ports of "publish" or "unpublish" in the options. */
+void publishing_read(const json_t *options, const char *option, struct published *out);
 /* Refuses options that contradict each other. */
 void publishing_check(const json_t *given);
 /* Adds the ports of an earlier deploy to the given ones, and removes from `earlier` what the given

@@ -5,21 +5,9 @@
 #include <string.h>
 
 #include "client/lib/output/text.h"
+#include "client/workload/program_settings.h"
 #include "proto/base/check.h"
 #include "proto/base/shell_word.h"
-#include "proto/model/word_list.h"
-
-bool record_keeps(const char *option)
-{
-    char word[WORD_LIST_WORD_SIZE];
-
-    for (const char *at = RECORD_OPTIONS; word_list_next(&at, word);) {
-        if (strcmp(word, option) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 void record_set(json_t *options, const char *option, const char *value)
 {
@@ -45,23 +33,23 @@ void record_set_command(json_t *options, char *const *words, size_t count)
     }
 }
 
-void record_note(json_t *options, int key, const char *value)
+void record_append(json_t *options, const char *option, const char *value)
 {
-    if (key == PROGRAM_NO_HEALTHCHECK) {
-        record_set(options, "health", "none");
-        return;
+    if (json_object_get(options, option) == NULL) {
+        FLY_CHECK(json_object_set_new(options, option, json_array()) == 0);
     }
-    if (key == PROGRAM_CHECK + VM_HEALTH_HEADER) { /* repeatable, so its value is an array */
-        if (json_object_get(options, "health-header") == NULL) {
-            FLY_CHECK(json_object_set_new(options, "health-header", json_array()) == 0);
-        }
-        (void)json_array_append_new(json_object_get(options, "health-header"), json_string(value));
-        return;
+    if (json_array_append_new(json_object_get(options, option), json_string(value)) != 0) {
+        command_usage("--%s: the value is not UTF-8 text", option);
     }
-    for (const struct argp_option *o = launch_options; o->name != NULL; o++) {
-        if (o->key == key && record_keeps(o->name)) {
-            record_set(options, o->name, value);
-        }
+}
+
+void record_take(const struct app_setting *setting, const json_t *value, struct launch_input *input)
+{
+    if (json_is_string(value)) {
+        workload_setting_take(setting, json_string_value(value), input);
+    }
+    for (size_t i = 0; json_is_string(json_array_get(value, i)); i++) {
+        workload_setting_take(setting, json_string_value(json_array_get(value, i)), input);
     }
 }
 
@@ -69,22 +57,63 @@ void record_apply(json_t *options, struct launch_input *input, struct command *c
 {
     static char *words[WORKLOAD_WORDS_MAX + 1];
     const json_t *list = json_object_get(options, "command");
-    const json_t *headers = json_object_get(options, "health-header");
 
-    for (size_t i = 0; json_is_string(json_array_get(headers, i)); i++) {
-        launch_take(PROGRAM_CHECK + VM_HEALTH_HEADER, json_string_value(json_array_get(headers, i)),
-                    input);
-    }
-    for (const struct argp_option *o = launch_options; o->name != NULL; o++) {
-        const char *value = json_string_value(json_object_get(options, o->name));
-        if (value != NULL && record_keeps(o->name)) {
-            launch_take(o->key, value, input);
+    for (size_t i = 0; i < app_setting_count; i++) {
+        if (app_settings[i].kept == SETTING_KEPT_AS_OPTION) {
+            record_take(&app_settings[i], json_object_get(options, app_settings[i].name), input);
         }
     }
     for (size_t i = 0; i < WORKLOAD_WORDS_MAX && json_is_string(json_array_get(list, i)); i++) {
         words[i] = (char *)(uintptr_t)json_string_value(json_array_get(list, i));
         command->program = words;
         command->program_count = i + 1;
+    }
+}
+
+static bool has(const json_t *options, const char *option)
+{
+    return json_object_get(options, option) != NULL;
+}
+
+/* Whether the new options remove the check that this earlier --health-* option was for. */
+static bool loses_its_check(const struct record_change *change, bool becomes_worker,
+                            const char *option)
+{
+    const char *how = json_string_value(json_object_get(change->given, "health"));
+
+    if (strcmp(option, "health-header") == 0 && (how != NULL || has(change->unset, "health"))) {
+        return (how != NULL ? how : change->file_health)[0] != '/';
+    }
+    return strncmp(option, "health-", strlen("health-")) == 0 &&
+           (becomes_worker || (how != NULL && strcmp(how, "none") == 0));
+}
+
+void record_remove_decided(const struct record_change *change, json_t *earlier)
+{
+    const json_t *given = change->given;
+    const bool becomes_worker = has(given, "worker") && !has(earlier, "worker");
+    const char *name = NULL;
+    json_t *value = NULL;
+    void *next = NULL;
+
+    json_object_foreach_safe(earlier, next, name, value)
+    {
+        if (has(given, name) || has(change->unset, name) ||
+            loses_its_check(change, becomes_worker, name)) {
+            (void)json_object_del(earlier, name);
+        }
+    }
+    const char *how = json_string_value(json_object_get(earlier, "health"));
+    if (has(given, "health-cmd") && how != NULL && strcmp(how, "none") == 0) {
+        (void)json_object_del(earlier, "health");
+    }
+    if (has(given, "worker")) {
+        (void)json_object_del(earlier, "port");
+        (void)json_object_del(earlier, "sleep");
+        (void)json_object_del(earlier, "health");
+    }
+    if (has(given, "port") || has(given, "health") || has(change->unset, "command")) {
+        (void)json_object_del(earlier, "worker");
     }
 }
 

@@ -10,25 +10,33 @@
 
 #include <jansson.h>
 
+#include "client/lib/app_settings.h"
 #include "client/source/detect/app.h"
 #include "client/workload/launch_options.h"
 
 #define RECORD_VARIABLE "FLYLIGHT_DEPLOY"
 /* The option with the files and profiles of a Compose project (client/deploy/compose/project.h). */
 #define RECORD_COMPOSE "compose"
-/* The options that later deploys keep. */
-#define RECORD_OPTIONS                                                                             \
-    "command, entrypoint, port, health, worker, disk, open, arch, spread, stop-timeout, "          \
-    "stop-signal, sleep, health-cmd, health-header, health-interval, health-timeout, "             \
-    "health-start-period, health-retries, health-restart-after, publish, private, http2, "         \
-    "build-target, pid1, runtime"
+/* Its member with the options of each service, by the service's name. */
+#define RECORD_SERVICES "services"
 
-bool record_keeps(const char *option);
+/* What a command says about the options that are kept. */
+struct record_change {
+    json_t *given;
+    json_t *unset;           /* its keys are names; may be NULL */
+    const char *file_health; /* the check that applies without the option; may be "" */
+};
+
 /* Adds an option; `value` is NULL for a flag. Calls command_usage unless the text is UTF-8. */
 void record_set(json_t *options, const char *option, const char *value);
 void record_set_command(json_t *options, char *const *words, size_t count);
-/* The same by the key of a launch option, if it is one that is kept. */
-void record_note(json_t *options, int key, const char *value);
+/* The same for an option whose value is an array. */
+void record_append(json_t *options, const char *option, const char *value);
+/* Removes the earlier options that the change replaces or contradicts. */
+void record_remove_decided(const struct record_change *change, json_t *earlier);
+/* Takes an option's recorded text or texts, which it borrows. `value` may be NULL. */
+void record_take(const struct app_setting *setting, const json_t *value,
+                 struct launch_input *input);
 /* Acts as if the options were on the command line. Borrows their values. */
 void record_apply(json_t *options, struct launch_input *input, struct command *command);
 /* Appends "--port 3000" and so on to the array `lines`. */

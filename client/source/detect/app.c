@@ -24,7 +24,8 @@ void app_init(struct app *app)
                         .cron = json_object(),
                         .mounts = json_array(),
                         .notes = json_array(),
-                        .places = json_object()};
+                        .places = json_object(),
+                        .settings = json_object()};
     FLY_CHECK(app->processes != NULL && app->env != NULL && app->cron != NULL &&
               app->mounts != NULL && app->notes != NULL && app->places != NULL);
 }
@@ -39,6 +40,7 @@ void app_fini(struct app *app)
     json_decref(app->mounts);
     json_decref(app->notes);
     json_decref(app->places);
+    json_decref(app->settings);
 }
 
 /* "fly.toml:12: " */

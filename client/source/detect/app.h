@@ -134,6 +134,9 @@ struct app {
     /* Where a setting is written, such as "fly.toml:12: internal_port". The key is the option that
      * overrides the setting, "env NAME" or "process NAME". */
     json_t *places;
+    /* The settings of client/lib/app_settings.h for which fly.io has no key, by name. Each is a
+     * text, which is "" for a flag, or an array of texts. */
+    json_t *settings;
 };
 
 void app_init(struct app *app);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/app_settings.h"
 #include "client/source/detect/app_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -166,6 +167,31 @@ static enum fly_status take_protect(const struct app_file *file)
     return is_valid ? FLY_OK : app_file_refuse(file, line, "protect must be true or false");
 }
 
+/* The keys of the table of settings, which only flylight.toml has. Other readers take those that
+ * have a `toml_key`. */
+static void take_settings(const struct app_file *file)
+{
+    json_t *root = file->toml.root;
+    char text[SETTING_REASON_SIZE];
+    char key[SETTING_KEY_SIZE];
+
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        const json_t *value = json_object_get(root, app_setting_key(setting, key));
+        const char *reason = app_setting_refusal(setting, SETTING_IN_FILE, false, text);
+        if (value == NULL || (reason == NULL && setting->toml_key != NULL)) {
+            continue;
+        }
+        reason = reason != NULL ? reason : app_setting_read(setting, value, file->app->settings);
+        if (reason != NULL) {
+            app_ignore(file, root, key, reason);
+        } else {
+            app_set_place(file, root, key, setting->name);
+            (void)json_object_del(root, key);
+        }
+    }
+}
+
 enum fly_status fly_toml_read(struct app_file *file)
 {
     json_t *root = file->toml.root;
@@ -197,6 +223,9 @@ enum fly_status fly_toml_read(struct app_file *file)
     app_take_variables(file, json_object_get(root, "env"));
     take_mounts(file, process);
     status = status == FLY_OK ? take_cron(file) : status;
+    if (strcmp(file->name, "flylight.toml") == 0) {
+        take_settings(file);
+    }
     app_settings_end(file, fly_toml_rules);
     return status;
 }

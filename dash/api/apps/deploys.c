@@ -2,6 +2,7 @@
 
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/input.h"
+#include "dash/api/apps/named_settings.h"
 #include "dash/api/apps/upgrade.h"
 #include "fly/v1/deploys.rpc.h"
 #include "proto/base/check.h"
@@ -104,7 +105,7 @@ void deploys_start(struct api *api, struct http_call *call,
 }
 
 static void start_deploy(struct api *api, struct http_call *call, const json_t *body,
-                         Fly__V1__DeployAction action)
+                         Fly__V1__DeployAction action, struct named_settings *settings)
 {
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
     uint32_t count = (uint32_t)input_number(body, "copies");
@@ -152,39 +153,27 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     request.profiles = profiles;
     request.worker = json_is_true(json_object_get(body, "worker"));
     request.public_ports = deploys_public(body);
-    deploys_start(api, call, &request);
+    if (named_settings_take(settings, call, body, &request)) {
+        deploys_start(api, call, &request);
+    }
+    named_settings_fini(settings);
 }
 
 static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployAction action)
 {
-    static const struct input_field fields[] = {
+    enum { SOURCE_FIELDS = 6 };
+    /* The first field of a name counts: here `follow` is a flag beside `branch`. */
+    struct input_field fields[SOURCE_FIELDS + APP_SETTINGS_MAX] = {
         {"source", .type = INPUT_TEXT},
         {"image", .type = INPUT_TEXT},
         {"archive_size", INPUT_NUMBER, 1, HTTP_UPLOAD_MAX},
         {"source_version", .type = INPUT_TEXT},
         {"edits", .type = INPUT_VARIABLES},
-        {"branch", .type = INPUT_TEXT},
         {"follow", .type = INPUT_BOOLEAN},
-        {"name", .type = INPUT_TEXT},
-        {"env", INPUT_VARIABLES, .max = INPUT_VARIABLES_MAX},
-        {"secrets", INPUT_VARIABLES, .max = INPUT_VARIABLES_MAX},
-        {"volumes", .type = INPUT_TEXTS},
-        {"copies", INPUT_NUMBER, 1, INPUT_COPIES_MAX},
-        {"cores", .type = INPUT_CORES},
-        {"allow_downtime", .type = INPUT_BOOLEAN},
-        {"memory_mb", INPUT_NUMBER, 1, INT32_MAX},
-        {"port", INPUT_NUMBER, 1, UINT16_MAX},
-        {"health", .type = INPUT_TEXT},
-        {"region", .type = INPUT_TEXT},
-        {"failover", .type = INPUT_TEXT},
-        {"pull", .type = INPUT_TEXT},
-        {"command", .type = INPUT_TEXTS},
-        {"worker", .type = INPUT_BOOLEAN},
-        {"public", .type = INPUT_BOOLEAN},
-        {"compose_files", .type = INPUT_TEXTS},
-        {"profiles", .type = INPUT_TEXTS},
     };
-    json_t *body = changes_params(call) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
+    struct named_settings settings = {.changes_app = false};
+    const size_t count = SOURCE_FIELDS + named_settings_fields(&settings, fields + SOURCE_FIELDS);
+    json_t *body = changes_params(call) ? input_body(call, fields, count) : NULL;
 
     if (body == NULL) {
         return;
@@ -198,7 +187,7 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         api_refuse_input(call, "add wait to PUT /v1/changes/{id}/archive instead",
                          "wait cannot be combined with archive_size");
     } else {
-        start_deploy(api, call, body, action);
+        start_deploy(api, call, body, action, &settings);
     }
     json_decref(body);
 }

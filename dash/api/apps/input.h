@@ -23,6 +23,7 @@ enum input_type {
     INPUT_BOOLEAN,
     INPUT_TEXTS,     /* an array of strings */
     INPUT_VARIABLES, /* an object whose values are strings */
+    INPUT_ANY,       /* the caller checks it */
     INPUT_COUNTS,    /* an object whose values are numbers */
 };
 

@@ -1,19 +1,21 @@
-/* settings - the routes that change an app's ports, schedules and mounts in a new release. */
+/* settings - the routes that change an app's settings and schedules in a new release. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/deploys.h"
+#include "dash/api/apps/named_settings.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
 
-static void configure(struct api *api, struct http_call *call, const char *app, const json_t *body,
-                      Fly__V1__DeploySettings *settings)
-{
-    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
+static const Fly__V1__StartDeployRequest empty_request = FLY__V1__START_DEPLOY_REQUEST__INIT;
 
-    if (fly__v1__deploy_settings__get_packed_size(settings) == 0 && !input_has(body, "public")) {
+static void configure(struct api *api, struct http_call *call, const char *app, const json_t *body,
+                      Fly__V1__DeploySettings *settings, Fly__V1__StartDeployRequest request)
+{
+    if (fly__v1__deploy_settings__get_packed_size(settings) == 0 && !input_has(body, "public") &&
+        request.n_options == 0 && request.n_command == 0) {
         api_refuse_input(call, "see docs/openapi.json for the API reference",
                          "the body must name at least one change");
         return;
@@ -25,6 +27,27 @@ static void configure(struct api *api, struct http_call *call, const char *app, 
     request.settings = settings;
     request.public_ports = deploys_public(body);
     deploys_start(api, call, &request);
+}
+
+void api_set_settings(struct api *api, struct http_call *call, const char *rest)
+{
+    struct input_field fields[1 + APP_SETTINGS_MAX] = {{"process", .type = INPUT_TEXT}};
+    struct named_settings named = {.changes_app = true};
+    json_t *body = changes_input(call, rest, fields, 1 + named_settings_fields(&named, fields + 1));
+    Fly__V1__DeploySettings settings = FLY__V1__DEPLOY_SETTINGS__INIT;
+    Fly__V1__StartDeployRequest request = empty_request;
+    char *volumes[INPUT_ITEMS_MAX];
+    char *command[INPUT_ITEMS_MAX];
+
+    if (body != NULL && named_settings_take(&named, call, body, &request)) {
+        settings.n_volume = input_texts(body, "volumes", volumes);
+        settings.volume = volumes;
+        request.n_command = input_texts(body, "command", command);
+        request.command = command;
+        configure(api, call, rest, body, &settings, request);
+    }
+    named_settings_fini(&named);
+    json_decref(body);
 }
 
 void api_set_ports(struct api *api, struct http_call *call, const char *rest)
@@ -44,7 +67,7 @@ void api_set_ports(struct api *api, struct http_call *call, const char *rest)
         settings.publish = added;
         settings.n_unpublish = input_texts(body, "unpublish", removed);
         settings.unpublish = removed;
-        configure(api, call, rest, body, &settings);
+        configure(api, call, rest, body, &settings, empty_request);
     }
     json_decref(body);
 }
@@ -65,7 +88,7 @@ void api_set_mounts(struct api *api, struct http_call *call, const char *rest)
         settings.volume = added;
         settings.n_unmount = input_texts(body, "unmount", removed);
         settings.unmount = removed;
-        configure(api, call, rest, body, &settings);
+        configure(api, call, rest, body, &settings, empty_request);
     }
     json_decref(body);
 }
@@ -96,7 +119,7 @@ void api_set_schedules(struct api *api, struct http_call *call, const char *rest
     } else if (body != NULL) {
         settings.n_unschedule = input_texts(body, "unset", removed);
         settings.unschedule = removed;
-        configure(api, call, rest, body, &settings);
+        configure(api, call, rest, body, &settings, empty_request);
     }
     for (size_t i = 0; i < settings.n_schedule; i++) {
         free(added[i]);

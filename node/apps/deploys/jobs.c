@@ -111,6 +111,10 @@ static void drop_input(struct deploy_job *job)
     if (job->request != NULL) {
         wipe_values(job->request->env, job->request->n_env);
         wipe_values(job->request->secrets, job->request->n_secrets);
+        for (size_t i = 0; i < job->request->n_options; i++) { /* such as a build argument */
+            sodium_memzero(job->request->options[i]->value,
+                           strlen(job->request->options[i]->value));
+        }
         for (size_t i = 0; i < job->request->n_edits; i++) {
             sodium_memzero(job->request->edits[i]->text, strlen(job->request->edits[i]->text));
         }

@@ -14,8 +14,9 @@
 enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16, EDITS_MAX = 32 };
 enum { TEXT_MAX = 1000, OTHER_ARGUMENTS_MAX = 64 };
 
-_Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MAX + SETTINGS_MAX +
-                       2 * COMPOSE_VALUES_MAX + 2 * EDITS_MAX + OTHER_ARGUMENTS_MAX <=
+_Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MAX +
+                       2 * SETTINGS_MAX + 2 * COMPOSE_VALUES_MAX + 2 * EDITS_MAX +
+                       OTHER_ARGUMENTS_MAX <=
                    EDGE_WORKER_ARGUMENTS_MAX,
                "the command takes every request that passes the checks");
 
@@ -24,7 +25,7 @@ _Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MA
 #define SETTINGS                                                                                   \
     " archive_size image git_url branch env secrets volumes count cores memory_bytes port health"  \
     " region failover command worker millicores allow_downtime compose_files profiles"             \
-    " public_ports pull source_version edits "
+    " public_ports pull source_version edits options "
 
 static const struct action {
     const char *fields; /* that it accepts, besides `action` and `app` */
@@ -45,7 +46,7 @@ static const struct action {
                                                              "variables"},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] =
-        {" settings process allow_downtime public_ports ", "settings"},
+        {" settings options command process allow_downtime public_ports ", "settings"},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {" trash_id trash_name ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CHECK_IMAGES] = {"", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ADD_DATABASE] =
@@ -226,6 +227,9 @@ static enum fly_status check_sizes(const Fly__V1__StartDeployRequest *q, struct 
                              s->n_unmount >
                          SETTINGS_MAX) {
         return INVALID("settings: the limit is %d values", SETTINGS_MAX);
+    }
+    if (q->n_options > SETTINGS_MAX) {
+        return INVALID("options: the limit is %d values", SETTINGS_MAX);
     }
     if (q->n_volumes > WORKLOAD_VOLUMES_MAX) {
         return INVALID("volumes: the limit is %d", WORKLOAD_VOLUMES_MAX);

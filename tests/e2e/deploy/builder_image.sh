@@ -8,7 +8,7 @@ run_isolated unpacked buildah "$@"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/official_images.sh"
 conda=$root/build/conda/buildah
 [ -x "$conda/bin/buildah" ] || skip "needs conda-forge's buildah"
-builder=$(sed -n 's/^#define BUILDER_IMAGE "\(.*\)"/\1/p' "$root/client/deploy/deploy_builder.h")
+builder=$(sed -n 's/^#define BUILDER_IMAGE "\(.*\)"/\1/p' "$root/client/deploy/builder/builder.h")
 
 deploy() { flyrpc deploy "$tmp/shop" --disk 20MB --memory 64MB --worker --builder host "$@"; }
 restart_with() {

@@ -1,5 +1,5 @@
 /* deploy_name: the default names of apps. */
-#include "client/deploy/deploy_name.h"
+#include "client/deploy/source/name.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,8 +8,8 @@
 #include <cmocka.h>
 #include <sodium.h>
 
-#include "client/deploy/deploy_network.h"
-#include "client/deploy/deploy_spec.h"
+#include "client/deploy/rollout/network.h"
+#include "client/deploy/rollout/spec.h"
 #include "client/lib/output/app_network.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "client/deploy/deploy_hosts.h"
+#include "client/deploy/builder/hosts.h"
 #include "client/lib/scratch.h"
 #include "client/source/detect/local_data.h"
 #include "client/source/files/context.h"

@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "client/deploy/request/node_order.h"
 #include "client/lib/output/exits.h"
 #include "client/worker/arguments.h"
 #include "client/worker/curl.h"
@@ -87,7 +88,28 @@ static void test_what_is_not_understood_is_refused(void **state)
     assert_int_equal(exit_code_for("\x0a\x03\xf8\x7f\x01", 5), EXIT_TRY_AGAIN); /* setting 2047 */
 }
 
-/* The arguments for a request with an action, an app and `extra`, which is packed. */
+static bool is_deploy(const Fly__V1__StartDeployRequest *order)
+{
+    return order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY ||
+           order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
+}
+
+static json_t *describe_request(const Fly__V1__StartDeployRequest *order)
+{
+    struct deploy_request request = {.source = NULL};
+
+    deploy_order_read(order, &request);
+    json_t *all = json_pack("[s?,i,s?,O?,i]", request.source, request.trust, request.source_version,
+                            request.edits, (int)request.command_count);
+    for (size_t i = 0; i < request.value_count; i++) {
+        (void)json_array_append_new(
+            all, json_pack("[s,s]", request.values[i].setting->name, request.values[i].text));
+    }
+    free(request.values);
+    return all;
+}
+
+/* What the worker makes of a request with an action, an app and `extra`, which is packed. */
 static json_t *arguments_with(int action, const uint8_t *extra, size_t size)
 {
     uint8_t packed[32] = {0x08, (uint8_t)(action | 0x80), (uint8_t)(action >> 7), 0x12, 1, 'a'};
@@ -97,9 +119,13 @@ static json_t *arguments_with(int action, const uint8_t *extra, size_t size)
     order.job_case = FLY__WORKER__ORDER__JOB_DEPLOY;
     order.deploy = fly__v1__start_deploy_request__unpack(NULL, 6 + size, packed);
     assert_non_null(order.deploy);
-    deploy_arguments_of(&order, program, &arguments);
+    if (!is_deploy(order.deploy)) {
+        deploy_arguments_of(&order, program, &arguments);
+    }
+    json_t *result = is_deploy(order.deploy) ? describe_request(order.deploy)
+                                             : json_stringn_nocheck(arguments.text, arguments.size);
     fly__v1__start_deploy_request__free_unpacked(order.deploy, NULL);
-    return json_stringn_nocheck(arguments.text, arguments.size);
+    return result;
 }
 
 static bool reaches_a_command(const ProtobufCFieldDescriptor *field)
@@ -131,10 +157,11 @@ static void test_no_field_of_a_request_is_ignored(void **state)
     for (unsigned i = 0; i < type->n_fields; i++) {
         const char *name = type->fields[i].name;
         /* `follow` makes a second order, `trash_name` counts only beside `trash_id`, and `git_push`
-         * only beside `branch` */
-        if (strcmp(name, "follow") != 0 && strcmp(name, "trash_name") != 0 &&
-            strcmp(name, "git_push") != 0 && !reaches_a_command(&type->fields[i])) {
-            fail_msg("client/worker/arguments.c ignores %s", name);
+         * only beside `branch`; `options` must name a setting, and has its own test */
+        if (strcmp(name, "options") != 0 && strcmp(name, "follow") != 0 &&
+            strcmp(name, "trash_name") != 0 && strcmp(name, "git_push") != 0 &&
+            !reaches_a_command(&type->fields[i])) {
+            fail_msg("the worker ignores %s", name);
         }
     }
 }
@@ -144,6 +171,10 @@ static char dash[] = "--addr=x";
 /* In a child: exits 0 if `dash` is only a value or follows --, and 1 if it became an option. */
 static _Noreturn void look_for_option(Fly__Worker__Order *order)
 {
+    if (order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY && is_deploy(order->deploy)) {
+        const char *source = json_string_value(json_array_get(describe_request(order->deploy), 0));
+        _exit(source != NULL && source[0] == '-' ? EXIT_ERROR : EXIT_DONE);
+    }
     deploy_arguments_of(order, program, &arguments);
     for (int i = 0; i < arguments.count && strcmp(arguments.list[i], "--") != 0; i++) {
         if (strncmp(arguments.list[i], dash, strlen(dash)) == 0) {
@@ -216,6 +247,7 @@ static void test_no_value_becomes_an_option(void **state)
         request.n_env = request.n_secrets = 1;
         assert_true(try_dash_in(&order, &variable.base) <= 1); /* the name, and never the value */
     }
+    request.action = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV;
     request.process = program; /* APP/PROCESS */
     request.app = dash;
     assert_int_equal(outcome_of(&order), EXIT_USAGE);
@@ -223,6 +255,51 @@ static void test_no_value_becomes_an_option(void **state)
     order.job_case = FLY__WORKER__ORDER__JOB_FOLLOW;
     order.follow = &follow;
     assert_int_equal(try_dash_in(&order, &follow.base), 1); /* the URL */
+}
+
+static void test_options_are_those_of_the_table(void **state)
+{
+    enum { DEPLOY = 0, CONFIGURE = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE };
+    static const struct {
+        char *name;
+        char *value;
+        int action;
+        int code;
+    } rows[] = {
+        {"sleep", "5m", DEPLOY, EXIT_DONE},
+        {"sleep", dash, CONFIGURE, EXIT_DONE},
+        {"port", "80", CONFIGURE, EXIT_DONE},
+        {"build-arg", "A=b", DEPLOY, EXIT_DONE},
+        {"build-arg", "FLYRPC_TOKEN", DEPLOY, EXIT_USAGE}, /* the worker's own variable */
+        {"env-file", "/etc/passwd", DEPLOY, EXIT_USAGE},
+        {"file", "/etc/passwd", DEPLOY, EXIT_USAGE},
+        {"file", "/etc/passwd", CONFIGURE, EXIT_USAGE},
+        {"builder", "local", DEPLOY, EXIT_USAGE},
+        {"volume", "a:/a", DEPLOY, EXIT_USAGE},
+        {"volume", "a:/a", CONFIGURE, EXIT_USAGE},
+        {"public", "", CONFIGURE, EXIT_USAGE},
+        {"private", "no", DEPLOY, EXIT_USAGE},
+        {"addr", "x", CONFIGURE, EXIT_USAGE},
+        {"untrusted-source", "directory", DEPLOY, EXIT_USAGE},
+    };
+    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    Fly__V1__DeployOption option = FLY__V1__DEPLOY_OPTION__INIT;
+    Fly__V1__DeployOption *options[] = {&option};
+    Fly__Worker__Order order = FLY__WORKER__ORDER__INIT;
+
+    (void)state;
+    order.job_case = FLY__WORKER__ORDER__JOB_DEPLOY;
+    order.deploy = &request;
+    request.options = options;
+    request.n_options = 1;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        request.action = (Fly__V1__DeployAction)rows[i].action;
+        option.name = rows[i].name;
+        option.value = rows[i].value;
+        if (outcome_of(&order) != rows[i].code) {
+            fail_msg("%s=%s: the exit code is not %d", option.name, option.value, rows[i].code);
+        }
+    }
 }
 
 static void test_curl_gets_the_url_and_the_body_unchanged(void **state)
@@ -254,6 +331,7 @@ int main(void)
         cmocka_unit_test(test_what_is_not_understood_is_refused),
         cmocka_unit_test(test_no_field_of_a_request_is_ignored),
         cmocka_unit_test(test_no_value_becomes_an_option),
+        cmocka_unit_test(test_options_are_those_of_the_table),
         cmocka_unit_test(test_curl_gets_the_url_and_the_body_unchanged),
     };
 

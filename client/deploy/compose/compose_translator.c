@@ -1,0 +1,392 @@
+#include "client/deploy/compose/compose_translator.h"
+
+#include <string.h>
+
+#include "client/cli/arguments.h"
+#include "client/deploy/compose/cluster.h"
+#include "client/deploy/compose/images.h"
+#include "client/deploy/compose/plan.h"
+#include "client/deploy/compose/project.h"
+#include "client/deploy/compose/release.h"
+#include "client/deploy/compose/secrets.h"
+#include "client/deploy/compose/service_settings.h"
+#include "client/deploy/compose/sources.h"
+#include "client/deploy/compose/summary.h"
+#include "client/deploy/compose/translate.h"
+#include "client/deploy/compose/values.h"
+#include "client/deploy/kept/isolation.h"
+#include "client/deploy/kept/persistent.h"
+#include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/from_file.h"
+#include "client/deploy/prepare/redeploy.h"
+#include "client/deploy/prepare/take_settings.h"
+#include "client/deploy/prepare/whole_app.h"
+#include "proto/base/check.h"
+
+struct job {
+    struct deploy *d;
+    struct stack stack;
+    json_t *selection;
+    json_t *record; /* of the previous release; NULL: there is none */
+    bool looked_up; /* the cluster has answered */
+    bool has_translated;
+    /* Of reading the project for its name. */
+    const char *given_name;
+    const char *own_name;
+    enum fly_status status;
+    struct fly_error error;
+};
+
+static struct job the_job;
+
+static json_t *recorded(const struct job *job, const char *option)
+{
+    return json_object_get(json_object_get(job->record, "options"), option);
+}
+
+/* --- the name and the files --- */
+
+static void set_name(struct deploy *d, const char *own)
+{
+    struct launch_input *input = &d->plan.input;
+    const char *name = own[0] != '\0' ? own : d->plan.source.name;
+
+    if (input->name != NULL) {
+        d->plan.named = d->plan.named || request_has(d->request, "name");
+        return;
+    }
+    if (name[0] == '\0' && !d->inherit.only_plan) {
+        command_usage("the app needs a name: give one in the request, or with the key name");
+    }
+    d->plan.named = own[0] != '\0' && strcmp(own, d->plan.source.name) != 0;
+    (void)fly_copy_string(input->name_text, sizeof input->name_text,
+                          name[0] != '\0' ? name : "app");
+    input->name = input->name_text;
+}
+
+/* True: the selection has changed. */
+static bool keep_selection(struct job *job)
+{
+    static const char *const options[] = {"file", "env-file", "profile"};
+    bool changed = false;
+
+    for (size_t k = 0; k < FLY_ARRAY_COUNT(options); k++) {
+        json_t *earlier = json_object_get(recorded(job, RECORD_COMPOSE), options[k]);
+        if (earlier == NULL || json_object_get(job->selection, options[k]) != NULL ||
+            json_object_get(job->d->inherit.unset, options[k]) != NULL) {
+            continue;
+        }
+        (void)json_object_set(job->selection, options[k], earlier);
+        for (size_t i = 0; i < json_array_size(earlier); i++) {
+            (void)json_array_append_new(
+                job->d->plan.kept,
+                json_sprintf("--%s %s", options[k], value_text(json_array_get(earlier, i))));
+        }
+        changed = true;
+    }
+    return changed;
+}
+
+/* False: the name is not this project's, so a plan is that of a new app. */
+static bool check_name(struct job *job)
+{
+    struct deploy *d = job->d;
+    json_t *notes = json_array();
+
+    json_decref(job->record);
+    job->record = record_read(&d->target.previous->variables);
+    const bool own = deploy_inherit_check_name(&d->inherit, job->record, notes);
+    for (size_t i = 0; i < json_array_size(notes) && !job->looked_up; i++) {
+        command_say(d->command, "%s", value_text(json_array_get(notes, i)));
+    }
+    json_decref(notes);
+    job->stack.originals = own ? isolation_originals(job->record, d->inherit.unset) : NULL;
+    job->stack.kept_options =
+        own ? json_object_get(recorded(job, RECORD_COMPOSE), RECORD_SERVICES) : NULL;
+    return own;
+}
+
+/* The app's secrets may fill variables that the project requires, and are not known before the
+ * app's name is. */
+static enum fly_status read_for_name(struct job *job, struct fly_error *error)
+{
+    const char *name = job->d->plan.input.name;
+    struct fly_error ignored = {0};
+
+    if (project_read(&job->stack, job->d, job->selection, name, error) == FLY_OK) {
+        return FLY_OK;
+    }
+    job->stack.any_secret = true;
+    return project_read(&job->stack, job->d, job->selection, name, &ignored);
+}
+
+/* The name may come from the project, and the project's files from the app of that name. */
+void compose_name_app(struct deploy *d)
+{
+    struct job *job = &the_job;
+
+    if (d->plan.source.kind != DEPLOY_FOLDER) {
+        command_usage("--file needs a directory or a git repository, not an image");
+    }
+    d->plan.app.region[0] = '\0'; /* a program's files do not count */
+    job->stack.unsupported = json_array();
+    job->d = d;
+    job->selection = project_select(d);
+    job->given_name = d->plan.input.name;
+    job->status = read_for_name(job, &job->error);
+    job->own_name = job->status == FLY_OK ? project_app_name(&job->stack) : "";
+    if (job->status != FLY_OK && job->given_name == NULL && d->plan.source.name[0] == '\0') {
+        command_usage("%s", job->error.text);
+    }
+    set_name(d, job->own_name);
+    job->stack.app = d->plan.input.name;
+    deploy_target_init(&d->target, d->command, job->stack.app);
+    deploy_look_up(d);
+    job->looked_up = d->found && check_name(job);
+    if (!job->looked_up) {
+        json_decref(job->record);
+        job->record = NULL;
+        d->target.live = NULL;
+        d->target.current = NULL;
+    }
+}
+
+bool compose_yields_to_command(const struct deploy *d)
+{
+    return recorded(&the_job, "command") != NULL &&
+           json_object_get(the_job.selection, "file") == NULL &&
+           json_object_get(d->inherit.unset, "command") == NULL;
+}
+
+/* Reads the project again, if the app's name, files or secrets change it. */
+static int read_project(struct job *job)
+{
+    struct deploy *d = job->d;
+    int code = redeploy_check_version(d);
+
+    code = code == EXIT_DONE ? secrets_read(&job->stack, d) : code;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    const bool uses_app_name =
+        keep_selection(job) || (job->status == FLY_OK && job->own_name[0] == '\0');
+    /* In a copy, COMPOSE_PROJECT_NAME keeps its value. */
+    const char *original = json_string_value(json_array_get(job->stack.originals, 0));
+    const char *name = original != NULL ? original
+                       : uses_app_name  ? job->stack.app
+                                        : job->given_name;
+    if (name != job->given_name || uses_app_name || job->stack.any_secret ||
+        json_object_size(job->stack.secret_names) > 0) {
+        if (job->status == FLY_OK) {
+            compose_free(&job->stack.project);
+        }
+        job->stack.any_secret = false;
+        job->status = project_read(&job->stack, d, job->selection, name, &job->error);
+    }
+    if (job->status != FLY_OK) {
+        command_usage("%s", job->error.text);
+    }
+    return EXIT_DONE;
+}
+
+/* --- the settings of the app --- */
+
+/* The options of the whole app that an earlier deploy of the project has recorded. */
+static void keep_app_options(struct job *job)
+{
+    struct deploy *d = job->d;
+    json_t *kept = persistent_hold(json_object());
+
+    for (size_t i = 0; i < app_setting_count && recorded(job, RECORD_COMPOSE) != NULL; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        if (setting->scope == SETTING_OF_APP && setting->kept == SETTING_KEPT_AS_OPTION) {
+            (void)json_object_set(kept, setting->name, recorded(job, setting->name));
+        }
+    }
+    record_remove_decided(&job->stack.request, kept);
+    record_describe(kept, d->plan.kept);
+    (void)json_object_update(d->plan.options, kept);
+    record_apply(kept, &d->plan.input, d->command);
+}
+
+static void take_extension(struct job *job)
+{
+    const struct stack *stack = &job->stack;
+    const json_t *protect = stack_get(STACK_KEY(stack, "x-flylight", "protect"));
+    const json_t *is_public = stack_get(STACK_KEY(stack, "x-flylight", "public"));
+    struct file_wishes *wishes = &job->d->wishes;
+    json_t *places = persistent_hold(json_object());
+
+    deploy_take_file_settings(job->d, stack_settings_of_app(stack, places), places,
+                              stack->project.warnings);
+    wishes->protects = json_is_true(protect) && stack->originals == NULL;
+    wishes->declines_protection = json_is_false(protect);
+    if (json_is_true(is_public) && stack->originals == NULL) {
+        wishes->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
+    } else if (json_is_false(is_public)) {
+        wishes->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
+    }
+}
+
+static void choose_region(struct deploy *d)
+{
+    struct launch_input *input = &d->plan.input;
+    struct deploy_release *of = &d->target.of;
+
+    if (d->target.live != NULL) {
+        deploy_inherit_region(&d->inherit);
+    }
+    if (input->region[0] == '\0') {
+        command_region_list(stack_format("any"), input->region);
+    }
+    (void)fly_copy_string(of->region, sizeof of->region, input->region);
+}
+
+/* --- planning and deploying --- */
+
+static int put_plan(struct deploy *d, json_t **summary)
+{
+    struct job *job = &the_job;
+    const bool json = d->command->json;
+
+    choose_region(d);
+    d->command->json = false; /* a failed look is not the result */
+    if (job->looked_up && cluster_describe(&job->stack, &d->target) == EXIT_DONE) {
+        stack_translate(&job->stack);
+        (void)release_keep_sizes(&job->stack, &d->target, recorded(job, RECORD_COMPOSE));
+    }
+    for (size_t i = 0; i < job->stack.count; i++) {
+        sources_check(&job->stack.services[i], d->target.live);
+    }
+    release_keep_links(&job->stack, d, d->plan.kept);
+    stack_settings_describe_kept(&job->stack, d->plan.kept);
+    secrets_choose(&job->stack, d);
+    *summary = job->looked_up ? stack_summarise(&job->stack, d) : deploy_summary_unknown();
+    secrets_mask(&job->stack);
+    d->command->json = json;
+    images_plan(&job->stack, d);
+    stack_plan_put(&job->stack, d->command, d->plan.input.region, d->plan.kept, *summary);
+    return EXIT_DONE;
+}
+
+static void say_all(const struct command *command, const char *prefix, const json_t *sentences)
+{
+    for (size_t i = 0; i < json_array_size(sentences); i++) {
+        command_say(command, "%s%s", prefix, value_text(json_array_get(sentences, i)));
+    }
+}
+
+static void refuse_findings(const struct job *job, const json_t *findings)
+{
+    const size_t count = json_array_size(findings);
+
+    if (count == 1) {
+        command_usage("%s", value_text(json_array_get(findings, 0)));
+    }
+    if (count > 1) {
+        say_all(job->d->command, "", findings);
+        command_usage("%zu problems prevent the deploy; the first is %s", count,
+                      value_text(json_array_get(findings, 0)));
+    }
+}
+
+/* The project's commands were split into words for the secrets that were known then. */
+static int read_secrets_again(struct job *job)
+{
+    const json_t *known = job->stack.secret_names;
+    const int code = secrets_read(&job->stack, job->d);
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    json_object_foreach(job->stack.secret_names, name, value)
+    {
+        if (code == EXIT_DONE && json_object_get(known, name) == NULL &&
+            json_object_get(job->stack.project.split, name) != NULL) {
+            return deploy_refuse(job->d->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
+                                 "the secret %.64s was not known at first: try again", name);
+        }
+    }
+    return code;
+}
+
+/* Translates the project for the app as it was just read. */
+static int translate_for_app(struct job *job)
+{
+    struct deploy_target *t = &job->d->target;
+    int code = redeploy_check_version(job->d);
+
+    if (code == EXIT_DONE && check_name(job)) {
+        code = cluster_describe(&job->stack, t);
+    }
+    code = code == EXIT_DONE ? read_secrets_again(job) : code;
+    if (code == EXIT_DONE) {
+        choose_region(job->d);
+        stack_translate(&job->stack);
+        refuse_findings(job, job->stack.unsupported);
+        secrets_choose(&job->stack, job->d);
+        refuse_findings(job, job->stack.missing);
+        code = cluster_check_version(&job->stack, t);
+    }
+    return code;
+}
+
+static int translate(struct deploy *d)
+{
+    struct job *job = &the_job;
+    const bool first = !job->has_translated;
+    struct stack *stack = &job->stack;
+    int code = translate_for_app(job);
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    for (size_t i = 0; i < stack->count; i++) {
+        sources_pack(&stack->services[i], d->target.live);
+    }
+    refuse_findings(job, stack->missing);
+    release_keep_links(stack, d, first ? d->plan.kept : NULL);
+    job->has_translated = true;
+    if (first) {
+        stack_settings_describe_kept(stack, d->plan.kept);
+        say_all(d->command, "keeping ", d->plan.kept);
+        say_all(d->command, "", stack->notes);
+    }
+    code = release_keep_sizes(stack, &d->target, recorded(job, RECORD_COMPOSE));
+    return code == EXIT_DONE ? release_make(stack, d, job->selection) : code;
+}
+
+/* Refuses what it can before any image is built. */
+static int load_images(struct job *job)
+{
+    struct deploy *d = job->d;
+
+    refuse_findings(job, job->stack.unsupported);
+    int code = deploy_read_app(d);
+    code = code == EXIT_DONE ? translate_for_app(job) : code;
+    if (code == EXIT_DONE && !job->looked_up &&
+        (keep_selection(job) || job->stack.originals != NULL || recorded(job, "arch") != NULL)) {
+        code = deploy_refuse(d->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
+                             "the app's settings could not be read at first: try again");
+    }
+    return code == EXIT_DONE ? images_load(&job->stack, d) : code;
+}
+
+static int prepare(struct deploy *d)
+{
+    struct job *job = &the_job;
+    const int code = read_project(job);
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    deploy_refuse_settings(d, SETTING_IN_DEPLOY, true);
+    job->stack.request = (struct record_change){d->plan.options, d->inherit.unset, ""};
+    keep_app_options(job);
+    cluster_take_address(&job->stack, d->target.live);
+    take_extension(job);
+    stack_translate(&job->stack);
+    return d->inherit.only_plan ? EXIT_DONE : load_images(job);
+}
+
+const struct deploy_translator compose_translator = {
+    .prepare = prepare, .plan = put_plan, .translate = translate};

@@ -1,0 +1,182 @@
+#include "client/deploy/driver/driver.h"
+
+#include "client/apps/app_audience.h"
+#include "client/apps/app_service.h"
+#include "client/cli/summary_print.h"
+#include "client/deploy/compose/compose_translator.h"
+#include "client/deploy/compose/project.h"
+#include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/argument.h"
+#include "client/deploy/prepare/redeploy.h"
+#include "client/deploy/prepare/take_settings.h"
+#include "client/deploy/prepare/whole_app.h"
+#include "client/deploy/program/program_translator.h"
+#include "client/deploy/rollout/rollout.h"
+#include "client/source/compose/compose.h"
+
+/* --- the source --- */
+
+static void take_secrets(struct deploy *d)
+{
+    for (size_t i = 0; i < d->secret_count && !d->inherit.only_plan; i++) {
+        variables_take_secret(&d->plan.input.program.variables, d->secrets[i]);
+    }
+}
+
+static int open_source(struct deploy *d)
+{
+    if (d->redeploy.version != NULL && d->plan.word == NULL) {
+        take_secrets(d);
+        return redeploy_restore_files(d);
+    }
+    if (!deploy_argument_check(d)) {
+        return EXIT_ERROR;
+    }
+    project_default_source(d);
+    deploy_plan_find_source(&d->plan, d->command);
+    take_secrets(d);
+    return EXIT_DONE;
+}
+
+/* --- the kind of app --- */
+
+static bool leaves_compose(const struct deploy *d)
+{
+    return json_object_get(d->inherit.unset, RECORD_COMPOSE) != NULL;
+}
+
+static bool stays_project(const struct deploy *d)
+{
+    return app_service_is_project(d->target.live) && !leaves_compose(d);
+}
+
+static bool source_is_project(const struct deploy *d)
+{
+    return d->redeploy.record != NULL || json_object_get(d->compose, "file") != NULL ||
+           (!leaves_compose(d) && project_is_only_choice(d));
+}
+
+static void take_variable_files(struct deploy *d)
+{
+    const json_t *paths = json_object_get(d->compose, "env-file");
+
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        variables_take_file(&d->plan.input.program.variables,
+                            json_string_value(json_array_get(paths, i)));
+    }
+}
+
+/* Names the app after the program's files, and reads it. A Compose project reads --env-file in
+ * another way, so beside a Compose file that waits until the kind is known. */
+static int name_program(struct deploy *d)
+{
+    const struct deploy_source *source = &d->plan.source;
+    const bool may_be_project = source->kind == DEPLOY_FOLDER && compose_find(source->path) != NULL;
+    int code = EXIT_DONE;
+
+    deploy_plan_make(&d->plan);
+    deploy_target_init(&d->target, d->command, d->plan.input.name);
+    if (!may_be_project) {
+        take_variable_files(d);
+    }
+    if (d->inherit.only_plan) {
+        deploy_look_up(d);
+    } else {
+        code = deploy_read_app(d);
+    }
+    if (code == EXIT_DONE && may_be_project && !stays_project(d)) {
+        take_variable_files(d);
+    }
+    return code;
+}
+
+/* An app keeps its kind, whatever files come and go in its directory. */
+static int choose_translator(struct deploy *d, const struct deploy_translator **out)
+{
+    *out = &compose_translator;
+    if (source_is_project(d)) {
+        compose_name_app(d);
+        if (!compose_yields_to_command(d)) {
+            return EXIT_DONE;
+        }
+        if (d->redeploy.record != NULL) {
+            command_usage("%s is no longer a Compose project", d->plan.input.name);
+        }
+    }
+    const int code = name_program(d);
+    if (code != EXIT_DONE || !stays_project(d)) {
+        *out = &program_translator;
+        d->app_is_read = true;
+        return code;
+    }
+    if (d->plan.source.kind != DEPLOY_FOLDER || d->request->command_count > 0) {
+        command_usage("%s is a Compose project: choose another --name, or replace all its services "
+                      "with --unset compose",
+                      d->plan.input.name);
+    }
+    compose_name_app(d);
+    return EXIT_DONE;
+}
+
+/* --- planning and rolling out --- */
+
+/* It works without a cluster too. */
+static int show_plan(struct deploy *d, const struct deploy_translator *translator)
+{
+    json_t *summary = NULL;
+    const int code = translator->plan(d, &summary);
+
+    if (summary != NULL && !d->command->json) {
+        app_put_audiences(json_object_get(summary, "audiences"));
+        if (d->target.live != NULL) {
+            summary_put(summary);
+        }
+    }
+    json_decref(summary);
+    return code;
+}
+
+static int attempt(struct deploy *d, const struct deploy_translator *translator)
+{
+    int code = d->app_is_read ? EXIT_DONE : deploy_read_app(d);
+
+    d->app_is_read = false;
+    if (code == EXIT_DONE && translator == &program_translator && stays_project(d)) {
+        return deploy_refuse(d->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                             "another command has just made %s a Compose project: try again",
+                             d->target.name);
+    }
+    code = code == EXIT_DONE ? translator->translate(d) : code;
+    code = code == EXIT_DONE ? deploy_require_software(d) : code;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    deploy_choose_app_settings(d);
+    code = deploy_rollout_run(&d->target);
+    if (code != EXIT_INTERRUPTED && translator->corrects != NULL && translator->corrects(d)) {
+        return DEPLOY_CONFLICT;
+    }
+    return code;
+}
+
+int deploy_run(struct command *command, const struct deploy_request *request)
+{
+    struct deploy *d = deploy_create(command, request);
+    const struct deploy_translator *translator = NULL;
+
+    command->program = request->command;
+    command->program_count = request->command_count;
+    int code = open_source(d);
+    code = code == EXIT_DONE ? choose_translator(d, &translator) : code;
+    code = code == EXIT_DONE ? translator->prepare(d) : code;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    if (d->inherit.only_plan) {
+        return show_plan(d, translator);
+    }
+    do {
+        code = attempt(d, translator);
+    } while (code == DEPLOY_CONFLICT);
+    return code;
+}

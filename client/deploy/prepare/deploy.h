@@ -1,0 +1,76 @@
+/*
+ * deploy - the state of one deploy, which its stages share. driver/ runs them, and a directory
+ * includes only those above it in this list:
+ *
+ *   kept/      the rules for what an app keeps from earlier deploys
+ *   builder/   builds images, and runs temporary VMs
+ *   source/    fetches the directory, repository or image
+ *   rollout/   stores the release on hosts, hands it to the cluster, and reports the outcome
+ *   request/   what the user or a node asks for
+ *   plan/      what a program's files say that it needs
+ *   prepare/   combines the request, the files' settings and what the app keeps
+ *   program/   translates a directory or an image into processes
+ *   compose/   translates a Compose project into processes
+ */
+#ifndef FLY_CLIENT_DEPLOY_PREPARE_DEPLOY_H
+#define FLY_CLIENT_DEPLOY_PREPARE_DEPLOY_H
+
+#include "client/deploy/prepare/inherit.h"
+#include "client/deploy/request/request.h"
+
+/* See client/deploy/prepare/redeploy.h. */
+struct redeploy {
+    const char *version; /* of the source; NULL: this is no redeploy */
+    json_t *edits;       /* texts by path; NULL: none */
+    /* redeploy_restore_files sets these. */
+    json_t *record;        /* the kept files, with the edits */
+    json_t *private_files; /* [mode, uid, gid] by real path */
+};
+
+/* What the app's file says about the app as a whole. The request takes precedence. */
+struct file_wishes {
+    bool protects;
+    bool declines_protection;
+    Fly__V1__AppPublic public_ports;
+};
+
+struct deploy {
+    const struct deploy_request *request;
+    struct command *command;
+
+    /* What the settings say: prepare/take_settings.h. */
+    struct deploy_plan plan;
+    struct deploy_inherit inherit;
+    json_t *compose;  /* arrays by option: "file", "env-file" and "profile" */
+    const char *pull; /* "always" or "missing"; NULL: not given */
+    bool follows;
+    bool protects;
+    Fly__V1__AppPublic public_ports; /* --public or --unset public */
+    bool failover_given;
+    Fly__V1__AppFailover failover;
+    uint32_t failover_s;
+    const char *secrets[WORKLOAD_VARIABLES_MAX];
+    size_t secret_count;
+    const struct app_setting *newest; /* of those taken, the one that needs the latest version */
+
+    struct redeploy redeploy;
+    struct file_wishes wishes;
+    bool found;       /* deploy_look_up has read the app */
+    bool app_is_read; /* the next attempt to roll out need not read the app */
+    struct deploy_target target;
+};
+
+/* One kind of app. Functions return an exit code, and have shown any failure. */
+struct deploy_translator {
+    /* Once, after the kind is chosen: refuses what does not apply to it, and does the slow work
+     * that a further attempt need not repeat. */
+    int (*prepare)(struct deploy *d);
+    /* Prints the plan, and sets `summary`, which the caller owns, unless there is no plan. */
+    int (*plan)(struct deploy *d, json_t **summary);
+    /* After each reading of the app: fills the processes of d->target, and d->wishes. */
+    int (*translate)(struct deploy *d);
+    /* After a rollout: true if it has shown that another translation is needed. May be NULL. */
+    bool (*corrects)(struct deploy *d);
+};
+
+#endif

@@ -1,0 +1,242 @@
+#include "client/deploy/prepare/whole_app.h"
+
+#include <string.h>
+
+#include "client/apps/app_audience.h"
+#include "client/deploy/kept/isolation.h"
+#include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/redeploy.h"
+#include "client/deploy/rollout/network.h"
+#include "client/lib/output/shape_audience.h"
+#include "client/lib/output/shape_summary.h"
+#include "fly/v1/council.rpc.h"
+#include "proto/auth/token_chain.h"
+#include "proto/auth/token_claims.h"
+#include "proto/base/check.h"
+
+/* --- reading --- */
+
+static int read_app(struct deploy_target *t, enum deploy_purpose purpose)
+{
+    const int code = deploy_target_read(t, purpose);
+
+    return code == EXIT_DONE ? deploy_target_read_previous(t) : code;
+}
+
+int deploy_read_app(struct deploy *d)
+{
+    return read_app(&d->target, DEPLOY_TO_CHANGE);
+}
+
+void deploy_look_up(struct deploy *d)
+{
+    const bool json = d->command->json;
+    struct failure failure = {0};
+
+    d->command->json = false;
+    const bool found =
+        session_connect(&d->command->session, d->command->timeout_ms, &failure) == FLY_OK &&
+        read_app(&d->target, DEPLOY_TO_READ) == EXIT_DONE;
+    if (!found && d->inherit.only_plan) {
+        command_say(
+            d->command,
+            "cannot look up the app, so this plan omits the settings kept from earlier deploys");
+    }
+    if (!found) {
+        d->target.current = NULL;
+        d->target.live = NULL;
+    }
+    failure_fini(&failure);
+    d->command->json = json;
+    d->found = found;
+}
+
+/* --- the release --- */
+
+void deploy_describe_source(struct deploy *d)
+{
+    struct deploy_release *of = &d->target.of;
+
+    *of = (struct deploy_release){.number = 0};
+    deploy_source_tell(&d->plan.source, of->source);
+    if (!fly_copy_string(of->region, sizeof of->region, d->plan.input.region)) {
+        command_usage("--region: the list is limited to %zu bytes", sizeof of->region - 1);
+    }
+    /* an SSH address is kept only if the cluster has cloned it, and can therefore redeploy it */
+    const bool cluster_cloned = d->plan.isolated && d->plan.trust == REQUEST_OWN_SOURCE;
+    if (d->plan.word != NULL && (cluster_cloned || deploy_source_is_open(d->plan.word))) {
+        const char *branch = d->plan.branch != NULL ? d->plan.branch : "";
+        (void)fly_copy_string(of->address, sizeof of->address, d->plan.word);
+        (void)fly_copy_string(of->branch, sizeof of->branch, branch);
+    }
+}
+
+void deploy_write_record(struct deploy *d, json_t *options, json_t *runtime)
+{
+    struct deploy_target *t = &d->target;
+    struct variables *variables = &t->processes[0].program->variables;
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        FLY_CHECK(json_array_append_new(names, json_string(t->processes[i].name)) == 0);
+    }
+    record_write(variables, options, d->plan.source.origin, d->plan.source.repository, names,
+                 runtime);
+    redeploy_note_options(d, variables);
+    t->record_changes = isolation_keep(variables, &t->previous->variables, d->inherit.unset);
+    json_decref(names);
+}
+
+/* --- failover, protection and audiences --- */
+
+/* Nobody stands in for a node whose slice has no copies. */
+static void doubt_failover(struct command *command)
+{
+    const Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    size_t together = 0;
+
+    if (command_try(command, &rpc_council_replicas, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__ReplicasReply *told = (const Fly__V1__ReplicasReply *)reply.message;
+        for (size_t i = 0; i < told->n_slices; i++) {
+            together += told->slices[i]->together != 0;
+        }
+        if (together < 2) {
+            command_say(command, "failover is not active yet: it needs three peers that run etcd "
+                                 "members (see 'flyrpc store')");
+        }
+    }
+    rpc_reply_fini(&reply);
+}
+
+static void take_failover(struct deploy *d)
+{
+    if (d->failover_given) {
+        d->target.failover = d->failover;
+        d->target.failover_s = d->failover_s;
+    }
+}
+
+void deploy_choose_failover(struct deploy *d)
+{
+    take_failover(d);
+    if (d->target.failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
+        doubt_failover(d->command);
+    }
+}
+
+/* Only `flyrpc protect --off` ends the protection. */
+static void choose_protection(struct deploy *d)
+{
+    static const Fly__V1__AppProtection defaults = FLY__V1__APP_PROTECTION__INIT;
+    const Fly__V1__App *app = d->target.view.app;
+
+    d->target.protection = d->protects || d->wishes.protects ? &defaults : NULL;
+    if (d->wishes.declines_protection && app != NULL && app->protection != NULL) {
+        command_say(d->command,
+                    "protect is false, but %s stays protected until 'flyrpc protect %s --off'",
+                    app->name, app->name);
+    }
+}
+
+static bool is_collaborator(const struct deploy *d)
+{
+    struct token_claims claims;
+
+    return d->target.live != NULL && token_claims_peek(d->command->settings.token, &claims) &&
+           (claims.scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(claims.subject, d->target.owner) != 0;
+}
+
+/* Applies --public, or else the `public` of the app's file. */
+static void choose_public(struct deploy *d)
+{
+    struct deploy_target *t = &d->target;
+    const Fly__V1__Workload *w = &t->processes[0].program->workload;
+    const bool given = d->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+    const bool is_public = t->view.app != NULL && t->view.app->public_ports;
+
+    t->public_ports = given ? d->public_ports : d->wishes.public_ports;
+    const bool opens = t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
+    if (w->unpublished && w->service == NULL) {
+        if (opens && given) {
+            command_usage("--public: the app is private; add --unset private, or remove `private` "
+                          "from its configuration file");
+        } else if (opens) {
+            command_say(d->command, "public is true, but has no effect: the app is private");
+        }
+        t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
+    } else if (opens && !given && !is_public && is_collaborator(d)) {
+        command_say(d->command, "public is true, but only %s or an admin can make %s public",
+                    t->owner, t->name);
+        t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+    } else if (is_public && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
+        command_say(d->command, "keeping --public");
+    }
+}
+
+/* A plan does not read an image, so it assumes that a program other than a worker has a port. */
+static bool plans_address(const struct deploy *d)
+{
+    const Fly__V1__Workload *w = &d->target.processes[0].program->workload;
+
+    return !w->unpublished &&
+           (w->service != NULL
+                ? w->port != 0
+                : w->port != 0 ||
+                      (!d->plan.app.worker && json_object_get(d->plan.options, "worker") == NULL));
+}
+
+static void add_audiences(const struct deploy *d, json_t *summary)
+{
+    const struct deploy_target *t = &d->target;
+    const Fly__V1__AppAddress *address = t->view.status != NULL ? t->view.status->address : NULL;
+    struct entrance automatic = {.kind = ENTRANCE_STABLE_PORT,
+                                 .lan_only = app_is_lan_only(t->view.status),
+                                 .is_public = deploy_target_is_public(t)};
+    json_t *list = json_array();
+
+    if (plans_address(d)) {
+        shape_audience_add_names(list, address);
+        shape_audience_add(list, automatic, NULL, NULL);
+        automatic.kind = ENTRANCE_HOST_PORT;
+        shape_audience_add(list, automatic, NULL, t->processes[0].name);
+    }
+    for (size_t i = 0; i < t->process_count; i++) {
+        const Fly__V1__Workload *w = &t->processes[i].program->workload;
+        shape_audience_add_published(list, w->publish, w->n_publish, t->processes[i].name);
+        if (w->container != NULL && w->container->host_network) {
+            shape_audience_add(list, (struct entrance){.kind = ENTRANCE_HOST_NETWORK}, NULL,
+                               t->processes[i].name);
+        }
+    }
+    (void)json_object_set_new(summary, "public", json_boolean(automatic.is_public));
+    (void)json_object_set_new(summary, "audiences", list);
+}
+
+void deploy_choose_app_settings(struct deploy *d)
+{
+    deploy_network_choose(&d->target);
+    deploy_choose_failover(d);
+    choose_protection(d);
+    choose_public(d);
+}
+
+/* --- plans --- */
+
+json_t *deploy_summarise(struct deploy *d, deploy_outline *outline, void *user)
+{
+    deploy_network_choose(&d->target);
+    take_failover(d);
+    choose_public(d);
+    json_t *summary = deploy_target_summarise_plan(&d->target, outline, user);
+    add_audiences(d, summary);
+    return summary;
+}
+
+json_t *deploy_summary_unknown(void)
+{
+    json_t *summary = shape_summary_empty();
+
+    shape_summary_limit(summary, "the app was not read, so it is not known what a deploy changes");
+    return summary;
+}

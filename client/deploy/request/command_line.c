@@ -1,0 +1,70 @@
+#include "client/deploy/request/command_line.h"
+
+#include <string.h>
+
+#include "client/cli/setting_option.h"
+
+enum { KEY_UNTRUSTED_SOURCE = 0x200 };
+
+static const char doc[] =
+    "Deploys a directory (default: .), Compose project, git repository or image.\v"
+    "A command after -- overrides the detected one. A failure or Ctrl-C rolls the deploy back; if "
+    "flyrpc is killed, the cluster finishes it. Later deploys keep the app's settings, except "
+    "--env, --build-arg and a program's --env-file.";
+
+size_t deploy_options_list(enum setting_entry entry,
+                           struct argp_option out[static APP_SETTINGS_MAX])
+{
+    char reason[SETTING_REASON_SIZE];
+    size_t count = 0;
+
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        const bool refused = app_setting_refusal(setting, entry, false, reason) != NULL;
+        if (setting->type == SETTING_WORDS || setting->type == SETTING_STATE ||
+            (refused && setting->scope == SETTING_OF_DEPLOY)) {
+            continue;
+        }
+        out[count] = setting_option(setting);
+        out[count++].flags = refused ? OPTION_HIDDEN : 0;
+    }
+    return count;
+}
+
+static void take(int key, const char *value, void *user)
+{
+    struct deploy_request *request = user;
+
+    if (key != KEY_UNTRUSTED_SOURCE) {
+        request_add(request, setting_option_find(key), value);
+    } else if (strcmp(value, "image") == 0) {
+        request->trust = REQUEST_UNTRUSTED_IMAGE;
+    } else {
+        request->trust = REQUEST_UNTRUSTED_DIRECTORY;
+    }
+}
+
+void deploy_options_parse(struct command *command, struct deploy_request *request, int argc,
+                          char **argv)
+{
+    /* A node of 0.13 gives its worker a command line with this option. */
+    static struct argp_option options[1 + APP_SETTINGS_MAX + 1] = {
+        {"untrusted-source", KEY_UNTRUSTED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0}};
+    const struct command_spec spec = {
+        .name = "flyrpc deploy",
+        .args_doc = "[DIR|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
+        .doc = doc,
+        .usual = " plan file name memory count port publish secret ",
+        .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = request,
+        .program = true,
+    };
+
+    (void)deploy_options_list(SETTING_IN_DEPLOY, options + 1);
+    command_begin(command, &spec, argc, argv);
+    request->source = command->word_count > 0 ? command->words[0] : NULL;
+    request->command = command->program;
+    request->command_count = command->program_count;
+}

@@ -1,0 +1,117 @@
+#include "client/deploy/rollout/failure.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/deploy/builder/first_test.h"
+#include "client/lib/output/app_state.h"
+#include "client/workload/launch_wait.h"
+#include "fly/v1/edge.rpc.h"
+
+void deploy_failure_put_log(struct command *command, const char *vm)
+{
+    command_say(command, "last log lines of replica %s:", vm);
+    launch_wait_put_log(command, vm);
+}
+
+static bool may_be_worker(const struct deploy_target *t)
+{
+    const struct program *main_program = t->process_count > 0 ? t->processes[0].program : NULL;
+
+    return main_program != NULL && main_program->workload.service == NULL &&
+           main_program->workload.port != 0;
+}
+
+int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *failed,
+                          bool command_output_shown)
+{
+    struct failure failure = {.status = FLY_INTERNAL, .connected = true};
+    const char *hint = "";
+
+    switch ((int)failed->failure) {
+    case FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT:
+        failure.status = FLY_RESOURCE_EXHAUSTED;
+        failure.reason = FLY__V1__REASON__REASON_REGION_FULL;
+        break;
+    case FLY__V1__APP_FAILURE__APP_FAILURE_HOST:
+        failure.status = FLY_UNAVAILABLE;
+        failure.reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+        break;
+    case FLY__V1__APP_FAILURE__APP_FAILURE_HTTP:
+        hint = t->first_answer != FIRST_ANSWER_UNTESTED
+                   ? first_test_hint(failed->text)
+                   : "`flyrpc deploy --health tcp` skips this test";
+        break;
+    case FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT:
+        hint = may_be_worker(t)
+                   ? "check the port and the health check, or allow more time with --timeout; if "
+                     "the program listens on no port, deploy it with --worker"
+                   : "check the port and the health check, or allow more time with --timeout";
+        break;
+    default:
+        break;
+    }
+    if (failed->vm[0] != '\0' &&
+        !(command_output_shown && failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_COMMAND)) {
+        deploy_failure_put_log(t->command, failed->vm);
+        command_say(t->command, "the whole log: flyrpc logs %s --release %u", t->name,
+                    failed->release);
+    }
+    (void)snprintf(failure.message, sizeof failure.message, "%s", failed->text);
+    (void)fly_copy_string(failure.hint, sizeof failure.hint, hint);
+    return command_fail(t->command, &failure);
+}
+
+void deploy_failure_say_crashes(const struct deploy_target *t, const Fly__V1__AppStatus *now)
+{
+    static bool said;
+    const Fly__V1__AppRelease *release = now->app->rollout->release;
+
+    for (size_t i = 0; !said && app_service_is_project(release) && i < now->n_replicas; i++) {
+        const Fly__V1__AppReplica *r = now->replicas[i];
+        said = r->vm != NULL && r->release == release->number &&
+               r->vm->state == FLY__V1__VM_STATE__VM_STATE_CREATING &&
+               app_state_of_replica(r->vm) == REPLICA_FAILED;
+        if (said) {
+            deploy_failure_put_log(t->command, r->vm->id);
+            command_say(t->command,
+                        "%s keeps crashing; it may be waiting for another service, so the cluster "
+                        "restarts it until the others are known to be ready, or until the timeout; "
+                        "Ctrl-C cancels the rollout",
+                        r->process);
+        }
+    }
+}
+
+static bool mounts(const struct deploy_target *t, const char *volume)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct program *program = t->processes[i].program;
+        for (size_t k = 0; program != NULL && k < program->workload.n_volumes; k++) {
+            if (strcmp(program->workload.volumes[k]->name, volume) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void deploy_failure_say_volumes(const struct deploy_target *t)
+{
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.subject = (char *)(uintptr_t)t->owner;
+    if (command_try(t->command, &rpc_edge_volumes, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__VolumesReply *list = (const Fly__V1__VolumesReply *)reply.message;
+        for (size_t i = 0; i < list->n_volumes; i++) {
+            const Fly__V1__HostVolume *volume = list->volumes[i];
+            if (strcmp(volume->subject, t->owner) == 0 && mounts(t, volume->name)) {
+                command_say(t->command,
+                            "volume '%s' stays with its data, and the next deploy uses it again",
+                            volume->name);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+}

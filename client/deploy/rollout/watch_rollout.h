@@ -1,0 +1,25 @@
+/*
+ * watch_rollout - follows a change that the cluster has accepted, and prints its progress and its
+ * result. The cluster finishes the change whether or not anyone watches.
+ *
+ * Functions that return an int return the command's exit code.
+ */
+#ifndef FLY_CLIENT_DEPLOY_ROLLOUT_WATCH_ROLLOUT_H
+#define FLY_CLIENT_DEPLOY_ROLLOUT_WATCH_ROLLOUT_H
+
+#include "client/deploy/deploy_target.h"
+
+/* Call this before sending a DEPLOY change. SIGINT and SIGTERM then wait for deploy_watch_rollout,
+ * so that the command learns whether there is a rollout to cancel. */
+void deploy_watch_defer_signals(void);
+/* Undoes that if the change was refused. A deferred signal then interrupts the session. */
+void deploy_watch_restore_signals(void);
+/* Follows the rollout that the change `id` began. SIGINT cancels it. */
+int deploy_watch_rollout(struct deploy_target *t, uint64_t id);
+/* Follows a SCALE or START change. `accepted` is the record that Apps.Change returned. */
+int deploy_watch_scale(struct deploy_target *t, const Fly__V1__App *accepted);
+/* Cancels the rollout in t->view. `cancelled` stays false if the rollout succeeded first. With
+ * `reports`, the command waits for the previous release, and prints it as its result. */
+int deploy_watch_cancel(struct deploy_target *t, bool reports, bool *cancelled);
+
+#endif

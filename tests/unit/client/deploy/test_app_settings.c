@@ -1,0 +1,119 @@
+/* settings: what every row of the table of app settings must do. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "client/deploy/deploy_calls.h"
+#include "client/deploy/kept/edit.h"
+#include "client/deploy/kept/persistent.h"
+#include "client/lib/app_settings.h"
+
+static json_t *packed(const Fly__V1__Workload *w)
+{
+    char *bytes = deploy_allocate(fly__v1__workload__get_packed_size(w));
+
+    return persistent_hold(
+        json_stringn_nocheck(bytes, fly__v1__workload__pack(w, (uint8_t *)bytes)));
+}
+
+static void edit(Fly__V1__Workload *w, const char *name, json_t *value)
+{
+    edit_workload(w, persistent_hold(json_pack("{s:o}", name, value)), false);
+}
+
+static json_t *example_of(const struct app_setting *setting)
+{
+    if (setting->type == SETTING_FLAG) {
+        return json_string("");
+    }
+    assert_non_null(setting->example);
+    return json_pack(setting->type == SETTING_LIST ? "[s]" : "s", setting->example);
+}
+
+/* Ports have their own rules: client/deploy/kept/publishing.h. */
+static bool changes_stored_workloads(const struct app_setting *setting)
+{
+    return setting->kept == SETTING_KEPT_AS_OPTION && app_setting_is_of_process(setting) &&
+           !setting->needs_source && strcmp(setting->name, "publish") != 0;
+}
+
+static void test_each_option_changes_a_workload_until_it_is_unset(void **state)
+{
+    size_t walked = 0;
+
+    (void)state;
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        Fly__V1__Workload w = FLY__V1__WORKLOAD__INIT;
+        if (!changes_stored_workloads(setting)) {
+            continue;
+        }
+        w.port = 80;
+        w.health = strcmp(setting->name, "health") == 0 ? "" : "/";
+        json_t *before = packed(&w);
+        edit(&w, setting->name, example_of(setting));
+        json_t *after = packed(&w);
+        if (json_equal(before, after)) {
+            fail_msg("%s has no effect", setting->name);
+        }
+        edit(&w, setting->name, example_of(setting));
+        if (!json_equal(after, packed(&w))) {
+            fail_msg("%s changes the workload again", setting->name);
+        }
+        edit(&w, setting->name, json_null());
+        if (!setting->detected && !json_equal(before, packed(&w))) {
+            fail_msg("--unset %s does not restore the default", setting->name);
+        }
+        walked++;
+    }
+    assert_true(walked >= 17);
+}
+
+static void test_a_service_returns_to_its_own_defaults(void **state)
+{
+    Fly__V1__Service service = FLY__V1__SERVICE__INIT;
+    Fly__V1__Workload w = FLY__V1__WORKLOAD__INIT;
+
+    (void)state;
+    w.service = &service;
+    w.port = 80;
+    w.health = "none";
+    json_t *before = packed(&w);
+    edit(&w, "health", json_string("/up"));
+    assert_true(w.check->interval_ms == 30000 && w.check->no_restart);
+    edit(&w, "health-interval", json_string("2s"));
+    edit(&w, "health-interval", json_null());
+    assert_int_equal(w.check->interval_ms, 30000);
+    edit(&w, "health", json_null());
+    assert_true(json_equal(before, packed(&w)));
+}
+
+static void test_names_are_unique(void **state)
+{
+    char keys[2][SETTING_KEY_SIZE];
+
+    (void)state;
+    for (size_t i = 0; i < app_setting_count; i++) {
+        assert_ptr_equal(app_setting_find(app_settings[i].name), &app_settings[i]);
+        assert_true(strlen(app_settings[i].name) < SETTING_KEY_SIZE);
+        for (size_t k = 0; k < i; k++) {
+            assert_string_not_equal(app_setting_api_name(&app_settings[i], keys[0]),
+                                    app_setting_api_name(&app_settings[k], keys[1]));
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_option_changes_a_workload_until_it_is_unset),
+        cmocka_unit_test(test_a_service_returns_to_its_own_defaults),
+        cmocka_unit_test(test_names_are_unique),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
