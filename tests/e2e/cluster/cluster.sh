@@ -147,9 +147,13 @@ wait_for "$ready_s" "the inventory to add up" adds_up "$tmp/machines.csv"
 
 step "a peer is killed: the others host, its VMs are missing and said to be"
 use_edges "$all" e2 e1
+expect_exit 0 flyrpc slice list --json
+p2_slice=$(json_get '.[] | select(.owner == "p2") | .slice')
 kill9_node p2
 launches 6 DEN
-jq -e -s --argjson n "$(wc -l <"$tmp/launched")" 'length == $n' "$tmp/launched" >/dev/null
+tail -n 6 "$tmp/launched" >"$out"
+expect_json '(map(.id) | unique | length) == 6 and all(.[]; .region == "DEN" and .slice != $dead)' \
+    --slurp --arg dead "$p2_slice"
 wait_for 15 "p2 to be dead" members_are dead p2
 launches 4 SIN
 expect_exit 75 flyrpc list --json

@@ -43,28 +43,32 @@ step "$seconds s of garbage, seed $seed"
 start_node a
 use a regions,launch,read,destroy,watch
 still_launches
-fly_garbage --port "${node_port[a]}" --seconds "$seconds" --seed "$seed" --token "$FLYRPC_TOKEN" \
-    >"$tmp/garbage" 2>&1 </dev/null &
-garbage=$!
-begin_us=${EPOCHREALTIME/[.,]/}
-page_kb=$(($(getconf PAGESIZE) / 1024))
-while sleep 0.1 && read -r _ pages _ <"/proc/${node_pid[a]}/statm"; do
-    echo "$(((${EPOCHREALTIME/[.,]/} - begin_us) / 100000)) $((pages * page_kb))"
-done >"$tmp/rss" 2>/dev/null &
-sampler=$!
-launches=0
-while kill -0 "$garbage" 2>/dev/null; do
-    node_runs a || fail "the node ended"
-    still_launches
-    launches=$((launches + 1))
-    sleep 1 # each adds a record, a key and an event to the state, which is growth that is meant
-done
-kill "$sampler"
-wait "$garbage" || fail "garbage ended with $?: $(cat "$tmp/garbage")"
-third=$(((seconds - warm) * 10 / 3))
-early=$(median_kb $((warm * 10)) $((warm * 10 + third)))
-late=$(median_kb $((seconds * 10 - third)) $((seconds * 10)))
-[ -n "$early" ] && [ -n "$late" ] || { skip_part "memory growth: the sampler stalled"; early=0 late=0; }
+# Fails if the sampler stalled, so that memory cannot be compared.
+send_garbage() {
+    fly_garbage --port "${node_port[a]}" --seconds "$seconds" --seed "$seed" --token "$FLYRPC_TOKEN" \
+        >"$tmp/garbage" 2>&1 </dev/null &
+    garbage=$!
+    begin_us=${EPOCHREALTIME/[.,]/}
+    page_kb=$(($(getconf PAGESIZE) / 1024))
+    while sleep 0.1 && read -r _ pages _ <"/proc/${node_pid[a]}/statm"; do
+        echo "$(((${EPOCHREALTIME/[.,]/} - begin_us) / 100000)) $((pages * page_kb))"
+    done >"$tmp/rss" 2>/dev/null &
+    sampler=$!
+    launches=0
+    while kill -0 "$garbage" 2>/dev/null; do
+        node_runs a || fail "the node ended"
+        still_launches
+        launches=$((launches + 1))
+        sleep 1 # each adds a record, a key and an event to the state, which is growth that is meant
+    done
+    kill "$sampler"
+    wait "$garbage" || fail "garbage ended with $?: $(cat "$tmp/garbage")"
+    third=$(((seconds - warm) * 10 / 3))
+    early=$(median_kb $((warm * 10)) $((warm * 10 + third)))
+    late=$(median_kb $((seconds * 10 - third)) $((seconds * 10)))
+    [ -n "$early" ] && [ -n "$late" ]
+}
+send_garbage || send_garbage || send_garbage || fail "the sampler stalled in three runs, so memory growth is unknown"
 
 step "it launches, and ends with nothing left behind"
 still_launches
@@ -79,7 +83,7 @@ if grep -qa __asan_init "$(command -v flynode)"; then
     sleep 1 # the allocator gives pages back every 0.1 s
     end=$(rss_kb)
 fi
-[ "$early" -eq 0 ] || [ $((end - early)) -le "$limit_kb" ] || fail "memory grew by $((end - early)) kB"
+[ $((end - early)) -le "$limit_kb" ] || fail "memory grew by $((end - early)) kB"
 cp "$tmp/garbage" "$out"
 expect_json '.sessions > 0 and .calls > 0 and .hellos_refused > 0 and .answers > 0'
 stop_node a

@@ -40,6 +40,9 @@ median_kb() {
         awk '{ a[NR] = $1 } END { if (NR > 0) print a[int((NR + 1) / 2)] }'
 }
 
+third=$(((seconds - warm) * 10 / 3))
+early_kb() { median_kb "$1" $((warm * 10)) $((warm * 10 + third)); }
+
 # A launch that is destroyed: nothing must add up but what is garbage's.
 still_launches() {
     expect_exit 0 flyrpc launch --region SIN --memory 6 --cores 4 --timeout 20s --json
@@ -59,41 +62,48 @@ wait_for "$ready_s" "the inventory to add up" adds_up "$tmp/machines.csv"
 still_launches
 
 step "$seconds s of garbage for ${#nodes[@]} nodes, seed $seed"
-lan=()
-garbage=()
-for name in "${nodes[@]}"; do
-    lan+=(--gossip "${node_gossip[$name]}")
-    [ "$name" = e1 ] || lan+=(--pub "${node_pub[$name]}")
-    fly_garbage --port "${node_port[$name]}" --seconds "$seconds" --seed "$seed" \
-        --token "$FLYRPC_TOKEN" --all-methods >"$tmp/garbage.$name" 2>&1 </dev/null &
-    garbage+=($!)
-done
-fly_garbage_lan "${lan[@]}" --seconds "$seconds" --datagrams 1500 --seed "$seed" >"$tmp/garbage.lan" 2>"$tmp/lan.err" \
-    </dev/null &
-garbage+=($!)
-begin=${EPOCHREALTIME/[.,]/}
-(
-    while sleep 0.2; do
-        for name in "${nodes[@]}"; do
-            read_rss "$name" && echo "$(((${EPOCHREALTIME/[.,]/} - begin) / 100000)) $rss" >>"$tmp/rss.$name"
-        done
-    done 2>/dev/null
-) &
-sampler=$!
-launches=0
-garbage_runs() { kill -0 "${garbage[-1]}" 2>/dev/null; }
-while garbage_runs; do
+# Fails if the sampler stalled, so that memory cannot be compared.
+send_garbage() {
+    lan=()
+    garbage=()
     for name in "${nodes[@]}"; do
-        node_runs "$name" || fail "node $name ended"
+        : >"$tmp/rss.$name"
+        lan+=(--gossip "${node_gossip[$name]}")
+        [ "$name" = e1 ] || lan+=(--pub "${node_pub[$name]}")
+        fly_garbage --port "${node_port[$name]}" --seconds "$seconds" --seed "$seed" \
+            --token "$FLYRPC_TOKEN" --all-methods >"$tmp/garbage.$name" 2>&1 </dev/null &
+        garbage+=($!)
     done
-    still_launches
-    launches=$((launches + 1))
-    sleep 1 # each adds a record, a key and an event to the state, which is growth that is meant
-done
-kill "$sampler"
-for pid in "${garbage[@]}"; do
-    wait "$pid" || fail "garbage ended with $?: $(cat "$tmp"/garbage.* "$tmp/lan.err")"
-done
+    fly_garbage_lan "${lan[@]}" --seconds "$seconds" --datagrams 1500 --seed "$seed" >"$tmp/garbage.lan" \
+        2>"$tmp/lan.err" </dev/null &
+    garbage+=($!)
+    begin=${EPOCHREALTIME/[.,]/}
+    (
+        while sleep 0.2; do
+            for name in "${nodes[@]}"; do
+                read_rss "$name" && echo "$(((${EPOCHREALTIME/[.,]/} - begin) / 100000)) $rss" >>"$tmp/rss.$name"
+            done
+        done 2>/dev/null
+    ) &
+    sampler=$!
+    launches=0
+    while kill -0 "${garbage[-1]}" 2>/dev/null; do
+        for name in "${nodes[@]}"; do
+            node_runs "$name" || fail "node $name ended"
+        done
+        still_launches
+        launches=$((launches + 1))
+        sleep 1 # each adds a record, a key and an event to the state, which is growth that is meant
+    done
+    kill "$sampler"
+    for pid in "${garbage[@]}"; do
+        wait "$pid" || fail "garbage ended with $?: $(cat "$tmp"/garbage.* "$tmp/lan.err")"
+    done
+    for name in "${nodes[@]}"; do
+        [ -n "$(early_kb "$name")" ] || return 1
+    done
+}
+send_garbage || send_garbage || send_garbage || fail "the sampler stalled in three runs, so memory growth is unknown"
 cat "$tmp/lan.err"
 for name in p1 p2 e1 lan; do
     printf '%s: %s %s\n' "$script" "$name" "$(cat "$tmp/garbage.$name")"
@@ -115,17 +125,15 @@ wait_for 20 "the inventory to add up" adds_up "$tmp/machines.csv"
 step "memory stands still; nothing is left behind"
 few() { [ "$(find "/proc/${node_pid[$1]}/fd" -type l | wc -l)" -lt 60 ]; }
 has_not_grown() { read_rss "$1" && echo "resident: $rss kB" >"$out" && [ $((rss - early)) -le "$limit_kb" ]; }
-third=$(((seconds - warm) * 10 / 3))
 for name in "${nodes[@]}"; do
-    early=$(median_kb "$name" $((warm * 10)) $((warm * 10 + third)))
+    early=$(early_kb "$name")
     late=$(median_kb "$name" $((seconds * 10 - third)) $((seconds * 10)))
-    [ -n "$early" ] && [ -n "$late" ] || { skip_part "memory growth of $name: the sampler stalled"; continue; }
     # what is open now is not growth: compared is what is left when the connections are gone, and
     # the heap was given back once more (node.c, TRIM_MS)
     wait_for 30 "the garbage's connections to be gone" few "$name"
     wait_for 10 "the memory of $name to be at most $limit_kb kB above $early kB" has_not_grown "$name"
-    printf '%s: %s: resident after %d s %d kB, at the end %d kB, now %d kB\n' "$script" "$name" "$warm" \
-        "$early" "$late" "$rss"
+    printf '%s: %s: resident after %d s %d kB, at the end %s kB, now %d kB\n' "$script" "$name" "$warm" \
+        "$early" "${late:-?}" "$rss"
 done
 for name in p1 p2 e1; do
     cp "$tmp/garbage.$name" "$out"

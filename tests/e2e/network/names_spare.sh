@@ -15,8 +15,14 @@ signal.pause()' "$address" "$1" &
     wait_for 30 "the other program" is_open "$1"
 }
 is_open() { (exec 3<>"/dev/tcp/$address/$1") 2>/dev/null; }
-doctor_warns() { run flyrpc doctor; grep -q "host: edges reach its apps without TLS" "$out"; }
-doctor_is_silent() { ! doctor_warns; }
+# doctor_finds COUNT - doctor checks the whole cluster, and reports the missing TLS that often
+doctor_finds() {
+    run flyrpc doctor --json
+    [ "$code" -le 1 ] || [ "$code" -eq 75 ] || [ "$code" -eq 124 ] || fail "doctor ended with $code"
+    jq -e --argjson count "$1" 'any(.[]; .about == "token") and
+        (map(select(.what | contains("host: edges reach its apps without TLS"))) | length) == $count' \
+        "$out" >/dev/null 2>&1
+}
 # uses_port PORT - the edge sends a request there, and the app answers
 uses_port() {
     tell edge "show servers state" | awk -v port="$1" '$19 == port { found = 1 } END { exit !found }' &&
@@ -34,13 +40,13 @@ start_member edge --names "$at"
 use_edges regions,launch,run,read,destroy,admin edge
 wait_for 30 "HAProxy" answers shop.localhost 404
 launch shop
-wait_for 60 "the finding" doctor_warns
+wait_for 60 "the finding" doctor_finds 1
 expect_text "$out" "on host: journalctl -u flynode --grep names"
 
 step "the host takes the spare port, and then its own"
 kill "$occupier"
 wait_for 60 "TLS on the spare port" uses_port 7409
-wait_for 60 "the end of the finding" doctor_is_silent
+wait_for 60 "the end of the finding" doctor_finds 0
 kill "$first"
 wait_for 60 "TLS on the configured port" uses_port 7406
 is_open 7409 || fail "the spare port closed, although edges may still use it"
