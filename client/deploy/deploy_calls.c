@@ -34,13 +34,30 @@ int deploy_refuse(const struct command *command, enum fly_status status, Fly__V1
     return command_fail(command, &failure);
 }
 
-const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct rpc_reply *reply)
+static const Fly__V1__Vm *get_status(struct command *command, const char *id, int64_t timeout_ms,
+                                     struct rpc_reply *reply)
 {
     Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
 
     request.vm = (char *)(uintptr_t)id;
-    const bool found = command_try(command, &rpc_edge_status, &request.base, reply, NULL) == FLY_OK;
-    return found ? ((const Fly__V1__StatusReply *)reply->message)->vm : NULL;
+    command_limit(command);
+    const enum fly_status status = session_call_again(&command->session, &rpc_edge_status,
+                                                      &request.base, timeout_ms, reply, NULL);
+    return status == FLY_OK ? ((const Fly__V1__StatusReply *)reply->message)->vm : NULL;
+}
+
+const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct rpc_reply *reply)
+{
+    return get_status(command, id, command->timeout_ms, reply);
+}
+
+const Fly__V1__Vm *deploy_status_briefly(struct command *command, const char *id,
+                                         struct rpc_reply *reply)
+{
+    enum { BRIEF_MS = 30000 };
+
+    return get_status(command, id, command->timeout_ms < BRIEF_MS ? command->timeout_ms : BRIEF_MS,
+                      reply);
 }
 
 bool deploy_regions_allow(const char *regions, const char *region)

@@ -14,6 +14,9 @@ __attribute__((format(printf, 4, 5))) int deploy_refuse(const struct command *co
                                                         ...);
 /* The VM lies in `reply`. NULL: the edge did not return it. */
 const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct rpc_reply *reply);
+/* The same after a rollout, when a dead host must not use up a long --timeout. */
+const Fly__V1__Vm *deploy_status_briefly(struct command *command, const char *id,
+                                         struct rpc_reply *reply);
 /* Whether a list such as "SIN,any" includes the region. */
 bool deploy_regions_allow(const char *regions, const char *region);
 /* Zeroed memory that lasts until the process ends. Workloads borrow from each other freely. */

@@ -1,4 +1,5 @@
-/* doctor_network - the checks of `flyrpc doctor` for each host's private network and NAT. */
+/* doctor_network - the checks of `flyrpc doctor` for each host's private network and NAT, and the
+ * client's own transport. */
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NETWORK_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NETWORK_H
 

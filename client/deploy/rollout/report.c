@@ -140,12 +140,12 @@ void deploy_report_files(struct deploy_target *t)
 static void wait_for_route(struct command *command, const char *id, int64_t until_ms)
 {
     struct rpc_reply reply = {0};
-    const Fly__V1__Vm *vm = deploy_status(command, id, &reply);
+    const Fly__V1__Vm *vm = deploy_status_briefly(command, id, &reply);
 
     while (vm != NULL && vm->url_waits && fly_clock_boot_ms() < until_ms &&
            session_pause(PAUSE_MS)) {
         rpc_reply_fini(&reply);
-        vm = deploy_status(command, id, &reply);
+        vm = deploy_status_briefly(command, id, &reply);
     }
     if (vm != NULL && vm->url_waits) {
         command_say(command, "the edge does not route requests to replica %s yet", id);
@@ -175,7 +175,7 @@ static void wait_for_removal(const struct deploy_target *t, const Fly__V1__Vm *b
                              int64_t until_ms)
 {
     struct rpc_reply reply = {0};
-    const Fly__V1__Vm *vm = deploy_status(t->command, before->id, &reply);
+    const Fly__V1__Vm *vm = deploy_status_briefly(t->command, before->id, &reply);
 
     if (vm != NULL && vm->signal == SIGKILL && t->previous->workload.stop_signal != SIGKILL &&
         vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY &&
@@ -191,7 +191,7 @@ static void wait_for_removal(const struct deploy_target *t, const Fly__V1__Vm *b
     while (vm != NULL && vm->url_lingers && fly_clock_boot_ms() < until_ms &&
            session_pause(PAUSE_MS)) {
         rpc_reply_fini(&reply);
-        vm = deploy_status(t->command, before->id, &reply);
+        vm = deploy_status_briefly(t->command, before->id, &reply);
     }
     if (vm != NULL && vm->url_lingers) {
         command_say(t->command, "the edge may still send requests to the stopped replica %s",
@@ -263,6 +263,21 @@ static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus
     command_put_line("replicas", text);
 }
 
+/* A rollout sees only that such a process starts, and then stops the previous release. */
+static void say_unchecked(const struct deploy_target *t, const Fly__V1__AppRelease *release)
+{
+    for (size_t i = 0; i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (!p->checked && !p->site && p->service == NULL && p->count > 0) {
+            command_say(t->command,
+                        "a process without a health check counts as healthy after one second; if "
+                        "it crashes later, `flyrpc rollback %s` restores the previous release",
+                        t->name);
+            return;
+        }
+    }
+}
+
 void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number)
 {
     const int64_t until_ms = fly_clock_boot_ms() + ROUTE_MS;
@@ -292,6 +307,9 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
     if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL && !t->only_new) {
         command_say(t->command, "%s has no replicas: `flyrpc scale %s 1` starts one", t->name,
                     t->name);
+    }
+    if (started > 0 && t->live != NULL && t->live->number != number && now->app->current != NULL) {
+        say_unchecked(t, now->app->current);
     }
     t->detaches = false; /* the change has ended */
     const bool rolled_out = t->merges != NULL;

@@ -81,6 +81,7 @@ step "exec chooses a replica of the main process, or of another"
 printf '%s\n' 'worker: sh count.sh worker' 'clock: sh count.sh clock' >"$app/Procfile"
 release three
 expect_exit 0 flyrpc deploy "$app"
+expect_text "$err" "without a health check counts as healthy after one second"
 both_began() { flyrpc logs shop --json >"$tmp/lines" 2>"$err" && [ "$(grep -c 'begins three' "$tmp/lines")" -eq 2 ]; }
 wait_for 30 "the first line of each process" both_began
 for process in worker clock; do
