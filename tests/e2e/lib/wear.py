@@ -10,9 +10,13 @@ import subprocess
 import sys
 from pathlib import Path
 
-# The share and the kB by which a peak may exceed those of the quarters before. etcd's heap depends on its collector, and
-# its database grows in steps. HAProxy's log grows to 1 MB, and is then emptied.
-TOLERANCES = {"node_memory": (0.02, 256), "state": (0.02, 1024), "etcd_memory": (0.15, 0), "etcd_database": (0.1, 256)}
+# The share and the kB by which a peak may exceed those of the quarters before.
+TOLERANCES = {
+    "node_memory": (0, 1024),  # the events for watches are still far from their limit, and add about 1 kB per deploy
+    "state": (0, 1024),  # HAProxy's log grows to 1 MB, and is then emptied
+    "etcd_memory": (0.15, 0),  # it depends on the garbage collector
+    "etcd_database": (0.1, 1024),  # it grows until the next compaction
+}
 
 
 def anonymous_memory(pid):
