@@ -115,6 +115,7 @@ static void forward(struct group *g, const struct front_request *in,
         [STANDBY_TOPIC(HASHES)] = {STANDBY_VERB(READ), on_hashes_read},
         [STANDBY_TOPIC(PUT)] = {STANDBY_VERB(WRITE), on_answer},
         [STANDBY_TOPIC(COMMIT)] = {STANDBY_VERB(APPLY), on_changed},
+        [STANDBY_TOPIC(CONFIRM)] = {STANDBY_VERB(CONFIRM), on_changed},
     };
     const Fly__V1__StandbyExchangeRequest *q = in->message;
     Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
@@ -163,6 +164,11 @@ static void hear_renewal(struct front *f, struct rpc_call *call, uint64_t id)
     rpc_call_reply(call, &nothing.base);
 }
 
+static bool is_known(Fly__V1__StandbyTopic topic)
+{
+    return (unsigned)topic <= STANDBY_TOPIC(COMMIT) || topic == STANDBY_TOPIC(CONFIRM);
+}
+
 static void exchange(struct front *f, const struct front_request *in)
 {
     const Fly__V1__StandbyExchangeRequest *q = in->message;
@@ -176,7 +182,12 @@ static void exchange(struct front *f, const struct front_request *in)
                      "its agent is not ready");
         return;
     }
-    if ((unsigned)q->topic > STANDBY_TOPIC(COMMIT) || q->data.len > STANDBY_PIECE_BYTES ||
+    if (*f->config.disk_failed && q->topic != STANDBY_TOPIC(STATUS)) {
+        front_refuse(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
+                     "its disk has failed");
+        return;
+    }
+    if (!is_known(q->topic) || q->data.len > STANDBY_PIECE_BYTES ||
         (q->topic != STANDBY_TOPIC(STATUS) &&
          (q->round == NULL || q->round->primary != caller_of(in->call)))) {
         front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,

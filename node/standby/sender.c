@@ -3,6 +3,7 @@
 #include <sodium.h>
 
 #include "node/standby/calls.h"
+#include "node/standby/core/idle.h"
 #include "node/standby/table.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -20,7 +21,7 @@ enum {
     ALL_PIECES_MAX = 64,
 };
 
-static front_timer_fn offer, cut, transfer, commit;
+static front_timer_fn check, offer, cut, transfer, commit;
 
 static struct group *group_of(struct front_timer *timer)
 {
@@ -106,6 +107,69 @@ static Fly__V1__StandbyRound heading(const struct group *g, uint64_t id)
     return round;
 }
 
+/* --- a confirmation, if the volumes still equal the previous round --- */
+
+static void on_confirmed(struct group *g, uint64_t context,
+                         const Fly__V1__StandbyExchangeReply *reply, const char *error)
+{
+    struct sending *t = &g->sending;
+
+    (void)context;
+    if (reply != NULL) {
+        const struct duty_facts facts = group_facts(g);
+        duty_heard(&g->duty, &facts, reply, 0);
+    }
+    /* A standby before 0.15.0 refuses the topic. The offer finds the cause of other refusals. */
+    if (ends(g, reply == NULL && g->disconnected ? error : NULL)) {
+        return;
+    }
+    if (reply == NULL || reply->answer == NULL || !reply->answer->unchanged) {
+        continue_with(g, offer, 0);
+        return;
+    }
+    t->stocked = reply->stocked;
+    t->round->time_ms = fly_clock_wall_ms() - (fly_clock_boot_ms() - t->began_ms);
+    t->round->changed_bytes = t->round->file_bytes = 0;
+    finish(g, NULL);
+}
+
+static void on_checked(void *user, uint64_t context, const Fly__V1__StandbyAnswer *answer,
+                       const char *error)
+{
+    struct group *g = user;
+    const struct sending *t = &g->sending;
+    Fly__V1__StandbyExchangeRequest request = FLY__V1__STANDBY_EXCHANGE_REQUEST__INIT;
+    Fly__V1__StandbyRound round = *t->round;
+
+    (void)context;
+    if (ends(g, NULL)) {
+        return;
+    }
+    if (error != NULL || !answer->unchanged) {
+        continue_with(g, offer, 0);
+        return;
+    }
+    round.time_ms = fly_clock_boot_ms() - t->began_ms; /* an age, as in a commit */
+    request.topic = STANDBY_TOPIC(CONFIRM);
+    request.round = &round;
+    calls_exchange(g, t->peer, &request, CALL_MS, on_confirmed, 0);
+}
+
+static void check(struct front *f, struct front_timer *timer)
+{
+    struct group *g = group_of(timer);
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+    Fly__V1__StandbyCopy copy = FLY__V1__STANDBY_COPY__INIT;
+
+    (void)f;
+    copy.id = g->id;
+    copy.peer = g->sending.peer;
+    order.verb = STANDBY_VERB(CHECK);
+    order.copy = &copy;
+    order.round = g->sending.round;
+    calls_order_for(g, &order, on_checked, 0);
+}
+
 /* --- the offer --- */
 
 static void on_offered(struct group *g, uint64_t context,
@@ -173,6 +237,7 @@ static void on_cut(void *user, uint64_t context, const Fly__V1__StandbyAnswer *a
         return;
     }
     if (answer->round != NULL) {
+        message_free(t->round);
         t->round = message_copy(&answer->round->base);
         begin_transfer(g, false, t->round->file_bytes);
     } else if (t->compared || t->sealed || t->theirs == NULL) {
@@ -378,13 +443,15 @@ void sender_begin(struct group *g, const struct duty_facts *facts, step_done *do
     struct sending *t = &g->sending;
 
     message_free(t->theirs);
-    message_free(t->round);
     *t = (struct sending){.done = done,
+                          .round = t->round,
                           .peer = facts->entry->standby,
                           .epoch = facts->entry->epoch,
                           .pairing = facts->entry->pairing,
                           .roster = copy_roster(facts->copy->volumes, facts->copy->n_volumes),
                           .began_ms = facts->now_ms,
                           .sealed = facts->copy->sealed};
-    continue_with(g, offer, 0);
+    const Fly__V1__StandbyRound next = heading(g, 0);
+    const bool moves = t->sealed || facts->entry->move != 0;
+    continue_with(g, !moves && idle_may_confirm(t->round, &next) ? check : offer, 0);
 }

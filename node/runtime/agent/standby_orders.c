@@ -12,13 +12,14 @@
 
 #include "node/runtime/agent/standby_parts.h"
 #include "node/runtime/agent/standbys.h"
+#include "node/runtime/keeper/fs/volume.h"
+#include "node/runtime/standby/ballast.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/sibling.h"
 
 enum { PATH_SIZE = PATH_MAX + 256, PAGE_COPIES = 64, ANSWER_MAX = 16384, RUNS_MAX = 64 };
-enum { SNAPSHOTS_MAX = 512 };         /* of a copy, so that it fits into a page */
-enum { SMALL_FILE_BYTES = 32 << 20 }; /* may use the host's reserve */
+enum { SNAPSHOTS_MAX = 512 }; /* of a copy, so that it fits into a page */
 
 struct run {
     struct fly_list link;
@@ -29,18 +30,8 @@ struct run {
     bool exclusive; /* no VM may start meanwhile */
     bool hashes;
     int answer; /* a file in memory, since the disk may be full */
+    int output; /* likewise, for the round of a CUT; -1: none */
 };
-
-static void tell(struct agent *a, uint64_t ticket, const Fly__V1__StandbyAnswer *answer)
-{
-    uint8_t *packed = malloc(fly__v1__standby_answer__get_packed_size(answer) + 1);
-
-    FLY_CHECK(packed != NULL);
-    const struct agent_told told = {
-        .bytes = {packed, fly__v1__standby_answer__pack(answer, packed)}};
-    a->hooks.told(a->hooks.user, ticket, &told);
-    free(packed);
-}
 
 static void tell_error(struct agent *a, uint64_t ticket, const char *what, const char *why)
 {
@@ -49,7 +40,7 @@ static void tell_error(struct agent *a, uint64_t ticket, const char *what, const
 
     (void)snprintf(text, sizeof text, "%s: %s", what, why);
     answer.error = text;
-    tell(a, ticket, &answer);
+    standbys_tell(a, ticket, &answer);
 }
 
 /* `name` "": the directory of all groups. */
@@ -70,7 +61,18 @@ static void free_run(struct run *run)
     if (run->answer >= 0) {
         (void)close(run->answer);
     }
+    if (run->output >= 0) {
+        (void)close(run->output);
+    }
     free(run);
+}
+
+static void keep_output(struct run *run, const Fly__V1__StandbyRound *round)
+{
+    if (run->output >= 0 && round != NULL && lseek(run->output, 0, SEEK_END) > 0) {
+        pieces_keep(standbys_of(run->agent), run->group, round->id, run->output);
+        run->output = -1;
+    }
 }
 
 static void on_ended(struct child_run *child, int status)
@@ -81,8 +83,9 @@ static void on_ended(struct child_run *child, int status)
     Fly__V1__StandbyAnswer *answer =
         size >= 0 ? fly__v1__standby_answer__unpack(NULL, (size_t)size, bytes) : NULL;
 
+    keep_output(run, answer != NULL ? answer->round : NULL);
     if (run->ticket != 0 && answer != NULL && (status == 0 || answer->error[0] != '\0')) {
-        tell(run->agent, run->ticket, answer);
+        standbys_tell(run->agent, run->ticket, answer);
     } else if (run->ticket != 0) {
         tell_error(run->agent, run->ticket, "flyvolume", "it was killed, or crashed");
     }
@@ -96,7 +99,7 @@ static void on_ended(struct child_run *child, int status)
 }
 
 /* NULL: errno. */
-static struct run *spawn(struct agent *a, const char *const *argv)
+static struct run *spawn(struct agent *a, const char *const *argv, bool has_output)
 {
     struct run *run = calloc(1, sizeof *run);
     char path[64];
@@ -105,9 +108,10 @@ static struct run *spawn(struct agent *a, const char *const *argv)
     run->agent = a;
     run->child = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_ended};
     run->answer = memfd_create("answer", MFD_CLOEXEC);
+    run->output = has_output ? memfd_create("round", MFD_CLOEXEC) : -1;
     fly_list_append(&standbys_of(a)->runs, &run->link);
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", run->answer);
-    if (run->answer >= 0 && child_run(&run->child, argv, path)) {
+    if (run->answer >= 0 && child_run_stream(&run->child, argv, path, run->output)) {
         return run;
     }
     const int error = errno;
@@ -143,7 +147,6 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
                      uint64_t ticket)
 {
     char program[PATH_MAX];
-    char path[PATH_SIZE];
 
     if (!fly_find_sibling("flyvolume", program)) {
         tell_error(a, ticket, "flyvolume", "not found: install it beside flynode");
@@ -160,12 +163,12 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
         tell_error(a, ticket, "flyvolume", "too many operations are in progress");
         return;
     }
-    (void)snprintf(path, sizeof path, "%s/standby", a->dir);
-    (void)mkdir(path, 0700);
+    pieces_forget(standbys_of(a), order->copy->id);
     char *hex = malloc(2 * packed.size + 1);
     FLY_CHECK(hex != NULL);
     fly_hex_encode(packed.data, packed.size, hex);
-    struct run *run = spawn(a, (const char *const[]){program, a->dir, hex, NULL});
+    struct run *run = spawn(a, (const char *const[]){program, a->dir, hex, NULL},
+                            order->verb == STANDBY_VERB(CUT));
     if (run == NULL) {
         tell_error(a, ticket, "cannot run flyvolume", strerror(errno));
     } else {
@@ -175,6 +178,7 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
         run->exclusive = order->verb != STANDBY_VERB(CUT) && order->verb != STANDBY_VERB(REMOVE);
         if (run->exclusive) {
             permits_set(a, run->group, false);
+            idle_rounds_end_checker(standbys_of(a), run->group);
         }
     }
     free(hex);
@@ -254,6 +258,7 @@ static Fly__V1__StandbyCopy *observe(struct agent *a, const char *name)
         copy->tracked = layout_is_tracked(dir);
         copy->sealed = copy->tracked && faccessat(dir, "sealed", F_OK, 0) == 0;
         copy->permitted = permits_include(standbys_of(a), copy->id);
+        idle_rounds_observe(standbys_of(a), dir, copy);
         for (size_t i = 0; i < copy->n_volumes; i++) {
             observe_volume(a, dir, copy, i);
         }
@@ -270,7 +275,8 @@ static void sweep(struct agent *a, const char *name)
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/standby/%s", a->dir, name);
-    (void)spawn(a, (const char *const[]){"rm", "-rf", "--one-file-system", "--", path, NULL});
+    (void)spawn(a, (const char *const[]){"rm", "-rf", "--one-file-system", "--", path, NULL},
+                false);
 }
 
 static void list(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t ticket)
@@ -280,6 +286,10 @@ static void list(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t t
     struct dirent **entries = NULL;
     char path[PATH_SIZE];
 
+    (void)snprintf(path, sizeof path, "%s/" VOLUME_WITNESSES, a->dir);
+    if (access(path, F_OK) == 0) {
+        ballast_fill(a->dir);
+    }
     (void)snprintf(path, sizeof path, "%s/standby", a->dir);
     const int count = scandir(path, &entries, NULL, alphasort);
     if (count < 0 && errno != ENOENT) {
@@ -302,7 +312,7 @@ static void list(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t t
     }
     free((void *)entries);
     standbys_of(a)->swept = true;
-    tell(a, ticket, &answer);
+    standbys_tell(a, ticket, &answer);
     for (size_t i = 0; i < answer.n_copies; i++) {
         layout_free(copies[i]);
     }
@@ -325,49 +335,18 @@ static bool permit(struct agent *a, int dir, const Fly__V1__StandbyOrder *order,
     return true;
 }
 
-static bool read_piece(int dir, const Fly__V1__StandbyOrder *order, Fly__V1__StandbyAnswer *answer)
+static bool carry_out(struct agent *a, int dir, const Fly__V1__StandbyOrder *order,
+                      Fly__V1__StandbyAnswer *answer)
 {
-    char name[LAYOUT_NAME_SIZE];
-    struct stat info;
-    const int fd =
-        openat(dir, layout_name(LAYOUT_OUT, order->round->id, name), O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0) {
-        return false;
+    if (order->verb == STANDBY_VERB(PERMIT)) {
+        return permit(a, dir, order, answer);
     }
-    const ssize_t size = fstat(fd, &info) == 0 ? pread(fd, answer->data.data, STANDBY_PIECE_BYTES,
-                                                       (off_t)order->offset)
-                                               : -1;
-    (void)close(fd);
-    answer->data.len = size > 0 ? (size_t)size : 0;
-    answer->size = size >= 0 ? (uint64_t)info.st_size : 0;
-    return size >= 0;
-}
-
-static bool write_piece(int dir, const Fly__V1__StandbyOrder *order)
-{
-    char name[LAYOUT_NAME_SIZE];
-    int fd = openat(dir, layout_name(LAYOUT_IN, order->round->id, name), O_WRONLY | O_CLOEXEC);
-
-    if (fd < 0 && errno == ENOENT) { /* the file replaces those of abandoned transfers */
-        layout_remove(dir, LAYOUT_IN);
-        fd = openat(dir, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (order->verb == STANDBY_VERB(CONFIRM)) {
+        answer->unchanged = idle_rounds_confirm(standbys_of(a), dir, order->round);
+        return true;
     }
-    if (fd < 0) {
-        return false;
-    }
-    errno = ENOSPC;
-    const bool fits =
-        order->offset < SMALL_FILE_BYTES || layout_spare_bytes(dir) >= order->data.len;
-    const bool written = fits && pwrite(fd, order->data.data, order->data.len,
-                                        (off_t)order->offset) == (ssize_t)order->data.len;
-    const int error = errno;
-    (void)close(fd);
-    if (!written) { /* a part of a round must not keep the disk full */
-        layout_remove(dir, LAYOUT_IN);
-    }
-    errno = error;
-    return written;
+    return order->verb == STANDBY_VERB(READ) ? pieces_read(standbys_of(a), dir, order, answer)
+                                             : pieces_write(a, dir, order);
 }
 
 static void perform(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t ticket)
@@ -379,10 +358,8 @@ static void perform(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_
     const bool permits = order->verb == STANDBY_VERB(PERMIT);
 
     answer.data.data = piece;
-    if (dir >= 0 && (permits                             ? permit(a, dir, order, &answer)
-                     : order->verb == STANDBY_VERB(READ) ? read_piece(dir, order, &answer)
-                                                         : write_piece(dir, order))) {
-        tell(a, ticket, &answer);
+    if (dir >= 0 && carry_out(a, dir, order, &answer)) {
+        standbys_tell(a, ticket, &answer);
     } else {
         tell_error(a, ticket, permits ? "cannot reach the tracker" : "cannot transfer a round",
                    strerror(errno));
@@ -400,7 +377,7 @@ static void tell_presence(struct agent *a, const Fly__V1__StandbyCopy *copy, uin
     for (size_t i = 0; answer.present && i < copy->n_volumes; i++) {
         answer.present = standbys_have_image(a, copy->owner, copy->volumes[i]);
     }
-    tell(a, ticket, &answer);
+    standbys_tell(a, ticket, &answer);
 }
 
 void standbys_answer(struct agent *a, struct fly_bytes question, uint64_t ticket)
@@ -408,7 +385,8 @@ void standbys_answer(struct agent *a, struct fly_bytes question, uint64_t ticket
     Fly__V1__StandbyOrder *order =
         fly__v1__standby_order__unpack(NULL, question.size, question.data);
     const Fly__V1__StandbyVerb verb = order != NULL ? order->verb : STANDBY_VERB(NONE);
-    const bool transfers = verb == STANDBY_VERB(READ) || verb == STANDBY_VERB(WRITE);
+    const bool transfers =
+        verb == STANDBY_VERB(READ) || verb == STANDBY_VERB(WRITE) || verb == STANDBY_VERB(CONFIRM);
 
     if (verb == STANDBY_VERB(LIST)) {
         list(a, order, ticket);
@@ -416,6 +394,9 @@ void standbys_answer(struct agent *a, struct fly_bytes question, uint64_t ticket
         tell_error(a, ticket, "standby", "invalid order");
     } else if (verb == STANDBY_VERB(PRESENT)) {
         tell_presence(a, order->copy, ticket);
+    } else if (verb == STANDBY_VERB(CHECK)) {
+        pieces_forget(standbys_of(a), order->copy->id);
+        idle_rounds_check(a, order->copy->id, question, ticket);
     } else if (transfers || verb == STANDBY_VERB(PERMIT)) {
         perform(a, order, ticket);
     } else {
@@ -437,6 +418,8 @@ void standbys_close(struct agent *a)
         next = at->next;
         free_run(FLY_CONTAINER(at, struct run, link));
     }
+    idle_rounds_close(s);
+    pieces_forget(s, 0);
     free(s->permitted.ids);
     free(s->waiting.ids);
     free(s);

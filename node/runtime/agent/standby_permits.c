@@ -7,6 +7,7 @@
 
 #include "node/runtime/agent/standby_parts.h"
 #include "node/runtime/agent/standbys.h"
+#include "node/runtime/standby/ballast.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -40,8 +41,22 @@ struct standbys *standbys_of(struct agent *a)
         a->standbys = calloc(1, sizeof *a->standbys);
         FLY_CHECK(a->standbys != NULL);
         fly_list_init(&a->standbys->runs);
+        fly_list_init(&a->standbys->checkers);
+        fly_list_init(&a->standbys->confirmations);
+        fly_list_init(&a->standbys->memory_rounds);
     }
     return a->standbys;
+}
+
+void standbys_tell(struct agent *a, uint64_t ticket, const Fly__V1__StandbyAnswer *answer)
+{
+    uint8_t *packed = malloc(fly__v1__standby_answer__get_packed_size(answer) + 1);
+
+    FLY_CHECK(packed != NULL);
+    const struct agent_told told = {
+        .bytes = {packed, fly__v1__standby_answer__pack(answer, packed)}};
+    a->hooks.told(a->hooks.user, ticket, &told);
+    free(packed);
 }
 
 bool permits_include(const struct standbys *s, uint64_t group)
@@ -116,6 +131,9 @@ enum fly_status standbys_admit(struct agent *a, uint64_t vm, const Fly__V1__Work
     char path[PATH_MAX + 16];
     enum fly_status status = FLY_OK;
 
+    if (w->n_volumes > 0) {
+        ballast_fill(a->dir);
+    }
     (void)snprintf(path, sizeof path, "%s/standby", a->dir);
     DIR *list = w->n_volumes > 0 ? store_list(AT_FDCWD, path) : NULL;
     if (list == NULL) {

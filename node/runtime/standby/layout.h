@@ -12,6 +12,7 @@
  *   out-ROUND         for the other host: a round's changes, or the hashes of a standby
  *   in-ROUND          the same from the other host
  *   round             the round that `state` names, until the images have it
+ *   confirmed-ROUND   empty; its modification time is a later moment that the round also shows
  *
  * An old copy is the same directory under the name old-ID-TIME. It may have snapshots but no
  * images.
@@ -25,6 +26,7 @@
 #define LAYOUT_GONE ".gone-"
 #define LAYOUT_IN "in-"
 #define LAYOUT_OUT "out-"
+#define LAYOUT_CONFIRMED "confirmed-"
 #define LAYOUT_SNAPSHOT "snapshot-"
 
 enum { LAYOUT_NAME_SIZE = 48 };

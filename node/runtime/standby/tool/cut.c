@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include "node/runtime/standby/round_file.h"
@@ -16,11 +18,15 @@ enum {
     FIRST_TRANSFER_BYTES = 256 << 20, /* in one round */
     SMALL_ROUND_BYTES = FIRST_TRANSFER_BYTES + (64 << 20),
     SPACE_CHECK_BYTES = 32 << 20,
+    MEMORY_BYTES_MAX = 256 << 20, /* of a round in memory, with its snapshot */
+    MEMORY_PARTS = 8,             /* which also takes at most this part of the host's */
+    MEMORY_FIRST_TRANSFER_BYTES = 32 << 20,
     GROWTH_LOCK_MS = 60000,
 };
 
 struct cut {
     int fd;
+    bool in_memory;
     struct round_writer *writer;
     Fly__V1__StandbyRound *round;
     uint32_t volume;
@@ -35,6 +41,27 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static uint64_t memory_limit(void)
+{
+    struct sysinfo host;
+
+    require(sysinfo(&host) == 0, "read the size of the memory");
+    return least(MEMORY_BYTES_MAX, (uint64_t)host.totalram * host.mem_unit / MEMORY_PARTS);
+}
+
+static void check_space(const struct cut *c)
+{
+    const uint64_t file_bytes = (uint64_t)lseek(c->fd, 0, SEEK_CUR);
+
+    if (!c->in_memory) {
+        require_minimal_space();
+        require_space(file_bytes > SMALL_ROUND_BYTES ? SPACE_CHECK_BYTES : 0);
+    } else if (file_bytes + snapshot_memory_bytes() > memory_limit()) {
+        fail("not enough disk space: the changes exceed the %llu MiB that fit into memory instead",
+             (unsigned long long)(memory_limit() >> 20));
+    }
+}
+
 static void add(struct cut *c, uint64_t offset, uint64_t size, const uint8_t *data)
 {
     require(round_writer_add(c->writer, &(struct round_extent){c->volume, offset, size, data}),
@@ -42,8 +69,7 @@ static void add(struct cut *c, uint64_t offset, uint64_t size, const uint8_t *da
     c->round->changed_bytes += data != NULL ? size : 0;
     if (c->round->changed_bytes - c->checked_bytes >= SPACE_CHECK_BYTES) {
         c->checked_bytes = c->round->changed_bytes;
-        require_minimal_space();
-        require_space(lseek(c->fd, 0, SEEK_CUR) > SMALL_ROUND_BYTES ? SPACE_CHECK_BYTES : 0);
+        check_space(c);
     }
 }
 
@@ -202,6 +228,27 @@ static void abandon(void)
     layout_remove(AT_FDCWD, LAYOUT_OUT);
 }
 
+/* On a full host, the round goes to standard output, which the agent keeps in memory. */
+static void open_output(struct cut *c, uint64_t expected_bytes)
+{
+    char name[LAYOUT_NAME_SIZE];
+    struct stat output;
+
+    layout_remove(AT_FDCWD, LAYOUT_OUT);
+    c->in_memory = !has_minimal_space(least(expected_bytes, memory_limit())) &&
+                   fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
+    if (c->in_memory) {
+        snapshot_use_memory();
+        c->fd = STDOUT_FILENO;
+        c->budget = MEMORY_FIRST_TRANSFER_BYTES;
+        return;
+    }
+    require_minimal_space();
+    c->fd = open(layout_name(LAYOUT_OUT, c->round->id, name), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    require(c->fd >= 0, "write the round");
+    c->budget = FIRST_TRANSFER_BYTES;
+}
+
 bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
 {
     static struct cut c;
@@ -210,7 +257,7 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
     static protobuf_c_boolean reserved[STANDBY_VOLUMES_MAX];
     static uint8_t digest[ROUND_DIGEST_SIZE];
     const size_t count = g->copy->n_volumes;
-    char name[LAYOUT_NAME_SIZE];
+    uint64_t changed_bytes = 0;
     bool tracked = round->base_round != 0;
 
     exclude_growth(g);
@@ -219,6 +266,7 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
         sizes[i] = volumes[i].size;
         reserved[i] = volumes[i].reserved;
         tracked = tracked && volumes[i].changed >= 0;
+        changed_bytes += tracked ? (uint64_t)volumes[i].changed : 0;
     }
     if (!tracked && round->base_round != 0 && !hashes_open(&c.hashes, round->base_round)) {
         return false;
@@ -226,22 +274,16 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
     round->sizes = sizes;
     round->reserved = reserved;
     round->n_sizes = round->n_reserved = count;
-    layout_remove(AT_FDCWD, LAYOUT_OUT);
-    require_minimal_space();
-    const int fd =
-        open(layout_name(LAYOUT_OUT, round->id, name), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    require(fd >= 0, "write the round");
-    c.fd = fd;
     c.round = round;
-    c.budget = FIRST_TRANSFER_BYTES;
-    c.writer = round_writer_create(fd);
+    open_output(&c, tracked && round->cursor->volume >= count ? changed_bytes : UINT64_MAX);
+    c.writer = round_writer_create(c.fd);
     round->time_ms = fly_clock_wall_ms();
     keepers_sync(g);
     snapshot_take(g, volumes, tracked ? round->base_round : 0, round->id);
     on_failure(abandon);
     add_volumes(&c, g, tracked);
     snapshot_release();
-    require(round_writer_finish(c.writer) && round_file_digest(fd, digest, &round->file_bytes),
+    require(round_writer_finish(c.writer) && round_file_digest(c.fd, digest, &round->file_bytes),
             "write the round");
     round_writer_destroy(c.writer);
     round->digest = (ProtobufCBinaryData){sizeof digest, digest};

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/fs/volume.h"
+#include "node/runtime/standby/ballast.h"
 #include "node/runtime/trash/store.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -100,12 +101,17 @@ void require_space(uint64_t bytes)
     }
 }
 
-void require_minimal_space(void)
+bool has_minimal_space(uint64_t bytes)
 {
     struct statvfs fs;
 
     require(statvfs(".", &fs) == 0, "read the free disk space");
-    if ((uint64_t)fs.f_bavail * fs.f_frsize < MINIMAL_BYTES) {
+    return (uint64_t)fs.f_bavail * fs.f_frsize >= MINIMAL_BYTES + bytes;
+}
+
+void require_minimal_space(void)
+{
+    if (!has_minimal_space(0)) {
         fail("not enough disk space: less than %d MiB are free", MINIMAL_BYTES >> 20);
     }
 }
@@ -118,6 +124,17 @@ static void sync_directory(const char *path)
     (void)close(fd);
 }
 
+/* As mkdir. */
+static bool make_directory(const struct group *g, const char *path)
+{
+    while (mkdir(path, 0700) != 0) {
+        if (errno != ENOSPC || !ballast_drop(g->state_dir)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* --- the directory --- */
 
 void tool_group_open(struct group *g, const char *state_dir, const char *name, bool create)
@@ -128,14 +145,18 @@ void tool_group_open(struct group *g, const char *state_dir, const char *name, b
 
     *g = (struct group){.state_dir = state_dir};
     (void)snprintf(g->name, sizeof g->name, "%s", name);
+    if (create) {
+        (void)snprintf(path, sizeof path, "%s/standby", state_dir);
+        (void)make_directory(g, path);
+    }
     (void)snprintf(path, sizeof path, "%s/standby/%s", state_dir, name);
-    const bool created = create && mkdir(path, 0700) == 0;
+    const bool created = create && make_directory(g, path);
     require(chdir(path) == 0, "open the copy's directory");
     if (created) {
         sync_directory("..");
     }
-    const int lock = open("lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    require(lock >= 0 && flock(lock, LOCK_EX) == 0, "lock the copy's directory");
+    g->lock = open("lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    require(g->lock >= 0 && flock(g->lock, LOCK_EX) == 0, "lock the copy's directory");
     if (stat(".", &here) != 0 || stat(path, &named) != 0 || here.st_ino != named.st_ino) {
         fail("the copy was set aside or removed meanwhile");
     }
@@ -143,17 +164,37 @@ void tool_group_open(struct group *g, const char *state_dir, const char *name, b
     require(g->copy != NULL || (create && errno == ENOENT), "read the copy's state");
 }
 
+void tool_group_close(struct group *g)
+{
+    (void)close(g->lock);
+    layout_free(g->copy);
+    g->copy = NULL;
+}
+
+/* False: errno. */
+static bool replace_state(const uint8_t *bytes, size_t size)
+{
+    const int fd = open("state.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+    if (fd < 0) {
+        return false;
+    }
+    errno = ENOSPC; /* the cause of a short write */
+    const bool written = write(fd, bytes, size) == (ssize_t)size && fsync(fd) == 0;
+    const int error = errno;
+    (void)close(fd);
+    errno = error;
+    return written && rename("state.new", "state") == 0;
+}
+
 void group_store(const struct group *g)
 {
     size_t size = 0;
     uint8_t *bytes = pack(&g->copy->base, &size);
-    const int fd = open("state.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
-    errno = fd >= 0 ? ENOSPC : errno;
-    require(fd >= 0 && write(fd, bytes, size) == (ssize_t)size && fsync(fd) == 0 &&
-                rename("state.new", "state") == 0,
-            "store the copy's state");
-    (void)close(fd);
+    while (!replace_state(bytes, size)) {
+        require(errno == ENOSPC && ballast_drop(g->state_dir), "store the copy's state");
+    }
     free(bytes);
     sync_directory(".");
 }
@@ -262,7 +303,7 @@ void group_put(const struct group *g, enum place place)
     bool moved = false;
 
     parent_of(g, place, to);
-    require(mkdir(to, 0700) == 0 || errno == EEXIST, "create a directory for volumes");
+    require(make_directory(g, to) || errno == EEXIST, "create a directory for volumes");
     for (size_t i = 0; i < g->copy->n_volumes; i++) {
         if (group_place(g, i) == place) {
             continue;

@@ -14,6 +14,7 @@
 struct group {
     const char *state_dir;
     char name[LAYOUT_NAME_SIZE];
+    int lock;
     Fly__V1__StandbyCopy *copy; /* NULL: there is none yet */
 };
 
@@ -29,11 +30,15 @@ void pause_ms(int ms);
 bool lock_within(int fd, int64_t patience_ms);
 /* Fails unless the disk keeps its reserve after `bytes` more. */
 void require_space(uint64_t bytes);
-/* For small rounds, which may use the host's reserve so that a volume can leave a full host. */
+/* For small rounds, which may use the host's reserve: whether the disk keeps a minimum after
+ * `bytes` more. */
+bool has_minimal_space(uint64_t bytes);
 void require_minimal_space(void);
 
 /* Enters and locks the directory `name`. */
 void tool_group_open(struct group *g, const char *state_dir, const char *name, bool create);
+/* Unlocks the directory, for a program that goes on. */
+void tool_group_close(struct group *g);
 void group_store(const struct group *g);
 /* Renames the directory. */
 void group_rename(struct group *g, const char *name);

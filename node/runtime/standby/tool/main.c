@@ -3,7 +3,7 @@
  *
  *   ADOPT      makes the host's volumes the primary copy of a new group
  *   TRACK      exports them through the tracker, which restarts the VMs that have them mounted
- *   CUT        writes a round's file for the host `copy.peer`
+ *   CUT        writes a round's file for the host `copy.peer`; on a full disk, to standard output
  *   SEAL       stops the VMs and ends the exports, for the last round of a move
  *   HAND_OVER  makes the copy a standby of the next epoch, if nothing was written after `round`
  *   ACTIVATE   makes a standby the primary of `copy.epoch`; then as TRACK, or as RELEASE if
@@ -32,6 +32,7 @@
 
 #include "node/runtime/standby/tool/apply.h"
 #include "node/runtime/standby/tool/capture.h"
+#include "node/runtime/standby/tool/check.h"
 #include "node/runtime/standby/tool/cut.h"
 #include "node/runtime/standby/tool/hashes.h"
 #include "node/runtime/standby/tool/keepers.h"
@@ -359,6 +360,9 @@ int main(int argc, char **argv)
     }
     if (argc == 3 && strcmp(argv[1], "--capture") == 0) {
         capture_run(argv[2]);
+    }
+    if (argc == 3 && strcmp(argv[1], "--check") == 0) {
+        check_serve(argv[2]);
     }
     if (argc == 2 && strcmp(argv[1], "--moment") == 0) {
         capture_serve();

@@ -27,6 +27,14 @@ static void receive(void)
     free(line);
 }
 
+void qmp_disconnect(void)
+{
+    if (monitor != NULL) {
+        (void)fclose(monitor);
+    }
+    monitor = NULL;
+}
+
 bool qmp_connect(void)
 {
     const struct sockaddr_un at = {.sun_family = AF_UNIX, .sun_path = "qmp"};
@@ -39,9 +47,7 @@ bool qmp_connect(void)
         return false;
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    if (monitor != NULL) {
-        (void)fclose(monitor);
-    }
+    qmp_disconnect();
     monitor = fdopen(fd, "r");
     require(monitor != NULL, "read from a socket");
     receive();

@@ -12,6 +12,8 @@ enum { QMP_NAME_SIZE = 32 };
 
 /* False: the daemon does not listen. */
 bool qmp_connect(void);
+/* The daemon serves one client at a time. */
+void qmp_disconnect(void);
 /* Takes `arguments` over, which may be NULL. Returns the result, which the next command frees, or
  * NULL if the daemon refuses. */
 const json_t *qmp_try(const char *command, json_t *arguments);

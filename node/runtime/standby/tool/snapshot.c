@@ -4,6 +4,8 @@
 #include <libnbd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/runtime/standby/tool/qmp.h"
@@ -12,7 +14,7 @@
 #define FROZEN "frozen"
 #define SCRATCH "scratch"
 
-enum { EXTENTS_MAX = 1 << 17, QUERY_BYTES = 1 << 30, DIRTY = 1 };
+enum { EXTENTS_MAX = 1 << 17, QUERY_BYTES = 1 << 30, DIRTY = 1, PATH_SIZE = 48 };
 
 /* One NBD connection for each map, since a query returns all of a connection's maps. */
 struct map {
@@ -27,6 +29,9 @@ static struct map maps[2];
 static size_t volume_count;
 static bool incremental;
 static int sealed_image = -1; /* nothing can write to it, so it is read without the daemon */
+static bool uses_memory;
+static int memory_files[STANDBY_VOLUMES_MAX];
+static size_t memory_file_count;
 
 /* --- the daemon's nodes --- */
 
@@ -144,15 +149,46 @@ static void remove_bitmaps(uint64_t base)
     json_decref(nodes);
 }
 
-static void add_filter(size_t volume, uint64_t size)
+void snapshot_use_memory(void)
+{
+    uses_memory = true;
+}
+
+uint64_t snapshot_memory_bytes(void)
+{
+    uint64_t bytes = 0;
+    struct stat info;
+
+    for (size_t i = 0; i < memory_file_count; i++) {
+        bytes += fstat(memory_files[i], &info) == 0 ? (uint64_t)info.st_blocks * S_BLKSIZE : 0;
+    }
+    return bytes;
+}
+
+/* `path` receives the name under which the daemon opens the file. */
+static void create_scratch(uint64_t size, char path[static PATH_SIZE])
 {
     (void)unlink(SCRATCH);
-    const int fd = open(SCRATCH, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const int fd = uses_memory ? memfd_create(SCRATCH, MFD_CLOEXEC)
+                               : open(SCRATCH, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     require(fd >= 0 && ftruncate(fd, (off_t)size) == 0, "create a scratch file");
-    (void)close(fd);
+    if (uses_memory) {
+        memory_files[memory_file_count++] = fd;
+        (void)snprintf(path, PATH_SIZE, "/proc/%d/fd/%d", getpid(), fd);
+    } else {
+        (void)close(fd);
+        (void)snprintf(path, PATH_SIZE, SCRATCH);
+    }
+}
+
+static void add_filter(size_t volume, uint64_t size)
+{
+    char path[PATH_SIZE];
+
+    create_scratch(size, path);
     (void)qmp_run("blockdev-add", json_pack("{s:s, s:s, s:s, s:s, s:{s:b}}", "driver", "file",
                                             "node-name", qmp_name(SCRATCH, volume), "filename",
-                                            SCRATCH, "locking", "off", "cache", "no-flush", true));
+                                            path, "locking", "off", "cache", "no-flush", true));
     (void)qmp_run("blockdev-add",
                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "driver", "copy-before-write",
                             "node-name", qmp_name("filter", volume), "file",

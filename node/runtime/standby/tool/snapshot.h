@@ -24,6 +24,10 @@ void snapshot_inspect(const struct group *g, uint64_t base, struct snapshot_volu
 void snapshot_take(const struct group *g, const struct snapshot_volume *volumes, uint64_t base,
                    uint64_t round);
 void snapshot_release(void);
+/* From now on, snapshots save overwritten blocks in memory instead of on the disk. */
+void snapshot_use_memory(void);
+/* What the snapshot has saved there so far. */
+uint64_t snapshot_memory_bytes(void);
 
 enum snapshot_map { SNAPSHOT_ALLOCATED, SNAPSHOT_CHANGED };
 

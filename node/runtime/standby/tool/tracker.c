@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/runtime/standby/ballast.h"
 #include "node/runtime/standby/tool/keepers.h"
 #include "node/runtime/standby/tool/qmp.h"
 #include "node/runtime/standby/tool/supervisor.h"
@@ -171,6 +172,7 @@ static void start_daemon(const struct group *g, int64_t until_ms, uint64_t round
         fail("the lease ended while the app was stopping");
     }
     (void)unlink("qmp");
+    ballast_make_room(g->state_dir); /* for the tracker's process id */
     const pid_t pid = spawn_supervisor(g, until_ms);
     require(pid > 0, "start the tracker");
     while (!qmp_connect()) {
