@@ -30,6 +30,8 @@ static const struct reason {
      "one of its processes was killed for lack of memory"},
     {FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE, "volume_lease",
      "waiting until the host may write to the volume"},
+    {FLY__V1__VM_REASON__VM_REASON_VOLUME_READ_ONLY, "volume_read_only",
+     "a volume is read-only after a write error on the host"},
 };
 
 #define COPY_SEEN(from)                                                                            \

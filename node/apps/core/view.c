@@ -76,6 +76,8 @@ void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
         text = state == APP_REPLICA_STOPPING ? "is stopping" : "was stopped";
     } else if (vm->reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE && !app_vm_exited(vm)) {
         text = "waits until its host may write to its volume: see `flyrpc volume list`";
+    } else if (vm->reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_READ_ONLY) {
+        text = "has a volume that is read-only after a write error on its host";
     } else if (vm->reason == FLY__V1__VM_REASON__VM_REASON_CHECKING && !app_vm_exited(vm) &&
                vm->restarts > 0 && state == APP_REPLICA_STARTING) {
         text = "has restarted, and has not passed its health check yet";

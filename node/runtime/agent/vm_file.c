@@ -249,6 +249,9 @@ static uint8_t find_reason(const struct agent_folder *f, bool ended)
     if (strstr(f->text, STATE_OVER_MEMORY) != NULL) {
         return FLY__V1__VM_REASON__VM_REASON_MEMORY;
     }
+    if (strstr(f->text, STATE_VOLUME_READ_ONLY) != NULL) {
+        return FLY__V1__VM_REASON__VM_REASON_VOLUME_READ_ONLY;
+    }
     if (strstr(f->text, STATE_OVER_DISK) != NULL) {
         return FLY__V1__VM_REASON__VM_REASON_DISK;
     }

@@ -43,6 +43,7 @@
 #include "proto/base/status.h"
 
 enum { KEEPER_STORE_AGAIN_MS = 5000, KEEPER_LOOK_MS = 10000, KEEPER_OVER_SIZE = 80 };
+enum { KEEPER_REMOUNT_MS = 20000 }; /* between two restarts for a read-only volume */
 
 struct keeper {
     struct loop loop;
@@ -75,7 +76,8 @@ struct keeper {
     bool looking;            /* `look` is set */
     uint64_t forks_refused;  /* when that was looked at last */
     char over[KEEPER_OVER_SIZE];
-    bool ending; /* with the VM, so does the keeper; nobody can change that */
+    int64_t remount_ms; /* no read-only volume restarts the program before */
+    bool ending;        /* with the VM, so does the keeper; nobody can change that */
     int64_t turn;
     int64_t since_ms;
     enum life_state since_state;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/runtime/keeper/fs/host_space.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
@@ -87,11 +88,14 @@ void status_publish_soon(struct keeper *k)
 void status_check_limits(struct keeper *k)
 {
     uint64_t refused = cgroup_forks_refused(&k->cgroup);
+    const char *read_only = volume_mounts_find_failed(&k->root.volumes);
     struct disk_use use;
     char size[FLY_TIME_TEXT_SIZE];
 
     k->over[0] = '\0';
-    if (disk_use(&k->disk, &use) && use.full) {
+    if (read_only != NULL) {
+        (void)snprintf(k->over, sizeof k->over, STATE_VOLUME_READ_ONLY "%.50s", read_only);
+    } else if (disk_use(&k->disk, &use) && use.full) {
         fly_size_format(k->vm.disk_bytes, size);
         (void)snprintf(k->over, sizeof k->over, STATE_OVER_DISK "%s",
                        use.host_full ? "the host is out of disk space" : size);
@@ -110,13 +114,43 @@ void status_check_limits_soon(struct keeper *k)
     }
 }
 
+static bool may_restart(const struct keeper *k)
+{
+    return k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER;
+}
+
 void status_disk_blocked(struct disk *disk, bool restart)
 {
     struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
 
     status_check_limits_soon(k);
-    if (restart && k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER) {
+    if (restart && may_restart(k)) {
         output_say(&k->output, "the disk is read-only after a write error on the host: restarting");
+        k->ctl.want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
+    }
+}
+
+static bool host_has_room(void)
+{
+    struct host_space host;
+
+    return host_space_read(".", &host) && host.spare_bytes > 0;
+}
+
+/* Only a new mount can write again. */
+static void on_volume_failed(struct volume_mounts *volumes)
+{
+    struct keeper *k = FLY_CONTAINER(volumes, struct keeper, root.volumes);
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    if (!k->life.alive) { /* this mount would keep the volume read-only for other VMs */
+        root_close(&k->root);
+    }
+    status_check_limits(k);
+    status_publish(k);
+    if (k->life.alive && may_restart(k) && now_ms >= k->remount_ms && host_has_room()) {
+        k->remount_ms = now_ms + KEEPER_REMOUNT_MS;
+        output_say(&k->output, "the host has free space: restarting to mount the volume again");
         k->ctl.want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
     }
 }
@@ -151,6 +185,7 @@ void status_init(struct keeper *k)
     k->publish.due = on_publish;
     k->store.due = on_store;
     k->look.due = on_look;
+    k->root.volumes.failed = on_volume_failed;
     k->memory = (struct memory_watch){.run = &k->run, .changed = on_memory};
     k->start = (struct start_watch){.loop = &k->loop,
                                     .vm = &k->vm,

@@ -302,6 +302,13 @@ static void judge_replica(struct judge *j, const Fly__V1__AppReplica *r)
         describe(add(j, KIND(DISK), WARNING, true), "flyrpc exec", vm->id,
                  "the disk of replica %s is full", vm->id);
     }
+    if (vm->reason == REASON(VOLUME_READ_ONLY) && !app_vm_exited(vm)) {
+        describe(
+            add(j, KIND(DISK), DEGRADED, true),
+            "free disk space on that host; if the app does not recover by itself: flyrpc restart",
+            j->app->name, "a volume of replica %s is read-only after a write error on %.63s",
+            vm->id, view_host(j->v, r->slice)->name);
+    }
     if (was_killed || vm->reason == REASON(CHILD_MEMORY)) {
         describe(add(j, KIND(MEMORY), WARNING, true), "give it more memory, or see flyrpc logs",
                  vm->id, "%s%s was killed for lack of memory within the last hour, in replica %s",

@@ -28,6 +28,7 @@ enum { STATE_KEEPER_REVISION = 2 };
 #define STATE_OVER_MEMORY "killed: over its "
 #define STATE_OVER_PROCESSES "it wants more processes than its "
 #define STATE_OVER_DISK "its disk is full: "
+#define STATE_VOLUME_READ_ONLY "a volume is read-only: "
 
 struct state {
     const struct life *life;

@@ -9,8 +9,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/base/state.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_bind.h"
 #include "node/runtime/keeper/fs/volume_image.h"
@@ -83,6 +85,13 @@ static bool make_data_directory(const char *path)
     return S_ISDIR(info.st_mode);
 }
 
+/* A file system that has failed stays read-only until its last mount is gone, and not every kernel
+ * shows that in its flags. The attribute does not exist, so the attempt changes nothing. */
+static bool refuses_writes(const char *path)
+{
+    return removexattr(path, "trusted.flylight-probe") != 0 && (errno == EROFS || errno == EIO);
+}
+
 /* False: errno. */
 static bool attach(struct volume_mounts *m, const json_t *entry)
 {
@@ -104,9 +113,16 @@ static bool attach(struct volume_mounts *m, const json_t *entry)
         return false;
     }
     v->nested = image.nested;
+    v->is_thin = image.thin;
+    if (!thin_open_shared(&v->thin, v->image, path) && image.thin) {
+        return false;
+    }
+    if (refuses_writes(path)) {
+        errno = EROFS;
+        return false;
+    }
     (void)snprintf(data, sizeof data, "%s/data", path);
-    return (!image.nested || make_data_directory(data)) &&
-           (!image.thin || thin_open_shared(&v->thin, v->image, path));
+    return !image.nested || make_data_directory(data);
 }
 
 /* The image of a volume with a standby is an export, which ends whenever the host's lease does. A
@@ -148,6 +164,12 @@ enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *v
         if (!exists && errno == ENOENT) {
             continue; /* volume_bind names what is missing */
         }
+        if (errno == EROFS && find(m, source) != NULL) {
+            return fly_error_set(error, FLY_ABORTED,
+                                 STATE_VOLUME_READ_ONLY
+                                 "%s; waiting until the other VMs that use it have stopped",
+                                 text_of(entry, "path"));
+        }
         if (errno != EAGAIN && errno != EBUSY) {
             return fly_error_set(error, FLY_UNAVAILABLE, "a volume cannot be mounted: %s",
                                  strerror(errno));
@@ -158,12 +180,17 @@ enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *v
             text_of(entry, "path"));
     }
     for (size_t i = 0; i < m->count; i++) {
-        m->list[i].thin.yields = vm->builder;
+        m->list[i].thin.yields = vm->builder && m->list[i].is_thin;
     }
     return FLY_OK;
 }
 
 /* --- space --- */
+
+static bool has_failed(const struct mounted_volume *v)
+{
+    return v->thin.open && thin_has_failed(&v->thin);
+}
 
 /* Returns the milliseconds until the next check. */
 static int64_t check_volume(struct volume_mounts *m, struct mounted_volume *v)
@@ -176,19 +203,19 @@ static int64_t check_volume(struct volume_mounts *m, struct mounted_volume *v)
     if (statvfs(path, &fs) == 0) {
         volume_write_usage(v->lock, (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize);
     }
-    if (!v->thin.open) {
-        return DISK_SPACE_INTERVAL_MAX_MS;
-    }
-    const int64_t interval_ms = thin_limit(&v->thin);
-    const bool full = v->thin.host_full || v->thin.failed;
-    if (full && !v->told_full) {
-        (void)snprintf(text, sizeof text, "the volume at %s %s", v->path,
-                       v->thin.failed ? "is read-only after a write error on the host: free space "
-                                        "there, and stop and start all VMs that use the volume"
-                                      : "cannot grow: the host is out of disk space");
+    const int64_t interval_ms = v->is_thin ? thin_limit(&v->thin) : DISK_SPACE_INTERVAL_MAX_MS;
+    if (!v->told_failed && has_failed(v)) {
+        v->told_failed = true;
+        (void)snprintf(text, sizeof text,
+                       "the volume at %s is read-only after a write error on the host", v->path);
         output_say(m->setup.output, text);
     }
-    v->told_full = full;
+    if (v->thin.host_full && !v->told_full) {
+        (void)snprintf(text, sizeof text,
+                       "the volume at %s cannot grow: the host is out of disk space", v->path);
+        output_say(m->setup.output, text);
+    }
+    v->told_full = v->thin.host_full;
     return interval_ms;
 }
 
@@ -206,10 +233,11 @@ static int64_t check_all(struct volume_mounts *m)
 static void on_check(struct loop_timer *timer)
 {
     struct volume_mounts *m = FLY_CONTAINER(timer, struct volume_mounts, check);
-    const int64_t next_ms = check_all(m);
+    const bool writes = m->life->alive || m->setup.child.pid != 0;
 
-    if (m->life->alive || m->setup.child.pid != 0) {
-        loop_set(m->loop, timer, next_ms);
+    loop_set(m->loop, timer, writes ? check_all(m) : DISK_SPACE_INTERVAL_MAX_MS);
+    if (volume_mounts_find_failed(m) != NULL) {
+        m->failed(m);
     }
 }
 
@@ -220,14 +248,14 @@ void volume_mounts_watch(struct volume_mounts *m)
     }
 }
 
-bool volume_mounts_have_failed(const struct volume_mounts *m)
+const char *volume_mounts_find_failed(const struct volume_mounts *m)
 {
-    bool failed = false;
-
-    for (size_t i = 0; i < m->count && !failed; i++) {
-        failed = m->list[i].thin.open && thin_has_failed(&m->list[i].thin);
+    for (size_t i = 0; i < m->count; i++) {
+        if (has_failed(&m->list[i])) {
+            return m->list[i].path;
+        }
     }
-    return failed;
+    return NULL;
 }
 
 /* --- exposing --- */
@@ -276,7 +304,9 @@ enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *v
 void volume_mounts_init(struct volume_mounts *m, struct loop *loop, struct fly_list *children,
                         struct output *output, const struct life *life)
 {
-    *m = (struct volume_mounts){.loop = loop, .life = life, .check.due = on_check};
+    m->loop = loop;
+    m->life = life;
+    m->check.due = on_check;
     volume_setup_init(&m->setup, children, output);
 }
 

@@ -26,8 +26,10 @@ struct mounted_volume {
     const char *path; /* of its first entry, for messages */
     int lock;         /* from volume_mount */
     bool nested;
+    bool is_thin;
     bool told_full;
-    struct thin thin;
+    bool told_failed;
+    struct thin thin; /* of any volume, since it also counts errors */
 };
 
 struct volume_mounts {
@@ -37,21 +39,25 @@ struct volume_mounts {
     struct mounted_volume *list;
     size_t count;
     struct loop_timer check;
+    /* At each check while a volume is read-only. It may release the mounts. The caller sets it. */
+    void (*failed)(struct volume_mounts *m);
 };
 
 void volume_mounts_init(struct volume_mounts *m, struct loop *loop, struct fly_list *children,
                         struct output *output, const struct life *life);
-/* Mounts the images. ABORTED: one is still in use, or is not exported yet. */
+/* Mounts the images. ABORTED: one is still in use, is not exported yet, or is read-only until the
+ * other VMs have let go of it. */
 enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *vm,
                                      struct fly_error *error);
-/* Limits thin volumes and publishes usage, from now until the program has ended. */
+/* Limits thin volumes and publishes usage, from now until the program has ended. Looks for
+ * read-only volumes for as long as they are mounted. */
 void volume_mounts_watch(struct volume_mounts *m);
 /* `image_root` is the image's mounted root, or -1; `ids` is from idmap_open. ABORTED: files are
  * being copied, so call it again. */
 enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *vm, int image_root,
                                      int ids, struct fly_error *error);
-/* Whether an I/O error has made a thin volume read-only. */
-bool volume_mounts_have_failed(const struct volume_mounts *m);
+/* The path in the VM of a volume that an I/O error has made read-only; NULL: there is none. */
+const char *volume_mounts_find_failed(const struct volume_mounts *m);
 /* Before the caller unmounts them: unmounting flushes nothing while another VM has the volume. */
 void volume_mounts_flush(struct volume_mounts *m);
 /* After that: lets the next VM have them. */

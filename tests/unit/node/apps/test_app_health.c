@@ -119,6 +119,15 @@ static void test_a_replica_that_waits_for_its_lease_says_so(void **state)
     expect_health("no host", "unknown", "unknown", "unreachable", true);
 }
 
+static void test_a_read_only_volume_degrades_a_healthy_app(void **state)
+{
+    (void)state;
+    reset();
+    deploy();
+    x.vms[0].reason = REASON(VOLUME_READ_ONLY);
+    expect_health("read-only", "degraded", "degraded", "is read-only after a write error", true);
+}
+
 static void test_a_deploy_is_a_problem_only_after_a_long_outage(void **state)
 {
     (void)state;
@@ -441,6 +450,7 @@ int main(void)
         cmocka_unit_test(test_an_outage_outlasts_the_return_of_its_host),
         cmocka_unit_test(test_a_restart_after_failed_checks_continues_the_outage),
         cmocka_unit_test(test_a_replica_that_waits_for_its_lease_says_so),
+        cmocka_unit_test(test_a_read_only_volume_degrades_a_healthy_app),
         cmocka_unit_test(test_a_deploy_is_a_problem_only_after_a_long_outage),
         cmocka_unit_test(test_what_nodes_observe_of_running_replicas),
         cmocka_unit_test(test_ports_that_an_edge_cannot_serve),
