@@ -63,6 +63,17 @@ static void report_full_disks(const Fly__V1__AppStatus *status, const Fly__V1__A
     }
 }
 
+static bool has_read_only_volume(const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; status->health != NULL && i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && vm->reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_READ_ONLY) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_standby(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
@@ -76,11 +87,24 @@ static bool has_standby(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
     return false;
 }
 
+static bool has_failed_disk(const Fly__V1__MembersReply *members, const char *host)
+{
+    for (size_t i = 0; members != NULL && i < members->n_members; i++) {
+        if (members->members[i]->disk_failed && strcmp(members->members[i]->name, host) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Names the remedy that needs the most from the user. */
-static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static TEXT_SIZE])
+static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *members,
+                             char fix[static TEXT_SIZE])
 {
     const Fly__V1__AppRelease *release = status->app->current;
     const char *host = status->unreachable[0];
+    const char *repair =
+        has_failed_disk(members, host) ? "repair the disk of" : "start the node on";
     const char *replicated = NULL; /* a volume with a standby */
     bool has_volume = false;
     bool needs_start = false;
@@ -106,41 +130,39 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static T
         (void)snprintf(fix, TEXT_SIZE, "wait: the cluster is promoting the standby of %.64s",
                        status->app->name);
     } else if (needs_start) {
-        (void)snprintf(fix, TEXT_SIZE,
-                       "start the node on %.64s, or replace its replicas%s: flyrpc start %.64s",
-                       host, has_volume ? " that have no volume" : "", status->app->name);
+        (void)snprintf(fix, TEXT_SIZE, "%s %.64s, or replace its replicas%s: flyrpc start %.64s",
+                       repair, host, has_volume ? " that have no volume" : "", status->app->name);
     } else if (replicated != NULL) {
-        (void)snprintf(fix, TEXT_SIZE,
-                       "start the node on %.64s, or use the standby: flyrpc volume promote %.63s",
-                       host, replicated);
+        (void)snprintf(fix, TEXT_SIZE, "%s %.64s, or use the standby: flyrpc volume promote %.63s",
+                       repair, host, replicated);
     } else if (has_volume) {
         (void)snprintf(fix, TEXT_SIZE,
-                       "start the node on %.64s; if it is permanently lost, revoke it, and restore "
+                       "%s %.64s; if it is permanently lost, revoke it, and restore "
                        "its volumes: flyrpc backup restore --app %.64s --skip-existing",
-                       host, status->app->name);
+                       repair, host, status->app->name);
     } else {
         (void)snprintf(fix, TEXT_SIZE,
-                       "start the node on %.64s, or wait: the cluster replaces its replicas if "
+                       "%s %.64s, or wait: the cluster replaces its replicas if "
                        "another host has capacity",
-                       host);
+                       repair, host);
     }
 }
 
-static void report_problem(const Fly__V1__AppStatus *status, const Fly__V1__AppProblem *judged,
-                           app_finding *report, void *user)
+static void report_problem(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *members,
+                           const Fly__V1__AppProblem *judged, app_finding *report, void *user)
 {
     const char *name = status->app->name;
     char health[RPC_TEXT_SIZE];
     char problem[TEXT_SIZE];
     char fix[TEXT_SIZE];
 
-    if (judged->kind == KIND(DISK)) {
+    if (judged->kind == KIND(DISK) && !has_read_only_volume(status)) {
         report_full_disks(status, judged, report, user);
     } else if (judged->kind == KIND(REPLICAS)) {
         app_health_text(status, health);
         (void)snprintf(problem, sizeof problem, "%.64s has %s", name, health);
         if (status->n_unreachable > 0) {
-            advise_on_outage(status, fix);
+            advise_on_outage(status, members, fix);
         } else {
             (void)snprintf(fix, sizeof fix, "flyrpc apps show %.64s", name);
         }
@@ -153,7 +175,9 @@ static void report_problem(const Fly__V1__AppStatus *status, const Fly__V1__AppP
 }
 
 /* Nodes before 0.14.0 judge no health, and do not say how long a start has taken. */
-static void report_without_health(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+static void report_without_health(const Fly__V1__AppStatus *status,
+                                  const Fly__V1__MembersReply *members, app_finding *report,
+                                  void *user)
 {
     Fly__V1__AppProblem problem = FLY__V1__APP_PROBLEM__INIT;
     const bool updates = status->app->rollout != NULL || strcmp(status->state, "updating") == 0;
@@ -163,24 +187,25 @@ static void report_without_health(const Fly__V1__AppStatus *status, app_finding 
     if (status->healthy < status->desired && !updates && !starts) {
         problem.kind = KIND(REPLICAS);
         problem.alerts = app_has_outage(status);
-        report_problem(status, &problem, report, user);
+        report_problem(status, members, &problem, report, user);
     }
     problem.kind = KIND(DISK);
     problem.alerts = true;
-    report_problem(status, &problem, report, user);
+    report_problem(status, members, &problem, report, user);
 }
 
-void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+void app_findings(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *members,
+                  app_finding *report, void *user)
 {
     const Fly__V1__App *app = status->app;
     char problem[TEXT_SIZE];
     char fix[TEXT_SIZE];
 
     if (status->health == NULL) {
-        report_without_health(status, report, user);
+        report_without_health(status, members, report, user);
     }
     for (size_t i = 0; status->health != NULL && i < status->health->n_problems; i++) {
-        report_problem(status, status->health->problems[i], report, user);
+        report_problem(status, members, status->health->problems[i], report, user);
     }
     if (app->restoring != NULL) {
         (void)snprintf(problem, sizeof problem,

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "fly/v1/admin.pb-c.h"
 #include "fly/v1/apps.pb-c.h"
 
 /* `judged` is the problem of the app's health that the finding words; NULL: it only adds detail, or
@@ -14,6 +15,8 @@ typedef void app_finding(void *user, const char *problem, const char *fix,
 /* Whether a process that should run has no healthy replica, even if only for a moment. */
 bool app_has_outage(const Fly__V1__AppStatus *status);
 /* Calls `report` for each problem. */
-void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *user);
+/* `members` tells whose disk has failed, and may be NULL. */
+void app_findings(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *members,
+                  app_finding *report, void *user);
 
 #endif

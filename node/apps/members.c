@@ -194,6 +194,13 @@ static void learn(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms)
     }
 }
 
+static bool has_failed_disk(const struct reconciler *r, uint32_t slice)
+{
+    const struct gossip_member *m = directory_host(r->f->config.directory, slice);
+
+    return m != NULL && m->state == GOSSIP_ALIVE && m->meta.disk_failed;
+}
+
 struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms,
                                struct pool *pool, size_t *count)
 {
@@ -212,6 +219,7 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .region = copies[*count].region,
                                               .away_ms = away_ms_of(host, now_ms),
                                               .forgotten = host->forgotten,
+                                              .disk_failed = has_failed_disk(r, host->slice),
                                               .departed = !host->listed};
             ++*count;
         }

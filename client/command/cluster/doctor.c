@@ -6,7 +6,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "client/apps/app_audience.h"
@@ -18,67 +17,23 @@
 #include "client/cli/print.h"
 #include "client/command/auth/key_findings.h"
 #include "client/command/backup/backup_findings.h"
+#include "client/command/cluster/doctor_disks.h"
 #include "client/command/cluster/doctor_network.h"
 #include "client/command/cluster/doctor_nodes.h"
 #include "client/command/cluster/doctor_notify.h"
 #include "client/command/cluster/doctor_standby.h"
 #include "client/command/cluster/doctor_trash.h"
 #include "client/command/domains/domain_findings.h"
-#include "client/lib/config/own_node.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
-#include "proto/base/disk_space.h"
 #include "proto/base/time.h"
 #include "proto/model/check_worker.h"
 
-enum { DISK_PERCENT_MIN = 10 };
-/* A small file system cannot use about 15% of its volume. */
-enum { VOLUME_PERCENT_MAX = 90, SMALL_VOLUME_PERCENT_MAX = 75, SMALL_VOLUME_BYTES = 1000000000 };
-
 #define DAY_MS INT64_C(86400000)
 
-static void look_at_host_disks(struct doctor *d, const struct machine_list *list)
-{
-    const size_t before = d->wrong;
-    size_t hosts = 0;
-    char mend[DOCTOR_TEXT_SIZE];
-
-    for (size_t i = 0; i < list->count; i++) {
-        const Fly__V1__Machine *m = list->machines[i];
-        if (m->host == NULL || m->host->disk_bytes == 0 || strcmp(m->state, "unreachable") == 0) {
-            if (m->host != NULL) {
-                doctor_unknown(d, "disk:host/%s", m->name);
-            }
-            continue;
-        }
-        hosts++;
-        if (disk_space_is_low(m->host->disk_bytes, m->host->disk_free_bytes)) {
-            (void)snprintf(mend, sizeof mend,
-                           "free disk space on %s: destroy unused apps, remove volumes and "
-                           "snapshots, or run flyrpc images prune",
-                           m->name);
-            doctor_put(
-                d, "host disks",
-                doctor_text(
-                    d,
-                    "%s has %llu MB of %llu MB free; at %llu MB, deploys fail and the disks of "
-                    "VMs stop growing",
-                    m->name, (unsigned long long)m->host->disk_free_bytes / 1000000,
-                    (unsigned long long)m->host->disk_bytes / 1000000,
-                    (unsigned long long)disk_space_reserve(m->host->disk_bytes) / 1000000),
-                mend);
-            doctor_alert(d, "disk:host/%s", m->name);
-        }
-    }
-    if (hosts > 0 && d->wrong == before) {
-        doctor_put(d, "host disks", doctor_text(d, "hosts with enough free disk space: %zu", hosts),
-                   NULL);
-    }
-}
-
-static void look_at_runtimes(struct doctor *d)
+static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     struct machine_list list = {.count = 0};
     size_t before = d->wrong;
@@ -109,7 +64,8 @@ static void look_at_runtimes(struct doctor *d)
     } else if (d->wrong == before) {
         doctor_put(d, "runtimes", doctor_text(d, "machines that run programs: %zu", hosts), NULL);
     }
-    look_at_host_disks(d, &list);
+    doctor_omit_failed_hosts(all, &list);
+    doctor_check_disk_space(d, all, &list);
     doctor_check_networks(d, &list);
     machine_list_fini(&list);
 }
@@ -166,7 +122,8 @@ static void put_app_finding(void *user, const char *problem, const char *fix,
     }
 }
 
-static void look_at_app(struct doctor *d, const Fly__V1__AppStatus *status)
+static void look_at_app(struct doctor *d, const Fly__V1__MembersReply *all,
+                        const Fly__V1__AppStatus *status)
 {
     const Fly__V1__App *app = status->app;
     struct app_check check = {d, app};
@@ -181,7 +138,7 @@ static void look_at_app(struct doctor *d, const Fly__V1__AppStatus *status)
     if (status->health == NULL || !status->health->knows_schedules) {
         doctor_unknown(d, "schedule:%s/%s", app->owner, app->name);
     }
-    app_findings(status, put_app_finding, &check);
+    app_findings(status, all, put_app_finding, &check);
 }
 
 static void leave_apps_unknown(struct doctor *d)
@@ -190,41 +147,6 @@ static void leave_apps_unknown(struct doctor *d)
     doctor_unknown(d, "disk:app/");
     doctor_unknown(d, "memory:");
     doctor_unknown(d, "schedule:");
-}
-
-static void look_at_volume(struct doctor *d, const Fly__V1__HostVolume *v)
-{
-    const unsigned percent =
-        v->size_bytes < SMALL_VOLUME_BYTES ? SMALL_VOLUME_PERCENT_MAX : VOLUME_PERCENT_MAX;
-    char fix[DOCTOR_TEXT_SIZE];
-
-    if (v->size_bytes > 0 && v->used_bytes >= v->size_bytes / 100 * percent) {
-        (void)snprintf(fix, sizeof fix, "delete files, or run flyrpc volume grow %s SIZE", v->name);
-        doctor_put(d, "volumes",
-                   doctor_text(d, "volume %s of %s is nearly full: %llu MB of %llu MB are used",
-                               v->name, v->subject, (unsigned long long)v->used_bytes / 1000000,
-                               (unsigned long long)v->size_bytes / 1000000),
-                   fix);
-        doctor_alert(d, "disk:volume/%s/%s", v->subject, v->name);
-    }
-}
-
-static void look_at_volumes(struct doctor *d)
-{
-    const Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    const Fly__V1__VolumesReply *found =
-        command_try(d->command, &rpc_edge_volumes, &request.base, &reply, NULL) == FLY_OK
-            ? (const Fly__V1__VolumesReply *)reply.message
-            : NULL;
-
-    for (size_t i = 0; found != NULL && i < found->n_volumes; i++) {
-        look_at_volume(d, found->volumes[i]);
-    }
-    if (found == NULL || found->n_unreachable > 0) {
-        doctor_unknown(d, "disk:volume/");
-    }
-    rpc_reply_fini(&reply);
 }
 
 static void look_at_audience(struct doctor *d, const Fly__V1__AppStatus *status)
@@ -266,7 +188,7 @@ static void look_at_links(struct doctor *d, const struct app_list *list, const F
     }
 }
 
-static void look_at_apps(struct doctor *d)
+static void look_at_apps(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     struct app_list list = {0};
     struct failure failure = {0};
@@ -287,7 +209,7 @@ static void look_at_apps(struct doctor *d)
                    "flyrpc slice list");
     }
     for (size_t i = 0; i < list.count; i++) {
-        look_at_app(d, list.apps[i]);
+        look_at_app(d, all, list.apps[i]);
         doctor_check_protection(d, list.apps[i]);
         look_at_audience(d, list.apps[i]);
         if (list.missing[0] == '\0' && app_has_release(list.apps[i]->app)) {
@@ -359,23 +281,6 @@ static void look_at_apps_without_quorum(struct doctor *d, const Fly__V1__Members
     app_list_fini(&list);
 }
 
-static void look_at_disk(struct doctor *d)
-{
-    char folder[SETTINGS_PATH_SIZE];
-    struct statvfs disk;
-
-    if (!own_node_folder(folder) || statvfs(folder, &disk) != 0 || disk.f_blocks == 0) {
-        return;
-    }
-    unsigned percent = (unsigned)(disk.f_bavail * 100 / disk.f_blocks);
-    (void)doctor_text(d, "%u %% free on the disk that stores the local node's log (%.200s)",
-                      percent, folder);
-    doctor_put(d, "disk", d->text,
-               percent < DISK_PERCENT_MIN
-                   ? "free up disk space, or move the directory to another disk"
-                   : NULL);
-}
-
 static void look_at_token(struct doctor *d, int64_t now_ms)
 {
     struct token_claims claims;
@@ -399,6 +304,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const int64_t now_ms = session_wall_ms(&d->command->session);
 
+    doctor_check_failed_disks(d, all);
     doctor_check_nodes(d, all, now_ms);
     key_findings(d->command, put_key_finding, d);
     doctor_check_versions(d, all);
@@ -409,16 +315,16 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         doctor_unknown(d, "backup:");
         doctor_unknown(d, "standby:");
     } else {
-        look_at_runtimes(d);
-        look_at_apps(d);
-        look_at_volumes(d);
+        look_at_runtimes(d, all);
+        look_at_apps(d, all);
+        doctor_check_volumes(d, all);
         doctor_check_trash(d, now_ms);
         doctor_check_standbys(d);
         backup_findings(d->command, put_backup_finding, d);
     }
     domain_findings(d->command, put_domain_finding, d);
     doctor_check_notifications(d);
-    look_at_disk(d);
+    doctor_check_local_disk(d, all);
     look_at_token(d, now_ms);
 }
 

@@ -104,7 +104,7 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 static void leave_node_unknown(struct doctor *d, const char *name)
 {
     doctor_unknown(d, "host:%s", name);
-    doctor_unknown(d, "disk:host/%s", name);
+    doctor_unknown(d, "failed_disk:%s", name);
     doctor_unknown(d, "certificate:node/%s", name);
 }
 
@@ -174,7 +174,7 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
             advise_on_loss(all, m, fix);
             doctor_put(d, "nodes", doctor_text(d, "%s is shut down", m->name), fix);
             doctor_alert(d, "host:%s", m->name);
-        } else if (lives(m) && !m->serving && !doctor_lacks_quorum(all)) {
+        } else if (lives(m) && !m->serving && !m->disk_failed && !doctor_lacks_quorum(all)) {
             (void)snprintf(fix, sizeof fix, "on %s: journalctl -u flynode", m->name);
             doctor_put(d, "nodes",
                        doctor_text(d, "%s is alive but does not serve requests", m->name), fix);
@@ -182,7 +182,7 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         if (lives(m) ? !m->serving : !has_successor(all, m)) {
             leave_node_unknown(d, m->name);
         }
-        for (size_t j = 0; j < m->n_notes; j++) {
+        for (size_t j = 0; j < m->n_notes && !(lives(m) && m->disk_failed); j++) {
             advise_on_note(m, m->notes[j], fix);
             doctor_put(d, "nodes", doctor_text(d, "%s: %s", m->name, m->notes[j]), fix);
         }

@@ -389,8 +389,9 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
                           p->slice != 0 ? ", which has the app's volume," : "", p->name);
     case OBSTACLE_UNREACHABLE:
         return app_refuse(out, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-                          "try again; `flyrpc members` shows why", "host %s%s is unreachable",
-                          host->name, p->slice != 0 ? ", which has the app's volume," : "");
+                          "try again; `flyrpc members` shows why", "host %s%s %s", host->name,
+                          p->slice != 0 ? ", which has the app's volume," : "",
+                          host->disk_failed ? "has a failed disk" : "is unreachable");
     case OBSTACLE_CORDON:
         return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED,
                           "`flyrpc uncordon` lets a machine take replicas again",
@@ -418,6 +419,11 @@ void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
         app_release_of(app, p) == app->current && !app_is_leased(app, p) &&
         (!(p->web || app_fails_over(app)) || failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
 
+    if (host->disk_failed) {
+        (void)snprintf(out, size, "host %s has a failed disk%s", host->name,
+                       p->n_volumes > 0 ? ", which has the volume" : "");
+        return;
+    }
     if (host->report != NULL) {
         (void)snprintf(out, size,
                        "host %s answers, but cannot manage its replicas: its flyagent may be down, "

@@ -15,7 +15,8 @@ struct app_host {
     const char *region; /* as membership knows it; NULL: not known */
     int64_t away_ms;    /* how long membership has not seen the host serve; 0: it serves */
     bool forgotten;     /* an admin declared its slice lost */
-    bool departed;      /* its node is not a member, as after a revocation */
+    bool disk_failed;
+    bool departed;                    /* its node is not a member, as after a revocation */
     const Fly__V1__AppHostReport *up; /* NULL: it did not answer, or runs no programs now */
     const Fly__V1__AppReport *report; /* its own report on the app; may be NULL */
 };

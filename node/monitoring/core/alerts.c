@@ -257,6 +257,7 @@ const char *alert_event(const char *key)
                                             {"host:", "host_down"},
                                             {"backup:", "backup_failed"},
                                             {"disk:", "disk_low"},
+                                            {"failed_disk:", "disk_failed"},
                                             {"memory:", "memory_kill"},
                                             {"schedule:", "schedule_failed"},
                                             {"standby:", "standby_missing"},

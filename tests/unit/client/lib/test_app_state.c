@@ -143,7 +143,7 @@ static void test_doctor_reports_problems_and_nothing_else(void **state)
         status.desired = rows[i].desired;
         status.healthy = rows[i].healthy;
         status.cause = "the cause";
-        app_findings(&status, collect, text);
+        app_findings(&status, NULL, collect, text);
         if (rows[i].finding != NULL ? strstr(text, rows[i].finding) == NULL : text[0] != '\0') {
             fail_msg("%s: doctor says '%s'", rows[i].what, text);
         }
@@ -168,10 +168,10 @@ static void test_doctor_reports_the_full_disk_of_a_healthy_replica(void **state)
     status.app = &app;
     status.replicas = &replicas;
     status.n_replicas = status.desired = status.healthy = 1;
-    app_findings(&status, collect, text);
+    app_findings(&status, NULL, collect, text);
     assert_string_equal(text, "");
     vm.reason = FLY__V1__VM_REASON__VM_REASON_DISK;
-    app_findings(&status, collect, text);
+    app_findings(&status, NULL, collect, text);
     assert_non_null(strstr(text, "replica krvnwd50h8q9 of shop: the disk is full"));
 }
 

@@ -1,0 +1,58 @@
+#!/bin/bash
+# A volume that turns read-only is reported, and works again once its host has room. `doctor` tells a full disk, a lack
+# of inodes and a failed disk apart.
+# Labels: slow no-asan cost=30
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/run.sh"
+. "$root/tests/e2e/lib/disk_faults.sh"
+
+disk=$tmp/one/state
+inside() { flyrpc exec shop -- sh -c "$1" >"$out" 2>"$err" </dev/null; }
+doctor_says() {
+    run flyrpc doctor
+    grep -qF -- "$1" "$out"
+}
+health_is() { flyrpc apps --json >"$out" 2>"$err" </dev/null && jq -e ".[0].health == \"$1\"" "$out" >/dev/null; }
+
+ext4_disk "$disk" 900M
+rmdir "$disk/lost+found"
+chmod 700 "$disk"
+cluster_init one --region SIN
+start_member one --host
+use_edges regions,launch,run,read,destroy,exec one
+mkdir "$tmp/shop"
+echo 'worker: sleep 1000' >"$tmp/shop/Procfile"
+expect_exit 0 flyrpc deploy "$tmp/shop" --memory 100MB --volume uploads:/v
+inside 'echo first >/v/photo && sync -f /v' || fail "cannot write"
+
+step "a volume turns read-only on a host without spare space"
+fallocate -l "$(($(df --output=avail -m "$disk" | tail -n 1) - 100))M" "$disk/filler"
+fail_volume "$(echo "$disk"/volumes/*/uploads/disk)"
+wait_for 60 "the app to be degraded" health_is degraded
+expect_text "$out" "is read-only"
+wait_for 60 "doctor to name the app" doctor_says "shop: a volume of replica"
+wait_for 60 "doctor to name the host's disk" doctor_says "deploys fail and the disks of VMs stop growing"
+refuse_text "$out" "has failed: it returns"
+! inside 'touch /v/other' || fail "the volume is writable"
+
+step "the volume works again once there is room"
+rm "$disk/filler"
+wait_for 90 "a write" inside 'echo second >>/v/photo && sync -f /v && cat /v/photo'
+expect_equal "$(xargs <"$out")" "first second" "the file"
+wait_for 60 "the app to be healthy" health_is healthy
+wait_for 60 "doctor to find enough space" doctor_says "hosts with enough free disk space: 1"
+
+step "the host runs out of inodes"
+mkdir "$disk/many"
+(cd "$disk/many" && seq "$(($(df --output=iavail . | tail -n 1) - 5000))" | xargs touch)
+wait_for 60 "doctor to miss the inodes" doctor_says "has run out of inodes"
+rm -r "$disk/many"
+
+step "the disk fails"
+expect_exit 0 flyrpc stop shop --wait
+fail_disk "$disk"
+wait_for 60 "doctor to name the failure" doctor_says "has failed: it returns I/O errors"
+expect_equal "$code" 1 "the exit code of doctor"
+refuse_text "$out" "enough free disk space"
+refuse_text "$out" "apt install"
+kill -KILL "${node_pid[one]}"
