@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/disk/answer.h"
 #include "node/runtime/agent/disk/monitor.h"
 #include "node/runtime/agent/pressure/pressure.h"
 #include "node/runtime/agent/standbys.h"
@@ -95,14 +96,6 @@ static void on_sweep(struct loop_timer *timer)
     loop_set(&a->loop, timer, AGENT_UNUSED_S * 1000);
 }
 
-/* A node with root shares the agent's directory, so it monitors the disk itself and never asks. */
-static void tell_disk_error(struct agent *a, uint64_t ticket)
-{
-    a->disk = a->disk != NULL ? a->disk : disk_monitor_create(a->dir);
-    a->hooks.told(a->hooks.user, ticket,
-                  &(struct agent_told){.have = (uint64_t)disk_monitor_error(a->disk)});
-}
-
 static void answer(struct agent *a, const struct job *job)
 {
     if (job->question <= AGENT_LAYER_GET) {
@@ -129,7 +122,7 @@ static void answer(struct agent *a, const struct job *job)
     } else if (job->question == AGENT_BUILD_CACHES || job->question == AGENT_BUILD_CACHES_DELETE) {
         build_caches_answer(a, job->upload.bytes, job->question != AGENT_BUILD_CACHES, job->ticket);
     } else if (job->question == AGENT_DISK_ERROR) {
-        tell_disk_error(a, job->ticket);
+        disk_error_answer(a, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {
