@@ -390,8 +390,7 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
     case OBSTACLE_UNREACHABLE:
         return app_refuse(out, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                           "try again; `flyrpc members` shows why", "host %s%s %s", host->name,
-                          p->slice != 0 ? ", which has the app's volume," : "",
-                          host->disk_failed ? "has a failed disk" : "is unreachable");
+                          p->slice != 0 ? ", which has the app's volume," : "", host_absence(host));
     case OBSTACLE_CORDON:
         return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED,
                           "`flyrpc uncordon` lets a machine take replicas again",

@@ -275,7 +275,9 @@ static void look_at_active(const struct work *w, size_t index, const struct app_
         draft_drop_slot(w->d, index);
     } else if (host->up == NULL) {
         if (!w->leased && host->away_ms > 0 && host->away_ms >= w->patience_ms) {
-            (void)move(w, index, LOST, "its host is unreachable");
+            (void)move(w, index, LOST,
+                       host->disk_failed ? "its host has a failed disk"
+                                         : "its host is unreachable");
         }
     } else if (host->up->evacuating) {
         if (may_move(w->app, w->p) && !w->app->stopped) {

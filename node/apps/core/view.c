@@ -152,6 +152,11 @@ uint32_t view_healthy_active(const struct app_view *v, const Fly__V1__App *app,
     return count;
 }
 
+const char *host_absence(const struct app_host *host)
+{
+    return host->disk_failed ? "has a failed disk" : "is unreachable";
+}
+
 bool host_acts(const struct app_host *host, const Fly__V1__App *app)
 {
     return host->up != NULL && host->report != NULL && host->report->step_id == app->step_id;

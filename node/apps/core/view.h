@@ -80,5 +80,7 @@ uint32_t view_healthy_active(const struct app_view *v, const Fly__V1__App *app,
 bool host_acts(const struct app_host *host, const Fly__V1__App *app);
 /* NULL: the host has not refused the process lately. */
 const Fly__V1__AppRefusal *host_refusal(const struct app_host *host, const Fly__V1__AppProcess *p);
+/* Why a host is not up: "is unreachable", or "has a failed disk". */
+const char *host_absence(const struct app_host *host);
 
 #endif

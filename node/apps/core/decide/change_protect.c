@@ -55,8 +55,8 @@ static bool turn_off(const struct change *c)
                           copy != NULL && entry_can_promote(entry, copy)
                               ? "wait for the failover, or run `flyrpc volume promote`"
                               : "start the host; if it and the standby's are lost, revoke both",
-                          "host %s has volume '%s' and is unreachable", primary->name,
-                          entry->volumes[0]);
+                          "host %s has volume '%s' and %s", primary->name, entry->volumes[0],
+                          host_absence(primary));
         }
         if (entry->move != 0) {
             return REFUSE(c, "wait, or run `flyrpc volume move --cancel`", "volume '%s' is moving",

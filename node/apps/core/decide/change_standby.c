@@ -159,7 +159,7 @@ static bool is_settled(const struct change *c, const Fly__V1__AppStandby *entry)
     if (primary->up == NULL) {
         return REFUSE(
             c, entry->standby != 0 ? "`flyrpc volume promote` switches to the standby" : NULL,
-            "host %s has volume '%s' and is unreachable", primary->name, volume);
+            "host %s has volume '%s' and %s", primary->name, volume, host_absence(primary));
     }
     if (entry->move != 0) {
         return REFUSE(c, "wait, or run `flyrpc volume move --cancel`",

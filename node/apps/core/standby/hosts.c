@@ -13,7 +13,7 @@ const char *hosts_obstacle(const struct host_search *s, const struct app_host *h
     uint64_t memory_bytes = 0;
 
     if (up == NULL) {
-        return "is unreachable";
+        return host_absence(host);
     }
     if (up->cordoned || up->evacuating) {
         return "is cordoned or shutting down";

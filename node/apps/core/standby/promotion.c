@@ -93,8 +93,8 @@ static void explain_wait(const struct app_view *v, const Fly__V1__AppStandby *en
 {
     const struct app_host *primary = view_host(v, entry->primary);
     const char *state = verdict->obstacle == PROMOTION_SHUT_DOWN ? "shut down without a handover"
-                        : primary->report != NULL                ? "cannot serve"
-                                                                 : "is unreachable";
+                        : primary->report != NULL && !primary->disk_failed ? "cannot serve"
+                                                                           : host_absence(primary);
     const char *reason = verdict->obstacle == PROMOTION_BEHIND ? ", whose standby was behind"
                          : verdict->obstacle == PROMOTION_LACKS_VOLUME
                              ? ", whose standby lacks a volume"
@@ -218,7 +218,8 @@ void promotion_apply(struct app_draft *d, const struct app_view *v, Fly__V1__App
     promotion_describe_loss(promotion, loss_text);
     if (by[0] == '\0') {
         (void)snprintf(cause, sizeof cause, ", because %s %s", former->name,
-                       former->report != NULL ? "did not renew its lease" : "is unreachable");
+                       former->report != NULL && !former->disk_failed ? "did not renew its lease"
+                                                                      : host_absence(former));
     }
     (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED, v->wall_ms, by,
                       "promoted the standby of volume %s on %s%s: %s", entry->volumes[0],

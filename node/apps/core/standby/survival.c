@@ -89,8 +89,8 @@ static bool explain_copy(const struct judge *j, const Fly__V1__AppStandby *entry
     const char *failure = own != NULL ? own->cause : "";
 
     if (standby->up == NULL) {
-        object(j->out, RANK_DATA, "host %s has the standby of volume %s, and is unreachable",
-               standby->name, volume);
+        object(j->out, RANK_DATA, "host %s has the standby of volume %s, and %s", standby->name,
+               volume, host_absence(standby));
     } else if (copied == entry->n_volumes) {
         return false;
     } else if (failure[0] != '\0') {
@@ -147,7 +147,8 @@ static void explain_lost_primary(const struct judge *j, const Fly__V1__AppStandb
 {
     const struct promotion_verdict verdict = promotion_judge(j->app, j->v, entry);
     const struct app_host *primary = view_host(j->v, entry->primary);
-    const char *state = primary->report != NULL ? "cannot serve" : "is unreachable";
+    const char *state =
+        primary->report != NULL && !primary->disk_failed ? "cannot serve" : host_absence(primary);
     char text[APP_TEXT_SIZE];
 
     if (verdict.obstacle == PROMOTION_NO_COPY) {
@@ -181,8 +182,8 @@ static void explain_uncovered(const struct judge *j, const Fly__V1__AppProcess *
     if (j->app->protection == NULL) {
         object(j->out, RANK_DATA, "volume %s has no standby", *volume);
     } else if (host->up == NULL) {
-        object(j->out, RANK_DATA, "volume %s has no standby, and host %s is unreachable", *volume,
-               host->name);
+        object(j->out, RANK_DATA, "volume %s has no standby, and host %s %s", *volume, host->name,
+               host_absence(host));
     } else if (!spare) {
         object(j->out, RANK_DATA, "no other host can keep a standby of volume %s", *volume);
     } else if (!protection_wants(j->app, p)) {
