@@ -1,8 +1,12 @@
 /*
  * transport_nng_threads - whether this process can afford libnng's threads.
  */
+#include <limits.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "proto/nng/transport_nng.h"
@@ -11,10 +15,63 @@ enum {
     TASK_THREADS_MAX = 16, /* two for each core, up to this */
     OTHER_THREADS = 7,     /* resolvers, poller, timer and reaper */
     SPARE_THREADS = 8,     /* for the program itself */
+    AMPLE_TASKS = 2048,    /* a limit of processes and threads that needs no trial */
 };
 
 static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
 static bool available;
+
+static bool rlimit_is_below(int resource, rlim_t ample)
+{
+    struct rlimit limit;
+
+    return getrlimit(resource, &limit) != 0 || limit.rlim_cur < ample;
+}
+
+/* Looks at the cgroup `path` below `root`, and at its parents. Shortens `path`. */
+static bool pids_max_is_low(const char *root, char *path)
+{
+    for (;;) {
+        char name[2 * PATH_MAX];
+        char text[32] = "";
+        (void)snprintf(name, sizeof name, "%s%s/pids.max", root, path);
+        FILE *file = fopen(name, "re");
+        if (file != NULL) {
+            const bool limited = fgets(text, sizeof text, file) != NULL && text[0] != 'm'; /* max */
+            (void)fclose(file);
+            if (limited && strtol(text, NULL, 10) < AMPLE_TASKS) {
+                return true;
+            }
+        }
+        char *slash = strrchr(path, '/');
+        if (slash == NULL) {
+            return false;
+        }
+        *slash = '\0';
+    }
+}
+
+static bool cgroup_limit_is_low(void)
+{
+    FILE *file = fopen("/proc/self/cgroup", "re");
+    char line[PATH_MAX];
+    bool low = false;
+
+    if (file == NULL) {
+        return true; /* unknown */
+    }
+    while (!low && fgets(line, sizeof line, file) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        char *version_1 = strstr(line, ":pids:");
+        if (strncmp(line, "0::", strlen("0::")) == 0) {
+            low = pids_max_is_low("/sys/fs/cgroup", line + strlen("0::"));
+        } else if (version_1 != NULL) {
+            low = pids_max_is_low("/sys/fs/cgroup/pids", version_1 + strlen(":pids:"));
+        }
+    }
+    (void)fclose(file);
+    return low;
+}
 
 static void *wait_at_gate(void *unused)
 {
@@ -24,8 +81,8 @@ static void *wait_at_gate(void *unused)
     return NULL;
 }
 
-/* Limits come from rlimits and from any parent cgroup, so only a trial tells. */
-static void try_threads(void)
+/* Other processes count against the same limits, so only a trial tells what is left. */
+static bool try_threads(void)
 {
     const long online = sysconf(_SC_NPROCESSORS_ONLN);
     const size_t cores = online > 0 ? (size_t)online : 1;
@@ -45,13 +102,23 @@ static void try_threads(void)
         (void)pthread_join(threads[i], NULL);
     }
     free(threads);
-    available = started == wanted;
+    return started == wanted;
+}
+
+/* The trial takes longer than libnng's own start, so it runs only under a low limit. */
+static void check_limits(void)
+{
+    const bool limited = rlimit_is_below(RLIMIT_NPROC, AMPLE_TASKS) ||
+                         rlimit_is_below(RLIMIT_AS, RLIM_INFINITY) ||
+                         rlimit_is_below(RLIMIT_DATA, RLIM_INFINITY) || cgroup_limit_is_low();
+
+    available = !limited || try_threads();
 }
 
 bool transport_nng_threads_available(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-    (void)pthread_once(&once, try_threads);
+    (void)pthread_once(&once, check_limits);
     return available;
 }
