@@ -408,7 +408,7 @@ int node_run(const struct node_config *config, struct config_run *run)
 
     n->run = run;
     n->http = &run->http;
-    if (identity_open_made(config->state, fly_clock_wall_ms(), &n->identity, &error) != FLY_OK) {
+    if (renewing_open(config->state, &n->identity, &error) != FLY_OK) {
         return refused(n, &error);
     }
     own_name_follow(&n->identity.settings, &advertised);

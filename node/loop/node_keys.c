@@ -145,6 +145,7 @@ void node_keys_start(struct node *n, bool opened)
     k->worker = worker_create(run_call, k->store, "too many nodes are asking for keys: try again");
     if (opened) {
         key_sync_start(k->sync, n->gossip, on_revoked, n);
+        renewing_start(n->renewing, k->store);
     }
 }
 
@@ -204,6 +205,9 @@ bool node_keys_turn(struct node *n)
     }
     if (k->view.promoted_ms > k->promoted_ms && lacks_granted_roles(n)) {
         fly_log_info("node.restarting", F_STR("reason", "an admin made this node a key holder"));
+        k->restart = true;
+    } else if (renewing_needs_restart(n->renewing)) {
+        fly_log_info("node.restarting", F_STR("reason", "its TLS certificates were renewed"));
         k->restart = true;
     }
     return k->restart;

@@ -6,8 +6,6 @@
 
 #include "node/statedir/identity_parts.h"
 #include "proto/base/check.h"
-#include "proto/base/log.h"
-#include "proto/base/time.h"
 
 /* A folder that had an identity has slices: a missing cluster.json is then a loss, not a start. */
 static const char slices_name[] = "slices";
@@ -268,7 +266,7 @@ static enum fly_status check_issuer(const struct identity_files *files, struct f
 
 /* This node's own: the credential names node.key and tls.key, the certificate is of tls.key. As of
  * the day they were made: what has expired since is another matter. */
-static enum fly_status check_member(const struct identity *id, struct fly_error *error)
+static enum fly_status check_member(struct identity *id, struct fly_error *error)
 {
     const struct credential *c = &id->credential;
     struct x509_spki spki;
@@ -280,8 +278,7 @@ static enum fly_status check_member(const struct identity *id, struct fly_error 
     if (credential_verify(c, id->record.ca, id->record.id, c->issued_ms, error) != FLY_OK) {
         return damaged(id->folder.dir, KEYFILE_CREDENTIAL, FLY_INVALID_ARGUMENT, error);
     }
-    if (x509_certificate_hash(id->tls.ca, hash, error) != FLY_OK ||
-        memcmp(hash, id->record.tls_ca_hash, sizeof hash) != 0) {
+    if (!identity_ca_learn(id, "")) {
         return foreign(id, IDENTITY_TLS_CA, "TLS CA named in " CLUSTER_RECORD_FILE, error);
     }
     if (x509_key_spki(id->tls.key, &spki, error) != FLY_OK) {
@@ -394,35 +391,6 @@ static enum fly_status next_generation(struct identity *id, int64_t now_ms, stru
     return folder_write(&id->folder, KEYFILE_GENERATION, text, size, error);
 }
 
-/* An admitting node vouches for itself again in time; others must ask one that does. */
-static enum fly_status keep_fresh(struct identity *id, int64_t now_ms, struct fly_error *error)
-{
-    const struct credential *c = &id->credential;
-    bool half_over = now_ms > c->issued_ms + (c->expires_ms - c->issued_ms) / 2;
-    /* a clock that was far ahead once has left a certificate that nobody takes yet */
-    bool early = now_ms < c->issued_ms - 86400000 && now_ms >= id->record.created_ms;
-    char when[FLY_TIME_TEXT_SIZE];
-    char roles[NODE_ROLES_TEXT_SIZE];
-
-    if ((half_over || early) && id->has_admission && now_ms < id->admission.record.expires_ms) {
-        const enum fly_status status = identity_renew(id, now_ms, error);
-        if (status == FLY_OK) {
-            fly_time_format(c->expires_ms, when);
-            fly_log_info("node.credential_renewed", F_STR("until", when));
-        }
-        return status;
-    }
-    if (now_ms >= c->expires_ms) {
-        fly_time_format(c->expires_ms, when);
-        node_roles_format(c->roles, ',', roles);
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "%s/%s: expired at %s; get a join token (`flyrpc join-token create "
-                             "--roles %s`) and run `flynode join --state %s TOKEN`: data is kept",
-                             id->folder.dir, KEYFILE_CREDENTIAL, when, roles, id->folder.dir);
-    }
-    return FLY_OK;
-}
-
 /* What is there, and whole. */
 static enum fly_status load(struct identity_files *files, struct fly_error *error)
 {
@@ -459,7 +427,7 @@ static enum fly_status open_locked(struct identity *out, bool may_make, int64_t 
         status = identity_make(&files, now_ms, error);
     }
     if (status == FLY_OK) {
-        status = keep_fresh(out, now_ms, error);
+        status = identity_keep_fresh(out, now_ms, error);
     }
     if (status == FLY_OK) {
         status = next_generation(out, now_ms, error);

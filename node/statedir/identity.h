@@ -44,7 +44,7 @@ enum {
 struct identity_tls {
     char key[X509_KEY_TEXT_SIZE];
     char certificate[X509_CERT_TEXT_SIZE]; /* its own and the issuer's */
-    char ca[X509_CERT_TEXT_SIZE];
+    char ca[X509_CERT_TEXT_SIZE];          /* its newest certificate, then its founding one */
 };
 
 /* With it a node admits others. */
@@ -65,7 +65,8 @@ struct identity {
     struct node_seed node;
     struct node_keys keys; /* of that seed */
     struct credential credential;
-    struct identity_tls tls;
+    struct identity_tls tls;              /* in a running node, as of its start */
+    char renewed_ca[X509_CERT_TEXT_SIZE]; /* see renewal_tls_ca */
     struct seal_ring group;
     struct node_settings settings;
     uint32_t generation; /* larger than at any start before; stored already */
@@ -106,6 +107,15 @@ void identity_close(struct identity *identity);
 enum fly_status identity_issuer(const struct identity *identity, struct token_secret_key *out,
                                 struct fly_error *error);
 
+/* --- identity_ca.c: the TLS CA's certificates (proto/rpc/tls_ca.h) --- */
+
+/* Updates tls.ca in memory, if `offered` has a newer certificate of the CA. False: neither text has
+ * the founding certificate. */
+bool identity_ca_learn(struct identity *identity, const char *offered);
+/* The certificates of `tls_ca` for a node or a client, which expects the founding one first. */
+void identity_ca_offer(const struct cluster_record *record, const char *tls_ca,
+                       char out[static X509_CERT_TEXT_SIZE]);
+
 /* --- joining: begin, then save what the admitting node gave --- */
 
 /* Takes the folder, which has no identity, and makes the keys of this node: node and TLS, and with
@@ -120,7 +130,9 @@ enum fly_status identity_join_save(struct identity *identity, int64_t now_ms,
 
 /* --- admitting --- */
 
-/* A new credential and certificate for this node itself, by its own admission key; written down. */
+/* Signs and saves a new credential and certificate for this node itself. With the CA's keys, it
+ * first renews the admission, the TLS issuer and, after half of its life, the CA's certificate.
+ * Nothing expires earlier than before, so a clock that is behind does no harm. */
 enum fly_status identity_renew(struct identity *identity, int64_t now_ms, struct fly_error *error);
 
 /* What is signed for another node. */
@@ -131,6 +143,7 @@ struct identity_grant {
     char address[SETTINGS_ADDRESS_SIZE]; /* numeric, for browsers; "": not known */
     uint32_t roles;
     uint32_t slice_tag;
+    int64_t held_until_ms; /* the expiry of the node's present credential; 0: it has none */
 };
 
 /* A credential and a certificate chain for another node. FAILED_PRECONDITION: this node does not

@@ -1,13 +1,17 @@
 /*
- * identity_make - the writing half of identity.h: founding, joining, admitting others.
+ * identity_make - the writing half of identity.h: founding and joining.
  */
 #include <string.h>
 
 #include <sodium.h>
 
 #include "node/statedir/identity_parts.h"
+#include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/log.h"
+#include "proto/base/time.h"
+#include "proto/base/timeline.h"
 
 enum { SEED_SIZE = 32, TAG_MAX = 0xffffff, GROUP_KEY_ID = 1 };
 
@@ -62,9 +66,11 @@ enum fly_status identity_write_admission(const struct identity *id, struct fly_e
 enum fly_status identity_write_credential(const struct identity *identity, struct fly_error *error)
 {
     char text[CLUSTER_FILE_MAX];
-    enum fly_status status =
-        write_text(identity, IDENTITY_TLS_CERTIFICATE, identity->tls.certificate, error);
+    enum fly_status status = write_text(identity, IDENTITY_TLS_CA, identity->tls.ca, error);
 
+    if (status == FLY_OK) {
+        status = write_text(identity, IDENTITY_TLS_CERTIFICATE, identity->tls.certificate, error);
+    }
     if (status == FLY_OK) {
         (void)credential_file_encode(&identity->credential, text);
         status = write_text(identity, KEYFILE_CREDENTIAL, text, error);
@@ -182,48 +188,21 @@ static void name_cluster(struct identity_files *files, int64_t now_ms)
     record->created_ms = now_ms;
 }
 
-static enum fly_status make_tls_ca(struct identity *id, int64_t now_ms, struct fly_error *error)
-{
-    struct x509_authority ca;
-
-    memcpy(ca.key, id->ca.tls_key, sizeof ca.key);
-    enum fly_status status = x509_ca_make(&ca, id->record.id, now_ms,
-                                          now_ms + IDENTITY_TLS_CA_YEARS * IDENTITY_YEAR_MS, error);
-    if (status == FLY_OK) {
-        memcpy(id->tls.ca, ca.certificate, sizeof id->tls.ca);
-        status = x509_certificate_hash(id->tls.ca, id->record.tls_ca_hash, error);
-    }
-    if (status == FLY_OK) {
-        status = write_text(id, IDENTITY_TLS_CA, id->tls.ca, error);
-    }
-    sodium_memzero(&ca, sizeof ca);
-    return status;
-}
-
-/* The founder's own word on its own admission key. */
-static enum fly_status admit_self(struct identity *id, int64_t now_ms, struct fly_error *error)
-{
-    struct x509_spki issuer;
-    enum fly_status status = x509_key_spki(id->admission.tls.key, &issuer, error);
-
-    if (status == FLY_OK) {
-        status =
-            identity_grant_admission(id, id->admission.keys.public_key, &issuer, now_ms,
-                                     &id->admission.record, id->admission.tls.certificate, error);
-    }
-    return status == FLY_OK ? identity_write_admission(id, error) : status;
-}
-
 enum fly_status identity_renew(struct identity *identity, int64_t now_ms, struct fly_error *error)
 {
     struct identity_grant grant = {.roles = identity->credential.roles,
-                                   .slice_tag = identity->credential.slice_tag};
+                                   .slice_tag = identity->credential.slice_tag,
+                                   .held_until_ms = identity->credential.expires_ms};
     struct credential made;
     enum fly_status status = x509_key_spki(identity->tls.key, &grant.tls, error);
 
     memcpy(grant.key, identity->keys.public_key, sizeof grant.key);
     memcpy(grant.name, identity->credential.name, sizeof grant.name);
     memcpy(grant.address, identity->settings.advertise, sizeof grant.address);
+    if (status == FLY_OK && identity->has_ca) {
+        status = identity_admit_self(identity, now_ms, error);
+        status = status == FLY_OK ? identity_write_admission(identity, error) : status;
+    }
     if (status == FLY_OK) {
         status = identity_grant(identity, &grant, now_ms, &made, identity->tls.certificate, error);
     }
@@ -232,6 +211,43 @@ enum fly_status identity_renew(struct identity *identity, int64_t now_ms, struct
         status = identity_write_credential(identity, error);
     }
     return status;
+}
+
+/* A key holder signs for itself; other nodes must ask one. */
+enum fly_status identity_keep_fresh(struct identity *id, int64_t now_ms, struct fly_error *error)
+{
+    const struct credential *c = &id->credential;
+    const bool misdated =
+        timeline_is_ahead(c->issued_ms, now_ms) && now_ms >= id->record.created_ms;
+    const bool due = misdated ||
+                     now_ms > c->expires_ms - IDENTITY_CREDENTIAL_YEARS * IDENTITY_YEAR_MS / 2 ||
+                     renewal_is_due(c, x509_period_of(id->tls.ca, id->tls.certificate), now_ms);
+    char when[FLY_TIME_TEXT_SIZE];
+    char roles[NODE_ROLES_TEXT_SIZE];
+
+    if (due && id->has_admission && (id->has_ca || now_ms < id->admission.record.expires_ms)) {
+        const enum fly_status status = identity_renew(id, now_ms, error);
+        if (status == FLY_OK) {
+            fly_time_format(c->expires_ms, when);
+            fly_log_info("node.credential_renewed", F_STR("until", when));
+        }
+        return status;
+    }
+    if (now_ms < c->expires_ms) {
+        return FLY_OK;
+    }
+    fly_time_format(c->expires_ms, when);
+    if (id->has_admission) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "%s/%s: expired at %s; put " KEYFILE_CA " and " IDENTITY_TLS_CA_KEY
+                             " back into this directory, so that the node can renew it",
+                             id->folder.dir, KEYFILE_ADMISSION, when);
+    }
+    node_roles_format(c->roles, ',', roles);
+    return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                         "%s/%s: expired at %s; get a join token (`flyrpc join-token create "
+                         "--roles %s`) and run `flynode join --state %s TOKEN`: data is kept",
+                         id->folder.dir, KEYFILE_CREDENTIAL, when, roles, id->folder.dir);
 }
 
 static enum fly_status make_member(struct identity *id, int64_t now_ms, struct fly_error *error)
@@ -271,11 +287,8 @@ enum fly_status identity_make(struct identity_files *files, int64_t now_ms, stru
     id->has_admission = true;
     id->has_ca = true;
     memcpy(id->record.ca, id->ca.keys.public_key, sizeof id->record.ca);
-    status = id->record.has_ca ? FLY_OK : make_tls_ca(id, now_ms, error);
+    status = id->record.has_ca ? FLY_OK : identity_make_tls_ca(id, now_ms, error);
     id->record.has_ca = true;
-    if (status == FLY_OK) {
-        status = admit_self(id, now_ms, error);
-    }
     if (status == FLY_OK) {
         status = make_member(id, now_ms, error);
     }
@@ -393,78 +406,10 @@ enum fly_status identity_join_save(struct identity *identity, int64_t now_ms,
         status = write_group(identity, error);
     }
     if (status == FLY_OK) {
-        status = write_text(identity, IDENTITY_TLS_CA, identity->tls.ca, error);
-    }
-    if (status == FLY_OK) {
         status = write_settings(identity, error);
     }
     if (status == FLY_OK) {
         status = identity_write_credential(identity, error);
     }
     return status == FLY_OK ? write_record(identity, error) : status;
-}
-
-/* --- admitting --- */
-
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-enum fly_status identity_grant(const struct identity *identity, const struct identity_grant *grant,
-                               int64_t now_ms, struct credential *out,
-                               char certificate[static X509_CERT_TEXT_SIZE],
-                               struct fly_error *error)
-{
-    const struct admission *a = &identity->admission.record;
-    struct credential c = {
-        .admission = *a, .roles = grant->roles, .slice_tag = grant->slice_tag, .issued_ms = now_ms};
-
-    if (!identity->has_admission || now_ms >= a->expires_ms) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node %s admit other nodes",
-                             identity->has_admission ? "may no longer" : "does not");
-    }
-    if ((grant->roles & ~a->roles) != 0) {
-        return fly_error_set(error, FLY_PERMISSION_DENIED, "this node may not grant these roles");
-    }
-    c.expires_ms = earlier(now_ms + IDENTITY_CREDENTIAL_YEARS * IDENTITY_YEAR_MS, a->expires_ms);
-    memcpy(c.key, grant->key, sizeof c.key);
-    memcpy(c.name, grant->name, sizeof c.name);
-    x509_spki_hash(&grant->tls, c.tls_hash);
-    /* servers go on showing the certificate that they began with: it outlasts their credential */
-    enum fly_status status =
-        x509_node_make_at(&identity->admission.tls, &grant->tls, grant->name, grant->address,
-                          now_ms, a->expires_ms, certificate, error);
-    if (status == FLY_OK) {
-        credential_sign(&identity->admission.keys, identity->record.id, &c);
-        *out = c;
-    }
-    return status;
-}
-
-enum fly_status
-identity_grant_admission(const struct identity *identity, const uint8_t key[static NODE_KEY_SIZE],
-                         const struct x509_spki *tls_issuer, int64_t now_ms, struct admission *out,
-                         char certificate[static X509_CERT_TEXT_SIZE], struct fly_error *error)
-{
-    struct x509_authority ca;
-    struct admission a = {.roles = NODE_ROLE_ALL,
-                          .expires_ms = now_ms + IDENTITY_ADMISSION_YEARS * IDENTITY_YEAR_MS};
-
-    if (!identity->has_ca) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "only a node with %s and %s can grant the admit role", KEYFILE_CA,
-                             IDENTITY_TLS_CA_KEY);
-    }
-    memcpy(ca.key, identity->ca.tls_key, sizeof ca.key);
-    memcpy(ca.certificate, identity->tls.ca, sizeof ca.certificate);
-    memcpy(a.key, key, sizeof a.key);
-    enum fly_status status = x509_issuer_make(&ca, tls_issuer, identity->record.id, now_ms,
-                                              a.expires_ms, certificate, error);
-    sodium_memzero(&ca, sizeof ca);
-    if (status == FLY_OK) {
-        admission_sign(&identity->ca.keys, identity->record.id, &a);
-        *out = a;
-    }
-    return status;
 }

@@ -53,13 +53,22 @@ enum fly_status identity_check(const struct identity_files *files, struct fly_er
 /* Cleans up after a crash in identity_save_issuer or identity_save_promotion. There is a record. */
 enum fly_status identity_recover(struct identity_files *files, struct fly_error *error);
 
+/* Renews what a key holder needs at its start. FAILED_PRECONDITION: the credential has expired, and
+ * this node cannot sign another. */
+enum fly_status identity_keep_fresh(struct identity *id, int64_t now_ms, struct fly_error *error);
+
 /* Makes what a founder's folder lacks, the record last. */
 enum fly_status identity_make(struct identity_files *files, int64_t now_ms,
                               struct fly_error *error);
+/* Signs the founding certificate, and names it in the record; both in memory. */
+enum fly_status identity_make_tls_ca(struct identity *id, int64_t now_ms, struct fly_error *error);
+/* With the CA's keys, signs this node's admission key and TLS issuer, and if necessary a new
+ * certificate of the CA; all in memory. */
+enum fly_status identity_admit_self(struct identity *id, int64_t now_ms, struct fly_error *error);
 /* What the CA signed for this node's admission key and TLS issuer. */
 enum fly_status identity_write_admission(const struct identity *id, struct fly_error *error);
-/* It and the certificate. The credential last: with an old one beside a new certificate both are
- * made again. */
+/* It, the certificate and the CA's certificates. The credential last: with an old one beside a new
+ * certificate both are made again. */
 enum fly_status identity_write_credential(const struct identity *identity, struct fly_error *error);
 
 #endif

@@ -12,11 +12,6 @@
 /* Held for a copy. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
-int64_t renewal_due_ms(const struct credential *c)
-{
-    return c->expires_ms - (c->expires_ms - c->issued_ms) / 3;
-}
-
 void renewal_credential(const struct identity *identity, struct credential *out)
 {
     FLY_CHECK(pthread_mutex_lock(&lock) == 0);
@@ -24,8 +19,32 @@ void renewal_credential(const struct identity *identity, struct credential *out)
     FLY_CHECK(pthread_mutex_unlock(&lock) == 0);
 }
 
-void renewal_take(struct identity *identity, const struct credential *c)
+void renewal_tls_ca(const struct identity *identity, char out[static X509_CERT_TEXT_SIZE])
 {
+    FLY_CHECK(pthread_mutex_lock(&lock) == 0);
+    memcpy(out, identity->renewed_ca[0] != '\0' ? identity->renewed_ca : identity->tls.ca,
+           X509_CERT_TEXT_SIZE);
+    FLY_CHECK(pthread_mutex_unlock(&lock) == 0);
+}
+
+static void copy_admission(struct identity_admission *to, const struct identity_admission *from)
+{
+    to->record = from->record;
+    memcpy(to->tls.certificate, from->tls.certificate, sizeof to->tls.certificate);
+}
+
+void renewal_refresh(const struct identity *identity, struct identity *copy)
+{
+    renewal_tls_ca(identity, copy->tls.ca);
+    FLY_CHECK(pthread_mutex_lock(&lock) == 0);
+    copy->credential = identity->credential;
+    copy_admission(&copy->admission, &identity->admission);
+    FLY_CHECK(pthread_mutex_unlock(&lock) == 0);
+}
+
+void renewal_take(struct identity *identity, const struct identity *renewed)
+{
+    const struct credential *c = &renewed->credential;
     struct credential *own = &identity->credential;
 
     FLY_CHECK(pthread_mutex_lock(&lock) == 0);
@@ -33,6 +52,8 @@ void renewal_take(struct identity *identity, const struct credential *c)
     own->issued_ms = c->issued_ms;
     own->expires_ms = c->expires_ms;
     memcpy(own->signature, c->signature, sizeof own->signature);
+    copy_admission(&identity->admission, &renewed->admission);
+    memcpy(identity->renewed_ca, renewed->tls.ca, sizeof identity->renewed_ca);
     FLY_CHECK(pthread_mutex_unlock(&lock) == 0);
 }
 

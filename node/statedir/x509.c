@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include <openssl/bio.h>
 #include <openssl/crypto.h>
@@ -207,9 +208,9 @@ static bool put_serial(X509 *to)
     return ok;
 }
 
-static bool put_times(X509 *to, int64_t now_ms, int64_t expires_ms)
+static bool put_times(X509 *to, int64_t from_ms, int64_t expires_ms)
 {
-    time_t from = (time_t)(now_ms / 1000 - DAY_S);
+    time_t from = (time_t)(from_ms / 1000 > DAY_S ? from_ms / 1000 - DAY_S : 0);
     time_t until = (time_t)(expires_ms / 1000);
 
     return ASN1_TIME_set(X509_getm_notBefore(to), from) != NULL &&
@@ -233,13 +234,13 @@ static bool put_extensions(X509 *to, X509 *issuer, const struct form *form)
 
 /* `issuer` NULL: self-signed. */
 static X509 *make(const struct form *form, EVP_PKEY *subject, X509 *issuer, EVP_PKEY *signer,
-                  int64_t now_ms, int64_t expires_ms)
+                  int64_t from_ms, int64_t expires_ms)
 {
     X509 *made = X509_new();
     X509_NAME *name = made != NULL ? X509_get_subject_name(made) : NULL;
     bool ok =
         made != NULL && X509_set_version(made, X509_VERSION_3) == 1 && put_serial(made) &&
-        put_times(made, now_ms, expires_ms) && put_name(name, "CN", form->common_name) &&
+        put_times(made, from_ms, expires_ms) && put_name(name, "CN", form->common_name) &&
         (form->unit == NULL || put_name(name, "OU", form->unit)) &&
         X509_set_issuer_name(made, issuer != NULL ? X509_get_subject_name(issuer) : name) == 1 &&
         X509_set_pubkey(made, subject) == 1 &&
@@ -265,7 +266,7 @@ static bool write_chain(X509 *certificate, const char *behind, char out[static X
     return ok;
 }
 
-enum fly_status x509_ca_make(struct x509_authority *ca, const char *cluster, int64_t now_ms,
+enum fly_status x509_ca_make(struct x509_authority *ca, const char *cluster, int64_t from_ms,
                              int64_t expires_ms, struct fly_error *error)
 {
     const struct form form = {.common_name = "flylight CA",
@@ -273,7 +274,7 @@ enum fly_status x509_ca_make(struct x509_authority *ca, const char *cluster, int
                               .constraints = "critical,CA:TRUE,pathlen:1",
                               .usage = "critical,keyCertSign,cRLSign"};
     EVP_PKEY *key = read_key(ca->key);
-    X509 *made = key != NULL ? make(&form, key, NULL, key, now_ms, expires_ms) : NULL;
+    X509 *made = key != NULL ? make(&form, key, NULL, key, from_ms, expires_ms) : NULL;
     bool ok = made != NULL && write_chain(made, NULL, ca->certificate);
 
     X509_free(made);
@@ -283,7 +284,7 @@ enum fly_status x509_ca_make(struct x509_authority *ca, const char *cluster, int
 
 /* A certificate for `spki`, by `authority`; with_chain: the authority's own behind it. */
 static enum fly_status issue(const struct form *form, const struct x509_authority *authority,
-                             const struct x509_spki *spki, bool with_chain, int64_t now_ms,
+                             const struct x509_spki *spki, bool with_chain, int64_t from_ms,
                              int64_t expires_ms, char out[static X509_CERT_TEXT_SIZE],
                              struct fly_error *error)
 {
@@ -292,7 +293,7 @@ static enum fly_status issue(const struct form *form, const struct x509_authorit
     EVP_PKEY *subject = public_key(spki);
     bool ok = signer != NULL && issuer != NULL && is_p256(subject) &&
               X509_check_private_key(issuer, signer) == 1;
-    X509 *made = ok ? make(form, subject, issuer, signer, now_ms, expires_ms) : NULL;
+    X509 *made = ok ? make(form, subject, issuer, signer, from_ms, expires_ms) : NULL;
 
     ok = made != NULL && write_chain(made, with_chain ? authority->certificate : NULL, out);
     X509_free(made);
@@ -303,7 +304,7 @@ static enum fly_status issue(const struct form *form, const struct x509_authorit
 }
 
 enum fly_status x509_issuer_make(const struct x509_authority *ca, const struct x509_spki *spki,
-                                 const char *cluster, int64_t now_ms, int64_t expires_ms,
+                                 const char *cluster, int64_t from_ms, int64_t expires_ms,
                                  char out[static X509_CERT_TEXT_SIZE], struct fly_error *error)
 {
     uint8_t hash[X509_HASH_SIZE];
@@ -316,18 +317,18 @@ enum fly_status x509_issuer_make(const struct x509_authority *ca, const struct x
     x509_spki_hash(spki, hash);
     (void)snprintf(common_name, sizeof common_name, "flylight issuer %02x%02x%02x%02x", hash[0],
                    hash[1], hash[2], hash[3]);
-    return issue(&form, ca, spki, false, now_ms, expires_ms, out, error);
+    return issue(&form, ca, spki, false, from_ms, expires_ms, out, error);
 }
 
 enum fly_status x509_node_make(const struct x509_authority *issuer, const struct x509_spki *spki,
-                               const char *name, int64_t now_ms, int64_t expires_ms,
+                               const char *name, int64_t from_ms, int64_t expires_ms,
                                char out[static X509_CERT_TEXT_SIZE], struct fly_error *error)
 {
-    return x509_node_make_at(issuer, spki, name, "", now_ms, expires_ms, out, error);
+    return x509_node_make_at(issuer, spki, name, "", from_ms, expires_ms, out, error);
 }
 
 enum fly_status x509_node_make_at(const struct x509_authority *issuer, const struct x509_spki *spki,
-                                  const char *name, const char *address, int64_t now_ms,
+                                  const char *name, const char *address, int64_t from_ms,
                                   int64_t expires_ms, char out[static X509_CERT_TEXT_SIZE],
                                   struct fly_error *error)
 {
@@ -346,7 +347,7 @@ enum fly_status x509_node_make_at(const struct x509_authority *issuer, const str
     (void)snprintf(names, sizeof names, "DNS:%s,DNS:%s,DNS:%.63s,DNS:%.63s.local%s%.45s",
                    X509_COMMON_NAME, own_name, name, name, address[0] != '\0' ? ",IP:" : "",
                    address);
-    return issue(&form, issuer, spki, true, now_ms, expires_ms, out, error);
+    return issue(&form, issuer, spki, true, from_ms, expires_ms, out, error);
 }
 
 /* --- looking at one --- */
@@ -385,6 +386,37 @@ static STACK_OF(X509) * read_chain(const char *text)
         chain = NULL;
     }
     return chain;
+}
+
+static int64_t time_ms(const ASN1_TIME *time)
+{
+    struct tm parts;
+
+    return ASN1_TIME_to_tm(time, &parts) == 1 ? (int64_t)timegm(&parts) * 1000 : 0;
+}
+
+static void narrow(struct x509_period *period, const X509 *certificate)
+{
+    const int64_t from_ms = certificate != NULL ? time_ms(X509_get0_notBefore(certificate)) : 0;
+    const int64_t until_ms = certificate != NULL ? time_ms(X509_get0_notAfter(certificate)) : 0;
+
+    period->from_ms = from_ms > period->from_ms ? from_ms : period->from_ms;
+    period->until_ms = until_ms < period->until_ms ? until_ms : period->until_ms;
+}
+
+struct x509_period x509_period_of(const char *ca, const char *chain)
+{
+    struct x509_period period = {.until_ms = INT64_MAX};
+    X509 *root = read_certificate(ca);
+    STACK_OF(X509) *read = read_chain(chain != NULL ? chain : "");
+
+    narrow(&period, root);
+    for (int i = 0; chain != NULL && (i == 0 || i < sk_X509_num(read)); i++) {
+        narrow(&period, sk_X509_value(read, i));
+    }
+    sk_X509_pop_free(read, X509_free);
+    X509_free(root);
+    return period;
 }
 
 static bool for_key(const X509 *certificate, const struct x509_spki *spki)

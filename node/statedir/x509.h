@@ -30,6 +30,7 @@ enum {
 };
 
 #define X509_ANY_TIME INT64_MIN     /* x509_verify: nothing has expired yet */
+#define X509_FROM_EPOCH 0           /* as from_ms: no clock is too early for the certificate */
 #define X509_COMMON_NAME "flylight" /* every node's certificate is good for it */
 
 /* The public half of a TLS key. */
@@ -44,6 +45,12 @@ struct x509_authority {
     char certificate[X509_CERT_TEXT_SIZE];
 };
 
+/* When a certificate is valid; wall, ms. */
+struct x509_period {
+    int64_t from_ms;
+    int64_t until_ms;
+};
+
 /* A fresh P-256 key. */
 enum fly_status x509_key_make(char out[static X509_KEY_TEXT_SIZE], struct fly_error *error);
 /* INVALID_ARGUMENT: not the PEM of one P-256 key. */
@@ -56,28 +63,37 @@ void x509_spki_hash(const struct x509_spki *spki, uint8_t out[static X509_HASH_S
 void x509_node_name(const uint8_t hash[static X509_HASH_SIZE],
                     char out[static X509_NAME_TEXT_SIZE]);
 
-/* Fills in ca->certificate for ca->key. Times are wall, ms; certificates begin a day before now_ms,
- * since clocks differ. */
-enum fly_status x509_ca_make(struct x509_authority *ca, const char *cluster, int64_t now_ms,
+/* Fills in ca->certificate for ca->key. Times are wall, ms; certificates begin a day before
+ * from_ms, since clocks differ, but not before 1970. */
+enum fly_status x509_ca_make(struct x509_authority *ca, const char *cluster, int64_t from_ms,
                              int64_t expires_ms, struct fly_error *error);
 /* An issuer's certificate for its public key. */
 enum fly_status x509_issuer_make(const struct x509_authority *ca, const struct x509_spki *spki,
-                                 const char *cluster, int64_t now_ms, int64_t expires_ms,
+                                 const char *cluster, int64_t from_ms, int64_t expires_ms,
                                  char out[static X509_CERT_TEXT_SIZE], struct fly_error *error);
 /* A node's certificate and the issuer's behind it. */
 enum fly_status x509_node_make(const struct x509_authority *issuer, const struct x509_spki *spki,
-                               const char *name, int64_t now_ms, int64_t expires_ms,
+                               const char *name, int64_t from_ms, int64_t expires_ms,
                                char out[static X509_CERT_TEXT_SIZE], struct fly_error *error);
 
 /* The same, good for a numeric address too; "": none. */
 enum fly_status x509_node_make_at(const struct x509_authority *issuer, const struct x509_spki *spki,
-                                  const char *name, const char *address, int64_t now_ms,
+                                  const char *name, const char *address, int64_t from_ms,
                                   int64_t expires_ms, char out[static X509_CERT_TEXT_SIZE],
                                   struct fly_error *error);
 
 /* SHA-256 of the first certificate's DER. */
 enum fly_status x509_certificate_hash(const char *certificate, uint8_t out[static X509_HASH_SIZE],
                                       struct fly_error *error);
+/* When the first certificate of `ca` and all of `chain`, which may be NULL, are valid. The period
+ * is empty if a text has no certificate. */
+struct x509_period x509_period_of(const char *ca, const char *chain);
+
+static inline bool x509_period_has(struct x509_period period, int64_t now_ms)
+{
+    return now_ms >= period.from_ms && now_ms < period.until_ms;
+}
+
 /* Whether `chain` leads to `ca` at that time, as server and client, and is for this key.
  * UNAUTHENTICATED says why not. `is_issuer`: a chain of one that may sign nodes. */
 enum fly_status x509_verify(const char *ca, const char *chain, const struct x509_spki *spki,

@@ -280,8 +280,8 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
         first_ms = until_ms < first_ms ? until_ms : first_ms;
         if (until_ms - now_ms < 30 * DAY_MS) { /* half a year ago it should have got another one */
             (void)snprintf(fix, sizeof fix,
-                           "start a node with the admit role, or on %s: sudo flynode join TOKEN, "
-                           "with a token from flyrpc join-token create",
+                           "start a key holder that has the CA keys (see flyrpc keys), and check "
+                           "that %s can reach it",
                            m->name);
             doctor_put(d, "certificates",
                        doctor_text(d,

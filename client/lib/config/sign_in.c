@@ -1,8 +1,5 @@
 #include "client/lib/config/sign_in.h"
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/x509.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -10,6 +7,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/rpc/tls_ca.h"
 
 static enum fly_status fail(struct failure *failure, enum fly_status status, const char *message)
 {
@@ -19,28 +17,15 @@ static enum fly_status fail(struct failure *failure, enum fly_status status, con
     return status;
 }
 
-/* The first certificate of a text, alone, if it is the one of this hash. */
+/* The CA's newest certificate in a text that also has the one with this hash. */
 static bool take_certificate(const char *text, const uint8_t hash[static CLUSTER_HASH_SIZE],
                              char out[static SETTINGS_CA_MAX])
 {
-    BIO *in = BIO_new_mem_buf(text, -1);
-    BIO *again = BIO_new(BIO_s_mem());
-    X509 *read = in != NULL ? PEM_read_bio_X509(in, NULL, NULL, NULL) : NULL;
-    uint8_t its[EVP_MAX_MD_SIZE];
-    unsigned size = 0;
-    int written = 0;
-
-    if (read != NULL && again != NULL && X509_digest(read, EVP_sha256(), its, &size) == 1 &&
-        size == CLUSTER_HASH_SIZE && memcmp(its, hash, size) == 0 &&
-        PEM_write_bio_X509(again, read) == 1) {
-        written = BIO_read(again, out, SETTINGS_CA_MAX - 1);
+    if (!tls_ca_find(text, hash, out)) {
+        return false;
     }
-    out[written > 0 ? written : 0] = '\0';
-    X509_free(read);
-    (void)BIO_free(in);
-    (void)BIO_free(again);
-    ERR_clear_error();
-    return written > 0;
+    (void)tls_ca_update(out, text);
+    return true;
 }
 
 /* From one edge, which may be anybody. */
@@ -177,6 +162,27 @@ enum fly_status sign_in_again(const char *edge, const char *ca_pem, const char *
     return status;
 }
 
+bool sign_in_update_ca(const char *edge, const char *ca_pem, int64_t timeout_ms,
+                       char out[static TLS_CA_TEXT_SIZE])
+{
+    const Fly__V1__AuthorityRequest request = FLY__V1__AUTHORITY_REQUEST__INIT;
+    struct rpc_reply reply = {.status = FLY_OK};
+    struct failure failure = {0};
+    struct session session;
+
+    session_init(&session, edge, "");
+    session.ca_pem = ca_pem;
+    const bool updated =
+        ca_pem != NULL && fly_copy_string(out, TLS_CA_TEXT_SIZE, ca_pem) &&
+        session_call(&session, &rpc_edge_authority, &request.base, timeout_ms, &reply, &failure) ==
+            FLY_OK &&
+        tls_ca_update(out, ((const Fly__V1__AuthorityReply *)reply.message)->certificate);
+    session_fini(&session);
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    return updated;
+}
+
 /* The node's name, unless another cluster has it here: then with some of this one's id. */
 static void choose_name(const struct signed_in *in, char out[static CONTEXT_NAME_SIZE])
 {
@@ -187,7 +193,7 @@ static void choose_name(const struct signed_in *in, char out[static CONTEXT_NAME
     (void)fly_copy_string(out, CONTEXT_NAME_SIZE, fly_name_ok(in->node) ? in->node : "cluster");
     if (context_read(out, &settings, &error) == FLY_OK &&
         (settings_read_ca(settings.ca, other, &error) != FLY_OK ||
-         strcmp(other, in->ca_pem) != 0)) {
+         !tls_ca_is_same(other, in->ca_pem))) {
         (void)snprintf(out, CONTEXT_NAME_SIZE, "%.50s-%.8s", in->node, in->cluster);
     }
     explicit_bzero(&settings, sizeof settings);

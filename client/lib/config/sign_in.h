@@ -12,6 +12,7 @@
 #include "client/lib/config/settings.h"
 #include "client/lib/session/session.h"
 #include "proto/model/invite.h"
+#include "proto/rpc/tls_ca.h"
 
 /* What a person has afterwards. */
 struct signed_in {
@@ -33,5 +34,8 @@ enum fly_status sign_in_save(const struct signed_in *in, const char *wanted,
 enum fly_status sign_in_again(const char *edge, const char *ca_pem, const char *token,
                               int64_t timeout_ms, char out[static TOKEN_TEXT_MAX + 1],
                               struct failure *failure);
+/* True: the edge has a newer certificate of the same CA, which is now in `out`. */
+bool sign_in_update_ca(const char *edge, const char *ca_pem, int64_t timeout_ms,
+                       char out[static TLS_CA_TEXT_SIZE]);
 
 #endif

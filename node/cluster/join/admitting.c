@@ -72,6 +72,19 @@ static bool name_taken(void *user, const char *name, const struct node_id *id)
     return false;
 }
 
+/* Gossip forgets a member a day after it has died or left, by the boot clock. */
+static bool seen_lately(void *user, const struct node_id *id)
+{
+    const struct admitting *a = user;
+
+    for (uint32_t i = 0; i < a->member_count; i++) {
+        if (node_id_equal(&a->members[i].credential.id, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static uint8_t seeds(void *user, char out[SETTINGS_SEEDS_MAX][SETTINGS_ADDRESS_SIZE])
 {
     const struct admitting *a = user;
@@ -409,6 +422,7 @@ struct admitting *admitting_create(const struct admitting_config *config)
                                      .name_taken = name_taken,
                                      .seeds = seeds,
                                      .check = check,
+                                     .seen_lately = seen_lately,
                                      .confirm = confirm,
                                      .probe = probe};
     a->server = join_server_create(key_store_identity(config->store), a->book, &hooks);

@@ -88,6 +88,8 @@ struct join_hooks {
      * granted it. `renews`: it has no token. */
     enum fly_status (*check)(void *user, const struct node_id *id, const char *name, bool renews,
                              uint32_t *granted, struct fly_error *error);
+    /* Whether the node was a live member within the last day of measured time. */
+    bool (*seen_lately)(void *user, const struct node_id *id);
     /* The book has counted a use. The node is admitted only if this succeeds. */
     enum fly_status (*confirm)(void *user, const struct admission_request *request,
                                struct fly_error *error);
@@ -182,7 +184,7 @@ struct join_options {
  */
 enum fly_status join_call(const struct join_options *options, struct identity *identity,
                           struct fly_error *error);
-/* Asks a node that admits for another credential while the present one is good, and saves it.
+/* Asks a node that admits for another credential, without a token, and saves it.
  * *identity is a copy of the one in force. Blocks. */
 enum fly_status join_renew(struct identity *identity, const struct join_address *at,
                            int64_t timeout_ms, struct fly_error *error);

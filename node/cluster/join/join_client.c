@@ -235,10 +235,18 @@ static enum fly_status take_seeds(struct node_settings *settings, const Fly__V1_
     return FLY_OK;
 }
 
-/* A member that has a credential already loses nothing by the next one. */
-static enum fly_status compare_held(const struct join_client *c, struct fly_error *error)
+/* A member that has a credential already loses nothing by the next one. `held_tls`: when its
+ * certificates so far are valid. */
+static enum fly_status compare_held(const struct join_client *c, struct x509_period held_tls,
+                                    int64_t now_ms, struct fly_error *error)
 {
     const struct credential *given = &c->identity->credential;
+    const struct x509_period tls =
+        x509_period_of(c->identity->tls.ca, c->identity->tls.certificate);
+    const bool repairs = !x509_period_has(held_tls, now_ms) && x509_period_has(tls, now_ms);
+    const bool extends =
+        given->expires_ms > c->held.expires_ms ||
+        (given->expires_ms == c->held.expires_ms && tls.until_ms > held_tls.until_ms);
 
     if (!c->again) {
         return FLY_OK;
@@ -247,7 +255,7 @@ static enum fly_status compare_held(const struct join_client *c, struct fly_erro
         return refuse(error, "wrong slice for this node: the admitting node runs an older version; "
                              "upgrade it, or use another admitting node");
     }
-    return given->expires_ms > c->held.expires_ms
+    return extends || repairs || given->roles != c->held.roles
                ? FLY_OK
                : refuse(error, "the new credential expires no later than the current one: check "
                                "the admitting node's clock");
@@ -276,20 +284,21 @@ static enum fly_status take_welcome(struct join_client *c, const Fly__V1__JoinWe
         id->credential.slice_tag == id->record.root_tag) {
         return refuse(error, "bad slice tag");
     }
-    status = compare_held(c, error);
-    if (status != FLY_OK) {
-        return status;
-    }
     if (w->gossip_key.len != SEAL_KEY_SIZE || w->gossip_key_id > UINT8_MAX) {
         return refuse(error, "bad gossip key");
     }
     id->group = (struct seal_ring){.count = 1, .ids = {(uint8_t)w->gossip_key_id}};
     memcpy(id->group.keys[0], w->gossip_key.data, SEAL_KEY_SIZE);
-    if (!take_pem(w->tls_ca, id->tls.ca, sizeof id->tls.ca) ||
+    const struct x509_period held_tls = x509_period_of(id->tls.ca, id->tls.certificate);
+    if (strlen(w->tls_ca) >= sizeof id->tls.ca ||
         !take_pem(w->tls_certificate, id->tls.certificate, sizeof id->tls.certificate)) {
         return refuse(error, "a certificate is too long");
     }
-    status = take_admission(c, w, error);
+    if (!identity_ca_learn(id, w->tls_ca)) {
+        return refuse(error, "not the TLS CA named in " CLUSTER_RECORD_FILE);
+    }
+    status = compare_held(c, held_tls, now_ms, error);
+    status = status == FLY_OK ? take_admission(c, w, error) : status;
     return status == FLY_OK ? take_seeds(&id->settings, w, error) : status;
 }
 

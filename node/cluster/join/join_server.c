@@ -12,6 +12,7 @@
 #include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/timeline.h"
 #include "proto/wire/validate.h"
 
 enum { ARENA_SIZE = 8192 };
@@ -397,7 +398,7 @@ static enum fly_status fill_welcome(struct join_server *s, const struct wish *wi
     memcpy(w->gossip_key, id->group.keys[0], sizeof w->gossip_key);
     m->gossip_key = (ProtobufCBinaryData){sizeof w->gossip_key, w->gossip_key};
     m->gossip_key_id = id->group.ids[0];
-    (void)fly_copy_string(w->tls_ca, sizeof w->tls_ca, id->tls.ca);
+    identity_ca_offer(&id->record, id->tls.ca, w->tls_ca);
     m->tls_ca = w->tls_ca;
     m->tls_certificate = w->certificate;
     m->slice_tag = credential->slice_tag;
@@ -432,11 +433,20 @@ static enum fly_status give(struct join_server *s, const struct wish *wish, int6
     return status;
 }
 
+/* An expired credential counts if a wrong clock, and not a long absence, has ended it. */
+static bool is_in_time(const struct join_server *s, const struct credential *held, int64_t now_ms)
+{
+    return now_ms < held->expires_ms || held->issued_ms < TIMELINE_EARLIEST_MS ||
+           timeline_is_ahead(s->identity->record.created_ms, held->issued_ms) ||
+           (s->hooks.seen_lately != NULL && s->hooks.seen_lately(s->hooks.user, &held->id));
+}
+
 /* A member that asks in time for what it has, or was granted, needs no token. */
-static bool renews(const struct wish *wish, uint32_t granted, int64_t now_ms)
+static bool renews(const struct join_server *s, const struct wish *wish, uint32_t granted,
+                   int64_t now_ms)
 {
     return wish->member && sodium_is_zero(wish->request.id, sizeof wish->request.id) == 1 &&
-           now_ms < wish->held.expires_ms &&
+           is_in_time(s, &wish->held, now_ms) &&
            (wish->grant.roles & ~(wish->held.roles | granted)) == 0 &&
            strcmp(wish->grant.name, wish->held.name) == 0;
 }
@@ -487,7 +497,8 @@ static enum fly_status admit(struct join_server *s, struct wish *wish, struct jo
         return probe(s, wish, now.wall_ms, answer, error);
     }
     wish->request.slice_tag = wish->held.slice_tag;
-    if (status == FLY_OK && renews(wish, granted, now.wall_ms)) {
+    wish->grant.held_until_ms = wish->held.expires_ms;
+    if (status == FLY_OK && renews(s, wish, granted, now.wall_ms)) {
         wish->grant.slice_tag = wish->held.slice_tag;
     } else if (status == FLY_OK) {
         status = use_token(s, wish, now.wall_ms, error);

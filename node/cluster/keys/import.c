@@ -15,6 +15,7 @@
 #include "node/statedir/identity_keys.h"
 #include "proto/auth/keyfile.h"
 #include "proto/base/check.h"
+#include "proto/rpc/tls_ca.h"
 
 enum { FILE_BYTES_MAX = 4 << 20 };
 
@@ -64,7 +65,7 @@ static enum fly_status read_file(struct key_import *im, const char *dir, unsigne
 static enum fly_status check_authorities(struct key_import *im, struct fly_error *error)
 {
     struct identity_ca ca;
-    uint8_t hash[X509_HASH_SIZE];
+    char founding[TLS_CA_TEXT_SIZE];
 
     if (cluster_record_decode(im->files[RECORD].text, im->files[RECORD].size, &im->record, error) !=
         FLY_OK) {
@@ -74,9 +75,8 @@ static enum fly_status check_authorities(struct key_import *im, struct fly_error
                     authority_key_decode(KEYFILE_KIND_CA, im->files[CA].text, im->files[CA].size,
                                          &ca.keys, error) == FLY_OK &&
                     fly_copy_string(ca.tls_key, sizeof ca.tls_key, im->files[TLS_CA_KEY].text) &&
-                    x509_certificate_hash(im->files[TLS_CA].text, hash, error) == FLY_OK &&
-                    memcmp(hash, im->record.tls_ca_hash, sizeof hash) == 0 &&
-                    identity_ca_matches(&im->record, im->files[TLS_CA].text, &ca);
+                    tls_ca_find(im->files[TLS_CA].text, im->record.tls_ca_hash, founding) &&
+                    identity_ca_matches(&im->record, founding, &ca);
     sodium_memzero(&ca, sizeof ca);
     return ok ? FLY_OK
               : fly_error_set(error, FLY_INVALID_ARGUMENT,

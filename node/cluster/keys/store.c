@@ -410,7 +410,7 @@ enum fly_status key_store_check(struct key_store *s, const struct node_id *id, c
 void key_store_lock(struct key_store *s)
 {
     FLY_CHECK(pthread_mutex_lock(&s->write_lock) == 0);
-    renewal_credential(s->source, &s->identity.credential);
+    renewal_refresh(s->source, &s->identity);
 }
 
 void key_store_unlock(struct key_store *s)

@@ -615,6 +615,10 @@ static void test_renewal(void **state)
         {3 * IDENTITY_YEAR_MS, true},
         {4 * IDENTITY_YEAR_MS, true},
         {86400000, true}, /* the clock was ahead, and is set right */
+        {11 * IDENTITY_YEAR_MS, true},
+        {21 * IDENTITY_YEAR_MS, true},
+        {45 * IDENTITY_YEAR_MS, true},
+        {-10 * IDENTITY_YEAR_MS, false},
     };
     const struct place *place = *state;
     struct fly_error error;
@@ -634,9 +638,11 @@ static void test_renewal(void **state)
                          FLY_OK);
         identity_close(&id);
     }
-    /* the admission itself ends: nobody renews */
-    assert_int_equal(identity_open_made(place->dir, now_ms + 11 * IDENTITY_YEAR_MS, &id, &error),
+    /* without the CA's keys, the admission ends */
+    assert_int_equal(unlink(path_in(place, "ca.key")), 0);
+    assert_int_equal(identity_open_made(place->dir, now_ms + 56 * IDENTITY_YEAR_MS, &id, &error),
                      FLY_FAILED_PRECONDITION);
+    assert_non_null(strstr(error.text, "put ca.key"));
     assert_non_null(strstr(error.text, "expired at"));
 }
 

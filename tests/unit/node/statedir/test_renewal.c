@@ -2,6 +2,9 @@
 #include "tests/unit/support/join_world.h"
 
 #include "node/statedir/renewal.h"
+#include "proto/rpc/tls_ca.h"
+
+#define DAY_MS INT64_C(86400000)
 
 static struct join_world world;
 static struct identity member;
@@ -179,6 +182,159 @@ static void test_folder(void **state)
     world_close(&world);
 }
 
+static enum fly_status renew_member(int64_t now_ms)
+{
+    const struct join_token none = no_token();
+    struct join_client client = client_of(&none, "bob", NODE_ROLE_PEER, now_ms);
+    struct fly_error error = {.text = ""};
+
+    client.again = true;
+    client.held = member.credential;
+    return ask(&client, &none, now_ms, &error);
+}
+
+/* Whether a node or a client with this CA accepts the member. */
+static bool is_accepted(const char *ca, int64_t now_ms)
+{
+    const struct cluster_record *record = &world.founder.record;
+    struct x509_spki spki;
+
+    assert_int_equal(x509_key_spki(member.tls.key, &spki, NULL), FLY_OK);
+    return x509_verify(ca, member.tls.certificate, &spki, false, now_ms, NULL) == FLY_OK &&
+           credential_verify(&member.credential, record->ca, record->id, now_ms, NULL) == FLY_OK;
+}
+
+/* Both nodes renew when it is due. Neither ever runs with certificates near their end. */
+static void test_a_century(void **state)
+{
+    char founding[TLS_CA_TEXT_SIZE];
+    char login[TLS_CA_TEXT_SIZE];
+    char offered[X509_CERT_TEXT_SIZE];
+    char dir[112];
+    unsigned restarts = 0;
+
+    world_open(*state, "a", &world);
+    const int64_t began_ms = world.now.wall_ms;
+    join_bob(*state, dir);
+    assert_true(tls_ca_find(member.tls.ca, member.record.tls_ca_hash, founding));
+    memcpy(login, founding, sizeof login);
+    struct x509_period in_use = x509_period_of(member.tls.ca, member.tls.certificate);
+    int64_t now_ms = began_ms;
+    while (now_ms < began_ms + 100 * IDENTITY_YEAR_MS) {
+        now_ms += 300 * DAY_MS;
+        assert_true(is_accepted(login, now_ms) && x509_period_has(in_use, now_ms));
+        assert_true(renewal_is_due(&member.credential, in_use, now_ms));
+        assert_int_equal(identity_renew(&world.founder, now_ms, NULL), FLY_OK);
+        assert_int_equal(renew_member(now_ms), FLY_OK);
+        const struct x509_period saved = x509_period_of(member.tls.ca, member.tls.certificate);
+        assert_false(renewal_is_due(&member.credential, saved, now_ms));
+        if (renewal_needs_restart(in_use, saved, 2 * IDENTITY_YEAR_MS, now_ms)) {
+            in_use = saved;
+            restarts++;
+        }
+        identity_ca_offer(&member.record, member.tls.ca, offered);
+        assert_memory_equal(offered, founding, strlen(founding));
+        (void)tls_ca_update(login, offered);
+        /* a device that has only the founding certificate works until that expires */
+        assert_int_equal(is_accepted(founding, now_ms), now_ms < began_ms + 20 * IDENTITY_YEAR_MS);
+    }
+    assert_in_range(restarts, 10, 13);
+    identity_close(&member);
+    assert_int_equal(identity_open_made(dir, now_ms, &member, NULL), FLY_OK);
+    assert_true(is_accepted(member.tls.ca, now_ms));
+    identity_close(&member);
+    world_close(&world);
+}
+
+/* Anybody can offer a certificate with the CA's name and a later end. */
+static void test_foreign_ca(void **state)
+{
+    struct x509_authority other;
+    char known[TLS_CA_TEXT_SIZE];
+
+    world_open(*state, "a", &world);
+    assert_true(tls_ca_find(world.founder.tls.ca, world.founder.record.tls_ca_hash, known));
+    assert_int_equal(x509_key_make(other.key, NULL), FLY_OK);
+    assert_int_equal(x509_ca_make(&other, world.founder.record.id, X509_FROM_EPOCH,
+                                  world.now.wall_ms + 50 * IDENTITY_YEAR_MS, NULL),
+                     FLY_OK);
+    assert_false(tls_ca_update(known, other.certificate));
+    assert_false(tls_ca_update(known, "nonsense"));
+    assert_false(tls_ca_is_same(known, other.certificate));
+    assert_string_equal(known, world.founder.tls.ca);
+    world_close(&world);
+}
+
+static bool always(void *user, const struct node_id *id)
+{
+    (void)user;
+    (void)id;
+    return true;
+}
+
+static void test_wrong_clocks(void **state)
+{
+    struct x509_spki spki;
+    char dir[112];
+
+    world_open(*state, "a", &world);
+    const int64_t now_ms = world.now.wall_ms;
+    const int64_t ahead_ms = now_ms + 300 * DAY_MS;
+    join_bob(*state, dir);
+
+    /* what is signed while the clocks are ahead is valid after the correction */
+    assert_int_equal(identity_renew(&world.founder, ahead_ms, NULL), FLY_OK);
+    assert_int_equal(renew_member(ahead_ms), FLY_OK);
+    assert_true(is_accepted(member.tls.ca, now_ms));
+
+    /* a certificate that begins in the future is replaced, and the node restarts */
+    assert_int_equal(x509_key_spki(member.tls.key, &spki, NULL), FLY_OK);
+    assert_int_equal(x509_node_make(&world.founder.admission.tls, &spki, "bob", ahead_ms,
+                                    world.founder.admission.record.expires_ms,
+                                    member.tls.certificate, NULL),
+                     FLY_OK);
+    const struct x509_period postdated = x509_period_of(member.tls.ca, member.tls.certificate);
+    assert_false(is_accepted(member.tls.ca, now_ms));
+    assert_true(renewal_is_due(&member.credential, postdated, now_ms));
+    assert_false(renewal_is_due(&member.credential, postdated, DAY_MS));
+    assert_int_equal(renew_member(now_ms), FLY_OK);
+    assert_true(is_accepted(member.tls.ca, now_ms));
+    assert_true(renewal_needs_restart(
+        postdated, x509_period_of(member.tls.ca, member.tls.certificate), 0, now_ms));
+
+    /* a clock that is behind shortens nothing */
+    const struct credential before = world.founder.credential;
+    assert_int_equal(identity_renew(&world.founder, DAY_MS, NULL), FLY_OK);
+    assert_int_equal(world.founder.credential.expires_ms, before.expires_ms);
+    assert_int_equal(world.founder.admission.record.expires_ms, before.admission.expires_ms);
+
+    /* a jump ends the credential of a node that is still a member */
+    const int64_t jumped_ms = now_ms + 5 * IDENTITY_YEAR_MS;
+    assert_int_equal(identity_renew(&world.founder, jumped_ms, NULL), FLY_OK);
+    assert_int_equal(renew_member(jumped_ms), FLY_PERMISSION_DENIED);
+    join_server_destroy(world.server);
+    world.hooks.seen_lately = always;
+    world.server = join_server_create(&world.founder, world.book, &world.hooks);
+    assert_int_equal(renew_member(jumped_ms), FLY_OK);
+    identity_close(&member);
+    world_close(&world);
+}
+
+static void test_joined_while_behind(void **state)
+{
+    char dir[112];
+
+    world_open(*state, "a", &world);
+    const int64_t now_ms = world.now.wall_ms;
+    world.now.wall_ms -= 2 * IDENTITY_YEAR_MS;
+    join_bob(*state, dir);
+    assert_false(is_accepted(member.tls.ca, now_ms));
+    assert_int_equal(renew_member(now_ms), FLY_OK);
+    assert_true(is_accepted(member.tls.ca, now_ms));
+    identity_close(&member);
+    world_close(&world);
+}
+
 static void test_due(void **state)
 {
     struct credential c = {.issued_ms = 1000, .expires_ms = 4000};
@@ -187,8 +343,8 @@ static void test_due(void **state)
     (void)state;
     assert_int_equal(renewal_due_ms(&c), 3000);
     member.credential = c;
-    c.expires_ms = 9000;
-    renewal_take(&member, &c);
+    world.founder.credential = (struct credential){.issued_ms = 1000, .expires_ms = 9000};
+    renewal_take(&member, &world.founder);
     renewal_credential(&member, &seen);
     assert_int_equal(seen.expires_ms, 9000);
 }
@@ -196,10 +352,10 @@ static void test_due(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_due),
-        WITH_PLACE(test_who_gets_another),
-        WITH_PLACE(test_worse_ones),
-        WITH_PLACE(test_folder),
+        cmocka_unit_test(test_due),    WITH_PLACE(test_who_gets_another),
+        WITH_PLACE(test_worse_ones),   WITH_PLACE(test_folder),
+        WITH_PLACE(test_a_century),    WITH_PLACE(test_foreign_ca),
+        WITH_PLACE(test_wrong_clocks), WITH_PLACE(test_joined_while_behind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
