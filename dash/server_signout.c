@@ -11,6 +11,7 @@
 #include "dash/live/live.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 
 /* One write at a time, of all that signed out until it began: on a thread of libuv's, since the
@@ -93,7 +94,7 @@ void server_sign_out_all(struct server *server)
 /* What the session's cookie opened and is still open ends with it. */
 static void end_session(struct server *server, const struct server_identity *who)
 {
-    signin_end(server->signin, who->session, who->who.expires_ms, fly_clock_wall_ms());
+    signin_end(server->signin, who->session, who->who.expires_ms, clock_watch_passed_ms());
     live_sign_out(server->live, who->session);
     websockets_sign_out(server, who->session);
     for (struct fly_list *at = server->calls.next; at != &server->calls; at = at->next) {

@@ -18,6 +18,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"
@@ -93,12 +94,31 @@ uint32_t command_number(const char *text, size_t digits)
                                                                 : 0;
 }
 
+/* False: the settings have no expired login. */
+static bool hint_new_login(const struct settings *settings, struct failure *failure)
+{
+    char scope[TOKEN_SCOPES_TEXT_SIZE];
+    struct token_claims claims;
+
+    if (failure->reason != FLY__V1__REASON__REASON_TOKEN_EXPIRED ||
+        !token_claims_peek(settings->token, &claims) || claims.renew_s == 0) {
+        return false;
+    }
+    token_scopes_format(claims.scopes, ',', scope);
+    (void)snprintf(failure->hint, sizeof failure->hint,
+                   "your login has expired: get a code with 'sudo flyrpc invite %s --scope %s' on "
+                   "a key holder, such as the cluster's first machine, which needs no login, or "
+                   "from an admin; then run 'flyrpc login CODE' here",
+                   claims.subject, scope);
+    return true;
+}
+
 /* The line to type, where the edge could not know it. */
 static void add_hint(const struct settings *settings, struct failure *failure)
 {
     char context[CONTEXT_NAME_SIZE];
 
-    if (failure->hint[0] != '\0') {
+    if (failure->hint[0] != '\0' || hint_new_login(settings, failure)) {
         return;
     }
     context_current(context);

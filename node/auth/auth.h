@@ -19,6 +19,8 @@ int64_t front_tokens_deadline(const struct front *f);
 void front_tokens_abandon(struct front *f, struct owner_now now);
 /* Notes a token that is given out. False: too many live. */
 bool front_token_made(struct front *f, const struct token_claims *claims);
+/* Notes once a day that a long-lived token is in use, so that doctor can warn of its expiry. */
+void token_note_use(struct front *f, const struct gate_peer *user, int64_t wall_ms);
 /* True: refused here, since nobody told for long what was revoked, and that is to be strict. */
 bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t now_ms);
 /* Since another node told what was revoked; 0: there is none. */
@@ -28,6 +30,15 @@ bool front_tokens_note(struct front *f, struct rpc_call *call, const struct toke
                        struct owner_now now);
 /* Puts in what another node has told. */
 void front_tokens_learn(struct front *f, const struct token_note *note);
+
+/* The cluster's time, or a later one if this node knows that the clock is behind. */
+int64_t token_latest_ms(const struct front *f, struct owner_now now);
+/* For the mark (token_mark.h) of a token that this key holder signs now. */
+struct token_revocations token_revocations_known(const struct front *f, const char *subject);
+void token_revoke_id(struct front *f, const char *id, struct owner_now now);
+/* Something that this token began could resume. Call it at least twice a minute, and the token's
+ * revocations never lapse. */
+void token_keep_revoked(struct front *f, const char *id, const char *subject, const char *kid);
 
 /* Takes over the token keys of front_config.keys. */
 void front_issuer_load(struct front *f);

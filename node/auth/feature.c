@@ -6,7 +6,8 @@
 #include "node/server/handler.h"
 #include "node/server/open_calls.h"
 
-extern const struct front_method sign_in_code_methods[], sign_in_methods[], token_methods[];
+extern const struct front_method sign_in_code_methods[], sign_in_methods[], token_methods[],
+    revocation_methods[];
 
 static void create(struct front *f)
 {
@@ -14,13 +15,13 @@ static void create(struct front *f)
     f->config.gate.book = front_tokens_create(f);
     gate_init(&f->gate, &f->config.gate);
     front_issuer_load(f);
-    shared_gate_follow(f->config.shared_gate, &f->gate, front_wall_ms(f, host_now()));
+    shared_gate_follow(f->config.shared_gate, &f->gate);
 }
 
 static void turn(struct front *f, struct owner_now now)
 {
     front_tokens_turn(f, now);
-    shared_gate_follow(f->config.shared_gate, &f->gate, front_wall_ms(f, now));
+    shared_gate_follow(f->config.shared_gate, &f->gate);
     open_calls_turn(f, now);
     key_holder_turn(f, now.boot_ms);
 }
@@ -38,7 +39,8 @@ static void destroy(struct front *f)
 }
 
 const struct feature auth_feature = {
-    .methods = FEATURE_METHODS(sign_in_code_methods, sign_in_methods, token_methods),
+    .methods =
+        FEATURE_METHODS(sign_in_code_methods, sign_in_methods, token_methods, revocation_methods),
     .state_size = sizeof(struct auth_state),
     .create = create,
     .turn = turn,

@@ -103,6 +103,7 @@ static struct peer *admit_user(struct front *f, struct rpc_hello *hello,
         peer_destroy(peer);
         return NULL;
     }
+    token_note_use(f, &peer->user, front_wall_ms(f, now));
     peer->token = strdup(token);
     FLY_CHECK(peer->token != NULL);
     return peer;

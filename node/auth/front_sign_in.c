@@ -14,10 +14,12 @@
 #include "node/auth/auth.h"
 #include "node/auth/key_holder.h"
 #include "node/server/handler.h"
+#include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
+#include "proto/base/timeline.h"
 #include "proto/model/invite.h"
 #include "proto/model/software.h"
 
@@ -91,8 +93,12 @@ static void refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reaso
 static void authority(struct front *f, const struct front_request *in)
 {
     Fly__V1__AuthorityReply reply = FLY__V1__AUTHORITY_REPLY__INIT;
+    char own[X509_CERT_TEXT_SIZE];
+    char offered[X509_CERT_TEXT_SIZE];
 
-    reply.certificate = (char *)f->config.identity->tls.ca;
+    renewal_tls_ca(f->config.identity, own);
+    identity_ca_offer(&f->config.identity->record, own, offered);
+    reply.certificate = offered;
     rpc_call_reply(in->call, &reply.base);
 }
 
@@ -192,6 +198,11 @@ static void make_invite(struct front *f, const struct front_request *in)
     memcpy(invite.tls_ca_hash, f->config.identity->record.tls_ca_hash, sizeof invite.tls_ca_hash);
     randombytes_buf(invite.id, sizeof invite.id);
     invite_stamp(&invite, wall_ms);
+    const struct token_revocations known = token_revocations_known(f, invite.subject);
+    if (known.subject_ms >= invite_issued_ms(&invite) ||
+        known.key_ms >= invite_issued_ms(&invite)) {
+        token_mark_of(known, invite.id + sizeof invite.id - TOKEN_MARK_SIZE);
+    }
     invite_seal(&invite, &f->issuer);
     (void)invite_encode(&invite, word);
     invite_id_format(&invite, id);
@@ -227,8 +238,8 @@ static void reply_token(struct front *f, struct rpc_call *call, const struct tok
     sodium_memzero(text, sizeof text);
 }
 
-static struct token_claims claims_for(const char *subject, uint32_t scopes, int64_t wall_ms,
-                                      int64_t life_ms)
+static struct token_claims claims_for(const struct front *f, const char *subject, uint32_t scopes,
+                                      int64_t wall_ms, int64_t life_ms)
 {
     struct token_claims claims = {.issuer = "flylight",
                                   .scopes = scopes,
@@ -240,6 +251,7 @@ static struct token_claims claims_for(const char *subject, uint32_t scopes, int6
     (void)fly_copy_string(claims.subject, sizeof claims.subject, subject);
     randombytes_buf(random, sizeof random);
     fly_hex_encode(random, sizeof random, claims.id);
+    token_mark_put(claims.id, token_revocations_known(f, subject));
     return claims;
 }
 
@@ -260,6 +272,10 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
     } else if ((int64_t)out->expires_s * 1000 <= wall_ms) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
                "the invite has expired", "ask for a new invite code: flyrpc invite");
+    } else if (timeline_is_ahead(invite_issued_ms(out), wall_ms)) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
+               "the invite is dated in the future: a node's clock is wrong, or was wrong",
+               "ask for a new invite code: flyrpc invite");
     } else if (is_revoked(f, out)) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
                "the invite was revoked", "ask for a new invite code: flyrpc invite");
@@ -273,7 +289,7 @@ static void login(struct front *f, const struct front_request *in)
 {
     const int64_t wall_ms = front_wall_ms(f, in->now);
     const struct token_claims own =
-        claims_for(CLAIM_SUBJECT, TOKEN_SCOPE_LAUNCH, wall_ms, CLAIM_TOKEN_MS);
+        claims_for(f, CLAIM_SUBJECT, TOKEN_SCOPE_LAUNCH, wall_ms, CLAIM_TOKEN_MS);
     struct owner_call claim = {.kind = OWNER_CANCEL, .subject = CLAIM_SUBJECT};
     struct invite invite;
     char token[TOKEN_TEXT_MAX + 1];
@@ -323,7 +339,7 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
         return;
     }
     struct token_claims claims =
-        claims_for(invite.subject, invite.scopes, wall_ms, invite.session_s * INT64_C(1000));
+        claims_for(f, invite.subject, invite.scopes, wall_ms, invite.session_s * INT64_C(1000));
     claims.renew_s = invite.session_s;
     invite_id_format(&invite, id);
     fly_log_info("node.signed_in", F_STR("subject", claims.subject), F_STR("token", claims.id),
@@ -399,7 +415,7 @@ static void create_token(struct front *f, const struct front_request *in)
                "creating a token for another user needs the scope admin", NULL);
     } else {
         struct token_claims claims =
-            claims_for(q->subject, scopes, front_wall_ms(f, in->now), life_ms);
+            claims_for(f, q->subject, scopes, front_wall_ms(f, in->now), life_ms);
         if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && !make_part(in->call, own, &claims)) {
             return;
         }

@@ -13,13 +13,15 @@
 #include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
 #include "proto/base/check.h"
-#include "proto/base/log.h"
+#include "proto/base/clock_watch.h"
 
 enum {
     EXPIRE_MS = 60000,
     SAVE_LOOK_MS = 10, /* while a call waits for the disk */
     SAVE_MS = 5000,    /* it does not wait longer */
 };
+
+#define DAY_MS INT64_C(86400000)
 
 /* --- its life --- */
 
@@ -36,7 +38,7 @@ const struct token_book *front_tokens_create(struct front *f)
     t->book = token_book_init(memory, key);
     t->heard_ms = now.boot_ms;
     if (identity != NULL && identity->folder.fd > 0) {
-        token_notes_load(t, &identity->folder, now.wall_ms);
+        token_notes_load(t, &identity->folder);
         t->file = late_file_create(&identity->folder, BOOK_FILE);
     }
     t->handed = token_book_version(t->book);
@@ -73,6 +75,29 @@ bool front_token_made(struct front *f, const struct token_claims *claims)
     (void)fly_copy_string(note.value, sizeof note.value, claims->id);
     (void)fly_copy_string(note.subject, sizeof note.subject, claims->subject);
     return token_note_down(auth_state(f)->tokens, &note);
+}
+
+void token_note_use(struct front *f, const struct gate_peer *user, int64_t wall_ms)
+{
+    struct front_tokens *t = auth_state(f)->tokens;
+
+    if (user->renews || user->expires_ms - user->issued_ms <= DAY_MS) {
+        return;
+    }
+    const struct token_note *known = token_book_find(t->book, TOKEN_NOTE_ID, user->id);
+    /* A narrowed token does not tell when its original expires. */
+    if (known != NULL ? known->used_ms > wall_ms - DAY_MS : user->narrowed) {
+        return;
+    }
+    struct token_note note = {.kind = TOKEN_NOTE_ID,
+                              .scopes = user->scopes,
+                              .expires_ms = user->expires_ms,
+                              .used_ms = wall_ms};
+    (void)fly_copy_string(note.value, sizeof note.value, user->id);
+    (void)fly_copy_string(note.subject, sizeof note.subject, user->subject);
+    if (token_note_ok(&note)) {
+        (void)token_note_down(t, &note);
+    }
 }
 
 void front_tokens_learn(struct front *f, const struct token_note *note)
@@ -149,7 +174,10 @@ void front_tokens_turn(struct front *f, struct owner_now now)
     }
     t->due_ms = now.boot_ms + TOKEN_ASK_MS;
     if (now.boot_ms >= t->expire_ms) {
-        token_book_expire(t->book, front_wall_ms(f, now));
+        /* One round late, so that whatever needs a revocation has extended it by now. */
+        token_book_expire(t->book, t->passed_ms);
+        t->passed_ms = clock_watch_passed_ms();
+        token_book_extend(t->book, t->passed_ms);
         t->expire_ms = now.boot_ms + EXPIRE_MS;
     }
     token_notes_save(t);
@@ -208,12 +236,20 @@ static void list(struct front *f, const struct front_request *in)
 {
     Fly__V1__TokensReply reply = FLY__V1__TOKENS_REPLY__INIT;
     struct note_message *messages = NULL;
+    const struct token_book *book = auth_state(f)->tokens->book;
+    const int64_t wall_ms = front_wall_ms(f, in->now);
     int64_t ms = token_unheard_ms(f, in->now.boot_ms);
 
-    reply.tokens = token_notes_all(auth_state(f)->tokens->book, &messages);
-    for (size_t i = 0; i < token_book_count(auth_state(f)->tokens->book); i++) {
-        reply.tokens[reply.n_tokens] = reply.tokens[i];
-        reply.n_tokens += reply.tokens[i]->set_at_ms == 0;
+    reply.tokens = token_notes_all(book, &messages);
+    for (size_t i = 0; i < token_book_count(book); i++) {
+        Fly__V1__TokenNote *note = reply.tokens[i];
+        if (note->set_at_ms != 0 || (note->revoked_at_ms == 0 && note->expires_at_ms <= wall_ms)) {
+            continue;
+        }
+        if (note->revoked_at_ms == 0) { /* with the token from which it was made */
+            note->revoked_at_ms = token_book_revoked(book, note->value, "", "", INT64_MAX);
+        }
+        reply.tokens[reply.n_tokens++] = note;
     }
     reply.unheard_ms = ms >= TOKEN_UNHEARD_MS ? (uint64_t)ms : 0;
     rpc_call_reply(in->call, &reply.base);
@@ -221,30 +257,9 @@ static void list(struct front *f, const struct front_request *in)
     free(messages);
 }
 
-static void void_tokens(struct front *f, const struct front_request *in)
-{
-    const Fly__V1__RevokeTokenRequest *q = in->message;
-    const int64_t wall_ms = front_wall_ms(f, in->now);
-    const struct gate_peer by = *in->user;
-    struct token_note note = {.kind = (enum token_note_kind)q->kind,
-                              .expires_ms = wall_ms + GATE_LIFETIME_MAX_MS,
-                              .revoked_ms = wall_ms};
-
-    if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note)) {
-        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                        NULL, "invalid token id, subject or issuer key");
-        return;
-    }
-    if (front_tokens_note(f, in->call, &note, in->now)) {
-        fly_log_info("token.revoked", F_STR("what", note.value), F_STR("by", by.subject));
-    }
-}
-
 const struct front_method token_methods[] = {
     {&rpc_edge_tokens, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
      .handle = list},
-    {&rpc_edge_revoke_token, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
-     .handle = void_tokens},
     {&rpc_slice_token_notes, .roles = NODE_ROLE_ALL, .handle = token_notes_take},
     {.method = NULL},
 };

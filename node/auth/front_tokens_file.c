@@ -9,7 +9,7 @@
 
 enum { FILE_MAX = 4 << 20, UNPACKED_MAX = 16 << 20 };
 
-#define LIFE_MAX_MS (GATE_LIFETIME_MAX_MS + INT64_C(86400000))
+#define TIME_MAX_MS (INT64_MAX / 2)
 
 /* --- messages --- */
 
@@ -23,15 +23,17 @@ void token_note_fill(struct note_message *m, const struct token_note *note)
     m->pb.scope = m->scope;
     m->pb.expires_at_ms = note->expires_ms;
     m->pb.revoked_at_ms = note->revoked_ms;
+    m->pb.used_at_ms = note->used_ms;
     m->pb.set_at_ms = note->set_ms;
     m->pb.setting = (ProtobufCBinaryData){note->setting_size, (uint8_t *)note->setting};
 }
 
-bool token_note_read(const Fly__V1__TokenNote *pb, int64_t wall_ms, struct token_note *out)
+bool token_note_read(const Fly__V1__TokenNote *pb, struct token_note *out)
 {
     *out = (struct token_note){.kind = (enum token_note_kind)pb->kind,
                                .expires_ms = pb->expires_at_ms,
                                .revoked_ms = pb->revoked_at_ms,
+                               .used_ms = pb->used_at_ms,
                                .set_ms = pb->set_at_ms};
     if (pb->setting.len > TOKEN_SETTING_MAX) {
         return false;
@@ -45,10 +47,8 @@ bool token_note_read(const Fly__V1__TokenNote *pb, int64_t wall_ms, struct token
     }
     return fly_copy_string(out->value, sizeof out->value, pb->value) &&
            fly_copy_string(out->subject, sizeof out->subject, pb->subject) && token_note_ok(out) &&
-           out->expires_ms > wall_ms &&
-           (out->setting_size > 0 || out->expires_ms <= wall_ms + LIFE_MAX_MS) &&
-           out->set_ms < INT64_MAX / 2 && out->revoked_ms >= 0 &&
-           out->revoked_ms <= wall_ms + GATE_LEEWAY_MS;
+           out->expires_ms > 0 && out->set_ms < TIME_MAX_MS && out->revoked_ms >= 0 &&
+           out->revoked_ms < TIME_MAX_MS && out->used_ms >= 0;
 }
 
 Fly__V1__TokenNote **token_notes_all(const struct token_book *book, struct note_message **out)
@@ -68,7 +68,7 @@ Fly__V1__TokenNote **token_notes_all(const struct token_book *book, struct note_
 
 /* --- the file --- */
 
-void token_notes_load(struct front_tokens *t, const struct folder *folder, int64_t wall_ms)
+void token_notes_load(struct front_tokens *t, const struct folder *folder)
 {
     const ProtobufCMessageDescriptor *type = &fly__v1__tokens_reply__descriptor;
     char *text = malloc(FILE_MAX);
@@ -85,10 +85,7 @@ void token_notes_load(struct front_tokens *t, const struct folder *folder, int64
                 : NULL;
         for (size_t i = 0; all != NULL && i < all->n_tokens; i++) {
             struct token_note note;
-            /* A clock that is behind at boot must not undo a revocation. */
-            const int64_t revoked_ms = all->tokens[i]->revoked_at_ms;
-            const bool is_ahead = revoked_ms > wall_ms && revoked_ms < INT64_MAX / 2;
-            if (token_note_read(all->tokens[i], is_ahead ? revoked_ms : wall_ms, &note)) {
+            if (token_note_read(all->tokens[i], &note)) {
                 (void)token_book_merge(t->book, &note, NULL);
             }
         }

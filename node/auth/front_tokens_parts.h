@@ -44,6 +44,7 @@ struct front_tokens {
     int64_t ask_ms;
     int64_t heard_ms; /* boot */
     int64_t expire_ms;
+    int64_t passed_ms; /* the date that had certainly passed at the last expiry */
     int64_t due_ms;
     bool unheard;  /* and that was said */
     bool alone;    /* when it was time to ask, there was nobody */
@@ -57,11 +58,11 @@ struct note_message {
 
 /* front_tokens_file.c. Borrows the note. */
 void token_note_fill(struct note_message *m, const struct token_note *note);
-/* False: it makes no sense, or means nothing any more. */
-bool token_note_read(const Fly__V1__TokenNote *pb, int64_t wall_ms, struct token_note *out);
+/* False: it makes no sense. No clock judges its times, because any clock may be wrong. */
+bool token_note_read(const Fly__V1__TokenNote *pb, struct token_note *out);
 /* All notes, as the members of a message: both are the caller's to free. */
 Fly__V1__TokenNote **token_notes_all(const struct token_book *book, struct note_message **out);
-void token_notes_load(struct front_tokens *t, const struct folder *folder, int64_t wall_ms);
+void token_notes_load(struct front_tokens *t, const struct folder *folder);
 /* If something changed. */
 void token_notes_save(struct front_tokens *t);
 

@@ -69,11 +69,12 @@ static bool talks(const struct gossip_member *m)
 /* What a reply brought; if it was new, others may lack it too. */
 static void learn(struct front *f, Fly__V1__TokenNote *const *notes, size_t count, bool tell)
 {
-    const int64_t wall_ms = front_wall_ms(f, host_now());
+    const int64_t passed_ms = auth_state(f)->tokens->passed_ms;
     struct token_note note;
 
     for (size_t i = 0; i < count; i++) {
-        if (!token_note_read(notes[i], wall_ms, &note)) {
+        if (!token_note_read(notes[i], &note) ||
+            !token_book_wants(auth_state(f)->tokens->book, &note, passed_ms)) {
             continue;
         }
         if (tell) {

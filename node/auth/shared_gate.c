@@ -47,7 +47,7 @@ static bool same_issuers(const struct gate_config *a, const struct gate_config *
            memcmp(a->issuers, b->issuers, a->issuer_count * sizeof a->issuers[0]) == 0;
 }
 
-void shared_gate_follow(struct shared_gate *g, const struct gate *source, int64_t wall_ms)
+void shared_gate_follow(struct shared_gate *g, const struct gate *source)
 {
     const struct gate_config *from = &source->config;
     const bool new_keys = !same_issuers(&g->gate.config, from);
@@ -60,7 +60,7 @@ void shared_gate_follow(struct shared_gate *g, const struct gate *source, int64_
     if (new_keys) {
         gate_set_issuers(&g->gate, from->issuers, from->issuer_count);
     }
-    token_book_expire(g->book, wall_ms);
+    token_book_expire(g->book, INT64_MAX); /* only the source decides what is forgotten */
     for (size_t i = 0; i < token_book_count(from->book); i++) {
         const struct token_note *note = token_book_at(from->book, i);
         if (note->revoked_ms != 0) {

@@ -13,7 +13,7 @@ struct shared_gate *shared_gate_create(const struct gate_config *config);
 /* NULL is fine. */
 void shared_gate_destroy(struct shared_gate *g);
 /* Copies what has changed in `source`. Only the thread that created `g` may call it. */
-void shared_gate_follow(struct shared_gate *g, const struct gate *source, int64_t wall_ms);
+void shared_gate_follow(struct shared_gate *g, const struct gate *source);
 
 /* gate_admit and gate_revoked for any thread. Before the first shared_gate_follow, the revocations
  * are unknown, so shared_gate_admit returns RESOURCE_EXHAUSTED to other threads. */

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/auth/auth.h"
 #include "node/auth/credentials/credentials.h"
 #include "node/backup/parts.h"
 #include "node/domains/domains.h"
@@ -175,6 +176,7 @@ static enum fly_status sign_token(const struct front *f, int64_t wall_ms,
                                   .expires_ms = wall_ms + LIFE_MS};
 
     random_id(claims.id);
+    token_mark_put(claims.id, token_revocations_known(f, claims.subject));
     return token_claims_sign(&claims, &f->issuer, f->config.identity->record.id, out, error);
 }
 

@@ -216,3 +216,11 @@ bool clock_watch_is_settled(void)
 
     return timeline_is_settled(&t);
 }
+
+int64_t clock_watch_behind_ms(void)
+{
+    const struct timeline t = clock_watch_timeline();
+    const int64_t error_ms = timeline_error_ms(&t);
+
+    return error_ms < -TIMELINE_JUMP_MS ? -error_ms : 0;
+}

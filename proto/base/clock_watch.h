@@ -21,5 +21,8 @@ struct timeline clock_watch_timeline(void);
 int64_t clock_watch_age_ms(int64_t stamp_ms);
 int64_t clock_watch_passed_ms(void);
 bool clock_watch_is_settled(void);
+/* How far the wall clock is behind the time that it kept before, or 0. Add it to a stamp that does
+ * harm if it is too early, such as that of a revocation. */
+int64_t clock_watch_behind_ms(void);
 
 #endif

@@ -11,6 +11,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/lib/config/context.h"
+#include "client/lib/config/own_node.h"
 #include "client/lib/config/sign_in.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
@@ -83,6 +84,31 @@ static void put_invite(const struct command *command, const char *scope,
                 command->words[0], expires);
 }
 
+/* On a key holder of the same cluster, the node's key replaces an expired login. */
+static void replace_expired_login(struct command *command)
+{
+    struct settings own = {.addr = ""};
+    struct token_claims claims;
+    struct fly_error error;
+    char ca[SETTINGS_CA_MAX];
+
+    if (command->settings.context[0] == '\0' ||
+        !token_claims_peek(command->settings.token, &claims) ||
+        claims.expires_ms > fly_clock_wall_ms()) {
+        return;
+    }
+    own_node_settings(&own);
+    if (own.token[0] != '\0' && settings_read_ca(own.ca, ca, &error) == FLY_OK &&
+        tls_ca_is_same(ca, command->ca_pem)) {
+        command->settings = own;
+        (void)fly_copy_string(command->ca_pem, sizeof command->ca_pem, ca);
+        session_fini(&command->session);
+        session_init(&command->session, command->settings.addr, command->settings.token);
+        command->session.ca_pem = command->ca_pem;
+    }
+    explicit_bzero(&own, sizeof own);
+}
+
 COMMAND_MAIN(command_invite)
 {
     struct invite_input input = {0};
@@ -110,6 +136,7 @@ COMMAND_MAIN(command_invite)
         command_usage("invalid name '%.80s': must be 1 to 63 characters from a-z, 0-9 and -",
                       command.words[0]);
     }
+    replace_expired_login(&command);
     if (!command_need(&command, SOFTWARE_REMOTE_ADMIN >> 8, &code)) {
         return command_end(&command, code);
     }

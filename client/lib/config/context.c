@@ -10,9 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/small_file.h"
+#include "proto/base/timeline.h"
 
 enum { FILE_SIZE_MAX = 16384 };
 
@@ -68,6 +71,26 @@ static enum fly_status unknown(const char *name, struct fly_error *error)
                          "there is no context '%.63s': see 'flyrpc context list'", name);
 }
 
+/* A renewal keeps the token's id, and a new login does not. */
+static void return_to_previous(const char *name, struct settings *context)
+{
+    const int64_t now_ms = fly_clock_wall_ms();
+    char path[SETTINGS_PATH_SIZE];
+    char text[SETTINGS_TOKEN_SIZE];
+    struct token_claims saved;
+    struct token_claims previous;
+    struct fly_error error;
+
+    if (token_claims_peek(context->token, &saved) && timeline_is_ahead(saved.issued_ms, now_ms) &&
+        path_of(name, ".last", path) &&
+        small_file_read(path, SMALL_FILE_OWNER, text, sizeof text, &error) == FLY_OK &&
+        token_claims_peek(text, &previous) && strcmp(previous.id, saved.id) == 0 &&
+        previous.issued_ms <= now_ms && now_ms < previous.expires_ms) {
+        (void)fly_copy_string(context->token, sizeof context->token, text);
+    }
+    explicit_bzero(text, sizeof text);
+}
+
 enum fly_status context_read(const char *name, struct settings *out, struct fly_error *error)
 {
     char path[SETTINGS_PATH_SIZE];
@@ -80,6 +103,9 @@ enum fly_status context_read(const char *name, struct settings *out, struct fly_
     if (status == FLY_OK) {
         status = settings_parse((struct fly_bytes){(const uint8_t *)text, strlen(text)}, path, out,
                                 error);
+    }
+    if (status == FLY_OK) {
+        return_to_previous(name, out);
     }
     explicit_bzero(text, sizeof text);
     return status == FLY_NOT_FOUND ? unknown(name, error) : status;
@@ -186,6 +212,16 @@ enum fly_status context_write(const char *name, const struct settings *settings,
     return status;
 }
 
+void context_keep_previous(const char *name, const char *token)
+{
+    char path[SETTINGS_PATH_SIZE];
+    struct fly_error error;
+
+    if (path_of(name, ".last", path)) {
+        (void)context_write_file(path, token, false, &error);
+    }
+}
+
 enum fly_status context_use(const char *name, struct fly_error *error)
 {
     char path[SETTINGS_PATH_SIZE];
@@ -204,7 +240,7 @@ enum fly_status context_use(const char *name, struct fly_error *error)
 
 enum fly_status context_remove(const char *name, struct fly_error *error)
 {
-    static const char *const endings[] = {".json", ".pem", ".tried"};
+    static const char *const endings[] = {".json", ".pem", ".tried", ".last"};
     char path[SETTINGS_PATH_SIZE];
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(endings); i++) {

@@ -3,6 +3,7 @@
  *
  *   $XDG_CONFIG_HOME/flylight/contexts/NAME.json   a settings file: addr, token, ca; 0600
  *   $XDG_CONFIG_HOME/flylight/contexts/NAME.pem    the cluster's TLS authority
+ *   $XDG_CONFIG_HOME/flylight/contexts/NAME.last   the token before the last renewal
  *   $XDG_CONFIG_HOME/flylight/context              the name of the one in use
  *
  * (~/.config without the variable.) A file appears whole or not at all. Shell.
@@ -32,6 +33,9 @@ size_t context_names(char out[static CONTEXTS_MAX][CONTEXT_NAME_SIZE]);
 /* Writes one, old or new: its addr and token. `ca_pem` NULL: that stays as it is. */
 enum fly_status context_write(const char *name, const struct settings *settings, const char *ca_pem,
                               struct fly_error *error);
+/* Saves the token that a renewal replaces. context_read returns to it if the new token is dated in
+ * the future, because a node's clock was ahead. */
+void context_keep_previous(const char *name, const char *token);
 /* It is the one in use from now on. NOT_FOUND. */
 enum fly_status context_use(const char *name, struct fly_error *error);
 /* Twice is fine. */

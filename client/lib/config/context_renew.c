@@ -38,6 +38,7 @@ void context_renew(const struct settings *settings, const char *ca_pem)
     char tried[SETTINGS_PATH_SIZE];
     char file[CONTEXT_NAME_SIZE + sizeof "contexts/.tried"];
     char token[TOKEN_TEXT_MAX + 1] = "";
+    char ca[TLS_CA_TEXT_SIZE];
     struct settings next = {.addr = ""};
     struct failure failure = {0};
     struct fly_error error;
@@ -57,8 +58,11 @@ void context_renew(const struct settings *settings, const char *ca_pem)
     if (context_read(settings->context, &next, &error) == FLY_OK &&
         strcmp(next.token, settings->token) == 0 &&
         sign_in_again(next.addr, ca_pem, settings->token, CALL_MS, token, &failure) == FLY_OK) {
+        const bool has_new_ca =
+            strcmp(next.ca, settings->ca) == 0 && sign_in_update_ca(next.addr, ca_pem, CALL_MS, ca);
+        context_keep_previous(settings->context, settings->token);
         (void)fly_copy_string(next.token, sizeof next.token, token);
-        (void)context_write(settings->context, &next, NULL, &error);
+        (void)context_write(settings->context, &next, has_new_ca ? ca : NULL, &error);
     }
     failure_fini(&failure);
     explicit_bzero(&next, sizeof next);

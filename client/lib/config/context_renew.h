@@ -1,6 +1,7 @@
 /*
  * context_renew - a context's token gets a successor once half of its life is over, so that whoever
- * uses flyrpc now and then stays signed in. Shell.
+ * uses flyrpc now and then stays signed in. The context then also takes the CA's newest
+ * certificate. Shell.
  */
 #ifndef FLY_CLIENT_CONTEXT_RENEW_H
 #define FLY_CLIENT_CONTEXT_RENEW_H

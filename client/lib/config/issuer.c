@@ -1,13 +1,18 @@
 #include "client/lib/config/issuer.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <sodium.h>
 
+#include "fly/v1/edge.pb-c.h"
+#include "proto/auth/token_mark.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/small_file.h"
+
+enum { REGISTRY_BYTES_MAX = 4 << 20 }; /* as flynode's */
 
 static enum fly_status read_file(const char *dir, const char *name, enum small_file_secret secret,
                                  char out[static CLUSTER_FILE_MAX], struct fly_error *error)
@@ -72,6 +77,8 @@ enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_erro
     }
     if (status != FLY_OK) {
         issuer_close(out);
+    } else {
+        (void)snprintf(out->registry, sizeof out->registry, "%s/tokens", dir);
     }
     return status;
 }
@@ -79,6 +86,46 @@ enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_erro
 void issuer_close(struct issuer *issuer)
 {
     sodium_memzero(issuer, sizeof *issuer);
+}
+
+/* NULL: the node has no token registry, or it cannot be read. */
+static Fly__V1__TokensReply *read_registry(const struct issuer *issuer)
+{
+    FILE *file = fopen(issuer->registry, "rbe");
+
+    if (file == NULL) {
+        return NULL;
+    }
+    uint8_t *bytes = malloc(REGISTRY_BYTES_MAX);
+    FLY_CHECK(bytes != NULL);
+    const size_t size = fread(bytes, 1, REGISTRY_BYTES_MAX, file);
+    Fly__V1__TokensReply *registry = fly__v1__tokens_reply__unpack(NULL, size, bytes);
+    free(bytes);
+    (void)fclose(file);
+    return registry;
+}
+
+static struct token_revocations known_revocations(const struct issuer *issuer, const char *subject)
+{
+    const struct token_key_id kid = token_key_id_of(&issuer->record.issuer);
+    Fly__V1__TokensReply *registry = read_registry(issuer);
+    struct token_revocations known = {.subject_ms = 0};
+
+    if (registry == NULL) {
+        return known;
+    }
+    for (size_t i = 0; i < registry->n_tokens; i++) {
+        const Fly__V1__TokenNote *note = registry->tokens[i];
+        if (note->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT &&
+            strcmp(note->value, subject) == 0) {
+            known.subject_ms = note->revoked_at_ms;
+        } else if (note->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_KEY &&
+                   strcmp(note->value, kid.text) == 0) {
+            known.key_ms = note->revoked_at_ms;
+        }
+    }
+    fly__v1__tokens_reply__free_unpacked(registry, NULL);
+    return known;
 }
 
 enum fly_status issuer_token(const struct issuer *issuer, const char *subject, uint32_t scopes,
@@ -101,6 +148,7 @@ enum fly_status issuer_token(const struct issuer *issuer, const char *subject, u
     (void)fly_copy_string(made.subject, sizeof made.subject, subject);
     randombytes_buf(random, sizeof random);
     fly_hex_encode(random, sizeof random, made.id);
+    token_mark_put(made.id, known_revocations(issuer, subject));
     made.issued_ms = now_ms;
     made.not_before_ms = now_ms;
     made.expires_ms = now_ms + ttl_ms;

@@ -18,6 +18,7 @@
 struct issuer {
     struct cluster_record record;
     struct token_secret_key key;
+    char registry[4096]; /* the path of the token registry, for token_mark.h */
 };
 
 #define ISSUER_TTL_MAX_MS (INT64_C(365) * 24 * 3600 * 1000)

@@ -8,6 +8,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/apps/apps.h"
 #include "node/apps/deploys/feature_state.h"
+#include "node/auth/auth.h"
 #include "node/auth/key_holder.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
@@ -15,6 +16,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
+#include "proto/base/timeline.h"
 #include "proto/model/edge_worker.h"
 #include "proto/model/git_source.h"
 #include "proto/model/software.h"
@@ -22,7 +24,8 @@
 enum {
     POLL_MS = 15000,
     RETRY_MAX_MS = 300000,
-    LOOK_MS = 1000, /* at the records */
+    LOOK_MS = 1000,  /* at the records */
+    KEEP_MS = 10000, /* between two extensions of the revocations that have ended branches */
     PROBE_MS = 2000,
     WAKE_GAP_MS = 1000, /* between the starts of two checks that webhooks ask for */
     RUNNING_MAX = 4,
@@ -53,6 +56,8 @@ struct follower {
     int64_t probe_ms;
     int64_t yield_ms; /* until then, another node follows the branches */
     int64_t began_wall_ms;
+    int64_t keep_ms;
+    uint64_t book_version; /* at that time */
 };
 
 static struct branch *branch_at(const struct fly_list *link)
@@ -99,6 +104,29 @@ static bool is_revoked(const struct front *f, const Fly__V1__AppFollow *follow)
                               follow->since_ms) != 0;
 }
 
+/* A stopped or unshared app cannot record that following has ended, so the revocation must last. */
+static void keep_revocations(struct front *f, struct owner_now now)
+{
+    const struct token_key_id key = token_key_id_of(&f->config.keys->active_issuer);
+    const int64_t latest_ms = token_latest_ms(f, now);
+
+    for (size_t i = 0; i < apps_count(f); i++) {
+        const Fly__V1__AppFollow *follow = apps_at(f, i)->follow;
+        if (follow == NULL || strcmp(follow->failure, GIT_FOLLOW_REVOKED) == 0) {
+            continue;
+        }
+        const int64_t revoked_ms =
+            token_book_revoked(f->config.gate.book, follow->token, follow->by, key.text, 0);
+        /* a clock that was ahead has dated the branch after the revocation */
+        if (revoked_ms != 0 && !is_revoked(f, follow) &&
+            timeline_is_ahead(follow->since_ms, latest_ms) &&
+            !timeline_is_ahead(revoked_ms, latest_ms)) {
+            token_revoke_id(f, follow->token, now);
+        }
+        token_keep_revoked(f, follow->token, follow->by, key.text);
+    }
+}
+
 /* An id that extends another token's id is revoked with that token. The token for recording a
  * revocation is independent. */
 static enum fly_status sign_token(const struct front *f, const Fly__V1__AppFollow *follow,
@@ -119,6 +147,7 @@ static enum fly_status sign_token(const struct front *f, const Fly__V1__AppFollo
         snprintf(claims.id, sizeof claims.id, "%s.f", follow->token) >= (int)sizeof claims.id) {
         randombytes_buf(id, sizeof id);
         fly_hex_encode(id, sizeof id, claims.id);
+        token_mark_put(claims.id, token_revocations_known(f, follow->by));
     }
     enum fly_status status =
         token_claims_sign(&claims, &f->issuer, f->config.identity->record.id, out, error);
@@ -309,6 +338,12 @@ void follower_turn(struct front *f, struct owner_now now)
 {
     struct follower *follower = deploys_state(f)->follower;
 
+    if (now.boot_ms >= follower->keep_ms ||
+        follower->book_version != token_book_version(f->config.gate.book)) {
+        keep_revocations(f, now);
+        follower->keep_ms = now.boot_ms + KEEP_MS;
+        follower->book_version = token_book_version(f->config.gate.book);
+    }
     if (!f->issues || !f->open) {
         return;
     }

@@ -1,6 +1,9 @@
 #include "node/auth/core/credential_record.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+#include "proto/base/timeline.h"
 
 #define REMOVAL_MS (CREDENTIAL_REMOVAL_DAYS * INT64_C(86400000))
 
@@ -70,7 +73,7 @@ static void merge_entry(Fly__V1__CredentialRecord *record, Fly__V1__CredentialEn
 }
 
 void credential_record_merge(Fly__V1__CredentialRecord *record,
-                             const Fly__V1__CredentialRecord *other, int64_t wall_ms)
+                             const Fly__V1__CredentialRecord *other, int64_t passed_ms)
 {
     size_t kept = 0;
 
@@ -82,7 +85,8 @@ void credential_record_merge(Fly__V1__CredentialRecord *record,
     }
     for (size_t i = 0; i < record->n_entries; i++) {
         Fly__V1__CredentialEntry *entry = record->entries[i];
-        if (!credential_is_removed(entry) || entry->credential->changed_ms + REMOVAL_MS > wall_ms) {
+        if (!credential_is_removed(entry) ||
+            entry->credential->changed_ms + REMOVAL_MS > passed_ms) {
             record->entries[kept++] = entry;
         }
     }
@@ -104,18 +108,28 @@ static void erase(char *text)
     }
 }
 
-void credential_record_revoke(Fly__V1__CredentialRecord *record, const struct token_book *book)
+/* A credential that is dated far ahead of a revocation that has only just happened is older. */
+static bool precedes(int64_t changed_ms, int64_t revoked_ms, int64_t wall_ms)
+{
+    const bool is_fresh = revoked_ms != 0 && llabs(wall_ms - revoked_ms) <= TIMELINE_JUMP_MS;
+
+    return changed_ms <= revoked_ms || (is_fresh && timeline_is_ahead(changed_ms, revoked_ms));
+}
+
+void credential_record_revoke(Fly__V1__CredentialRecord *record, const struct token_book *book,
+                              int64_t wall_ms)
 {
     for (size_t i = 0; i < record->n_entries; i++) {
         Fly__V1__Credential *c = record->entries[i]->credential;
         const int64_t revoked_ms = credential_owner_revoked_ms(book, c->owner);
-        if (!credential_is_removed(record->entries[i]) && c->changed_ms <= revoked_ms) {
+        if (!credential_is_removed(record->entries[i]) &&
+            precedes(c->changed_ms, revoked_ms, wall_ms)) {
             erase(record->entries[i]->secret);
             erase(c->user);
             erase(c->public_key);
             erase(c->host_key);
             c->verified = false;
-            c->changed_ms = revoked_ms;
+            c->changed_ms = c->changed_ms > revoked_ms ? c->changed_ms : revoked_ms;
         }
     }
 }

@@ -25,11 +25,13 @@ static inline bool credential_is_removed(const Fly__V1__CredentialEntry *entry)
 }
 
 /* `record` is sorted by owner and target, and its array has room for the entries of `other`. It
- * then borrows those that prevail. Old removals are left out. */
+ * then borrows those that prevail. Removals that are old by `passed_ms` (timeline.h) are left out.
+ */
 void credential_record_merge(Fly__V1__CredentialRecord *record,
-                             const Fly__V1__CredentialRecord *other, int64_t wall_ms);
+                             const Fly__V1__CredentialRecord *other, int64_t passed_ms);
 /* Turns a credential that was stored before its owner was revoked into a removal, in place. */
-void credential_record_revoke(Fly__V1__CredentialRecord *record, const struct token_book *book);
+void credential_record_revoke(Fly__V1__CredentialRecord *record, const struct token_book *book,
+                              int64_t wall_ms);
 
 /* NULL: there is neither a credential nor a removal. */
 Fly__V1__CredentialEntry *credential_record_find(const Fly__V1__CredentialRecord *record,

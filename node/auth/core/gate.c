@@ -291,6 +291,7 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
     out->issued_ms = claims.issued_ms;
     out->expires_ms = claims.expires_ms;
     out->issuer = fly_load_u64(issuer->bytes);
+    out->renews = claims.renew_s != 0;
     out->narrowed = chain.count > 1;
     memcpy(out->region, chain.region, sizeof out->region);
     put_good(gate, hash, valid_from_ms, out);

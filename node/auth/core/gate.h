@@ -66,6 +66,7 @@ struct gate_peer {
     int64_t expires_ms;
     uint64_t issuer;                /* the first bytes of the key that signed it; 0: no token */
     bool narrowed;                  /* by a holder: it makes no other tokens */
+    bool renews;                    /* it is a login */
     char region[TOKEN_REGION_SIZE]; /* its VMs are only there; "": anywhere */
 };
 

@@ -10,13 +10,17 @@
 
 enum { NOTES_MAX = TOKEN_BOOK_MAX + TOKEN_BOOK_SETTINGS_MAX };
 
+/* Twice this is the longest life that any version accepts for a note. */
+#define EXTENSION_MS (183 * INT64_C(86400000))
+
 struct token_book {
     uint8_t hash_key[16];
     uint64_t version;
     uint64_t settings_version;
     uint64_t digest;
     uint32_t count;
-    uint32_t made; /* notes of tokens that nobody revoked */
+    uint32_t made;  /* notes of tokens that nobody revoked */
+    uint32_t broad; /* revocations of subjects and keys */
     uint32_t settings;
     struct index by_value;
     struct token_note notes[NOTES_MAX];
@@ -117,6 +121,9 @@ static bool is_made(const struct token_note *note)
 
 static uint32_t slot_of(const struct token_book *book, enum token_note_kind kind, const char *value)
 {
+    if (strnlen(value, TOKEN_ID_SIZE) == TOKEN_ID_SIZE) {
+        return UINT32_MAX;
+    }
     struct index_cursor at = index_search(&book->by_value, hash_of(book, kind, value));
 
     for (;;) {
@@ -131,8 +138,7 @@ static uint32_t slot_of(const struct token_book *book, enum token_note_kind kind
 const struct token_note *token_book_find(const struct token_book *book, enum token_note_kind kind,
                                          const char *value)
 {
-    uint32_t i =
-        strnlen(value, TOKEN_ID_SIZE) < TOKEN_ID_SIZE ? slot_of(book, kind, value) : UINT32_MAX;
+    uint32_t i = slot_of(book, kind, value);
 
     return i != UINT32_MAX ? &book->notes[i] : NULL;
 }
@@ -143,6 +149,9 @@ static void count_note(struct token_book *book, const struct token_note *note, b
 {
     book->digest ^= digest_of(note);
     book->made += is_made(note) ? (in ? 1 : UINT32_MAX) : 0;
+    if (note->kind == TOKEN_NOTE_SUBJECT || note->kind == TOKEN_NOTE_KEY) {
+        book->broad = in ? book->broad + 1 : book->broad - 1;
+    }
     book->settings += note->set_ms != 0 ? (in ? 1 : UINT32_MAX) : 0;
     book->settings_version += note->set_ms != 0;
 }
@@ -171,6 +180,7 @@ static bool merge_into(struct token_book *book, struct token_note *have,
 
     both.expires_ms = later(have->expires_ms, note->expires_ms);
     both.revoked_ms = later(have->revoked_ms, note->revoked_ms);
+    both.used_ms = later(have->used_ms, note->used_ms);
     if (have->subject[0] == '\0') {
         memcpy(both.subject, note->subject, sizeof both.subject);
         both.scopes = note->scopes;
@@ -179,7 +189,8 @@ static bool merge_into(struct token_book *book, struct token_note *have,
         both = *note;
     } else if (have->set_ms != 0 ||
                (both.expires_ms == have->expires_ms && both.revoked_ms == have->revoked_ms &&
-                both.scopes == have->scopes && strcmp(both.subject, have->subject) == 0)) {
+                both.used_ms == have->used_ms && both.scopes == have->scopes &&
+                strcmp(both.subject, have->subject) == 0)) {
         return false;
     }
     count_note(book, have, false);
@@ -195,6 +206,7 @@ bool token_book_merge(struct token_book *book, const struct token_note *note, bo
                                .scopes = note->scopes,
                                .expires_ms = note->expires_ms,
                                .revoked_ms = note->revoked_ms,
+                               .used_ms = note->used_ms,
                                .set_ms = note->set_ms,
                                .setting_size = note->setting_size};
 
@@ -245,10 +257,69 @@ static void drop(struct token_book *book, uint32_t i)
     book->version++;
 }
 
-void token_book_expire(struct token_book *book, int64_t now_ms)
+/* In whole steps, so that all nodes arrive at the same time. */
+static void extend(struct token_book *book, uint32_t i, int64_t passed_ms)
+{
+    if (i == UINT32_MAX || book->notes[i].revoked_ms == 0 ||
+        book->notes[i].expires_ms > passed_ms + EXTENSION_MS) {
+        return;
+    }
+    struct token_note longer = book->notes[i];
+    longer.expires_ms +=
+        ((passed_ms + EXTENSION_MS - longer.expires_ms) / EXTENSION_MS + 1) * EXTENSION_MS;
+    (void)merge_into(book, &book->notes[i], &longer);
+}
+
+/* The revocations that compete with one of this kind for lasting. */
+static uint32_t rivals(const struct token_book *book, enum token_note_kind kind)
+{
+    return kind == TOKEN_NOTE_ID ? book->count - book->made - book->settings : book->broad;
+}
+
+void token_book_extend(struct token_book *book, int64_t passed_ms)
+{
+    for (uint32_t i = 0; i < book->count; i++) {
+        if (rivals(book, book->notes[i].kind) <= TOKEN_BOOK_LASTING_MAX) {
+            extend(book, i, passed_ms);
+        }
+    }
+}
+
+bool token_book_wants(const struct token_book *book, const struct token_note *note,
+                      int64_t passed_ms)
+{
+    return note->expires_ms > passed_ms ||
+           (note->revoked_ms != 0 && rivals(book, note->kind) < TOKEN_BOOK_LASTING_MAX);
+}
+
+/* The revocation of this id, or of one from which the token was made; UINT32_MAX: there is none. */
+static uint32_t id_revocation(const struct token_book *book, const char *id)
+{
+    char part[TOKEN_ID_SIZE];
+
+    (void)fly_copy_string(part, sizeof part, id);
+    for (char *end = part + strlen(part); end != NULL; end = strrchr(part, '.')) {
+        end[0] = '\0';
+        const uint32_t i = slot_of(book, TOKEN_NOTE_ID, part);
+        if (i != UINT32_MAX && book->notes[i].revoked_ms != 0) {
+            return i;
+        }
+    }
+    return UINT32_MAX;
+}
+
+void token_book_keep(struct token_book *book, const char *id, const char *subject, const char *kid,
+                     int64_t passed_ms)
+{
+    extend(book, id_revocation(book, id), passed_ms);
+    extend(book, slot_of(book, TOKEN_NOTE_SUBJECT, subject), passed_ms);
+    extend(book, slot_of(book, TOKEN_NOTE_KEY, kid), passed_ms);
+}
+
+void token_book_expire(struct token_book *book, int64_t passed_ms)
 {
     for (uint32_t i = 0; i < book->count;) {
-        if (book->notes[i].expires_ms <= now_ms) {
+        if (book->notes[i].expires_ms <= passed_ms) {
             drop(book, i);
         } else {
             i++;
@@ -283,20 +354,14 @@ uint64_t token_book_settings_version(const struct token_book *book)
     return book->settings_version;
 }
 
-/* Its own, or that of one from which it was made. */
-static int64_t id_revoked(const struct token_book *book, const char *id)
+struct token_revocations token_book_revocations(const struct token_book *book, const char *subject,
+                                                const char *kid)
 {
-    char part[TOKEN_ID_SIZE];
+    const struct token_note *by_subject = token_book_find(book, TOKEN_NOTE_SUBJECT, subject);
+    const struct token_note *by_key = token_book_find(book, TOKEN_NOTE_KEY, kid);
 
-    (void)fly_copy_string(part, sizeof part, id);
-    for (char *end = part; end != NULL; end = strrchr(part, '.')) {
-        end[0] = end == part ? end[0] : '\0';
-        const struct token_note *note = token_book_find(book, TOKEN_NOTE_ID, part);
-        if (note != NULL && note->revoked_ms != 0) {
-            return note->revoked_ms;
-        }
-    }
-    return 0;
+    return (struct token_revocations){.subject_ms = by_subject != NULL ? by_subject->revoked_ms : 0,
+                                      .key_ms = by_key != NULL ? by_key->revoked_ms : 0};
 }
 
 int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
@@ -305,15 +370,13 @@ int64_t token_book_revoked(const struct token_book *book, const char *id, const 
     if (book->count == book->made + book->settings) {
         return 0;
     }
-    const struct token_note *by_subject = token_book_find(book, TOKEN_NOTE_SUBJECT, subject);
-    const struct token_note *by_key = token_book_find(book, TOKEN_NOTE_KEY, kid);
-    const int64_t itself_ms = id_revoked(book, id);
-
-    if (itself_ms != 0) {
-        return itself_ms;
+    const uint32_t itself = id_revocation(book, id);
+    if (itself != UINT32_MAX) {
+        return book->notes[itself].revoked_ms;
     }
-    if (by_subject != NULL && issued_ms <= by_subject->revoked_ms) {
-        return by_subject->revoked_ms;
+    const struct token_revocations known = token_book_revocations(book, subject, kid);
+    if (issued_ms > later(known.subject_ms, known.key_ms) || token_mark_fits(id, known)) {
+        return 0;
     }
-    return by_key != NULL && issued_ms <= by_key->revoked_ms ? by_key->revoked_ms : 0;
+    return known.subject_ms != 0 && issued_ms <= known.subject_ms ? known.subject_ms : known.key_ms;
 }

@@ -6,8 +6,9 @@
  * ports.
  *
  * Every node has a copy. Copies are put together in any order, any number of times, and become
- * equal: of a note the later times win (a join semilattice). A note is forgotten when no token that
- * it is about can be good any more, so the book is bounded by what lives. Pure.
+ * equal: of a note the later times win (a join semilattice). The note of a token is forgotten when
+ * the token has certainly expired. A revocation is extended again and again, unless the book is
+ * crowded and nothing needs the revocation. Pure.
  */
 #ifndef FLY_NODE_AUTH_CORE_TOKEN_BOOK_H
 #define FLY_NODE_AUTH_CORE_TOKEN_BOOK_H
@@ -17,12 +18,14 @@
 #include <stdint.h>
 
 #include "proto/auth/token_claims.h"
+#include "proto/auth/token_mark.h"
 #include "proto/base/status.h"
 
 enum {
     TOKEN_BOOK_MAX = 8192,
     TOKEN_BOOK_MADE_MAX = 6144,    /* the rest is for what was revoked */
     TOKEN_BOOK_SETTINGS_MAX = 512, /* beside all these */
+    TOKEN_BOOK_LASTING_MAX = 1024, /* revocations that outlast their tokens */
     TOKEN_SETTING_MAX = 208,
 };
 
@@ -43,6 +46,7 @@ struct token_note {
     uint32_t scopes;                  /* ID: likewise */
     int64_t expires_ms;               /* the note means nothing afterwards */
     int64_t revoked_ms;               /* what was issued until then is void; 0: nothing is */
+    int64_t used_ms;                  /* ID: as in fly.v1.TokenNote; not in the digest */
     int64_t set_ms;                   /* of a setting; 0: it is about tokens */
     uint8_t setting_size;             /* 0: it was taken back */
     uint8_t setting[TOKEN_SETTING_MAX];
@@ -60,8 +64,17 @@ bool token_note_ok(const struct token_note *note);
 /* Puts a note in. True: something new came of it. False too when the book is full, which `full`
  * says (may be NULL). FLY_CHECKs the note's form. */
 bool token_book_merge(struct token_book *book, const struct token_note *note, bool *full);
+/* Extends the revocations that would expire soon. Of too many, those of single tokens lapse first.
+ * `passed_ms`, here and below: a date that has certainly passed (timeline.h). */
+void token_book_extend(struct token_book *book, int64_t passed_ms);
+/* Extends the revocations that cover this token, however many others there are. */
+void token_book_keep(struct token_book *book, const char *id, const char *subject, const char *kid,
+                     int64_t passed_ms);
+/* Whether another node's note is worth merging: it has not expired, or would be extended. */
+bool token_book_wants(const struct token_book *book, const struct token_note *note,
+                      int64_t passed_ms);
 /* Forgets what has expired. */
-void token_book_expire(struct token_book *book, int64_t now_ms);
+void token_book_expire(struct token_book *book, int64_t passed_ms);
 /* In no order; NULL past the end. Lent until the next change. */
 const struct token_note *token_book_at(const struct token_book *book, size_t i);
 size_t token_book_count(const struct token_book *book);
@@ -76,9 +89,12 @@ uint64_t token_book_version(const struct token_book *book);
 /* Likewise, of the settings alone. */
 uint64_t token_book_settings_version(const struct token_book *book);
 
+struct token_revocations token_book_revocations(const struct token_book *book, const char *subject,
+                                                const char *kid);
 /* When a token was revoked; 0: it was not. `kid`: of the key that signed it. An id with points in
  * it is of a token that was made from another one, whose id stands before the last point: it ends
- * with that one. O(points). */
+ * with that one. A token with a fitting mark (token_mark.h) is newer than the revocations of its
+ * subject and key. O(points). */
 int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
                            const char *kid, int64_t issued_ms);
 

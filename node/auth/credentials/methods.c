@@ -76,7 +76,7 @@ static void remove_credential(struct front *f, const struct front_request *in)
         return;
     }
     removal.changed_ms = credential_record_next_ms(c->record, front_tokens_book(f), &removal,
-                                                   front_wall_ms(f, in->now));
+                                                   token_latest_ms(f, in->now));
     entry.credential = &removal;
     if (credentials_commit(c, in, &entry)) {
         fly_log_info("credential.removed", F_STR("owner", removal.owner),
@@ -147,7 +147,7 @@ static void store(struct front *f, const struct front_request *in)
         credential.owner = (char *)(uintptr_t)in->user->subject;
         credential.changed_ms =
             credential_record_next_ms(credentials_of(f)->record, front_tokens_book(f), &credential,
-                                      front_wall_ms(f, in->now));
+                                      token_latest_ms(f, in->now));
         add(f, in, &credential, q->entry->secret);
     }
 }

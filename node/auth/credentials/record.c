@@ -10,6 +10,7 @@
 #include "node/auth/credentials/credentials.h"
 #include "node/auth/credentials/parts.h"
 #include "node/statedir/record_file.h"
+#include "proto/base/clock_watch.h"
 #include "proto/model/software.h"
 
 enum {
@@ -52,11 +53,11 @@ static bool take(struct credentials *c, const Fly__V1__CredentialRecord *other, 
     for (size_t i = 0; old != NULL && i < old->n_entries; i++) {
         merged.entries[merged.n_entries++] = old->entries[i];
     }
-    credential_record_merge(&merged, other, wall_ms);
+    credential_record_merge(&merged, other, clock_watch_passed_ms());
     c->record = message_copy(&merged.base);
     record_free(old);
     if (book != NULL) {
-        credential_record_revoke(c->record, book);
+        credential_record_revoke(c->record, book, wall_ms);
     }
     uint8_t *bytes =
         pool_take(&pool, fly__v1__credential_record__get_packed_size(c->record) + 1, 1);

@@ -10,6 +10,7 @@
 #include "node/cluster/keys/admission_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/timeline.h"
 
 static const char book_format[] = "flylight-join-tokens-1";
 static const char book_family[] = "flylight-join-tokens-";
@@ -443,6 +444,11 @@ enum admission_outcome admission_book_check(struct admission_book *book,
     }
     if (now_ms >= token->expires_ms) {
         return refuse(error, ADMISSION_EXPIRED, "the join token has expired; ask for a new one");
+    }
+    if (timeline_is_ahead(token->created_ms, now_ms)) {
+        return refuse(error, ADMISSION_EXPIRED,
+                      "the join token is dated in the future, because a node's clock is wrong or "
+                      "was wrong; ask for a new one");
     }
     if ((request->roles & ~token->roles) != 0) {
         char roles[NODE_ROLES_TEXT_SIZE];

@@ -9,6 +9,7 @@
 #include "node/cluster/keys/worker.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 
 enum {
@@ -255,7 +256,8 @@ static int64_t advance(struct key_sync *y, const struct members *all, int64_t no
     }
     struct trust *t = key_store_draft(y->store);
     const bool can_sign = key_store_has_secret(y->store, t->series[TRUST_TOKEN].keys[0].bytes);
-    const bool has_step = trust_advance(t, can_sign, fly_clock_wall_ms());
+    const bool has_step = trust_advance(t, can_sign, fly_clock_wall_ms() + clock_watch_behind_ms(),
+                                        clock_watch_passed_ms());
     if (has_step && agreed && key_store_commit(y->store, &error) != FLY_OK) {
         warn(y, key_store_identity(y->store)->credential.name, &error);
     }

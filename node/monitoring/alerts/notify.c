@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/auth/auth.h"
 #include "node/monitoring/alerts/parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -118,6 +119,7 @@ static void renew_token(struct notify *n, int64_t wall_ms)
 
     randombytes_buf(id, sizeof id);
     (void)sodium_bin2hex(claims.id, sizeof claims.id, id, sizeof id);
+    token_mark_put(claims.id, token_revocations_known(n->f, claims.subject));
     if (token_claims_sign(&claims, &n->f->issuer, n->f->config.identity->record.id, n->token,
                           &error) == FLY_OK) {
         n->token_until_ms = wall_ms + TOKEN_MS / 2;

@@ -185,7 +185,7 @@ static void advance(int i)
         agreed = agreed && (!reaches(i, j) || !accepts(n, j) || w.nodes[j].announced == digest);
     }
     const bool can_sign = n->secrets[fly_load_u32(n->trust.series[TRUST_TOKEN].keys[0].bytes)];
-    if (agreed && trust_advance(&n->trust, can_sign, w.now_ms)) {
+    if (agreed && trust_advance(&n->trust, can_sign, w.now_ms, w.now_ms)) {
         seen.activations++;
     }
 }

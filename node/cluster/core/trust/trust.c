@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/timeline.h"
+
 static int64_t later(int64_t a, int64_t b)
 {
     return a > b ? a : b;
@@ -322,13 +324,25 @@ static bool expire(struct trust_series *s, int64_t overlap_ms, int64_t now_ms)
     return false;
 }
 
-bool trust_advance(struct trust *t, bool can_sign, int64_t now_ms)
+/* The overlap of a key that a clock from before 2020 has activated begins anew. */
+static bool redate(struct trust_series *s, int64_t now_ms)
+{
+    for (uint32_t i = 0; i + 1 < s->count && now_ms >= TIMELINE_EARLIEST_MS; i++) {
+        if (s->keys[i].phase == TRUST_ACTIVE && s->keys[i].active_ms < TIMELINE_EARLIEST_MS) {
+            s->keys[i].active_ms = now_ms;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool trust_advance(struct trust *t, bool can_sign, int64_t now_ms, int64_t passed_ms)
 {
     struct trust_series *gossip = &t->series[TRUST_GOSSIP];
     struct trust_series *token = &t->series[TRUST_TOKEN];
     const bool gossip_moved = activate(gossip, now_ms) || expire(gossip, 0, now_ms);
-    const bool token_moved =
-        (can_sign && activate(token, now_ms)) || expire(token, TRUST_TOKEN_KEY_OVERLAP_MS, now_ms);
+    const bool token_moved = (can_sign && activate(token, now_ms)) || redate(token, now_ms) ||
+                             expire(token, TRUST_TOKEN_KEY_OVERLAP_MS, passed_ms);
 
     return gossip_moved || token_moved;
 }

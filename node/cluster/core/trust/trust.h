@@ -111,8 +111,10 @@ bool trust_rotate(struct trust *t, enum trust_kind kind, const struct trust_key 
 /* Drops the keys before the active one. */
 void trust_retire(struct trust *t, enum trust_kind kind);
 /* Moves rotations one phase on. A key holder calls it when all live nodes have this state.
- * `can_sign`: the caller has the secret of the newest token key. False: nothing changed. */
-bool trust_advance(struct trust *t, bool can_sign, int64_t now_ms);
+ * `can_sign`: the caller has the secret of the newest token key. `passed_ms`: a date that has
+ * certainly passed (timeline.h), by which earlier token keys are dropped. False: nothing changed.
+ */
+bool trust_advance(struct trust *t, bool can_sign, int64_t now_ms, int64_t passed_ms);
 /* The active gossip key, then the newest others. False: the founding key is in use. */
 bool trust_gossip_ring(const struct trust *t, struct seal_ring *out);
 

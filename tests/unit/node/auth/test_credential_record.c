@@ -232,7 +232,7 @@ static void test_removals_and_revocations(void **state)
     add(&copy, after, 1);
     add(&copy, make("bob", "a.io", "word", 400), 1);
     assert_true(token_book_merge(book, &note, NULL));
-    credential_record_revoke(&copy.record, book);
+    credential_record_revoke(&copy.record, book, 500);
     add(&copy, make("ada", "a.io", "word", 400), 1); /* from a node that was away */
     assert_true(credential_is_removed(copy.entries[0]));
     assert_false(credential_is_removed(copy.entries[1]) || credential_is_removed(copy.entries[2]));
@@ -248,6 +248,14 @@ static void test_removals_and_revocations(void **state)
     add(&copy, after, (int64_t)(CREDENTIAL_REMOVAL_DAYS + 1) * DAY_MS);
     assert_int_equal(copy.record.n_entries, 2);
     assert_null(credential_record_find(&copy.record, "ada", "a.io"));
+
+    /* a clock that was ahead has dated a credential after its owner's revocation */
+    Fly__V1__CredentialEntry *postdated = make("ada", "d.io", "word", (int64_t)30 * DAY_MS);
+    add(&copy, postdated, 1);
+    credential_record_revoke(&copy.record, book, DAY_MS);
+    assert_false(credential_is_removed(postdated));
+    credential_record_revoke(&copy.record, book, 500);
+    assert_true(credential_is_removed(postdated));
     free(memory);
 }
 

@@ -236,12 +236,82 @@ static void test_parts(void **state)
     free(book);
 }
 
+static void revoke(struct token_book *book, enum token_note_kind kind, const char *value,
+                   int64_t revoked_ms)
+{
+    struct token_note note = {.kind = kind, .expires_ms = 1000, .revoked_ms = revoked_ms};
+
+    (void)snprintf(note.value, sizeof note.value, "%s", value);
+    assert_true(token_book_merge(book, &note, NULL));
+}
+
+/* A revocation lasts for ever, unless the book is crowded and nothing needs it. */
+static void test_lasting(void **state)
+{
+    const int64_t year_ms = 365 * INT64_C(86400000);
+    struct token_book *books[2] = {make(1), make(2)};
+    char id[16];
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        revoke(books[i], TOKEN_NOTE_ID, "needed", 5);
+        revoke(books[i], TOKEN_NOTE_ID, "other", 5);
+        revoke(books[i], TOKEN_NOTE_SUBJECT, "bob", 5);
+    }
+    for (int64_t year = 1; year <= 30; year++) {
+        token_book_extend(books[0], year * year_ms);
+        token_book_expire(books[0], year * year_ms);
+    }
+    token_book_extend(books[1], 30 * year_ms); /* a node that was off */
+    assert_int_equal(token_book_count(books[0]), 3);
+    assert_int_equal(token_book_digest(books[0]), token_book_digest(books[1]));
+
+    const struct token_note other = *token_book_find(books[0], TOKEN_NOTE_ID, "other");
+    assert_true(token_book_wants(books[0], &other, 32 * year_ms));
+    for (unsigned i = 0; i < TOKEN_BOOK_LASTING_MAX; i++) {
+        (void)snprintf(id, sizeof id, "v%u", i);
+        revoke(books[0], TOKEN_NOTE_ID, id, 5);
+    }
+    assert_false(token_book_wants(books[0], &other, 32 * year_ms));
+    token_book_extend(books[0], 32 * year_ms);
+    token_book_keep(books[0], "needed.part", "ada", "k", 32 * year_ms);
+    token_book_expire(books[0], 32 * year_ms);
+    assert_int_equal(token_book_count(books[0]), 2);
+    assert_int_equal(token_book_revoked(books[0], "needed", "ada", "k", 9), 5);
+    assert_int_equal(token_book_revoked(books[0], "any", "bob", "k", 1), 5);
+    free(books[0]);
+    free(books[1]);
+}
+
+/* A token that was issued after a revocation is valid, although its date is earlier. */
+static void test_marks(void **state)
+{
+    struct token_book *book = make(1);
+    char id[] = "0123456789abcdef0123456789abcdef";
+    char part[TOKEN_ID_SIZE];
+
+    (void)state;
+    revoke(book, TOKEN_NOTE_SUBJECT, "bob", 900);
+    assert_int_equal(token_book_revoked(book, id, "bob", "k", 100), 900);
+    token_mark_put(id, token_book_revocations(book, "bob", "k"));
+    (void)snprintf(part, sizeof part, "%s.f", id);
+    assert_int_equal(token_book_revoked(book, id, "bob", "k", 100), 0);
+    assert_int_equal(token_book_revoked(book, part, "bob", "k", 100), 0);
+    revoke(book, TOKEN_NOTE_SUBJECT, "bob", 901);
+    assert_int_equal(token_book_revoked(book, id, "bob", "k", 100), 901);
+    token_mark_put(id, token_book_revocations(book, "bob", "k"));
+    revoke(book, TOKEN_NOTE_KEY, "k", 200);
+    assert_int_not_equal(token_book_revoked(book, id, "bob", "k", 100), 0);
+    free(book);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_against_list), cmocka_unit_test(test_copies_become_equal),
         cmocka_unit_test(test_settings),     cmocka_unit_test(test_full),
-        cmocka_unit_test(test_parts),
+        cmocka_unit_test(test_parts),        cmocka_unit_test(test_lasting),
+        cmocka_unit_test(test_marks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

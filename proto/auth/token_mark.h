@@ -1,0 +1,29 @@
+/*
+ * token_mark - how a token shows that it was issued after a revocation, whatever the clocks said.
+ *
+ * A revocation of a subject or a key ends the tokens that were issued until its time, and a wrong
+ * clock may have put that time years ahead. An issuer therefore ends a token's id with a hash of
+ * the two revocation times that it knows. The mark fits only until the next revocation, because
+ * each revocation has a later time than the one before. Pure.
+ */
+#ifndef FLY_PROTO_AUTH_TOKEN_MARK_H
+#define FLY_PROTO_AUTH_TOKEN_MARK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { TOKEN_MARK_SIZE = 3 };
+
+/* When a token's subject and its key were last revoked; 0: never. */
+struct token_revocations {
+    int64_t subject_ms;
+    int64_t key_ms;
+};
+
+void token_mark_of(struct token_revocations known, uint8_t out[static TOKEN_MARK_SIZE]);
+/* Overwrites the end of a random id of at least 16 hex digits, unless nothing was revoked. */
+void token_mark_put(char *id, struct token_revocations known);
+/* An id that extends another id after a point has the mark of that id. */
+bool token_mark_fits(const char *id, struct token_revocations known);
+
+#endif
