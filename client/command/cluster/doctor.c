@@ -16,6 +16,7 @@
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
 #include "client/command/auth/key_findings.h"
+#include "client/command/auth/token_findings.h"
 #include "client/command/backup/backup_findings.h"
 #include "client/command/cluster/doctor_disks.h"
 #include "client/command/cluster/doctor_network.h"
@@ -26,12 +27,9 @@
 #include "client/command/domains/domain_findings.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
-#include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/check_worker.h"
-
-#define DAY_MS INT64_C(86400000)
 
 static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
 {
@@ -281,25 +279,6 @@ static void look_at_apps_without_quorum(struct doctor *d, const Fly__V1__Members
     app_list_fini(&list);
 }
 
-static void look_at_token(struct doctor *d, int64_t now_ms)
-{
-    struct token_claims claims;
-
-    if (!token_claims_peek(d->command->settings.token, &claims)) {
-        return;
-    }
-    int64_t left_ms = claims.expires_ms > now_ms ? claims.expires_ms - now_ms : 0;
-    char left[COMMAND_AGE_TEXT];
-    command_age_text((uint64_t)left_ms, left);
-    (void)doctor_text(d, "your token belongs to %s and expires in %s%s", claims.subject, left,
-                      claims.renew_s != 0 ? " if unused" : "");
-    doctor_put(d, "token", d->text,
-               claims.renew_s == 0 && left_ms < 3 * DAY_MS &&
-                       claims.expires_ms - claims.issued_ms > 7 * DAY_MS
-                   ? "flyrpc token create --scope LIST --ttl 90d"
-                   : NULL);
-}
-
 static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const int64_t now_ms = session_wall_ms(&d->command->session);
@@ -325,7 +304,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     domain_findings(d->command, put_domain_finding, d);
     doctor_check_notifications(d);
     doctor_check_local_disk(d, all);
-    look_at_token(d, now_ms);
+    doctor_check_tokens(d, now_ms);
 }
 
 /* A worker's findings must fit into one reply. Its alerts are complete. */

@@ -83,6 +83,37 @@ expect_exit 0 user regions
 now_is 0
 expect_exit 0 user regions
 
+step "doctor and the webhook name the tokens that are in use and expire within 14 days"
+free_port
+python3 -c 'import http.server, sys
+class Hook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        with open(sys.argv[2], "ab") as file:
+            file.write(self.rfile.read(int(self.headers["Content-Length"])) + b"\n")
+        self.send_response(204)
+        self.end_headers()
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Hook).serve_forever()' "$port" "$tmp/events" 2>/dev/null &
+for name_ttl in soon:13d later:16d brief:1d; do
+    expect_exit 0 flyrpc token create --subject "${name_ttl%:*}" --scope regions --ttl "${name_ttl#*:}"
+    expect_exit 0 as "$(cat "$out")" flyrpc regions
+done
+expect_exit 0 flyrpc token create --subject unused --scope regions --ttl 13d
+remote=$(offline remote 10d)
+expect_exit 0 as "$remote" flyrpc regions
+# named SUBJECT... - doctor names the tokens of exactly these
+named() {
+    run flyrpc doctor
+    expect_equal "$(sed -n 's/.* of \([a-z]*\) is in use and expires.*/\1/p' "$out" | sort | xargs)" "$*" "the tokens"
+}
+restart_at 0
+named remote soon
+expect_exit 0 flyrpc notify set "http://127.0.0.1:$port/"
+heard() { jq -se --arg s "$1" 'any(.event == "token_expiring" and .status == $s and (.key | test("remote")))' \
+    "$tmp/events" >/dev/null 2>&1; }
+wait_for 90 "the alert" heard firing
+expect_exit 0 flyrpc token revoke "$remote"
+named soon
+
 step "a revoked key locks nobody out after a clock that was ahead"
 now_is $((730 * day))
 expect_exit 0 shifted flyrpc token inspect "$FLYRPC_TOKEN" --json
