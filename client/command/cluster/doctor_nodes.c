@@ -1,4 +1,5 @@
 #include "client/command/cluster/doctor_nodes.h"
+#include "client/command/cluster/doctor_clock.h"
 #include "client/lib/session/address.h"
 
 #include <stdio.h>
@@ -260,7 +261,7 @@ static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
                 fix);
         }
     }
-    if (d->wrong == before) {
+    if (!doctor_check_clock_jump(d, all) && d->wrong == before) {
         doctor_put(d, "clocks", "all clocks are in sync", NULL);
     }
 }
