@@ -16,6 +16,7 @@ enum {
     LOOK_MS = 1000,
     SETTLE_MS = 20000, /* a node that has just started first receives the others' records */
     OBSERVE_MS = 15000,
+    ANNOUNCE_MS = 2000,
     TOKEN_MS = 86400000,
     TOKEN_ID_BYTES = 8,
     RETRY_MS = 2000,
@@ -230,6 +231,12 @@ static void act(struct notify *n, struct owner_now now)
         n->alerts->doubt_count = 0;
     } else if (n->observation.worker.pid == 0 && now.boot_ms >= n->observe_ms) {
         start_observation(n, now);
+    }
+    if (informed && view.rank == 0 && now.boot_ms >= n->announce_ms) {
+        n->announce_ms = now.boot_ms + ANNOUNCE_MS;
+        if (promotions_announce(n, front_wall_ms(n->f, now))) {
+            notify_record_changed(n);
+        }
     }
     const struct alert *next = alerts_next(n->alerts, n->failures);
     const bool delivers = may_deliver(n, view.rank, informed && next != NULL, now.boot_ms);
