@@ -1,15 +1,34 @@
 /* feature - app records, their releases, and the reconciler that keeps apps running. */
+#include <string.h>
+
 #include "node/apps/app_access.h"
+#include "node/apps/apps.h"
+#include "node/apps/core/decide/host.h"
 #include "node/apps/feature_state.h"
 #include "node/apps/front_failover.h"
 #include "node/apps/host_ports.h"
 #include "node/apps/reconcile.h"
 #include "node/apps/release_fetch.h"
-#include "node/apps/runtime_needs.h"
 #include "node/server/handler.h"
+#include "node/storage/runtime_needs.h"
 
 extern const struct front_method app_change_methods[], app_read_methods[], release_copy_methods[],
     release_methods[], release_serve_methods[], stage_methods[], trash_methods[];
+
+static bool has_process(const struct front *f, const char *owner, const char *name,
+                        const char *digest)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    const Fly__V1__App *app = apps_find(f, owner, name);
+    const size_t count = app != NULL ? app_all_processes(app, all) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(all[i]->digest, digest) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static void create(struct front *f)
 {
@@ -18,7 +37,7 @@ static void create(struct front *f)
     fly_list_init(&apps_state(f)->successions);
     f->sharing = &app_sharing;
     host_ports_create(f);
-    runtime_needs_create(f);
+    apps_state(f)->runtime_needs = runtime_needs_create(f, has_process);
     reconciler_create(f);
 }
 
@@ -66,7 +85,7 @@ static void destroy(struct front *f)
     host_ports_destroy(f);
     front_failover_destroy(f);
     reconciler_destroy(f);
-    runtime_needs_destroy(f);
+    runtime_needs_destroy(apps_state(f)->runtime_needs);
 }
 
 const struct feature apps_feature = {

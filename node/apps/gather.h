@@ -31,7 +31,7 @@ struct gather {
     Fly__V1__AppKey *keys[GATHER_KEYS_MAX];
     size_t key_count;
     size_t listed_count; /* of a listing: the other keys are apps that these first ones link to */
-    struct survival_cache *survival; /* listing_survival.c */
+    struct survival_cache *survival; /* listing.c */
     bool with_records;
     bool with_edges;                /* also asks the nodes that are only edges */
     Fly__V1__PublishedPort **ports; /* that every edge checks */

@@ -6,10 +6,126 @@
 #include "node/apps/app_ports.h"
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/status.h"
-#include "node/apps/listing_survival.h"
+#include "node/apps/core/standby/links.h"
+#include "node/apps/core/standby/survival.h"
 #include "proto/base/check.h"
 
 enum { REPLICA_BYTES = 400, CURSOR_SIZE = FLY_NAME_SIZE + FLY_SUBJECT_SIZE };
+
+/* --- survival --- */
+
+/* The verdicts of one gather. Each app gets one dry run, however many apps link to it. */
+struct survival_cache {
+    struct {
+        const Fly__V1__App *app;
+        struct app_survival verdict;
+    } * entries[GATHER_KEYS_MAX];
+    size_t count;
+};
+
+static struct survival_round current_round; /* of the gather whose cache was made last */
+
+/* A link leads to the owner's app of that name, or else to another user's. */
+static const Fly__V1__App *link_target(const void *table, const char *name, const char *owner)
+{
+    const struct app_table *t = table;
+    const Fly__V1__App *found = NULL;
+
+    for (size_t i = table_seek(t, name, "");
+         i < t->count && strcmp(t->entries[i]->app->name, name) == 0; i++) {
+        const Fly__V1__App *app = t->entries[i]->app;
+        if (app_exists(app) && (found == NULL || strcmp(app->owner, owner) == 0)) {
+            found = app;
+        }
+    }
+    return found;
+}
+
+static void begin_round(const struct reconciler *r, struct gather *g)
+{
+    const Fly__V1__App **apps =
+        (const Fly__V1__App **)pool_take(&g->pool, r->table.count, sizeof(void *));
+
+    for (size_t i = 0; i < r->table.count; i++) {
+        apps[i] = r->table.entries[i]->app;
+    }
+    survival_begin(&current_round, apps, r->table.count);
+    g->survival = pool_take(&g->pool, 1, sizeof *g->survival);
+}
+
+/* The verdict on a linked app without its own links; NULL: the gather has not asked about it. */
+static const Fly__V1__AppSurvival *judge_target(struct reconciler *r, struct gather *g,
+                                                const Fly__V1__App *app)
+{
+    struct survival_cache *cache = g->survival;
+
+    for (size_t i = 0; i < cache->count; i++) {
+        if (cache->entries[i]->app == app) {
+            return &cache->entries[i]->verdict.pb;
+        }
+    }
+    if (cache->count == GATHER_KEYS_MAX || !gather_has(g, app)) {
+        return NULL;
+    }
+    const struct app_view view = gather_view(r, g, app);
+    const size_t at = cache->count++;
+    cache->entries[at] = pool_take(&g->pool, 1, sizeof *cache->entries[at]);
+    cache->entries[at]->app = app;
+    return survival_judge(&cache->entries[at]->verdict, &current_round, app, &view);
+}
+
+static void add_linked_vms(const struct reconciler *r, const Fly__V1__App *app,
+                           struct app_survival *survival)
+{
+    const struct names *names = r->f->config.names;
+
+    for (size_t i = 0; i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        for (size_t k = 0; p->count > 0 && k < p->n_links; k++) {
+            struct index_cursor cursor = names_find(names, p->links[k]);
+            if (link_target(&r->table, p->links[k], app->owner) == NULL &&
+                strcmp(p->links[k], app->name) != 0 &&
+                names_next(names, p->links[k], &cursor) != NULL) {
+                survival_add_linked_vm(survival, p->links[k]);
+            }
+        }
+    }
+}
+
+/* The result is in the gather's pool; NULL: the app has no live release. All calls for one gather
+ * must be in one turn of the loop. */
+static Fly__V1__AppSurvival *judge_survival(struct reconciler *r, struct gather *g,
+                                            const Fly__V1__App *app, const struct app_view *view)
+{
+    struct app_survival *survival = pool_take(&g->pool, 1, sizeof *survival);
+    struct linked_apps linked;
+
+    if (g->survival == NULL) {
+        begin_round(r, g);
+    }
+    if (survival_judge(survival, &current_round, app, view) == NULL) {
+        return NULL;
+    }
+    add_linked_vms(r, app, survival);
+    links_follow(app, link_target, &r->table, &linked);
+    for (size_t i = 0; i < linked.count && survival->pb.survives; i++) {
+        if (linked.apps[i]->current == NULL) {
+            continue; /* its first release is rolling out, so nothing depends on it yet */
+        }
+        const Fly__V1__AppSurvival *verdict = judge_target(r, g, linked.apps[i]);
+        if (verdict != NULL) {
+            survival_add_link(survival, linked.via[i], linked.apps[i], verdict);
+        }
+        add_linked_vms(r, linked.apps[i], survival);
+        linked.incomplete = linked.incomplete || verdict == NULL;
+    }
+    if (linked.incomplete) {
+        survival_add_unchecked_links(survival);
+    }
+    return &survival->pb;
+}
+
+/* --- the apps to ask about --- */
 
 /* The apps of a reply, and those that they link to. */
 struct page {
@@ -40,7 +156,7 @@ static bool add_with_links(const struct reconciler *r, struct page *page, const 
     struct linked_apps linked;
     bool fits = add_to_page(r, page, app);
 
-    listing_linked_apps(r, app, &linked);
+    links_follow(app, link_target, &r->table, &linked);
     for (size_t i = 0; i < linked.count && fits; i++) {
         fits = add_to_page(r, page, linked.apps[i]);
     }
@@ -101,6 +217,8 @@ void listing_one(struct reconciler *r, struct gather *g, const char *name, const
     ask_about_page(g, &page);
 }
 
+/* --- the status --- */
+
 /* Only this edge knows under which name it serves a replica. */
 static void add_url(const struct reconciler *r, Fly__V1__Vm *pb, struct pool *pool)
 {
@@ -152,7 +270,7 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
         d->app.n_history = events;
     }
     app_status_fill(&status, &d->app, &view);
-    status.pb.survival = listing_survival(r, g, &d->app, &view);
+    status.pb.survival = judge_survival(r, g, &d->app, &view);
     uint8_t *packed = pool_take(&g->pool, 1, fly__v1__app_status__get_packed_size(&status.pb));
     const size_t size = fly__v1__app_status__pack(&status.pb, packed);
     for (size_t i = 0; i < view.replica_count; i++) { /* the replies must not free this */

@@ -5,11 +5,11 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/apps/feature_state.h"
-#include "node/apps/runtime_needs.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
 #include "node/storage/host_search.h"
 #include "node/storage/release_store.h"
+#include "node/storage/runtime_needs.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
@@ -64,7 +64,7 @@ static void on_stored(void *user, const struct fly_error *error,
 {
     struct copy *c = user;
 
-    runtime_needs_note(c->front, result);
+    runtime_needs_note(apps_state(c->front)->runtime_needs, result);
     finish(c, error);
 }
 

@@ -12,10 +12,10 @@
 #include "node/apps/host_ports.h"
 #include "node/apps/local.h"
 #include "node/apps/progress.h"
-#include "node/apps/runtime_needs.h"
 #include "node/apps/schedule_runs.h"
 #include "node/apps/schedules.h"
 #include "node/net/private/private_network.h"
+#include "node/storage/runtime_needs.h"
 #include "proto/base/clock.h"
 
 enum { OWNERS_MAX = 16 /* of one name */, ATTENTION_MAX = 256, STARTING_MS = 5000 };
@@ -284,7 +284,7 @@ static void add_app(struct builder *b, const char *name, const char *owner, bool
     report->owner = pool_text(b->pool, owner);
     add_replicas(b, report);
     host_ports_report(b->r->f, report);
-    runtime_needs_report(b->r->f, b->pool, report);
+    runtime_needs_report(apps_state(b->r->f)->runtime_needs, b->pool, report);
     if (entry != NULL && !app_is_unmanaged(entry->app)) {
         add_progress(b, entry, report);
     } else {
@@ -337,7 +337,8 @@ static size_t owners_of(const struct reconciler *r, const char *name,
         }
     }
     size_t cursor = 0;
-    for (const char *owner; (owner = runtime_needs_next_owner(r->f, name, &cursor)) != NULL;) {
+    for (const char *owner; (owner = runtime_needs_next_owner(apps_state(r->f)->runtime_needs, name,
+                                                              &cursor)) != NULL;) {
         add_owner(owners, &count, owner);
     }
     return count;
@@ -368,7 +369,7 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
     local_refresh(r, b.now_ms);
     b.reply->host = local_host(r, pool);
     if (b.reply->host != NULL) {
-        runtime_needs_report_host(r->f, pool, b.reply->host);
+        runtime_needs_report_host(apps_state(r->f)->runtime_needs, pool, b.reply->host);
     }
     b.reply->reports = pool_take(pool, q->n_apps * OWNERS_MAX, sizeof(void *));
     b.reply->records = pool_take(pool, q->n_apps * OWNERS_MAX, sizeof b.reply->records[0]);

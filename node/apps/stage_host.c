@@ -5,10 +5,10 @@
 
 #include "node/apps/app_access.h"
 #include "node/apps/feature_state.h"
-#include "node/apps/runtime_needs.h"
 #include "node/placement/launch.h"
 #include "node/server/front_timers.h"
 #include "node/storage/release_store.h"
+#include "node/storage/runtime_needs.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/container/host_access.h"
@@ -147,7 +147,7 @@ static void on_stored(void *user, const struct fly_error *error,
     struct staging *s = user;
     struct rpc_call *call = take_call(s);
 
-    runtime_needs_note(s->front, result);
+    runtime_needs_note(apps_state(s->front)->runtime_needs, result);
     if (error->status == FLY_OK || (call == NULL && s->front->stopping)) {
         reply(call, false);
         free_staging(s);

@@ -1,14 +1,14 @@
-#include "node/apps/runtime_needs.h"
+#include "node/storage/runtime_needs.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/apps/apps.h"
-#include "node/apps/core/decide/host.h"
-#include "node/apps/feature_state.h"
 #include "node/runtime/agent/programs.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/id.h"
+#include "proto/model/placement.h"
 
 enum {
     LOOK_MS = 2000,
@@ -25,23 +25,29 @@ struct runtime_need {
 };
 
 struct runtime_needs {
+    const struct front *front;
+    runtime_needs_in_use *in_use;
     struct runtime_need *list; /* oldest first */
     size_t count;
     uint32_t missing;
     int64_t look_ms; /* when `missing` is observed again */
 };
 
-void runtime_needs_create(struct front *f)
+struct runtime_needs *runtime_needs_create(const struct front *f, runtime_needs_in_use *in_use)
 {
-    apps_state(f)->runtime_needs = calloc(1, sizeof(struct runtime_needs));
-    FLY_CHECK(apps_state(f)->runtime_needs != NULL);
+    struct runtime_needs *needs = calloc(1, sizeof *needs);
+
+    FLY_CHECK(needs != NULL);
+    needs->front = f;
+    needs->in_use = in_use;
+    return needs;
 }
 
-void runtime_needs_destroy(struct front *f)
+void runtime_needs_destroy(struct runtime_needs *needs)
 {
-    if (apps_state(f)->runtime_needs != NULL) {
-        free(apps_state(f)->runtime_needs->list);
-        free(apps_state(f)->runtime_needs);
+    if (needs != NULL) {
+        free(needs->list);
+        free(needs);
     }
 }
 
@@ -50,23 +56,8 @@ static bool is_of(const struct runtime_need *need, const char *owner, const char
     return strcmp(need->app, app) == 0 && strcmp(need->owner, owner) == 0;
 }
 
-static bool is_in_record(const struct front *f, const struct runtime_need *need)
+void runtime_needs_note(struct runtime_needs *needs, const struct release_result *stored)
 {
-    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
-    const Fly__V1__App *app = apps_find(f, need->owner, need->app);
-    const size_t count = app != NULL ? app_all_processes(app, all) : 0;
-
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(all[i]->digest, need->digest) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void runtime_needs_note(struct front *f, const struct release_result *stored)
-{
-    struct runtime_needs *needs = apps_state(f)->runtime_needs;
     const Fly__V1__Workload *w = stored->workload;
     struct runtime_need added = {.runtimes = stored->runtimes, .noted_ms = fly_clock_boot_ms()};
     size_t kept = 0;
@@ -83,7 +74,8 @@ void runtime_needs_note(struct front *f, const struct release_result *stored)
             is_of(need, added.owner, added.app) && strcmp(need->digest, added.digest) == 0;
         const bool is_recent =
             added.noted_ms - need->noted_ms < STAGED_MS && needs->count - i < STAGED_MAX;
-        if (!is_same && (is_recent || is_in_record(f, need))) {
+        if (!is_same &&
+            (is_recent || needs->in_use(needs->front, need->owner, need->app, need->digest))) {
             memmove(&needs->list[kept++], need, sizeof *need);
         }
     }
@@ -93,10 +85,9 @@ void runtime_needs_note(struct front *f, const struct release_result *stored)
     needs->count = kept + 1;
 }
 
-const char *runtime_needs_next_owner(const struct front *f, const char *name, size_t *cursor)
+const char *runtime_needs_next_owner(const struct runtime_needs *needs, const char *name,
+                                     size_t *cursor)
 {
-    const struct runtime_needs *needs = apps_state(f)->runtime_needs;
-
     while (*cursor < needs->count) {
         const struct runtime_need *need = &needs->list[(*cursor)++];
         if (strcmp(need->app, name) == 0) {
@@ -106,9 +97,9 @@ const char *runtime_needs_next_owner(const struct front *f, const char *name, si
     return NULL;
 }
 
-void runtime_needs_report(const struct front *f, struct pool *pool, Fly__V1__AppReport *report)
+void runtime_needs_report(const struct runtime_needs *needs, struct pool *pool,
+                          Fly__V1__AppReport *report)
 {
-    const struct runtime_needs *needs = apps_state(f)->runtime_needs;
     size_t count = 0;
 
     for (size_t i = 0; i < needs->count; i++) {
@@ -129,10 +120,9 @@ void runtime_needs_report(const struct front *f, struct pool *pool, Fly__V1__App
     }
 }
 
-void runtime_needs_report_host(const struct front *f, struct pool *pool,
+void runtime_needs_report_host(struct runtime_needs *needs, struct pool *pool,
                                Fly__V1__AppHostReport *host)
 {
-    struct runtime_needs *needs = apps_state(f)->runtime_needs;
     const int64_t now_ms = fly_clock_boot_ms();
 
     if (now_ms >= needs->look_ms) {
