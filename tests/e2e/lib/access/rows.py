@@ -277,7 +277,7 @@ http("PUT /v1/changes/{id}/archive", OWNER, "/v1/changes/{upload}/archive", "{ar
 http("DELETE /v1/changes/{id}", OWNER, "/v1/changes/{upload}", hidden="")
 app("POST /env", SHARED, "idle", {"set": {"B": "{number}-" + PRIVATE}})
 app("POST /secrets", SHARED, "idle", {"set": {"C": "{number}-" + PRIVATE}})
-app("POST /settings", SHARED, "idle", {"stop_timeout": "{number}ms"})
+app("POST /settings", SHARED, "idle", {"stop_timeout": "{port}ms"})
 app("POST /ports", SHARED, "idle", {"publish": ["{port}"]})
 app("POST /ports", OWNER, "shop", {"public": True})
 app("POST /schedules", SHARED, "idle", {"set": {"report": "0 4 1 1 * true {number}"}})
