@@ -1,0 +1,150 @@
+/* The lease of a group's primary, and the failover time of its standby. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/standby/core/duty.h"
+
+enum { PRIMARY = 1, STANDBY = 2, FENCE = 7, BOUND_MS = 30000, LEASE_MS = 11250, STEP_MS = 100 };
+
+static Fly__V1__AppStandby entry;
+static Fly__V1__StandbyCopy copy;
+static Fly__V1__StandbyRound last_round;
+static Fly__V1__StandbyCursor cursor;
+static struct duty duty;
+static struct duty_facts facts;
+
+static void begin(uint32_t self)
+{
+    fly__v1__app_standby__init(&entry);
+    entry.epoch = 1;
+    entry.primary = PRIMARY;
+    entry.standby = STANDBY;
+    entry.interval_ms = 1000;
+    entry.failover_s = 15;
+    entry.armed = true;
+    entry.promised_lag_ms = BOUND_MS;
+    fly__v1__standby_cursor__init(&cursor);
+    cursor.volume = 1;
+    fly__v1__standby_round__init(&last_round);
+    last_round.cursor = &cursor;
+    last_round.time_ms = 100000;
+    fly__v1__standby_copy__init(&copy);
+    copy.epoch = 1;
+    copy.n_volumes = 1;
+    copy.role = self == PRIMARY ? ROLE_PRIMARY : ROLE_STANDBY;
+    copy.peer = self == PRIMARY ? STANDBY : PRIMARY;
+    copy.tracked = self == PRIMARY;
+    copy.round = self == PRIMARY ? NULL : &last_round;
+    duty = (struct duty){.seen_epoch = 0};
+    facts = (struct duty_facts){.self = self,
+                                .entry = &entry,
+                                .copy = &copy,
+                                .quorum = true,
+                                .tracks_lag = true,
+                                .now_ms = 100000,
+                                .wall_ms = 100000};
+    duty_observe(&duty, &facts);
+}
+
+/* No round succeeds meanwhile. */
+static void pass(int64_t ms, bool has_quorum)
+{
+    for (int64_t passed_ms = 0; passed_ms < ms; passed_ms += STEP_MS) {
+        facts.now_ms += STEP_MS;
+        facts.wall_ms += STEP_MS;
+        duty_observe(&duty, &facts);
+        if (has_quorum && duty_needs_proof(&duty, &facts)) {
+            duty_proved(&duty, &facts, facts.now_ms);
+        }
+    }
+}
+
+static void complete_round(void)
+{
+    assert_int_equal(duty_next(&duty, &facts), DUTY_ROUND);
+    duty_done(&duty, &facts, DUTY_ROUND, &(struct duty_outcome){.ok = true, .complete = true});
+}
+
+static Fly__V1__StandbyReport report(void)
+{
+    Fly__V1__StandbyReport out = FLY__V1__STANDBY_REPORT__INIT;
+
+    duty_report(&duty, &facts, &out);
+    return out;
+}
+
+static void test_promise_limits_the_lease(void **state)
+{
+    (void)state;
+    begin(PRIMARY);
+    pass(STEP_MS, true);
+    assert_int_equal(duty_lease_ms(&duty, &facts), 0); /* the node knows of no round yet */
+    complete_round();
+    const int64_t copied_ms = facts.now_ms;
+    pass(BOUND_MS, true);
+    assert_int_equal(report().promised_lag_ms, BOUND_MS);
+    pass(5000, true);
+    assert_int_equal(duty_lease_ms(&duty, &facts), copied_ms + BOUND_MS + LEASE_MS);
+    assert_int_equal(report().promised_lag_ms, 0);
+    assert_true(report().excess_lag_ms >= BOUND_MS + 5000);
+    entry.promised_lag_ms = 0;
+    assert_true(duty_lease_ms(&duty, &facts) > copied_ms + BOUND_MS + LEASE_MS);
+}
+
+static void test_failed_disk_ends_renewals(void **state)
+{
+    (void)state;
+    begin(PRIMARY);
+    pass(STEP_MS, true);
+    complete_round();
+    assert_int_equal(report().renewal, STANDBY_RENEWAL(WORKS));
+    facts.disk_failed = true;
+    pass(2000, true);
+    assert_int_equal(duty_lease_ms(&duty, &facts), 0);
+    assert_int_equal(duty_next(&duty, &facts), DUTY_WAIT);
+    assert_int_equal(report().renewal, STANDBY_RENEWAL(DISK_FAILED));
+}
+
+static void test_standby_misses_renewals(void **state)
+{
+    (void)state;
+    begin(STANDBY);
+    pass(10000, true);
+    duty_hear_renewal(&duty, &facts, PRIMARY);
+    pass(10000, true);
+    assert_false(report().unrenewed);
+    duty_hear_renewal(&duty, &facts, STANDBY + 1);
+    pass(2000, true);
+    assert_true(report().unrenewed);
+}
+
+static void test_failover_time_needs_a_quorum(void **state)
+{
+    (void)state;
+    begin(STANDBY);
+    entry.fence = FENCE;
+    pass(10000, true);
+    pass(60000, false);
+    assert_int_equal(report().fence, 0);
+    pass(14000, true);
+    assert_int_equal(report().fence, 0);
+    pass(2000, true);
+    assert_int_equal(report().fence, FENCE);
+    assert_false(report().stale);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_promise_limits_the_lease),
+        cmocka_unit_test(test_failed_disk_ends_renewals),
+        cmocka_unit_test(test_standby_misses_renewals),
+        cmocka_unit_test(test_failover_time_needs_a_quorum),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
