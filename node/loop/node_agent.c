@@ -183,6 +183,10 @@ bool node_agent_ask(void *user, enum agent_question question, const struct agent
     struct node *n = user;
     bool room = n->agent.jobs < AGENT_JOBS_MAX / 2; /* launches need the rest */
 
+    /* A failed disk lists volumes that have left it, and omits those that it cannot read. */
+    if (question == AGENT_VOLUMES && n->disk.failed) {
+        return false;
+    }
     return count_job(n, room && may_ask(n) && agent_ask(n->agent.agent, question, about, ticket));
 }
 

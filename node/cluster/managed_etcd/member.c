@@ -245,6 +245,8 @@ static void start(struct member *m)
     }
     if (wrong != 0) {
         fly_log_warn("member.refused", F_STR("error", uv_strerror(wrong)));
+        m->ends++;
+        m->lived_ms = 0;
         uv_close((uv_handle_t *)&m->process, on_process_closed);
     }
 }

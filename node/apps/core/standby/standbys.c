@@ -35,10 +35,11 @@ bool standbys_have_spare_host(const struct app_view *v, uint32_t primary)
 static bool needs_new_standby(const struct app_view *v, const Fly__V1__AppStandby *entry)
 {
     const struct app_host *host = view_host(v, entry->standby);
+    const bool may_return = !host->departed && !host->disk_failed;
 
     return entry->interval_ms != 0 && entry->move == 0 && entry->fence == 0 &&
            !is_away(v, entry->primary) && standbys_have_spare_host(v, entry->primary) &&
-           (host->forgotten || host->away_ms >= (host->departed ? APP_HEAL_MS : STANDBYS_LOST_MS));
+           (host->forgotten || host->away_ms >= (may_return ? STANDBYS_LOST_MS : APP_HEAL_MS));
 }
 
 bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v)

@@ -279,16 +279,18 @@ static void test_standbys_join_and_leave(void **state)
 static void test_repair(void **state)
 {
     (void)state;
-    for (int departed = 0; departed < 2; departed++) {
-        const int64_t patience_ms = departed ? APP_HEAL_MS : STANDBYS_LOST_MS;
+    enum { OFF, DEPARTED, DISK_FAILED };
+    for (int loss = OFF; loss <= DISK_FAILED; loss++) {
+        const int64_t patience_ms = loss == OFF ? STANDBYS_LOST_MS : APP_HEAL_MS;
         begin(true);
         protect();
-        x.hosts[1].departed = departed;
+        x.hosts[1].departed = loss == DEPARTED;
+        x.hosts[1].disk_failed = loss == DISK_FAILED;
         lose_host(2, patience_ms - 1);
         (void)plan();
         assert_int_equal(entry()->standby, 2);
         assert_true(standbys_are_steady(x.app, &x.view));
-        (void)expect_survival("", "is unreachable");
+        (void)expect_survival("", loss == DISK_FAILED ? "has a failed disk" : "is unreachable");
         lose_host(2, patience_ms);
         assert_false(standbys_are_steady(x.app, &x.view));
         assert_true(plan());
