@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
-#include "node/runtime/agent/disk/answer.h"
 #include "node/runtime/agent/disk/monitor.h"
+#include "node/runtime/agent/disk_answer.h"
 #include "node/runtime/agent/pressure/pressure.h"
 #include "node/runtime/agent/standbys.h"
 #include "node/runtime/agent/usage.h"

@@ -1,4 +1,4 @@
-#include "node/runtime/agent/disk/answer.h"
+#include "node/runtime/agent/disk_answer.h"
 
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/disk/monitor.h"

@@ -1,4 +1,4 @@
-/* answer - tells a node without root whether the agent's disk has failed. */
+/* disk_answer - tells a node without root whether the agent's disk has failed. */
 #ifndef FLY_NODE_RUNTIME_AGENT_DISK_ANSWER_H
 #define FLY_NODE_RUNTIME_AGENT_DISK_ANSWER_H
 
