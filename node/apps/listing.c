@@ -7,7 +7,7 @@
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/status.h"
 #include "node/apps/core/standby/links.h"
-#include "node/apps/core/standby/survival.h"
+#include "node/apps/core/survival/survival.h"
 #include "proto/base/check.h"
 
 enum { REPLICA_BYTES = 400, CURSOR_SIZE = FLY_NAME_SIZE + FLY_SUBJECT_SIZE };

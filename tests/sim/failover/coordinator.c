@@ -1,7 +1,7 @@
 /* coordinator - gathers reports, and drives app_plan and app_change as node/apps does.
  */
 #include "node/apps/core/decide/plan.h"
-#include "node/apps/core/standby/survival.h"
+#include "node/apps/core/survival/survival.h"
 #include "tests/sim/failover/cluster.h"
 
 struct gathering {

@@ -2,7 +2,7 @@
 #include "node/apps/core/place.h"
 #include "node/apps/core/standby/hosts.h"
 #include "node/apps/core/standby/links.h"
-#include "node/apps/core/standby/survival.h"
+#include "node/apps/core/survival/survival.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static struct survival_round cluster;

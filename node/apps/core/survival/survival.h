@@ -2,10 +2,10 @@
  * survival - whether an app would survive the loss of any one host, and if not, why. A dry run
  * (trial.h) decides; this module chooses the hosts to lose, and explains the outcome. Pure.
  */
-#ifndef FLY_NODE_APPS_CORE_STANDBY_SURVIVAL_H
-#define FLY_NODE_APPS_CORE_STANDBY_SURVIVAL_H
+#ifndef FLY_NODE_APPS_CORE_SURVIVAL_SURVIVAL_H
+#define FLY_NODE_APPS_CORE_SURVIVAL_SURVIVAL_H
 
-#include "node/apps/core/standby/trial.h"
+#include "node/apps/core/survival/trial.h"
 
 /* `pb` borrows from this struct and from the record. */
 struct app_survival {

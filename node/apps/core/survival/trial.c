@@ -1,4 +1,4 @@
-#include "node/apps/core/standby/trial.h"
+#include "node/apps/core/survival/trial.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
  * trial - a dry run of the coordinator's decisions after the loss of one host. It changes a scratch
  * copy of the record and of the view, and has no rules about failover of its own. Pure.
  */
-#ifndef FLY_NODE_APPS_CORE_STANDBY_TRIAL_H
-#define FLY_NODE_APPS_CORE_STANDBY_TRIAL_H
+#ifndef FLY_NODE_APPS_CORE_SURVIVAL_TRIAL_H
+#define FLY_NODE_APPS_CORE_SURVIVAL_TRIAL_H
 
 #include "node/apps/core/draft.h"
 #include "node/apps/core/view.h"

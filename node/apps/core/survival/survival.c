@@ -1,4 +1,4 @@
-#include "node/apps/core/standby/survival.h"
+#include "node/apps/core/survival/survival.h"
 
 #include <stdarg.h>
 #include <stdio.h>
