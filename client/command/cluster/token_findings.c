@@ -1,4 +1,4 @@
-#include "client/command/auth/token_findings.h"
+#include "client/command/cluster/token_findings.h"
 
 #include <stdio.h>
 #include <string.h>

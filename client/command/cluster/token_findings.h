@@ -1,6 +1,6 @@
 /* token_findings - doctor's check of tokens that expire soon and cannot renew themselves. */
-#ifndef FLY_CLIENT_COMMAND_AUTH_TOKEN_FINDINGS_H
-#define FLY_CLIENT_COMMAND_AUTH_TOKEN_FINDINGS_H
+#ifndef FLY_CLIENT_COMMAND_CLUSTER_TOKEN_FINDINGS_H
+#define FLY_CLIENT_COMMAND_CLUSTER_TOKEN_FINDINGS_H
 
 #include "client/command/cluster/doctor_report.h"
 
