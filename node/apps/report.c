@@ -387,7 +387,8 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
     b.reply->knows_backups = r->f->knows_backups != NULL && r->f->knows_backups(r->f, &backups_on);
     b.reply->backups_on = backups_on;
     *durable = b.durable;
-    *ready = b.durable && b.described && (b.reply->host != NULL || !is_starting(r, b.now_ms));
+    *ready = *r->f->config.disk_failed || /* waiting would only delay every change */
+             (b.durable && b.described && (b.reply->host != NULL || !is_starting(r, b.now_ms)));
     return b.reply;
 }
 

@@ -197,7 +197,9 @@ static void look_at(struct pass *pass, struct app_entry *entry)
     bool attention = r->standby->needs_attention(r->f, entry->app) ||
                      (r->evacuating && groups_miss_shutdown(entry->app, r->f->config.tag));
 
-    if (!table_is_durable(&r->table, entry)) {
+    /* A failed host starts nothing, and must still tell the coordinator which replicas have ended.
+     */
+    if (!table_is_durable(&r->table, entry) && !*r->f->config.disk_failed) {
         if (attention) { /* a lease may depend on it, also while the disk is full */
             set_attention(r, entry, true);
         }
