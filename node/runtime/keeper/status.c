@@ -50,6 +50,10 @@ void status_publish(struct keeper *k)
     if (!k->life.alive) { /* before the agent learns of the end */
         start_watch_rest(&k->start);
     }
+    if (strstr(k->over, STATE_VOLUME_READ_ONLY) != NULL &&
+        volume_mounts_find_failed(&k->root.volumes) == NULL) {
+        k->over[0] = '\0';
+    }
     if (k->since_ms == 0 || life.state != k->since_state) {
         k->since_ms = fly_clock_wall_ms();
         k->since_state = life.state;
@@ -119,14 +123,21 @@ static bool may_restart(const struct keeper *k)
     return k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER;
 }
 
+/* No user has asked for this start, so the keeper tries again if the host is full once more. */
+static void restart_for_remount(struct keeper *k, const char *why)
+{
+    output_say(&k->output, why);
+    k->life.remounts = true;
+    k->ctl.want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
+}
+
 void status_disk_blocked(struct disk *disk, bool restart)
 {
     struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
 
     status_check_limits_soon(k);
     if (restart && may_restart(k)) {
-        output_say(&k->output, "the disk is read-only after a write error on the host: restarting");
-        k->ctl.want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
+        restart_for_remount(k, "the disk is read-only after a write error on the host: restarting");
     }
 }
 
@@ -150,8 +161,7 @@ static void on_volume_failed(struct volume_mounts *volumes)
     status_publish(k);
     if (k->life.alive && may_restart(k) && now_ms >= k->remount_ms && host_has_room()) {
         k->remount_ms = now_ms + KEEPER_REMOUNT_MS;
-        output_say(&k->output, "the host has free space: restarting to mount the volume again");
-        k->ctl.want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
+        restart_for_remount(k, "the host has free space: restarting to mount the volume again");
     }
 }
 

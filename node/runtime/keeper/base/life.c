@@ -198,7 +198,8 @@ enum life_step life_start(struct life *l)
     }
     l->pause_ms = LIFE_PAUSE_MIN_MS;
     l->restarts = 0;
-    l->resumed = false;
+    l->resumed = l->remounts;
+    l->remounts = false;
     l->end.known = false;
     say(l, "%s", "");
     return run(l);

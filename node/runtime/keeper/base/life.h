@@ -57,7 +57,9 @@ struct life {
     enum life_state state;
     bool healthy;
     uint32_t restarts; /* without being told to */
-    bool resumed;      /* an earlier keeper had the VM in this turn */
+    bool resumed;      /* an earlier keeper had the VM in this turn, or this one has restarted it */
+    bool
+        remounts; /* the next start is the keeper's own, for a read-only disk. The caller sets it */
     struct life_end end;
     char reason[LIFE_REASON_SIZE]; /* for people; "": nothing to say */
 

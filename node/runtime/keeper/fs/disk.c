@@ -357,7 +357,7 @@ void disk_rest(struct disk *disk)
 
 bool disk_close_failed(struct disk *disk)
 {
-    if (!disk->thin.open || !thin_has_failed(&disk->thin)) {
+    if (!disk->thin.open || !(thin_has_failed(&disk->thin) || thin_refuses_writes(&disk->thin))) {
         return false;
     }
     (void)umount2("data", MNT_DETACH);

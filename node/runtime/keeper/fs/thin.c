@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "node/runtime/keeper/fs/host_space.h"
@@ -108,6 +109,13 @@ bool thin_has_failed(const struct thin *thin)
     uint64_t errors = 0;
 
     return read_setting(thin, "errors_count", &errors) && errors > thin->errors;
+}
+
+/* The attribute does not exist, so the attempt changes nothing. */
+bool thin_refuses_writes(const struct thin *thin)
+{
+    return removexattr(thin->mount, "trusted.flylight-probe") != 0 &&
+           (errno == EROFS || errno == EIO);
 }
 
 /* A build must stop before it leaves apps short of space, or makes the host evict its trash. */

@@ -35,6 +35,9 @@ bool thin_open(struct thin *thin);
 bool thin_open_shared(struct thin *thin, const char *image, const char *mount);
 /* The present value for `failed`. */
 bool thin_has_failed(const struct thin *thin);
+/* Tries a write, which also finds a failure from before this mount, and an aborted journal that
+ * ext4 has not counted yet. A failed file system stays read-only until its last mount is gone. */
+bool thin_refuses_writes(const struct thin *thin);
 /* Renews the allowance, and returns the milliseconds until the next call. */
 int64_t thin_limit(struct thin *thin);
 /* Withholds nothing while no program runs, as after thin_open: overlayfs needs a few blocks, and

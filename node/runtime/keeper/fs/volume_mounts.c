@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "node/runtime/keeper/base/state.h"
@@ -85,13 +84,6 @@ static bool make_data_directory(const char *path)
     return S_ISDIR(info.st_mode);
 }
 
-/* A file system that has failed stays read-only until its last mount is gone, and not every kernel
- * shows that in its flags. The attribute does not exist, so the attempt changes nothing. */
-static bool refuses_writes(const char *path)
-{
-    return removexattr(path, "trusted.flylight-probe") != 0 && (errno == EROFS || errno == EIO);
-}
-
 /* False: errno. */
 static bool attach(struct volume_mounts *m, const json_t *entry)
 {
@@ -117,7 +109,7 @@ static bool attach(struct volume_mounts *m, const json_t *entry)
     if (!thin_open_shared(&v->thin, v->image, path) && image.thin) {
         return false;
     }
-    if (refuses_writes(path)) {
+    if (thin_refuses_writes(&v->thin)) {
         errno = EROFS;
         return false;
     }
