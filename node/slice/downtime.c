@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "node/slice/core/base/slice_time.h"
 #include "node/statedir/late_file.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
@@ -54,7 +55,7 @@ static struct note read_note(const struct folder *folder)
     note.last_vm = fly_get_u64(&r);
     note.last_job = fly_get_u64(&r);
     if (!timeline_is_possible(note.wall_ms) || note.slice_ms < 0 ||
-        note.slice_ms > SLICE_TIME_MAX) {
+        note.slice_ms > SLICE_TIME_END) {
         note.boot = 0;
     }
     return note;

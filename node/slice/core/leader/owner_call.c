@@ -8,6 +8,7 @@
 
 #include "node/slice/core/leader/owner.h"
 #include "node/slice/core/leader/owner_parts.h"
+#include "node/slice/core/state/timeless_key.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
@@ -90,7 +91,7 @@ static bool key_young(struct owner *o, const struct owner_call *c, struct owner_
         return true; /* a record keeps its key alive */
     }
     enum slice_code age = slice_key_age(o->state, &c->key, now.wall_ms);
-    if (age == SLICE_OK) {
+    if (age == SLICE_OK && (c->succeeds || !key_is_timeless(&c->key))) {
         return true;
     }
     answer(o, c, age == SLICE_KEY_EXPIRED ? OWNER_KEY_EXPIRED : OWNER_KEY_INVALID);

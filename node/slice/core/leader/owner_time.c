@@ -3,6 +3,7 @@
  *
  * Slice time is the time that leaders have measured, plus downtimes of up to a day between them.
  */
+#include "node/slice/core/base/slice_time.h"
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/timeline.h"
 
@@ -42,7 +43,7 @@ void owner_stamp_time(struct owner *o, struct owner_now now)
     const struct command nothing = {.type = COMMAND_RELEASE};
 
     if (owner_may_speak(o) && owner_has_deadlines(o) && o->book.flight_count == 0 &&
-        now.wall_ms < SLICE_TIME_MAX && sum->slice_ms < SLICE_TIME_MAX &&
+        now.wall_ms < SLICE_TIME_MAX && sum->slice_ms < SLICE_TIME_END &&
         (silent_ms >= STAMP_EVERY_MS || jump_ms > TIMELINE_JUMP_MS ||
          jump_ms < -TIMELINE_JUMP_MS)) {
         (void)book_add(&o->book, &nothing, FLIGHT_WAITING, NULL);

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "node/slice/core/base/slice_time.h"
 #include "node/slice/core/queue/work_parts.h"
 #include "proto/model/cron.h"
 
@@ -149,7 +150,7 @@ static bool get_job(struct work *w, struct fly_reader *r, uint32_t queue, unsign
     if (r->failed || job.number == 0 || job.number > w->core.totals.numbers ||
         work_find(w, job.number) != UINT32_MAX || job.priority > WORK_LOW ||
         (place <= WORK_LOW && job.priority != place) || flags > (AWAY_DATA | AWAY_RESULT) ||
-        job.due_ms < 0 || job.due_ms > 2 * SLICE_TIME_MAX ||
+        job.due_ms < 0 || job.due_ms > SLICE_TIME_END + SLICE_TIME_MAX ||
         (place == WORK_WORKING && job.lease == 0) ||
         w->core.totals.jobs == w->core.totals.jobs_max) {
         return false;

@@ -10,6 +10,7 @@
 #include "node/slice/core/queue/work_entry.h"
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/machine_room.h"
+#include "node/slice/core/state/timeless_key.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
@@ -28,6 +29,13 @@ static void start_last_life(struct step *t, uint32_t slot)
     state_queue_append(t->s, state_queue_of(r), slot);
 }
 
+static void note_purged(struct slice_totals *sum, uint32_t mint_s)
+{
+    if (mint_s > sum->purged_mint_s && mint_s < TIMELESS_FIRST_S) {
+        sum->purged_mint_s = mint_s;
+    }
+}
+
 /* The oldest of a queue, if its key's last life is over. */
 static bool purge_first(struct slice_state *s, unsigned queue)
 {
@@ -38,9 +46,7 @@ static bool purge_first(struct slice_state *s, unsigned queue)
     if (head == SLICE_NONE || r->expires_ms > sum->slice_ms) {
         return false;
     }
-    if (key_mint_s(&r->key) > sum->purged_mint_s) {
-        sum->purged_mint_s = key_mint_s(&r->key);
-    }
+    note_purged(sum, key_mint_s(&r->key));
     state_record_drop(s, state_queue_pop(s, queue));
     return true;
 }
@@ -51,12 +57,10 @@ static bool purge_finished(struct slice_state *s)
     struct slice_totals *sum = &s->core.totals;
     const struct finished *f = finished_first(s);
 
-    if (f == NULL || (int64_t)f->expires_s * 1000 > sum->slice_ms) {
+    if (f == NULL || finished_expires_ms(s, f) > sum->slice_ms) {
         return false;
     }
-    if (finished_mint_s(f) > sum->purged_mint_s) {
-        sum->purged_mint_s = finished_mint_s(f);
-    }
+    note_purged(sum, finished_mint_s(f));
     finished_drop_first(s);
     return true;
 }

@@ -242,12 +242,22 @@ const struct finished *finished_pictured(const struct slice_view *view, uint32_t
     return chunks_picture_at(&ring->items, place);
 }
 
+/* The latest time with these low bits at which a key can expire. */
+int64_t finished_expires_ms(const struct slice_state *s, const struct finished *f)
+{
+    const int64_t period_s = INT64_C(1) << 32;
+    const int64_t latest_s = (s->core.totals.slice_ms + SLICE_KEY_LIFE_MS) / 1000 + 1;
+    const int64_t periods = (latest_s - f->expires_s) / period_s;
+
+    return (f->expires_s + periods * period_s) * 1000;
+}
+
 bool finished_possible(const struct slice_state *s, const struct finished *f)
 {
     const bool series = s->core.totals.series && finished_number(f) != 0 &&
                         f->key[LAST] % FINISHED_SERIES_MAX + f->more < FINISHED_SERIES_MAX;
 
-    return (f->key[0] | f->key[1] | f->key[2]) != 0 && f->expires_s > 0 &&
+    return (f->key[0] | f->key[1] | f->key[2]) != 0 && finished_expires_ms(s, f) > 0 &&
            finished_number(f) + f->more <= s->core.totals.vms_created && (f->more == 0 || series);
 }
 
@@ -262,7 +272,7 @@ void finished_open(const struct slice_state *s, uint32_t slot, struct slice_reco
     *out = (struct slice_record){.kind = finished_number(f) == 0 ? RECORD_CANCELLED : RECORD_VM,
                                  .brief = true,
                                  .machine = SLICE_NONE,
-                                 .expires_ms = (int64_t)f->expires_s * 1000};
+                                 .expires_ms = finished_expires_ms(s, f)};
     memcpy(random, f->key + 7, sizeof random);
     random[sizeof random - 1] += at % FINISHED_SERIES_MAX;
     key_mint(&out->key, tag, finished_mint_s(f), random);

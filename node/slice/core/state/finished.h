@@ -19,7 +19,7 @@
 enum { FINISHED_KEY_BYTES = 13, FINISHED_DIGEST_BYTES = 3, FINISHED_SERIES_MAX = 16 };
 
 struct finished {
-    uint32_t expires_s;    /* slice time, rounded up */
+    uint32_t expires_s;    /* the low bits of slice time, rounded up */
     uint32_t number;       /* low part of the VM's; all of it 0: the key was cancelled */
     uint32_t subject : 24; /* shared.h */
     uint32_t number_high : 4;
@@ -62,6 +62,7 @@ void finished_open(const struct slice_state *s, uint32_t slot, struct slice_reco
 /* Whether a log could have made it. */
 bool finished_possible(const struct slice_state *s, const struct finished *f);
 uint32_t finished_mint_s(const struct finished *f);
+int64_t finished_expires_ms(const struct slice_state *s, const struct finished *f);
 
 static inline uint64_t finished_number(const struct finished *f)
 {

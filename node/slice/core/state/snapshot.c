@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/slice/core/base/slice_time.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
 #include "node/slice/core/state/snapshot_record.h"
@@ -188,6 +189,11 @@ static bool time_possible(int64_t ms)
     return ms >= 0 && ms <= SLICE_TIME_MAX;
 }
 
+static bool slice_time_possible(int64_t ms)
+{
+    return ms >= 0 && ms <= SLICE_TIME_END;
+}
+
 static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct slice_totals *sum,
                                 struct fly_error *error)
 {
@@ -228,7 +234,8 @@ static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct 
         sum->finished = fly_get_u32(r);
     }
     if (r->failed || sum->tag > FLY_TAG_MAX || sum->vms_created > VMID_NUMBER_MAX ||
-        sum->seq > SLICE_SEQ_MAX || !time_possible(sum->slice_ms) || !time_possible(sum->wall_ms) ||
+        sum->seq > SLICE_SEQ_MAX || !slice_time_possible(sum->slice_ms) ||
+        !time_possible(sum->wall_ms) ||
         (sum->memory_max != 0 && sum->memory_max < SLICE_MEMORY_MIN)) {
         return damaged(error, "head");
     }
@@ -282,10 +289,12 @@ static bool key_possible(const struct slice_record *r)
 static bool record_possible(const struct slice_state *s, const struct slice_record *r)
 {
     bool last_life = r->expires_ms > 0;
+    const bool created_possible =
+        r->kind == RECORD_VM ? time_possible(r->created_ms) : slice_time_possible(r->created_ms);
 
-    if (!key_possible(r) || !time_possible(r->created_ms) || !time_possible(r->destroyed_ms) ||
-        r->ends_ms < 0 || r->ends_ms > SLICE_TIME_MAX + TTL_MAX_MS || r->expires_ms < 0 ||
-        r->expires_ms > SLICE_TIME_MAX + SLICE_HASHED_KEY_LIFE_MS) {
+    if (!key_possible(r) || !created_possible || !time_possible(r->destroyed_ms) ||
+        r->ends_ms < 0 || r->ends_ms > SLICE_TIME_END + TTL_MAX_MS || r->expires_ms < 0 ||
+        r->expires_ms > SLICE_TIME_END + SLICE_HASHED_KEY_LIFE_MS) {
         return false;
     }
     switch (r->kind) {
@@ -399,9 +408,10 @@ static enum fly_status get_finished(struct slice_state *s, struct fly_reader *r,
         return damaged(error, "more finished keys than the slice allows");
     }
     for (uint32_t i = 0; i < count; i++) {
-        const uint32_t last_s = f->expires_s;
+        const int64_t last_ms = i > 0 ? finished_expires_ms(s, f) : 0;
         const bool other = snapshot_finished_get(r, version, before) || i == 0;
-        if (r->failed || !finished_possible(s, f) || f->expires_s < last_s || !strings_fit(s)) {
+        if (r->failed || !finished_possible(s, f) || finished_expires_ms(s, f) < last_ms ||
+            !strings_fit(s)) {
             return damaged(error, "finished key");
         }
         if (other) {

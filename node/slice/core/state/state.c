@@ -5,6 +5,7 @@
 
 #include "node/slice/core/state/record.h"
 #include "node/slice/core/state/state_parts.h"
+#include "node/slice/core/state/timeless_key.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
@@ -265,7 +266,7 @@ bool slice_same_spec(const struct slice_record *r, const struct fly_digest *dige
 enum slice_code slice_key_age(const struct slice_state *s, const struct fly_key *key,
                               int64_t wall_ms)
 {
-    if (!key_minted(key)) {
+    if (!key_minted(key) || key_is_timeless(key)) {
         return SLICE_OK;
     }
     int64_t mint_ms = (int64_t)key_mint_s(key) * 1000;

@@ -10,7 +10,11 @@
 
 #include "node/slice/core/leader/owner.h"
 #include "node/slice/core/queue/desk.h"
+#include "node/slice/core/state/snapshot.h"
+#include "node/slice/core/state/timeless_key.h"
 #include "proto/base/bytes.h"
+#include "proto/model/failover.h"
+#include "proto/model/vmid.h"
 
 #define MINUTE INT64_C(60000)
 #define HOUR (60 * MINUTE)
@@ -19,6 +23,8 @@
 #define TODAY INT64_C(1800000000000) /* at 08:00 */
 
 enum { TAG = 7, ROOT_TAG = 8, ENTRIES_MAX = 128, ENTRY_BYTES_MAX = 32768, SLICE_MS_AT = 12 };
+
+enum { MEMORY_MAX = 100000 };
 
 static struct {
     uint8_t bytes[ENTRY_BYTES_MAX];
@@ -46,15 +52,17 @@ static void commit(void)
 /* A new process reads the log and leads, with a wall clock that has moved by `step_ms`. */
 static void restart(int64_t step_ms)
 {
-    const struct owner_config config = {
-        .slice = {.machines_max = 1, .records_max = 64, .jobs_max = WORK_JOBS_MIN},
-        .tag = TAG,
-        .root_tag = ROOT_TAG,
-        .flights_max = 16,
-        .hold_life_ms = SLICE_HOLD_LIFE_MS,
-        .events_max = 64,
-        .events_bytes_max = 16384,
-        .boot = ++term};
+    const struct owner_config config = {.slice = {.machines_max = 1,
+                                                  .records_max = 64,
+                                                  .memory_max = MEMORY_MAX,
+                                                  .jobs_max = WORK_JOBS_MIN},
+                                        .tag = TAG,
+                                        .root_tag = ROOT_TAG,
+                                        .flights_max = 16,
+                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .events_max = 64,
+                                        .events_bytes_max = 16384,
+                                        .boot = ++term};
 
     free(owner);
     owner = owner_init(calloc(1, owner_size(&config)), &config);
@@ -237,6 +245,91 @@ static void a_log_with_a_time_beyond_2106_opens(void **state)
     assert_false(lives(vm));
 }
 
+static void expect_readable_snapshot(void)
+{
+    const struct slice_config config = {
+        .machines_max = 1, .records_max = 64, .memory_max = MEMORY_MAX, .jobs_max = WORK_JOBS_MIN};
+    struct slice_state *original = (struct slice_state *)(uintptr_t)owner_state(owner);
+    struct slice_view *view = slice_view_take(original);
+    const size_t max = snapshot_size_max(view);
+    uint8_t *bytes = malloc(max);
+    void *memory = calloc(1, slice_state_size(&config));
+    struct slice_state *copy = slice_state_init(memory, &config);
+
+    assert_int_equal(snapshot_decode(copy, bytes, snapshot_encode(view, bytes, max), NULL), FLY_OK);
+    assert_int_equal(slice_totals(copy)->slice_ms, slice_totals(original)->slice_ms);
+    slice_view_drop(original, view);
+    free(memory);
+    free(bytes);
+}
+
+/* A leader has added the error of its clock to slice time. */
+static void damage_log(int64_t slice_ms)
+{
+    restart(0);
+    fly_store_u64(entries[entry_count - 1].bytes + SLICE_MS_AT, (uint64_t)slice_ms);
+    restart(0);
+}
+
+static void expect_deadlines_to_work(void)
+{
+    const uint64_t vm = launch(HOUR);
+    const uint64_t delayed = submit((struct work_command){.type = WORK_PUT, .ms = HOUR});
+
+    restart(30 * MINUTE);
+    run_for(29 * MINUTE);
+    assert_true(lives(vm));
+    assert_int_equal(job(delayed)->place, WORK_DELAYED);
+    expect_readable_snapshot();
+    run_for(2 * MINUTE);
+    assert_false(lives(vm));
+    assert_int_equal(job(delayed)->place, WORK_HIGH);
+    run_for(SLICE_KEY_LIFE_MS + MINUTE);
+    restart(0);
+    assert_int_equal(slice_totals(owner_state(owner))->records, 0);
+}
+
+static void a_damaged_log_works_for_thirty_years(void **state)
+{
+    (void)state;
+    damage_log(2 * TODAY);
+    damage_log(3 * TODAY);
+    run_for(30 * YEAR);
+    expect_deadlines_to_work();
+}
+
+static void a_log_that_was_damaged_up_to_2106_works(void **state)
+{
+    (void)state;
+    damage_log(SLICE_TIME_MAX);
+    expect_deadlines_to_work();
+}
+
+static void brief_records_expire_in_order_when_their_seconds_wrap(void **state)
+{
+    const int64_t wrap_ms = (INT64_C(1) << 32) * 1000;
+    uint64_t none = 0;
+
+    (void)state;
+    damage_log(SLICE_TIME_MAX);
+    owner_bound_memory(owner, MEMORY_MAX, 1);
+    commit();
+    run_for(wrap_ms - SLICE_TIME_MAX - SLICE_KEY_LIFE_MS - MINUTE);
+    for (int i = 0; i < 4; i++) { /* the second key expires at the wrap */
+        struct owner_call cancel = launch_call(0);
+        cancel.kind = OWNER_CANCEL;
+        assert_int_equal(call(&cancel, &none), OWNER_CANCELLED);
+        run_for(MINUTE);
+    }
+    restart(0);
+    assert_int_equal(slice_totals(owner_state(owner))->finished, 3);
+    expect_readable_snapshot();
+    restart(SLICE_KEY_LIFE_MS - 3 * MINUTE);
+    assert_int_equal(slice_totals(owner_state(owner))->finished, 1);
+    restart(MINUTE);
+    assert_int_equal(slice_totals(owner_state(owner))->finished, 0);
+}
+
 static void forget_a_key_while_ahead(int64_t ahead_ms)
 {
     now.wall_ms += ahead_ms;
@@ -274,6 +367,55 @@ static void after_a_small_step_back_only_a_replica_has_a_key_without_a_time(void
     assert_int_equal(call(&c, &vm), OWNER_VM);
 }
 
+static struct owner_call successor_call(enum owner_call_kind kind, uint64_t lost_vm,
+                                        uint32_t mint_s)
+{
+    struct owner_call c = launch_call(0);
+
+    c.kind = kind;
+    c.succeeds = true;
+    failover_key(lost_vm, mint_s, &c.key);
+    return c;
+}
+
+static void a_successor_starts_once_whatever_the_clock_said(void **state)
+{
+    const uint64_t lost = launch(0);
+    uint64_t vm = 0;
+    uint64_t again = 0;
+
+    (void)state;
+    forget_a_key_while_ahead(5 * HOUR);
+    run_for(0);
+    struct owner_call c = successor_call(OWNER_OPEN, lost, (uint32_t)(now.wall_ms / 1000));
+    assert_int_equal(call(&c, &vm), OWNER_KEY_EXPIRED);
+    c = successor_call(OWNER_OPEN, lost, timeless_next_s(key_mint_s(&c.key)));
+    c.succeeds = false;
+    assert_int_equal(call(&c, &vm), OWNER_KEY_INVALID);
+    c.succeeds = true;
+    assert_int_equal(call(&c, &vm), OWNER_VM);
+    restart(-TODAY);
+    assert_int_equal(call(&c, &again), OWNER_VM);
+    assert_int_equal(again, vm);
+    c = successor_call(OWNER_HOLD, vmid_make(ROOT_TAG, 1), timeless_next_s(0));
+    assert_int_equal(call(&c, &vm), OWNER_HELD);
+}
+
+static void a_forgotten_timeless_key_blocks_no_other(void **state)
+{
+    const uint64_t lost = launch(0);
+    struct owner_call c = successor_call(OWNER_CANCEL, lost, timeless_next_s(0));
+    uint64_t vm = 0;
+
+    (void)state;
+    assert_int_equal(call(&c, &vm), OWNER_CANCELLED);
+    c = successor_call(OWNER_OPEN, lost, timeless_next_s(key_mint_s(&c.key)));
+    assert_int_equal(call(&c, &vm), OWNER_VM);
+    restart(SLICE_KEY_LIFE_MS + MINUTE);
+    assert_int_equal(slice_totals(owner_state(owner))->records, 2);
+    (void)launch(0);
+}
+
 static void a_plan_resumes_and_repeats_no_job(void **state)
 {
     const uint64_t plan = submit(
@@ -308,6 +450,14 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             after_a_small_step_back_only_a_replica_has_a_key_without_a_time, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_damaged_log_works_for_thirty_years, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_log_that_was_damaged_up_to_2106_works, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(brief_records_expire_in_order_when_their_seconds_wrap,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_successor_starts_once_whatever_the_clock_said, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_forgotten_timeless_key_blocks_no_other, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_plan_resumes_and_repeats_no_job, set_up, tear_down),
     };
 
