@@ -12,7 +12,7 @@
 #include "node/standby/parts.h"
 #include "node/standby/table.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 
 struct removal {
     struct standby *standby;
@@ -44,16 +44,30 @@ static const char *cause_of(struct group *g, struct pool *pool)
     return pool_text(pool, text);
 }
 
+/* `g` may be NULL. 0: the age is unknown. */
+static int64_t age_of(const Fly__V1__StandbyCopy *copy, struct group *g)
+{
+    if (copy->role == ROLE_OLD) {
+        return copy->retired_ms != 0 ? clock_watch_age_ms(copy->retired_ms) : 0;
+    }
+    if (copy_whole_volumes(copy) == 0 || copy->round->time_ms == 0) {
+        return 0;
+    }
+    if (g == NULL || g->copy != copy) {
+        return clock_watch_age_ms(copy->round->time_ms);
+    }
+    const struct duty_facts facts = group_facts(g);
+    const int64_t age_ms = duty_copy_age_ms(&g->duty, &facts);
+    return age_ms > 0 ? age_ms : 0;
+}
+
 static void add(Fly__V1__StandbyCopiesReply *reply, struct pool *pool,
                 const Fly__V1__StandbyCopy *copy, struct group *g)
 {
     Fly__V1__StandbyHostGroup *one = pool_message(pool, &fly__v1__standby_host_group__descriptor);
-    const int64_t time_ms = copy->role == ROLE_OLD         ? copy->retired_ms
-                            : copy_whole_volumes(copy) > 0 ? copy->round->time_ms
-                                                           : 0;
 
     one->copy = (Fly__V1__StandbyCopy *)(uintptr_t)copy;
-    one->age_ms = time_ms != 0 && fly_clock_wall_ms() > time_ms ? fly_clock_wall_ms() - time_ms : 0;
+    one->age_ms = age_of(copy, g);
     if (g != NULL) {
         one->cause = (char *)(uintptr_t)cause_of(g, pool);
         one->round_ms = g->round_ms;

@@ -6,7 +6,7 @@
 #include "node/standby/core/lead.h"
 #include "node/standby/core/loss.h"
 #include "node/standby/table.h"
-#include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 
 enum { LOOK_MS = 10000 };
@@ -17,17 +17,36 @@ static const Fly__V1__AppStandby *entry_of(const struct standby *s,
     return groups_entry(apps_find(s->front, copy->owner, copy->app), copy->id);
 }
 
+static int64_t expiry_by(const struct standby *s, const Fly__V1__StandbyCopy *copy,
+                         const struct timeline *timeline)
+{
+    const int64_t expires_ms = lead_expiry_ms(copy, s->front->config.tag, entry_of(s, copy),
+                                              s->list->copies, s->list->n_copies);
+
+    return lead_certain_expiry_ms(copy, expires_ms, timeline);
+}
+
 int64_t expiry_of(const struct standby *s, const Fly__V1__StandbyCopy *copy)
 {
-    return lead_expiry_ms(copy, s->front->config.tag, entry_of(s, copy), s->list->copies,
-                          s->list->n_copies);
+    const struct timeline timeline = clock_watch_timeline();
+
+    return expiry_by(s, copy, &timeline);
+}
+
+/* `g` may be NULL. */
+static bool has_current_copy(struct group *g, const Fly__V1__AppStandby *entry)
+{
+    if (g == NULL || !copy_is_complete(g->copy)) {
+        return false;
+    }
+    const struct duty_facts facts = group_facts(g);
+    const int64_t age_ms = duty_copy_age_ms(&g->duty, &facts);
+    return age_ms >= 0 && age_ms < loss_bound_ms(entry);
 }
 
 /* An old copy may be all that is left, so it stays while the group lacks one of its two hosts. */
-static bool is_spare(const struct standby *s, const Fly__V1__StandbyCopy *old, int64_t wall_ms)
+static bool is_spare(const struct standby *s, const Fly__V1__StandbyCopy *old)
 {
-    const struct group *g = group_find(s, old->id);
-    const Fly__V1__StandbyCopy *copy = g != NULL ? g->copy : NULL;
     const Fly__V1__AppStandby *entry = entry_of(s, old);
     const struct gossip_member *primary =
         directory_host(s->front->config.directory, entry->primary);
@@ -39,7 +58,7 @@ static bool is_spare(const struct standby *s, const Fly__V1__StandbyCopy *old, i
         return false;
     }
     return entry->standby != s->front->config.tag ||
-           (copy_is_complete(copy) && wall_ms - copy->round->time_ms < loss_bound_ms(entry));
+           has_current_copy(group_find(s, old->id), entry);
 }
 
 static void on_removed(void *user, uint64_t context, const Fly__V1__StandbyAnswer *answer,
@@ -55,7 +74,6 @@ static void on_removed(void *user, uint64_t context, const Fly__V1__StandbyAnswe
 
 int64_t expiry_turn(struct standby *s, int64_t now_ms)
 {
-    const int64_t wall_ms = fly_clock_wall_ms();
     bool any = false;
 
     if (s->list == NULL || !apps_synced(s->front)) {
@@ -65,11 +83,12 @@ int64_t expiry_turn(struct standby *s, int64_t now_ms)
         return s->expiry_ms;
     }
     s->expiry_ms = now_ms + LOOK_MS;
+    const struct timeline timeline = clock_watch_timeline();
     for (size_t i = 0; i < s->list->n_copies; i++) {
         Fly__V1__StandbyCopy *copy = s->list->copies[i];
-        const int64_t expires_ms = expiry_of(s, copy);
+        const int64_t expires_ms = expiry_by(s, copy, &timeline);
         any = any || expires_ms != 0;
-        if (expires_ms != 0 && expires_ms <= wall_ms && is_spare(s, copy, wall_ms)) {
+        if (expires_ms != 0 && expires_ms <= timeline_wall_ms(&timeline) && is_spare(s, copy)) {
             Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
             order.verb = STANDBY_VERB(REMOVE);
             order.copy = copy;

@@ -25,6 +25,7 @@ struct sending {
     uint64_t pairing;
     uint64_t roster;
     int64_t began_ms;
+    int64_t cut_ms; /* when the cut was ordered; both by the boot clock */
     bool sealed;
     bool stocked;
     bool compared;                 /* the standby's hashes are here */

@@ -135,7 +135,11 @@ static void forward(struct group *g, const struct front_request *in,
         copy.n_volumes = entry->n_volumes;
     }
     round = q->round != NULL ? *q->round : round;
-    round.time_ms = in->now.wall_ms - (round.time_ms > 0 ? round.time_ms : 0);
+    const int64_t age_ms = round.time_ms > 0 ? round.time_ms : 0;
+    round.time_ms = in->now.wall_ms - age_ms;
+    if (q->topic == STANDBY_TOPIC(COMMIT) || q->topic == STANDBY_TOPIC(CONFIRM)) {
+        duty_stamp_round(&g->duty, (struct duty_stamp){round.time_ms, in->now.boot_ms - age_ms});
+    }
     order.verb = topics[q->topic].verb;
     order.copy = &copy;
     order.round = &round;

@@ -265,6 +265,7 @@ static void cut(struct front *f, struct front_timer *timer)
     round.cursor = theirs != NULL && theirs->cursor != NULL ? theirs->cursor : &cursor;
     copy.id = g->id;
     copy.peer = g->sending.peer;
+    g->sending.cut_ms = fly_clock_boot_ms();
     order.verb = STANDBY_VERB(CUT);
     order.copy = &copy;
     order.round = &round;
@@ -430,7 +431,7 @@ static void commit(struct front *f, struct front_timer *timer)
     Fly__V1__StandbyRound round = *t->round;
 
     (void)f;
-    round.time_ms = fly_clock_wall_ms() - round.time_ms; /* the hosts' clocks may differ */
+    round.time_ms = fly_clock_boot_ms() - t->cut_ms; /* the hosts' clocks may differ */
     request.topic = STANDBY_TOPIC(COMMIT);
     request.round = &round;
     calls_exchange(g, t->peer, &request,

@@ -10,6 +10,7 @@
 #include "node/standby/calls.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/model/software.h"
 
@@ -69,7 +70,7 @@ struct duty_facts group_facts(struct group *g)
                                      .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
                                      .agent_silent = g->standby->agent_silent,
                                      .now_ms = fly_clock_boot_ms(),
-                                     .wall_ms = fly_clock_wall_ms()};
+                                     .wall_ms = fly_clock_wall_ms() + clock_watch_behind_ms()};
 
     if (g->standby->list != NULL) {
         duty_observe(&g->duty, &facts);

@@ -74,10 +74,30 @@ static void observe_lease(struct duty *d, const struct duty_facts *f, bool new_e
     }
 }
 
+static bool shows_stamp(const Fly__V1__StandbyCopy *copy, struct duty_stamp stamp)
+{
+    return copy != NULL && copy->round != NULL && stamp.wall_ms != 0 &&
+           copy->round->time_ms == stamp.wall_ms;
+}
+
+void duty_stamp_round(struct duty *d, struct duty_stamp stamp)
+{
+    d->arrived = stamp;
+}
+
+int64_t duty_copy_age_ms(const struct duty *d, const struct duty_facts *f)
+{
+    return shows_stamp(f->copy, d->applied) ? f->now_ms - d->applied.boot_ms
+                                            : f->wall_ms - f->copy->round->time_ms;
+}
+
 void duty_observe(struct duty *d, const struct duty_facts *f)
 {
     const Fly__V1__AppStandby *e = f->entry;
 
+    if (shows_stamp(f->copy, d->arrived)) {
+        d->applied = d->arrived;
+    }
     if (e == NULL) {
         return;
     }
@@ -469,7 +489,7 @@ void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__Stan
         return;
     }
     report->time_ms = c->round->time_ms;
-    report->age_ms = f->wall_ms - c->round->time_ms;
+    report->age_ms = duty_copy_age_ms(d, f);
     if (d->fence != 0) {
         report_fence(d, f, report);
     }

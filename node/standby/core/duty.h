@@ -32,7 +32,13 @@ struct duty_facts {
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool agent_silent;                /* the agent has not answered the latest question */
     int64_t now_ms;                   /* by the boot clock */
-    int64_t wall_ms;
+    int64_t wall_ms; /* it dates a copy that arrived before the node started; rather too late */
+};
+
+/* The moment of a round, by both clocks of the standby's host. */
+struct duty_stamp {
+    int64_t wall_ms; /* 0: there is none */
+    int64_t boot_ms;
 };
 
 /* All zero when the node starts. */
@@ -57,6 +63,9 @@ struct duty {
     int64_t lag_peer_ms; /* since when this node has known it as such */
     int64_t copied_ms;   /* its copy is no older; 0: not known */
     int64_t round_began_ms;
+
+    struct duty_stamp arrived; /* a standby: the latest round that it was asked to apply */
+    struct duty_stamp applied; /* the latest of those that its copy has shown */
 
     int64_t retry_ms;    /* no step begins before */
     int64_t round_ms;    /* when the next round is due */
@@ -93,6 +102,11 @@ enum duty_step {
 
 /* Call it whenever the facts may have changed, also during a step. */
 void duty_observe(struct duty *duty, const struct duty_facts *facts);
+/* A standby is about to apply or confirm a round. */
+void duty_stamp_round(struct duty *duty, struct duty_stamp stamp);
+/* The age of the copy's round, which must exist. It is negative if only the wall clock can tell,
+ * and that was set back. */
+int64_t duty_copy_age_ms(const struct duty *duty, const struct duty_facts *facts);
 /* Begins a step. The caller performs one at a time, and has fresh facts for the next. */
 enum duty_step duty_next(struct duty *duty, const struct duty_facts *facts);
 uint32_t duty_peer(const struct duty_facts *facts);

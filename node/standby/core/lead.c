@@ -33,16 +33,23 @@ static struct lead lead_of_standby(const Fly__V1__StandbyCopy *copy,
                                    const Fly__V1__AppStandby *entry)
 {
     struct lead lead = {.verdict = LEAD_WITHIN};
+    bool estimated = false;
 
     for (size_t i = 0; i < entry->n_promotions; i++) {
         const Fly__V1__StandbyPromotion *promotion = entry->promotions[i];
         const int64_t span_ms = copy->round->time_ms - promotion->copy_time_ms;
-        if (span_ms > lead.span_ms &&
-            (promotion->ended_epoch == copy->epoch ||
-             (copy->handed_over && promotion->ended_epoch + 1 == copy->epoch))) {
+        if (promotion->ended_epoch != copy->epoch &&
+            !(copy->handed_over && promotion->ended_epoch + 1 == copy->epoch)) {
+            continue;
+        }
+        if (span_ms > lead.span_ms) {
             lead = judge(promotion, span_ms);
         }
+        if (promotion->unleased || judge(promotion, promotion->loss_ms).verdict != LEAD_WITHIN) {
+            estimated = true; /* the record does not bound what the primary had */
+        }
     }
+    lead.estimated = estimated;
     return lead;
 }
 
@@ -101,9 +108,21 @@ int64_t lead_expiry_ms(const Fly__V1__StandbyCopy *copy, uint32_t slice,
     }
     for (size_t i = 0; i < count; i++) {
         if (all[i]->id == copy->id && all[i]->role == ROLE_OLD && all[i]->size_bytes != 0 &&
-            all[i]->retired_ms > copy->retired_ms && all[i]->retired_ms < expires_ms) {
+            all[i]->epoch >= copy->epoch && all[i]->retired_ms > copy->retired_ms &&
+            all[i]->retired_ms < expires_ms) {
             expires_ms = all[i]->retired_ms;
         }
     }
     return expires_ms;
+}
+
+int64_t lead_certain_expiry_ms(const Fly__V1__StandbyCopy *copy, int64_t expires_ms,
+                               const struct timeline *timeline)
+{
+    if (expires_ms == 0 || !timeline_is_possible(copy->retired_ms)) {
+        return 0;
+    }
+    const int64_t left_ms =
+        expires_ms - copy->retired_ms - timeline_age_ms(timeline, copy->retired_ms);
+    return timeline_wall_ms(timeline) + left_ms;
 }

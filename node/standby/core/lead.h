@@ -9,6 +9,7 @@
 #define FLY_NODE_STANDBY_CORE_LEAD_H
 
 #include "node/standby/core/copy.h"
+#include "proto/base/timeline.h"
 
 enum { COPY_OLD_MS = 7 * 86400000 };
 
@@ -23,7 +24,7 @@ struct lead {
     enum lead_verdict verdict;
     int64_t span_ms;  /* of those writes, at most */
     int64_t bound_ms; /* that applied to the promotion */
-    bool estimated;   /* no lease stopped the writes, so the span relies on two hosts' clocks */
+    bool estimated;   /* the verdict relies on two hosts' clocks */
 };
 
 /* `copy` is on the host `slice`. `entry` may be NULL. */
@@ -31,10 +32,14 @@ struct lead lead_of(const Fly__V1__StandbyCopy *copy, uint32_t slice,
                     const Fly__V1__AppStandby *entry);
 /* As VolumeCopy.lead. */
 const char *lead_name(enum lead_verdict verdict);
-/* When an old copy may be deleted, by the wall clock; 0: only a user deletes it. With failover, a
+/* When an old copy may be deleted, by a correct clock; 0: only a user deletes it. With failover, a
  * host keeps the group's latest one for a week. `entry` may be NULL, and `all` are the host's. */
 int64_t lead_expiry_ms(const Fly__V1__StandbyCopy *copy, uint32_t slice,
                        const Fly__V1__AppStandby *entry, Fly__V1__StandbyCopy *const *all,
                        size_t count);
+/* That time by the present wall clock, for which only time counts that has certainly passed since
+ * the copy was set aside. 0: only a user deletes the copy. */
+int64_t lead_certain_expiry_ms(const Fly__V1__StandbyCopy *copy, int64_t expires_ms,
+                               const struct timeline *timeline);
 
 #endif

@@ -137,6 +137,39 @@ static void test_failover_time_needs_a_quorum(void **state)
     assert_false(report().stale);
 }
 
+static void apply_round(void)
+{
+    duty_stamp_round(&duty, (struct duty_stamp){facts.wall_ms, facts.now_ms});
+    last_round.time_ms = facts.wall_ms;
+    duty_observe(&duty, &facts);
+}
+
+/* The record promises nothing, so the copy's age decides. */
+static void lose_primary(int64_t lag_ms, int64_t clock_step_ms)
+{
+    begin(STANDBY);
+    entry.promised_lag_ms = 0;
+    apply_round();
+    pass(lag_ms, true);
+    duty_stamp_round(&duty, (struct duty_stamp){facts.wall_ms, facts.now_ms}); /* never applied */
+    facts.wall_ms += clock_step_ms;
+    entry.fence = FENCE;
+    pass(16000, true);
+    assert_int_equal(report().fence, FENCE);
+    assert_int_equal(report().age_ms, lag_ms + 16000);
+}
+
+static void test_a_step_of_the_clock_changes_no_verdict(void **state)
+{
+    (void)state;
+    lose_primary(50000, -45000);
+    assert_true(report().stale);
+    lose_primary(1000, 3600000);
+    assert_false(report().stale);
+    lose_primary(1000, -90000);
+    assert_false(report().stale);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -144,6 +177,7 @@ int main(void)
         cmocka_unit_test(test_failed_disk_ends_renewals),
         cmocka_unit_test(test_standby_misses_renewals),
         cmocka_unit_test(test_failover_time_needs_a_quorum),
+        cmocka_unit_test(test_a_step_of_the_clock_changes_no_verdict),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -132,6 +132,48 @@ static void test_a_former_standby(void **state)
     expect_kept();
 }
 
+static void test_a_former_standby_whose_clock_was_behind_stays(void **state)
+{
+    Fly__V1__StandbyRound round = FLY__V1__STANDBY_ROUND__INIT;
+
+    (void)state;
+    old.round = &round;
+    round.time_ms = 1;
+    assert_int_equal(expiry_ms(1), 1 + COPY_OLD_MS);
+    promotion.loss_ms = BOUND_MS + 1;
+    expect_kept();
+}
+
+static void test_an_earlier_copy_with_a_later_date_supersedes_none(void **state)
+{
+    (void)state;
+    later.epoch = old.epoch - 1;
+    assert_int_equal(expiry_ms(2), 1 + COPY_OLD_MS);
+}
+
+static int64_t left_ms(const struct timeline *timeline)
+{
+    return lead_certain_expiry_ms(&old, expiry_ms(1), timeline) - timeline_wall_ms(timeline);
+}
+
+static void test_only_certain_time_expires_a_copy(void **state)
+{
+    const int64_t today_ms = INT64_C(1800000000000);
+    const int64_t week_ms = COPY_OLD_MS;
+    struct timeline timeline = {.count = 0};
+
+    (void)state;
+    timeline_start(&timeline, "boot", (struct timeline_reading){0, today_ms});
+    assert_int_equal(lead_certain_expiry_ms(&old, expiry_ms(1), &timeline), 0); /* dated 1970 */
+    old.retired_ms = today_ms;
+    assert_int_equal(lead_certain_expiry_ms(&old, 0, &timeline), 0);
+    (void)timeline_advance(&timeline, (struct timeline_reading){1000, today_ms + 50 * week_ms});
+    assert_int_equal(left_ms(&timeline), week_ms - 1000);
+    (void)timeline_advance(&timeline, (struct timeline_reading){2000, today_ms + 2000});
+    (void)timeline_advance(&timeline, (struct timeline_reading){week_ms, today_ms + week_ms});
+    assert_int_equal(left_ms(&timeline), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -140,6 +182,9 @@ int main(void)
         cmocka_unit_test_setup(test_a_copy_without_its_promotion_stays, begin),
         cmocka_unit_test_setup(test_a_primary_without_a_lease_may_have_written_on, begin),
         cmocka_unit_test_setup(test_a_former_standby, begin),
+        cmocka_unit_test_setup(test_a_former_standby_whose_clock_was_behind_stays, begin),
+        cmocka_unit_test_setup(test_an_earlier_copy_with_a_later_date_supersedes_none, begin),
+        cmocka_unit_test_setup(test_only_certain_time_expires_a_copy, begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
