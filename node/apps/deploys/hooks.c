@@ -30,7 +30,7 @@ struct delivery {
     char owner[TOKEN_SUBJECT_SIZE];
     char app[FLY_NAME_SIZE];
     char secret[SECRET_SIZE];
-    int64_t wall_ms;
+    int64_t boot_ms;
     bool ping;
 };
 
@@ -106,7 +106,7 @@ static bool take_delivery(struct front *f, const Fly__V1__App *app, uint64_t sal
         fly_list_append(&deploys_state(f)->hooks->deliveries, &d->link);
     }
     derive_secret(f, app->owner, app->name, salt, d->secret);
-    d->wall_ms = front_wall_ms(f, now);
+    d->boot_ms = now.boot_ms;
     d->ping = ping;
     return !ping && !follower_wake(f, app);
 }
@@ -137,7 +137,7 @@ static void get(struct front *f, const struct front_request *in)
         reply.secret = q->with_secret ? secret : reply.secret;
         reply.node = (char *)(uintptr_t)f->config.node_name;
         if (d != NULL && strcmp(d->secret, secret) == 0) {
-            reply.delivered_ms = d->wall_ms;
+            reply.delivered_ms = front_wall_ms(f, in->now) - (in->now.boot_ms - d->boot_ms);
             reply.ping = d->ping;
         }
         rpc_call_reply(in->call, &reply.base);
