@@ -4,39 +4,23 @@
 #include <stdlib.h>
 
 #include "client/cli/print.h"
-#include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
-
-static const char *responder_name(const Fly__V1__MembersReply *all)
-{
-    for (size_t i = 0; i < all->n_members; i++) {
-        if (all->members[i]->self) {
-            return all->members[i]->name;
-        }
-    }
-    return "the responding node";
-}
 
 static void span_text(int64_t ms, char out[static COMMAND_AGE_TEXT])
 {
     command_age_text(ms < 0 ? -(uint64_t)ms : (uint64_t)ms, out);
 }
 
-bool doctor_check_clock_jump(struct doctor *d, const Fly__V1__MembersReply *all)
+void doctor_report_clock_jump(struct doctor *d, const char *name, const Fly__V1__ClockJump *jump,
+                              int64_t own_ms)
 {
-    const Fly__V1__ClockJump *jump = all->clock_jump;
-    const char *name = responder_name(all);
     char step[COMMAND_AGE_TEXT];
     char left[COMMAND_AGE_TEXT];
     char shown[FLY_TIME_TEXT_SIZE];
     char fix[DOCTOR_TEXT_SIZE];
 
-    if (jump == NULL) {
-        return false;
-    }
     const char *direction = jump->step_ms < 0 ? "back" : "forward";
-    const int64_t own_ms = fly_clock_wall_ms();
     span_text(jump->step_ms, step);
     span_text(TIMELINE_SETTLE_MS - jump->held_ms, left);
     fly_time_format(jump->wall_ms, shown);
@@ -74,5 +58,4 @@ bool doctor_check_clock_jump(struct doctor *d, const Fly__V1__MembersReply *all)
                                 "new time counts in %s",
                                 name, direction, step, shown, left));
     }
-    return true;
 }

@@ -1,10 +1,11 @@
-/* doctor_clock - doctor's finding about a jump of the responding node's clock. */
+/* doctor_clock - doctor's finding about a jump of a node's clock. */
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_CLOCK_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_CLOCK_H
 
 #include "client/command/cluster/doctor_nodes.h"
 
-/* Returns whether it has added a finding. */
-bool doctor_check_clock_jump(struct doctor *d, const Fly__V1__MembersReply *all);
+/* Adds the finding for the node `name`. `own_ms` is this computer's wall clock. */
+void doctor_report_clock_jump(struct doctor *d, const char *name, const Fly__V1__ClockJump *jump,
+                              int64_t own_ms);
 
 #endif

@@ -1,9 +1,14 @@
 #include "client/command/cluster/doctor_nodes.h"
-#include "client/command/cluster/doctor_clock.h"
-#include "client/lib/session/address.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "client/command/cluster/doctor_clock.h"
+#include "client/lib/session/address.h"
+#include "fly/v1/admin.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
 
 enum { CONNECT_MS = 2000, CLOCK_MS = 500 };
 
@@ -198,8 +203,18 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
     }
 }
 
-/* Each edge is called from here: a firewall between is seen by nobody else. */
-static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
+/* Each node knows only of its own clock's jump. `out` stays empty if the node does not answer. */
+static void ask_for_members(struct session *session, struct rpc_reply *out)
+{
+    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+
+    (void)session_call(session, &rpc_admin_members, &request.base, CONNECT_MS, out, NULL);
+}
+
+/* Each edge is called from here: a firewall between is seen by nobody else. `views` receives the
+ * other edges' lists of members, in the order of `all`. */
+static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all,
+                          struct rpc_reply *views)
 {
     size_t before = d->wrong;
     size_t edges = 0;
@@ -232,6 +247,8 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
                        doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
                                    failure.message),
                        fix);
+        } else if (!m->self) {
+            ask_for_members(&session, &views[i]);
         }
         failure_fini(&failure);
         session_fini(&session);
@@ -242,9 +259,10 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
     }
 }
 
-static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
+static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all,
+                           const struct rpc_reply *views)
 {
-    size_t before = d->wrong;
+    const size_t before = json_array_size(d->findings);
     char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
@@ -260,8 +278,13 @@ static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
                     m->clock_ahead_ms < 0 ? "behind" : "ahead of"),
                 fix);
         }
+        const Fly__V1__MembersReply *view =
+            m->self ? all : (const Fly__V1__MembersReply *)views[i].message;
+        if (view != NULL && view->clock_jump != NULL) {
+            doctor_report_clock_jump(d, m->name, view->clock_jump, fly_clock_wall_ms());
+        }
     }
-    if (!doctor_check_clock_jump(d, all) && d->wrong == before) {
+    if (json_array_size(d->findings) == before) {
         doctor_put(d, "clocks", "all clocks are in sync", NULL);
     }
 }
@@ -335,9 +358,16 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 
 void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int64_t now_ms)
 {
+    struct rpc_reply *views = calloc(all->n_members + 1, sizeof *views);
+
+    FLY_CHECK(views != NULL);
     look_at_quorum(d, all);
     look_at_life(d, all);
-    look_at_ports(d, all);
-    look_at_clocks(d, all);
+    look_at_ports(d, all, views);
+    look_at_clocks(d, all, views);
     look_at_certificates(d, all, now_ms);
+    for (size_t i = 0; i < all->n_members; i++) {
+        rpc_reply_fini(&views[i]);
+    }
+    free(views);
 }
