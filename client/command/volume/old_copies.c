@@ -8,6 +8,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_standby.h"
 #include "fly/v1/standby.rpc.h"
+#include "proto/model/trash_detail.h"
 
 enum { REMOVE_MS = 120000 };
 
@@ -37,6 +38,22 @@ static bool lacks_trash(const Fly__V1__TrashReply *told, uint32_t slice)
     return false;
 }
 
+static void say_kept(const struct command *command, const Fly__V1__TrashEntry *e)
+{
+    command_say(command,
+                "%s (%s) is in the trash for up to 7 days: flyrpc trash restore %s --name NEW",
+                e->name, e->detail, e->id);
+    if (strstr(e->detail, TRASH_DETAIL_HELD) != NULL) {
+        command_say(command,
+                    "for one day, %s keeps that entry even if it needs the disk space, for example "
+                    "for a standby; to free the space now: flyrpc trash empty %s",
+                    e->machine, e->id);
+    } else {
+        command_say(command, "warning: %s deletes that entry as soon as it needs the disk space",
+                    e->machine);
+    }
+}
+
 /* Returns the ids of the entries that the copy's host has made. */
 static json_t *find_entries(const struct command *command, const struct trash_change *trash,
                             const Fly__V1__VolumeCopy *copy, bool says)
@@ -55,10 +72,7 @@ static json_t *find_entries(const struct command *command, const struct trash_ch
             (void)json_array_append_new(ids, shape_text(e->id));
         }
         if (says && e->evicted_ms == 0) {
-            command_say(command,
-                        "%s (%s) is in the trash for up to 7 days: flyrpc trash restore %s --name "
-                        "NEW",
-                        e->name, e->detail, e->id);
+            say_kept(command, e);
         } else if (says) {
             command_say(command,
                         "warning: %s (%s) cannot be restored, because %s needed its disk space",

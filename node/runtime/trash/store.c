@@ -18,6 +18,7 @@
 #define ENTRY "entry"
 #define EVICTED "evicted"
 #define EVICTED_DATA "gone"
+#define HELD "held"
 #define UNFINISHED "new"
 
 enum { TEXT_SIZE = 512, NUMBER_SIZE = 24, PENDING_MS = 3600000 };
@@ -172,7 +173,8 @@ bool trash_begin(int trash, struct trash_entry *entry)
     if (mkdirat(trash, entry->id, 0700) != 0) {
         return false;
     }
-    if (!trash_write(trash, entry->id, ENTRY, text, (size_t)size)) {
+    if (!trash_write(trash, entry->id, ENTRY, text, (size_t)size) ||
+        (entry->held && !trash_write(trash, entry->id, HELD, "", 0))) {
         const int error = errno;
         delete_entry(trash, entry->id);
         errno = error;
@@ -227,6 +229,7 @@ bool trash_read(int trash, const char *id, struct trash_entry *out)
         return false;
     }
     out->written_ms = (int64_t)info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1000000;
+    out->held = faccessat(trash, trash_path(id, HELD, path), F_OK, 0) == 0 || errno != ENOENT;
     if (out->state == TRASH_EVICTED) {
         out->evicted_ms = out->written_ms;
     } else if (fstatat(trash, trash_path(id, TRASH_DATA, path), &info, AT_SYMLINK_NOFOLLOW) != 0) {
@@ -337,16 +340,19 @@ size_t trash_expire(int trash, const struct timeline *timeline)
 {
     const struct trash_listing all = trash_list(trash);
     size_t count = discard_nameless(trash, timeline);
+    char path[TRASH_PATH_SIZE];
 
     for (size_t i = 0; i < all.count; i++) {
         const struct trash_entry *e = &all.entries[i];
         const int64_t life_ms = e->state == TRASH_PENDING ? PENDING_MS : TRASH_KEPT_MS;
         redate(trash, e, timeline);
-        if (age_ms(e, timeline) >= life_ms || all.count - i > TRASH_ENTRIES_MAX) {
+        if (age_ms(e, timeline) >= life_ms || (all.count - i > TRASH_ENTRIES_MAX && !e->held)) {
             trash_discard(trash, e->id);
             count++;
         } else if (e->state == TRASH_EVICTED) { /* a crash may have interrupted the eviction */
             delete_data(trash, e->id);
+        } else if (e->held && age_ms(e, timeline) >= TRASH_HELD_MS) {
+            (void)unlinkat(trash, trash_path(e->id, HELD, path), 0);
         }
     }
     free(all.entries);
@@ -355,12 +361,17 @@ size_t trash_expire(int trash, const struct timeline *timeline)
 
 /* --- eviction --- */
 
+static bool is_evictable(const struct trash_entry *e)
+{
+    return e->state == TRASH_KEPT && !e->held;
+}
+
 static uint64_t sum_bytes(const struct trash_listing *all)
 {
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < all->count; i++) {
-        bytes += all->entries[i].state == TRASH_KEPT ? all->entries[i].bytes : 0;
+        bytes += is_evictable(&all->entries[i]) ? all->entries[i].bytes : 0;
     }
     return bytes;
 }
@@ -396,7 +407,7 @@ static size_t evict_oldest(int trash, const struct trash_listing *all, uint64_t 
 
     for (size_t i = 0; i < all->count && freed < bytes; i++) {
         const struct trash_entry *e = &all->entries[i];
-        if (e->state == TRASH_KEPT && e->bytes >= smallest) {
+        if (is_evictable(e) && e->bytes >= smallest) {
             trash_evict_entry(trash, e->id);
             freed += e->bytes;
             count++;

@@ -5,6 +5,7 @@
  *
  *   ID/entry     "KIND DELETED_MS BYTES OWNER NAME", and a second line for people
  *   ID/data      the deleted data: a file, or a directory of files. It appears last, by a rename
+ *   ID/held      exists while the entry is exempt from eviction; expiry removes it after a day
  *   ID/evicted   `entry` after the host has needed the space; its modification time says when
  *   .gone-ID/    an entry that is being deleted
  *
@@ -33,6 +34,7 @@
 #define TRASH_DISK "disk"
 
 #define TRASH_KEPT_MS (INT64_C(7) * 86400000)
+#define TRASH_HELD_MS INT64_C(86400000)
 
 enum {
     TRASH_ID_DIGITS = 12,
@@ -57,6 +59,7 @@ struct trash_entry {
     int64_t evicted_ms;
     int64_t written_ms; /* the modification time of its file; trash_read sets it */
     enum trash_state state;
+    bool held; /* no lack of space evicts it, because its owner may be about to restore it */
 };
 
 struct trash_listing {
@@ -85,12 +88,12 @@ struct trash_listing trash_list(int trash);
 void trash_discard(int trash, const char *id);
 void trash_delete_gone(int trash);
 /* Discards expired entries, the oldest beyond TRASH_ENTRIES_MAX, and what a crash has left. Returns
- * their number. */
+ * their number. It also ends the holds that are TRASH_HELD_MS old. */
 size_t trash_expire(int trash, const struct timeline *timeline);
 /* When a kept entry expires, if the wall clock makes no further jump. */
 int64_t trash_expires_ms(const struct trash_entry *entry, const struct timeline *timeline);
 
-/* The space that evicting every entry would free. */
+/* The space that eviction can free. It spares held entries. */
 uint64_t trash_bytes(int trash);
 /* Deletes the data of the oldest entries until `bytes` are freed. Returns their number. */
 size_t trash_evict(int trash, uint64_t bytes);

@@ -1,4 +1,5 @@
 /* answer - the questions that a node asks about its host's trash. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,6 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
+#include "proto/model/trash_detail.h"
 
 enum { PAGE_BYTES = 16 << 10 };
 
@@ -39,12 +41,15 @@ static void append(struct page *page, struct trash_entry *entry, bool busy, char
     Fly__V1__TrashEntry pb = FLY__V1__TRASH_ENTRY__INIT;
     Fly__V1__TrashEntry *pointer = &pb;
     const struct timeline timeline = clock_watch_timeline();
+    char detail[TRASH_DETAIL_SIZE + sizeof TRASH_DETAIL_HELD];
 
+    (void)snprintf(detail, sizeof detail, "%s%s", entry->detail,
+                   entry->held ? TRASH_DETAIL_HELD : "");
     pb.id = entry->id;
     pb.kind = kind_of(entry);
     pb.subject = entry->owner;
     pb.name = entry->name;
-    pb.detail = entry->detail;
+    pb.detail = detail;
     pb.bytes = entry->bytes;
     pb.deleted_ms = entry->deleted_ms;
     pb.expires_ms = trash_expires_ms(entry, &timeline);

@@ -133,9 +133,10 @@ static bool move_to_trash(struct trash_entry *entry, const char *file)
 }
 
 /* `number` is that of a snapshot, or NULL for the volume's image. False: errno. */
-static bool trash_file(const struct group *g, size_t volume, const char *file, const char *number)
+static bool trash_file(const struct group *g, size_t volume, const char *file, const char *number,
+                       bool held)
 {
-    struct trash_entry entry = {.deleted_ms = fly_clock_wall_ms()};
+    struct trash_entry entry = {.deleted_ms = fly_clock_wall_ms(), .held = held};
     char time[FLY_TIME_TEXT_SIZE];
     struct stat info;
 
@@ -162,12 +163,13 @@ static _Noreturn void refuse(void)
     fail("cannot write to the trash: %s; --purge deletes the copy instead", strerror(errno));
 }
 
-void old_trash_images(const struct group *g, bool must_go)
+void old_trash_images(const struct group *g, bool has_expired)
 {
     char path[PATH_MAX];
 
     for (size_t i = 0; i < g->copy->n_volumes; i++) {
-        if (!trash_file(g, i, group_path(g, i, PLACE_PARKED, "disk", path), NULL) && !must_go) {
+        if (!trash_file(g, i, group_path(g, i, PLACE_PARKED, "disk", path), NULL, !has_expired) &&
+            !has_expired) {
             refuse();
         }
         delete_image(g, i);
@@ -179,7 +181,7 @@ void old_trash_snapshots(const struct group *g)
     for (size_t i = 0; i < g->copy->n_volumes; i++) {
         glob_t found = find_snapshots(g, i);
         for (size_t k = 0; k < found.gl_pathc; k++) {
-            if (!trash_file(g, i, found.gl_pathv[k], strrchr(found.gl_pathv[k], '-') + 1)) {
+            if (!trash_file(g, i, found.gl_pathv[k], strrchr(found.gl_pathv[k], '-') + 1, true)) {
                 refuse();
             }
         }

@@ -12,8 +12,9 @@ bool old_has_snapshots(const struct group *g);
 void old_delete_incomplete(const struct group *g);
 /* Makes the snapshots of a volume that leaves a standby an old copy of their own. */
 void old_keep_snapshots(const struct group *g, size_t volume);
-/* Moves each parked image to the trash. If the trash cannot take one, `must_go` deletes it. */
-void old_trash_images(const struct group *g, bool must_go);
+/* Moves each parked image to the trash. The entries of a copy that a user removes are held, because
+ * that is the first step of a rescue. An expired image that the trash cannot take is deleted. */
+void old_trash_images(const struct group *g, bool has_expired);
 void old_trash_snapshots(const struct group *g);
 
 #endif

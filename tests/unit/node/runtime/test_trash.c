@@ -161,6 +161,38 @@ static void test_eviction(void **state)
     }
 }
 
+static void test_a_held_entry_outlasts_a_lack_of_space_for_a_day(void **state)
+{
+    struct trash_entry held = {.kind = TRASH_VOLUME,
+                               .owner = "ann",
+                               .name = "db",
+                               .bytes = 500,
+                               .deleted_ms = NOW_MS - 10,
+                               .held = true};
+    const struct timeline jumped = {
+        .eras = {{.from_ms = NOW_MS - TIMELINE_SETTLE_MS, .to_ms = NOW_MS, .settled = true},
+                 {.from_ms = NOW_MS + 3 * TRASH_HELD_MS, .to_ms = NOW_MS + 3 * TRASH_HELD_MS}},
+        .count = 2};
+
+    (void)state;
+    assert_true(trash_begin(trash, &held));
+    assert_true(trash_write(trash, held.id, TRASH_DATA, "x", 1));
+    (void)add(TRASH_VOLUME, 1, 100);
+    assert_int_equal(trash_bytes(trash), 100);
+    assert_false(trash_make_room(trash, 101));
+    assert_int_equal(trash_evict(trash, 1000), 1);
+    assert_string_equal(states(), "KE");
+
+    assert_int_equal(trash_expire(trash, &jumped), 0);
+    assert_int_equal(expire(held.deleted_ms + TRASH_HELD_MS - 1), 0);
+    assert_int_equal(trash_evict(trash, 1000), 0);
+
+    assert_int_equal(expire(held.deleted_ms + TRASH_HELD_MS), 0);
+    assert_string_equal(states(), "KE");
+    assert_true(trash_make_room(trash, 500));
+    assert_string_equal(states(), "EE");
+}
+
 static void test_eviction_deletes_a_directory(void **state)
 {
     const struct trash_entry e = begin(TRASH_VOLUME, 1, 100);
@@ -199,6 +231,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_expiry, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_damaged_entry_hides_no_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_eviction, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_held_entry_outlasts_a_lack_of_space_for_a_day,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_eviction_deletes_a_directory, set_up, tear_down),
         cmocka_unit_test(test_the_trash_yields_before_a_thin_disk_stops),
     };
