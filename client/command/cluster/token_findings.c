@@ -1,5 +1,6 @@
 #include "client/command/cluster/token_findings.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +38,8 @@ static void report(struct doctor *d, const Fly__V1__TokenNote *note, int64_t now
                doctor_text(d, "the token %.64s of %.63s is in use and expires in %s", note->value,
                            note->subject, left),
                fix);
-    doctor_alert(d, "token:%.63s/%.64s", note->subject, note->value);
+    /* The notifier reads the key, to tell the token's expiry from a recovery. */
+    doctor_alert(d, "token:%.63s/%.64s/%" PRId64, note->subject, note->value, note->expires_at_ms);
 }
 
 /* Returns whether it has reported the caller's own token. */

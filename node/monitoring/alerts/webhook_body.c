@@ -48,6 +48,8 @@ char *webhook_body(const struct webhook_event *event)
 {
     const struct alert *a = event->alert;
     const bool recovery = webhook_is_recovery(event);
+    const bool ends = webhook_is_end(event);
+    const char *status = recovery ? "resolved" : ends ? "expired" : "firing";
     const char *fix = a != NULL && !recovery && a->fix[0] != '\0' ? a->fix : NULL;
     char summary[WEBHOOK_SUMMARY_SIZE];
     char message[MESSAGE_SIZE];
@@ -56,13 +58,13 @@ char *webhook_body(const struct webhook_event *event)
     webhook_summary(event, summary);
     (void)snprintf(message, sizeof message, "Flylight: %s%s%s", summary,
                    fix != NULL ? "\nNext step: " : "", fix != NULL ? fix : "");
-    fly_time_format(a == NULL ? event->test_ms : recovery ? a->changed_ms : a->began_ms, time);
-    json_t *body = json_pack(
-        "{s:o,s:s,s:s,s:s,s:s,s:s,s:o?,s:o?,s:o?,s:o?}", "id", id_of(event), "cluster",
-        event->cluster, "event", a != NULL ? alert_event(a->key) : "test", "status",
-        recovery ? "resolved" : "firing", "key", a != NULL ? a->key : "test", "time", time,
-        "summary", json_string(summary), "fix", fix != NULL ? json_string(fix) : NULL, "text",
-        chat_text(message, true), "content", chat_text(message, false));
+    fly_time_format(a == NULL ? event->test_ms : ends ? a->changed_ms : a->began_ms, time);
+    json_t *body =
+        json_pack("{s:o,s:s,s:s,s:s,s:s,s:s,s:o?,s:o?,s:o?,s:o?}", "id", id_of(event), "cluster",
+                  event->cluster, "event", a != NULL ? alert_event(a->key) : "test", "status",
+                  status, "key", a != NULL ? a->key : "test", "time", time, "summary",
+                  json_string(summary), "fix", fix != NULL ? json_string(fix) : NULL, "text",
+                  chat_text(message, true), "content", chat_text(message, false));
     char *text = json_dumps(body, JSON_COMPACT | JSON_ENSURE_ASCII);
     json_decref(body);
     FLY_CHECK(text != NULL);

@@ -3,6 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#define TOKEN_PREFIX "token:"
+
+enum { TIME_DIGITS_MAX = 18 };
+
 /* The host and port. NULL: the scheme is wrong. */
 static const char *host_of(const char *url, size_t *size)
 {
@@ -43,13 +47,47 @@ void webhook_origin(const char *url, char out[static WEBHOOK_URL_SIZE])
     }
 }
 
-bool webhook_is_recovery(const struct webhook_event *event)
+bool webhook_is_end(const struct webhook_event *event)
 {
     return event->alert != NULL && event->alert->sent % 2 == 1;
 }
 
+/* The key of such an alert is "token:SUBJECT/ID/EXPIRES_MS". */
+static bool is_token_expiry(const struct webhook_event *event)
+{
+    if (!webhook_is_end(event) ||
+        strncmp(event->alert->key, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) != 0) {
+        return false;
+    }
+    const char *slash = strrchr(event->alert->key, '/');
+    const char *digits = slash != NULL ? slash + 1 : "";
+    const size_t count = strspn(digits, "0123456789");
+    int64_t expires_ms = 0;
+
+    if (count == 0 || count > TIME_DIGITS_MAX || digits[count] != '\0') {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        expires_ms = 10 * expires_ms + (digits[i] - '0');
+    }
+    return expires_ms <= event->alert->changed_ms;
+}
+
+bool webhook_is_recovery(const struct webhook_event *event)
+{
+    return webhook_is_end(event) && !is_token_expiry(event);
+}
+
 void webhook_summary(const struct webhook_event *event, char out[static WEBHOOK_SUMMARY_SIZE])
 {
+    if (is_token_expiry(event)) {
+        const char *subject = event->alert->key + strlen(TOKEN_PREFIX);
+        const char *id = strchr(subject, '/') + 1;
+        (void)snprintf(out, WEBHOOK_SUMMARY_SIZE,
+                       "the token %.*s of %.*s has expired, so whatever still uses it is refused",
+                       (int)strcspn(id, "/"), id, (int)strcspn(subject, "/"), subject);
+        return;
+    }
     (void)snprintf(out, WEBHOOK_SUMMARY_SIZE, "%s%s",
                    webhook_is_recovery(event) ? "Resolved: " : "",
                    event->alert != NULL ? event->alert->summary : "this is a test notification");

@@ -17,6 +17,10 @@ struct webhook_event {
 bool webhook_url_ok(const char *url);
 /* The scheme, host and port, without credentials and path. "" for "". */
 void webhook_origin(const char *url, char out[static WEBHOOK_URL_SIZE]);
+/* Whether the event ends its alert, by a recovery or by an expiry. */
+bool webhook_is_end(const struct webhook_event *event);
+/* Whether the event ends its alert because the problem is gone. The warning about a token also ends
+ * when the token expires, which is no recovery. */
 bool webhook_is_recovery(const struct webhook_event *event);
 /* "Resolved: host beta is unreachable" */
 void webhook_summary(const struct webhook_event *event, char out[static WEBHOOK_SUMMARY_SIZE]);

@@ -108,11 +108,23 @@ named() {
 restart_at 0
 named remote soon
 expect_exit 0 flyrpc notify set "http://127.0.0.1:$port/"
-heard() { jq -se --arg s "$1" 'any(.event == "token_expiring" and .status == $s and (.key | test("remote")))' \
-    "$tmp/events" >/dev/null 2>&1; }
-wait_for 90 "the alert" heard firing
+# heard SUBJECT STATUS
+heard() {
+    jq -se --arg key "token:$1/" --arg status "$2" \
+        'any(.event == "token_expiring" and .status == $status and (.key | startswith($key)))' \
+        "$tmp/events" >/dev/null 2>&1
+}
+wait_for 90 "the alert" heard remote firing
+wait_for 90 "the other alert" heard soon firing
 expect_exit 0 flyrpc token revoke "$remote"
 named soon
+
+step "a revocation resolves the alert, and an expiry does not"
+wait_for 90 "the recovery" heard remote resolved
+now_is $((14 * day))
+wait_for 90 "the event of the expiry" heard soon expired
+expect_text "$tmp/events" "of soon has expired"
+! heard soon resolved || fail "the webhook has heard that the expired token is no problem"
 
 step "a revoked key locks nobody out after a clock that was ahead"
 now_is $((730 * day))

@@ -233,12 +233,33 @@ static void test_a_promotion_is_one_event(void **state)
     }
 }
 
+static void test_the_expiry_of_a_token_is_no_recovery(void **state)
+{
+    struct alert alert = {"token:ci/a1/5000", .decided = 2, .sent = 1, .summary = "soon"};
+    const struct webhook_event event = {.cluster = "c", .alert = &alert};
+    char summary[WEBHOOK_SUMMARY_SIZE];
+
+    (void)state;
+    alert.changed_ms = 4999;
+    assert_true(webhook_is_recovery(&event));
+    alert.changed_ms = 5000;
+    webhook_summary(&event, summary);
+    assert_string_equal(summary,
+                        "the token a1 of ci has expired, so whatever still uses it is refused");
+    char *body = webhook_body(&event);
+    assert_non_null(strstr(body, "\"status\":\"expired\""));
+    free(body);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rules), cmocka_unit_test(test_a_promotion_is_one_event),
+        cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_a_promotion_is_one_event),
         cmocka_unit_test(test_an_overdue_problem_needs_one_observation),
-        cmocka_unit_test(test_simulation), cmocka_unit_test(test_webhook)};
+        cmocka_unit_test(test_the_expiry_of_a_token_is_no_recovery),
+        cmocka_unit_test(test_simulation),
+        cmocka_unit_test(test_webhook)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
