@@ -57,6 +57,8 @@ expect_json 'map(.release) == [2, 1]'
 step "the same release runs on the other one, and the one before it too"
 expect_exit 0 flyrpc rollback site --json
 expect_text "$err" "host $lost is unreachable"
+expect_text "$err" "waiting up to 10 s for $lost"
+expect_text "$err" "starts the current release 2 again"
 expect_json '.release == 2 and .started == 1'
 expect_equal "$(copy node)" "$left" "its host"
 wait_for 30 "the second release" says second
