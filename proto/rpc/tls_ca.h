@@ -3,7 +3,7 @@
  *
  * The CA keeps its key and its name for ever, and signs a new certificate for itself before the old
  * one expires. Each of these certificates verifies every node. Invites and cluster.json pin the
- * founding certificate, and whoever has one certificate can verify the others.
+ * founding certificate, and any one certificate can verify the others.
  */
 #ifndef FLY_RPC_TLS_CA_H
 #define FLY_RPC_TLS_CA_H

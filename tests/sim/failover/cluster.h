@@ -130,7 +130,7 @@ void *cluster_alloc(struct cluster *c, size_t size);
 bool chance(struct cluster *c, unsigned per_mille);
 int between(struct cluster *c, int low, int high);
 bool connected(const struct cluster *c, int from, int to);
-/* Whether a slow host's duty stands still now. The rest of its node goes on, so it seems well. */
+/* Whether a slow host's duty is paused now. The rest of its node runs, so it seems healthy. */
 bool is_stalled(const struct cluster *c, int node);
 struct node_id id_of(int node);
 /* Whether the node of this etcd member runs it. */
