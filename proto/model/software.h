@@ -52,12 +52,16 @@ enum {
     SOFTWARE_DATA_SAFETY = 14 << 8,      /* the trash, and the checks that protect volumes */
     SOFTWARE_PROTECTION =
         14 << 8, /* protected apps, and copies of several volumes from one moment */
-    SOFTWARE_APP_HEALTH = 14 << 8,  /* the health of apps, and what edges observe */
-    SOFTWARE_ACCESS_ENDS = 14 << 8, /* revocation ends open streams; larger variables */
-    SOFTWARE_ADDRESSES = 14 << 8,   /* replicas with addresses, and Container.dns */
-    SOFTWARE_LOSS_BOUND = 15 << 8,  /* failover promotes only a copy that is current */
-    SOFTWARE_CLOCKS = 15 << 8,      /* records that survive a wrong wall clock */
-    SOFTWARE_RENEWAL = 15 << 8,     /* admissions, issuers and the CA's certificate renew */
+    SOFTWARE_APP_HEALTH = 14 << 8,      /* the health of apps, and what edges observe */
+    SOFTWARE_ACCESS_ENDS = 14 << 8,     /* revocation ends open streams; larger variables */
+    SOFTWARE_ADDRESSES = 14 << 8,       /* replicas with addresses, and Container.dns */
+    SOFTWARE_LOSS_BOUND = 15 << 8,      /* failover promotes only a copy that is current */
+    SOFTWARE_CLOCKS = 15 << 8,          /* records that survive a wrong wall clock */
+    SOFTWARE_RENEWAL = 15 << 8,         /* admissions, issuers and the CA's certificate renew */
+    SOFTWARE_WRITTEN_FILES = 15 << 8,   /* hosts report and keep files written outside volumes */
+    SOFTWARE_OWN_DATABASES = 15 << 8,   /* an app and its added databases form one unit */
+    SOFTWARE_PROJECT_CHOICES = 15 << 8, /* subdirectories, pinned machines and time zones */
+    SOFTWARE_ENTRANCES = 15 << 8,       /* links keep their owner, and trashed apps their name */
 };
 
 #endif
