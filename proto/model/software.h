@@ -58,6 +58,7 @@ enum {
     SOFTWARE_LOSS_BOUND = 15 << 8,      /* failover promotes only a copy that is current */
     SOFTWARE_CLOCKS = 15 << 8,          /* records that survive a wrong wall clock */
     SOFTWARE_RENEWAL = 15 << 8,         /* admissions, issuers and the CA's certificate renew */
+    SOFTWARE_SNAPSHOT_RULES = 15 << 8,  /* a rollout says which snapshots it takes */
     SOFTWARE_WRITTEN_FILES = 15 << 8,   /* hosts report and keep files written outside volumes */
     SOFTWARE_OWN_DATABASES = 15 << 8,   /* an app and its added databases form one unit */
     SOFTWARE_PROJECT_CHOICES = 15 << 8, /* subdirectories, pinned machines and time zones */
