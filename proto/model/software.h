@@ -2,37 +2,13 @@
  * software - version gates: the first version that understands each feature.
  *
  * A version is major << 16 | minor << 8 | patch, as nodes announce it by gossip. A node writes a
- * new format only when every member reads it.
+ * new format only when every member reads it. The gates of 0.13 apply only to older clients.
  */
 #ifndef FLY_PROTO_MODEL_SOFTWARE_H
 #define FLY_PROTO_MODEL_SOFTWARE_H
 
 enum {
-    SOFTWARE_RUNS = 2 << 8,              /* programs in VMs */
-    SOFTWARE_FOLDERS = 3 << 8,           /* uploaded directories */
-    SOFTWARE_ENV = 4 << 8,               /* environment variables */
-    SOFTWARE_DISKS = 4 << 8,             /* disk sizes */
-    SOFTWARE_ARCH = 4 << 8,              /* placement by architecture */
-    SOFTWARE_IMAGES = 5 << 8,            /* images, volumes and links */
-    SOFTWARE_TTL = 6 << 8,               /* allocations that expire */
-    SOFTWARE_PACKING = 6 << 8,           /* spread and binpack placement */
-    SOFTWARE_MEMORY = 6 << 8,            /* COMMAND_MEMORY in the log */
-    SOFTWARE_LIST_FILTERS = 6 << 8,      /* lists filtered by name, subject and machine */
-    SOFTWARE_HOST_FACTS = 6 << 8,        /* edges report which machines run programs */
-    SOFTWARE_TOGETHER = 7 << 8,          /* several launches in one log entry */
-    SOFTWARE_LABELS = 7 << 8,            /* labels in the log */
-    SOFTWARE_RELEASES = 8 << 8,          /* releases of apps */
-    SOFTWARE_REMOTE_ADMIN = 8 << 8,      /* edges create tokens and invites, and cordon */
-    SOFTWARE_NOTES = 8 << 8,             /* the replicated token registry */
-    SOFTWARE_INVITES = 9 << 8,           /* owners report whether a key was already settled */
-    SOFTWARE_SEATS = 9 << 8,             /* the etcd that nodes run themselves */
-    SOFTWARE_TRACE = 9 << 8,             /* traces */
-    SOFTWARE_WORK = 9 << 8,              /* queues in the log */
-    SOFTWARE_SERIES = 10 << 8,           /* series of commands in the log */
-    SOFTWARE_SETTINGS = 11 << 8,         /* cluster settings */
-    SOFTWARE_TRACE_VMS = 11 << 8,        /* traces found by VM */
-    SOFTWARE_CRON = 11 << 8,             /* cron schedules */
-    SOFTWARE_FAILOVER = 12 << 8,         /* replicas with leases */
+    SOFTWARE_OLDEST_MEMBER = 13 << 8,    /* a node refuses to work with an older member */
     SOFTWARE_RESERVATIONS = 13 << 8,     /* VMs that reserve only a part of their size */
     SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */
     SOFTWARE_HEALTH_SETTINGS = 13 << 8,  /* health check commands, headers and times */
@@ -63,6 +39,35 @@ enum {
     SOFTWARE_OWN_DATABASES = 15 << 8,   /* an app and its added databases form one unit */
     SOFTWARE_PROJECT_CHOICES = 15 << 8, /* subdirectories, pinned machines and time zones */
     SOFTWARE_ENTRANCES = 15 << 8,       /* links keep their owner, and trashed apps their name */
+};
+
+/* Names in released headers. Every member has these features, so they gate nothing. */
+enum {
+    SOFTWARE_RUNS = 2 << 8,
+    SOFTWARE_FOLDERS = 3 << 8,
+    SOFTWARE_ENV = 4 << 8,
+    SOFTWARE_DISKS = 4 << 8,
+    SOFTWARE_ARCH = 4 << 8,
+    SOFTWARE_IMAGES = 5 << 8,
+    SOFTWARE_TTL = 6 << 8,
+    SOFTWARE_PACKING = 6 << 8,
+    SOFTWARE_MEMORY = 6 << 8,
+    SOFTWARE_LIST_FILTERS = 6 << 8,
+    SOFTWARE_HOST_FACTS = 6 << 8,
+    SOFTWARE_TOGETHER = 7 << 8,
+    SOFTWARE_LABELS = 7 << 8,
+    SOFTWARE_RELEASES = 8 << 8,
+    SOFTWARE_REMOTE_ADMIN = 8 << 8,
+    SOFTWARE_NOTES = 8 << 8,
+    SOFTWARE_INVITES = 9 << 8,
+    SOFTWARE_SEATS = 9 << 8,
+    SOFTWARE_TRACE = 9 << 8,
+    SOFTWARE_WORK = 9 << 8,
+    SOFTWARE_SERIES = 10 << 8,
+    SOFTWARE_SETTINGS = 11 << 8,
+    SOFTWARE_TRACE_VMS = 11 << 8,
+    SOFTWARE_CRON = 11 << 8,
+    SOFTWARE_FAILOVER = 12 << 8,
 };
 
 #endif
