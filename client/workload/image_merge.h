@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "client/workload/variables.h"
 #include "fly/v1/common.pb-c.h"
 
 struct merge_words {
@@ -19,6 +20,23 @@ struct merge_words {
  * image's; any other one also removes the image's arguments. */
 void image_merge_command(Fly__V1__Workload *workload, const json_t *config,
                          const struct merge_words *entrypoint, struct merge_words arguments);
+
+/* The kinds of app differ where a common rule would change the digests of existing releases. */
+struct image_merge {
+    const json_t *config;
+    Fly__V1__Workload *workload;
+    struct variables *variables;
+    bool is_service;
+    const json_t *decided; /* its keys are variables that the caller sets or removes; may be NULL */
+    /* Reports a variable that is left out. `fault` is NULL if the name is reserved. */
+    void (*ignore)(void *user, const char *name, const char *fault);
+    void *user;
+};
+/* Adds the image's variables. A program keeps those that it has, and gets PORT from its host. */
+void image_merge_variables(const struct image_merge *merge);
+/* Applies the image's STOPSIGNAL, which yields to the workload's own. Returns NULL, or the name of
+ * a signal that is not supported. */
+const char *image_merge_stop_signal(const struct image_merge *merge);
 
 /* The HEALTHCHECK of an image. A number is 0 if the image does not state it. */
 struct image_check {

@@ -2,14 +2,12 @@
  * program_image - the program of an image: what its maker says, with what its user says over it, as
  * `docker run` has it.
  */
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/workload/host_arch.h"
 #include "client/workload/image_merge.h"
 #include "client/workload/program.h"
-#include "client/workload/vm_stop.h"
 #include "proto/base/check.h"
 
 /* protobuf-c's structs know no const; packing only reads. */
@@ -32,19 +30,12 @@ static void take_command(struct program *program, const struct command *command)
     }
 }
 
-static void take_variables(struct program *program, const struct command *command)
+static void say_ignored(void *command, const char *name, const char *fault)
 {
-    const struct image_words *list = &program->image.variables;
-    struct fly_error error = {0};
-
-    for (size_t i = 0; i < list->count; i++) {
-        const char *variable = list->list[i];
-        if (strncmp(variable, "FLY_", 4) == 0) {
-            command_say(command, "ignored the image's variable %.*s: the prefix FLY_ is reserved",
-                        (int)strcspn(variable, "="), variable);
-        } else if (!variables_take_image(&program->variables, variable, &error)) {
-            command_say(command, "ignored a variable of the image: %s", error.text);
-        }
+    if (fault == NULL) {
+        command_say(command, "ignored the image's variable %s: the prefix FLY_ is reserved", name);
+    } else {
+        command_say(command, "ignored a variable of the image: %s", fault);
     }
 }
 
@@ -102,22 +93,6 @@ static void take_port(struct program *program, const struct command *command)
             command,
             "ignored the image's variable PORT=%.16s: PORT is the VM's port, which --port sets",
             variable);
-    }
-}
-
-/* flyinit reads the variable. */
-static void take_stop_signal(struct program *program, const struct command *command)
-{
-    static char variable[32];
-    const char *wish = program->image.stop_signal;
-    uint32_t number = SIGTERM;
-    const bool known = wish[0] == '\0' || vm_stop_parse_signal(wish, &number);
-    struct fly_error error = {0};
-
-    (void)snprintf(variable, sizeof variable, "FLYLIGHT_STOP_SIGNAL=%u", number);
-    if (!known ||
-        (number != SIGTERM && !variables_take_image(&program->variables, variable, &error))) {
-        command_say(command, "the image's stop signal %.32s is not supported: using SIGTERM", wish);
     }
 }
 
@@ -213,9 +188,18 @@ void program_take_image(struct program *program, struct command *command)
                     from);
     }
     take_command(program, command);
-    take_variables(program, command);
+    const struct image_merge merge = {.config = image->config,
+                                      .workload = &program->workload,
+                                      .variables = &program->variables,
+                                      .ignore = say_ignored,
+                                      .user = command};
+    image_merge_variables(&merge);
     take_port(program, command);
-    take_stop_signal(program, command);
+    const char *unknown = image_merge_stop_signal(&merge);
+    if (unknown != NULL) {
+        command_say(command, "the image's stop signal %.32s is not supported: using SIGTERM",
+                    unknown);
+    }
     if (!program->is_app) {
         tell_volumes(program, command);
     }

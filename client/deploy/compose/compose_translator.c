@@ -244,7 +244,7 @@ static void choose_region(struct deploy *d)
 
 /* --- planning and deploying --- */
 
-static int put_plan(struct deploy *d, json_t **summary)
+static int make_plan(struct deploy *d, struct plan_report *report)
 {
     struct job *job = &the_job;
     const bool json = d->command->json;
@@ -261,11 +261,11 @@ static int put_plan(struct deploy *d, json_t **summary)
     release_keep_links(&job->stack, d, d->plan.kept);
     stack_settings_describe_kept(&job->stack, d->plan.kept);
     secrets_choose(&job->stack, d);
-    *summary = job->looked_up ? stack_summarise(&job->stack, d) : deploy_summary_unknown();
+    json_t *summary = job->looked_up ? stack_summarise(&job->stack, d) : deploy_summary_unknown();
     secrets_mask(&job->stack);
     d->command->json = json;
     images_plan(&job->stack, d);
-    stack_plan_put(&job->stack, d->command, d->plan.input.region, d->plan.kept, *summary);
+    *report = stack_plan_report(&job->stack, d->plan.kept, summary);
     return EXIT_DONE;
 }
 
@@ -389,4 +389,4 @@ static int prepare(struct deploy *d)
 }
 
 const struct deploy_translator compose_translator = {
-    .prepare = prepare, .plan = put_plan, .translate = translate};
+    .prepare = prepare, .plan = make_plan, .translate = translate};

@@ -7,7 +7,6 @@
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/lib/output/shape_size.h"
-#include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -88,13 +87,6 @@ static json_t *describe_service(const struct stack_service *service)
     return object;
 }
 
-static void put_lines(const char *label, const json_t *lines)
-{
-    for (size_t i = 0; i < json_array_size(lines); i++) {
-        command_put_line(label, json_string_value(json_array_get(lines, i)));
-    }
-}
-
 static void put_service(const struct stack_service *service)
 {
     const struct deploy_process *p = &service->process;
@@ -122,51 +114,55 @@ static void put_service(const struct stack_service *service)
         command_put_line("port",
                          stack_format("%u, at the app's address", stack_workload(service)->port));
     }
-    put_lines("publishes", json_object_get(described, "publish"));
-    put_lines("mounts", json_object_get(described, "mounts"));
-    put_lines("after", json_object_get(described, "depends_on"));
+    plan_print_lines("publishes", json_object_get(described, "publish"));
+    plan_print_lines("mounts", json_object_get(described, "mounts"));
+    plan_print_lines("after", json_object_get(described, "depends_on"));
     json_decref(described);
 }
 
-static void put_json(const struct stack *stack, const char *found, const char *region, json_t *kept,
-                     json_t *summary)
+static json_t *describe(const struct plan_report *report)
 {
+    const struct stack *stack = report->subject;
     json_t *services = json_array();
-    json_t *notes = json_copy(stack->notes);
 
     for (size_t i = 0; i < stack->count; i++) {
         FLY_CHECK(json_array_append_new(services, describe_service(&stack->services[i])) == 0);
     }
-    FLY_CHECK(json_array_extend(notes, stack->missing) == 0);
-    command_put_json(shape_summary_into(
-        json_pack("{s:s,s:s,s:s,s:o,s:O,s:O,s:o,s:O,s:O,s:o}", "name", stack->app, "found", found,
-                  "region", region, "services", services, "unsupported", stack->unsupported,
-                  "missing", stack->missing, "notes", notes, "host_access", stack->host_access,
-                  "kept", kept, "compose", compose_printable(&stack->project)),
-        summary));
+    return json_pack("{s:o,s:O,s:O,s:O,s:o}", "services", services, "unsupported",
+                     stack->unsupported, "missing", stack->missing, "host_access",
+                     stack->host_access, "compose", compose_printable(&stack->project));
 }
 
-void stack_plan_put(const struct stack *stack, const struct command *command, const char *region,
-                    json_t *kept, json_t *summary)
+static void put_details(const struct plan_report *report)
 {
-    const char *found = value_text(json_array_get(stack->project.files, 0));
+    const struct stack *stack = report->subject;
 
-    for (size_t i = 1; i < json_array_size(stack->project.files); i++) {
-        found = stack_format("%s, %s", found, value_text(json_array_get(stack->project.files, i)));
-    }
-    if (command->json) {
-        put_json(stack, found, region, kept, summary);
-        return;
-    }
-    command_put_line("name", stack->app);
-    command_put_line("found", found);
-    put_lines("keeps", kept);
+    plan_print_lines("keeps", report->kept);
     for (size_t i = 0; i < stack->count; i++) {
         put_service(&stack->services[i]);
     }
     (void)putchar('\n');
-    put_lines("note", stack->notes);
-    put_lines("needs", stack->host_access);
-    put_lines("missing", stack->missing);
-    put_lines("refused", stack->unsupported);
+    plan_print_lines("note", stack->notes);
+    plan_print_lines("needs", stack->host_access);
+    plan_print_lines("missing", stack->missing);
+    plan_print_lines("refused", stack->unsupported);
+}
+
+struct plan_report stack_plan_report(const struct stack *stack, json_t *kept, json_t *summary)
+{
+    const char *found = value_text(json_array_get(stack->project.files, 0));
+    json_t *notes = json_copy(stack->notes);
+
+    for (size_t i = 1; i < json_array_size(stack->project.files); i++) {
+        found = stack_format("%s, %s", found, value_text(json_array_get(stack->project.files, i)));
+    }
+    FLY_CHECK(json_array_extend(notes, stack->missing) == 0);
+    return (struct plan_report){.name = stack->app,
+                                .found = found,
+                                .kept = kept,
+                                .notes = notes,
+                                .summary = summary,
+                                .subject = stack,
+                                .describe = describe,
+                                .put_details = put_details};
 }

@@ -1,11 +1,11 @@
-/* plan - prints what `flyrpc deploy --plan` would do with a Compose project. */
+/* plan - what `flyrpc deploy --plan` reports about a Compose project. */
 #ifndef FLY_CLIENT_DEPLOY_COMPOSE_PLAN_H
 #define FLY_CLIENT_DEPLOY_COMPOSE_PLAN_H
 
 #include "client/deploy/compose/stack.h"
+#include "client/deploy/prepare/plan_print.h"
 
-/* `kept` is an array of the settings that come from earlier deploys. */
-void stack_plan_put(const struct stack *stack, const struct command *command, const char *region,
-                    json_t *kept, json_t *summary);
+/* Takes over `summary`. */
+struct plan_report stack_plan_report(const struct stack *stack, json_t *kept, json_t *summary);
 
 #endif

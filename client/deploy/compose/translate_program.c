@@ -1,5 +1,4 @@
 /* translate_program - a service's settings over those of its image, as `docker run` merges them. */
-#include <signal.h>
 #include <string.h>
 
 #include "client/deploy/compose/translate_parts.h"
@@ -39,6 +38,23 @@ static void translate_command(struct stack_service *service)
     }
 }
 
+static void note_ignored(void *service, const char *name, const char *fault)
+{
+    stack_note(SERVICE_KEY((const struct stack_service *)service, "environment", name), "%s",
+               fault != NULL ? fault : "has no effect: names that begin with FLY_ are reserved");
+}
+
+static struct image_merge merge_of(struct stack_service *service)
+{
+    return (struct image_merge){.config = service->image != NULL ? service->image->config : NULL,
+                                .workload = stack_workload(service),
+                                .variables = &service->process.program->variables,
+                                .is_service = true,
+                                .decided = stack_get(SERVICE_KEY(service, "environment")),
+                                .ignore = note_ignored,
+                                .user = service};
+}
+
 /* Leaves room for the variables that a deploy adds. */
 static void add_variable(struct stack_service *service, const char *name, char *value)
 {
@@ -48,9 +64,9 @@ static void add_variable(struct stack_service *service, const char *name, char *
     struct fly_error error = {0};
 
     if (strncmp(name, "FLY_", 4) == 0) {
-        stack_note(key, "has no effect: names that begin with FLY_ are reserved");
+        note_ignored(service, name, NULL);
     } else if (env_check_syntax(name, &error) != FLY_OK) {
-        (stack_get(key) != NULL ? stack_refuse : stack_note)(key, "%s", error.text);
+        stack_refuse(key, "%s", error.text);
     } else if (variables->count + 3 >= WORKLOAD_VARIABLES_MAX) {
         stack_refuse(SERVICE_KEY(service, "environment"),
                      "a service is limited to %d environment variables",
@@ -68,16 +84,9 @@ static void translate_environment(struct stack_service *service)
     json_t *own = stack_get(SERVICE_KEY(service, "environment"));
     const char *name = NULL;
     json_t *value = NULL;
-    size_t count = 0;
-    char **inherited = value_texts(image_setting(service, "Env"), &count);
+    const struct image_merge merge = merge_of(service);
 
-    for (size_t i = 0; i < count; i++) {
-        const size_t size = strcspn(inherited[i], "=");
-        name = stack_format("%.*s", (int)size, inherited[i]);
-        if (json_object_get(own, name) == NULL && inherited[i][size] == '=') {
-            add_variable(service, name, inherited[i] + size + 1);
-        }
-    }
+    image_merge_variables(&merge);
     json_object_foreach(own, name, value)
     {
         if (!json_is_null(value)) {
@@ -118,10 +127,18 @@ static void translate_stop(struct stack_service *service)
 {
     Fly__V1__Workload *w = stack_workload(service);
     const struct stack_key key = SERVICE_KEY(service, "stop_signal");
-    const char *name = own_or_image(service, "stop_signal", "StopSignal");
+    const char *own = value_member(service->config, "stop_signal");
+    const struct image_merge merge = merge_of(service);
+    const char *unknown = own;
 
-    if (name[0] != '\0' && !vm_stop_parse_signal(name, &w->stop_signal)) {
-        (stack_get(key) != NULL ? stack_refuse : stack_note)(key, "unknown signal '%.40s'", name);
+    if (own[0] == '\0') {
+        unknown = image_merge_stop_signal(&merge);
+    } else if (vm_stop_parse_signal(own, &w->stop_signal)) {
+        unknown = NULL;
+    }
+    if (unknown != NULL) {
+        (stack_get(key) != NULL ? stack_refuse : stack_note)(key, "unknown signal '%.40s'",
+                                                             unknown);
     }
     w->stop_timeout_ms = value_ms(SERVICE_KEY(service, "stop_grace_period"));
 }

@@ -1,12 +1,11 @@
 #include "client/deploy/driver/driver.h"
 
-#include "client/apps/app_audience.h"
 #include "client/apps/app_service.h"
-#include "client/cli/summary_print.h"
 #include "client/deploy/compose/compose_translator.h"
 #include "client/deploy/compose/project.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/argument.h"
+#include "client/deploy/prepare/plan_print.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/prepare/whole_app.h"
@@ -123,16 +122,12 @@ static int choose_translator(struct deploy *d, const struct deploy_translator **
 /* It works without a cluster too. */
 static int show_plan(struct deploy *d, const struct deploy_translator *translator)
 {
-    json_t *summary = NULL;
-    const int code = translator->plan(d, &summary);
+    struct plan_report report = {.summary = NULL};
+    const int code = translator->plan(d, &report);
 
-    if (summary != NULL && !d->command->json) {
-        app_put_audiences(json_object_get(summary, "audiences"));
-        if (d->target.live != NULL) {
-            summary_put(summary);
-        }
+    if (report.summary != NULL) {
+        plan_print(d, &report);
     }
-    json_decref(summary);
     return code;
 }
 

@@ -5,22 +5,17 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
-#include "client/cli/print.h"
 #include "client/deploy/builder/data_note.h"
 #include "client/deploy/builder/local_files.h"
-#include "client/deploy/builder/plan_lines.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/kept/file_settings.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/plan/app_image.h"
 #include "client/deploy/plan/cron.h"
-#include "client/lib/output/shape_size.h"
-#include "client/lib/output/shape_summary.h"
 #include "client/lib/scratch.h"
 #include "client/source/files/placeholders.h"
 #include "client/worker/foreign_source.h"
-#include "client/workload/vm_sleep.h"
 #include "proto/base/check.h"
 
 enum { LIKELY_WORKER_MS = 10000 };
@@ -124,170 +119,6 @@ static void fill(struct deploy_plan *plan)
                            : !told && app->kind != APP_SITE ? (char *)(uintptr_t) "any"
                                                             : workload->health;
     }
-}
-
-/* Both return an array of option values, which the caller frees. */
-static json_t *describe_mounts(const struct vm_volumes *volumes)
-{
-    json_t *lines = json_array();
-
-    for (size_t i = 0; i < volumes->count; i++) {
-        const Fly__V1__Volume *v = volumes->list[i];
-        (void)json_array_append_new(
-            lines, json_sprintf("%s:%s%s", v->name, v->path, v->read_only ? ":ro" : ""));
-    }
-    return lines;
-}
-
-static json_t *describe_links(const struct vm_links *links)
-{
-    json_t *lines = json_array();
-
-    for (size_t i = 0; i < links->count; i++) {
-        char text[VM_LINK_TEXT_SIZE];
-        (void)json_array_append_new(lines, json_string(vm_link_text(links->list[i], text)));
-    }
-    return lines;
-}
-
-/* Frees `lines`. */
-static void put_lines(const char *label, json_t *lines)
-{
-    for (size_t i = 0; i < json_array_size(lines); i++) {
-        command_put_line(label, json_string_value(json_array_get(lines, i)));
-    }
-    json_decref(lines);
-}
-
-static void put_plan_json(const struct deploy_plan *plan, json_t *summary)
-{
-    const struct launch_input *input = &plan->input;
-    const struct app *app = &plan->app;
-    json_t *names = json_array();
-    const char *name = NULL;
-    json_t *value = NULL;
-
-    json_object_foreach(app->env, name, value)
-    {
-        FLY_CHECK(json_array_append_new(names, json_string(name)) == 0);
-    }
-    json_t *all = json_pack(
-        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:o,s:o,s:o,s:"
-        "O,s:i,s:o,s:b}",
-        "name", input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL,
-        "site", app->kind == APP_SITE ? app->site : NULL, "image",
-        app->kind == APP_IMAGE ? app->image : NULL, "build",
-        app->kind == APP_BUILD ? app->build : NULL, "before",
-        app->release[0] != '\0' ? app->release : NULL, "volumes", (int)input->program.volumes.count,
-        "port", (int)input->program.workload.port, "health",
-        input->program.workload.health[0] != '\0' ? input->program.workload.health : NULL, "region",
-        input->region, "cores", (int)input->cores, "memory_bytes", (json_int_t)input->memory_bytes,
-        "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
-        "dropped_variables", shape_summary_names(summary, SUMMARY_REMOVED, "variable"), "mounts",
-        describe_mounts(&input->program.volumes), "links", describe_links(&input->program.links),
-        "processes", plan->processes, "sleep_ms", (int)input->program.workload.sleep_ms, "publish",
-        publishing_list_of(&input->program.workload), "private",
-        input->program.workload.unpublished);
-    (void)json_object_set_new(all, "file_settings", file_settings_describe(app));
-    (void)shape_reservation(all, VM_SIZE_RESERVATION(input));
-    deploy_source_put_plan(&plan->source, all);
-    runtime_put_plan(&plan->runtime, &plan->source, all);
-    command_put_json(shape_summary_into(all, summary));
-}
-
-static void put_process(const json_t *process)
-{
-    const char *start = json_string_value(json_object_get(process, "start"));
-    const char *image = json_string_value(json_object_get(process, "image"));
-    const struct reservation reservation = shape_reservation_of(process);
-    char size[COMMAND_SIZE_TEXT];
-    char text[RPC_TEXT_SIZE];
-
-    command_size_text((uint32_t)json_integer_value(json_object_get(process, "cores")),
-                      (uint64_t)json_integer_value(json_object_get(process, "memory_bytes")),
-                      reservation, size);
-    (void)snprintf(text, sizeof text, "%s, %d with %s each: %s%s%s",
-                   json_string_value(json_object_get(process, "name")),
-                   (int)json_integer_value(json_object_get(process, "count")), size,
-                   image != NULL ? image : "", image != NULL && start != NULL ? " " : "",
-                   start != NULL ? start : "");
-    command_put_line("process", text);
-}
-
-static void put_replicas(const struct launch_input *input)
-{
-    const char *last = strrchr(input->region, ',');
-    const bool anywhere = strcasecmp(last != NULL ? last + 1 : input->region, "any") == 0;
-    const size_t named = !anywhere      ? strlen(input->region)
-                         : last != NULL ? (size_t)(last - input->region)
-                                        : 0;
-    char text[COMMAND_SIZE_TEXT + COMMAND_REGIONS_SIZE + 64];
-    char size[COMMAND_SIZE_TEXT];
-
-    command_size_text(input->cores, input->memory_bytes, VM_SIZE_RESERVATION(input), size);
-    (void)snprintf(text, sizeof text, "%u with %s each, in %s%.*s%s%s", input->count, size,
-                   named > 0 ? "region " : "", (int)named, input->region,
-                   named > 0 && anywhere ? ", or else " : "", anywhere ? "any region" : "");
-    command_put_line("replicas", text);
-}
-
-void deploy_plan_put(const struct deploy_plan *plan, const struct command *command, json_t *summary)
-{
-    const struct app *app = &plan->app;
-    char text[COMMAND_SIZE_TEXT + 64];
-    const char *name = NULL;
-    json_t *entry = NULL;
-
-    if (command->json) {
-        put_plan_json(plan, summary);
-        return;
-    }
-    command_put_line("name", plan->input.name);
-    command_put_line("found", app->why);
-    command_put_line(app->kind == APP_SITE    ? "serves"
-                     : app->kind == APP_IMAGE ? "image"
-                     : app->kind == APP_BUILD ? "builds"
-                                              : "starts",
-                     app->kind == APP_SITE    ? (app_has_steps(app)     ? "the build's output"
-                                                 : app->site[0] != '\0' ? app->site
-                                                                        : ".")
-                     : app->kind == APP_IMAGE ? app->image
-                     : app->kind == APP_BUILD ? app->build
-                                              : app->start);
-    if (app->kind != APP_PROGRAM && (app->command != NULL || app->start[0] != '\0')) {
-        command_put_line("starts", app->command != NULL ? app->command : app->start);
-    }
-    runtime_put_plan(&plan->runtime, &plan->source, NULL);
-    plan_lines_put_steps(app);
-    if (plan->input.program.workload.port != 0) {
-        (void)snprintf(text, sizeof text, "%u", plan->input.program.workload.port);
-        command_put_line("port", text);
-    }
-    vm_sleep_put_line(plan->input.program.workload.sleep_ms);
-    if (app->release[0] != '\0') {
-        command_put_line("before", app->release);
-    }
-    json_object_foreach(app->cron, name, entry)
-    {
-        const char *times = json_string_value(entry);
-        (void)snprintf(text, sizeof text, "%s, at %.*s", name, (int)strcspn(times, "\n"), times);
-        command_put_line("cron", text);
-    }
-    if (plan->input.program.volumes.count > 0) {
-        command_put_line("volumes", "the old replica stops before the new replica starts");
-    }
-    put_lines("mounts", describe_mounts(&plan->input.program.volumes));
-    put_lines("publishes", publishing_list_of(&plan->input.program.workload));
-    if (plan->input.program.workload.unpublished) {
-        command_put_line("publishes", "nothing: the app is private");
-    }
-    put_lines("links", describe_links(&plan->input.program.links));
-    put_lines("keeps", json_incref(plan->kept));
-    put_replicas(&plan->input);
-    for (size_t i = 0; i < json_array_size(plan->processes); i++) {
-        put_process(json_array_get(plan->processes, i));
-    }
-    deploy_source_put_plan(&plan->source, NULL);
 }
 
 static void say_notes(const struct deploy_plan *plan, const struct command *command)

@@ -51,9 +51,6 @@ void deploy_plan_mount(struct deploy_plan *plan);
 /* Fills the rest, once `options` is complete. `first`: the app has no release yet. Calls
  * command_usage if there is nothing to start. */
 void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool first);
-/* Shows it on stdout. With --json it includes the summary (client/lib/output/shape_summary.h). */
-void deploy_plan_put(const struct deploy_plan *plan, const struct command *command,
-                     json_t *summary);
 /* Adds the variables of [env] and [cron] to the program's. */
 void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *command);
 /* A command as the arguments of an image's entry point. `words` has room for WORKLOAD_WORDS_MAX.

@@ -60,13 +60,15 @@ struct deploy {
     struct deploy_target target;
 };
 
+struct plan_report;
+
 /* One kind of app. Functions return an exit code, and have shown any failure. */
 struct deploy_translator {
     /* Once, after the kind is chosen: refuses what does not apply to it, and does the slow work
      * that a further attempt need not repeat. */
     int (*prepare)(struct deploy *d);
-    /* Prints the plan, and sets `summary`, which the caller owns, unless there is no plan. */
-    int (*plan)(struct deploy *d, json_t **summary);
+    /* Fills `report` (prepare/plan_print.h), unless there is no plan to print. */
+    int (*plan)(struct deploy *d, struct plan_report *report);
     /* After each reading of the app: fills the processes of d->target, and d->wishes. */
     int (*translate)(struct deploy *d);
     /* After a rollout: true if it has shown that another translation is needed. May be NULL. */

@@ -17,6 +17,7 @@
 #include "client/deploy/prepare/whole_app.h"
 #include "client/deploy/program/links.h"
 #include "client/deploy/program/packages.h"
+#include "client/deploy/program/plan.h"
 #include "client/deploy/program/processes.h"
 #include "client/deploy/rollout/volumes.h"
 #include "client/deploy/source/write.h"
@@ -127,7 +128,7 @@ static json_t *summarise_plan(struct deploy *d)
     return summary;
 }
 
-static int put_plan(struct deploy *d, json_t **summary)
+static int make_plan(struct deploy *d, struct plan_report *report)
 {
     const int code = inherit(d);
 
@@ -139,14 +140,14 @@ static int put_plan(struct deploy *d, json_t **summary)
     }
     app_image_plan(&d->plan, d->command);
     deploy_volumes_say_plan(&d->target);
-    *summary = d->found ? summarise_plan(d) : deploy_summary_unknown();
+    json_t *summary = d->found ? summarise_plan(d) : deploy_summary_unknown();
     if ((d->plan.app.kind == APP_IMAGE || d->plan.app.kind == APP_BUILD) &&
         !d->plan.app.generated && d->target.live == NULL) {
         command_say(d->command, "a plan does not read the image: any VOLUME path of it %s",
                     d->plan.input.count > 1 ? "is temporary, because of the several replicas"
                                             : "gets a volume");
     }
-    deploy_plan_put(&d->plan, d->command, *summary);
+    *report = program_plan_report(&d->plan, summary);
     return EXIT_DONE;
 }
 
@@ -316,4 +317,4 @@ static bool corrects(struct deploy *d)
 }
 
 const struct deploy_translator program_translator = {
-    .prepare = prepare, .plan = put_plan, .translate = translate, .corrects = corrects};
+    .prepare = prepare, .plan = make_plan, .translate = translate, .corrects = corrects};

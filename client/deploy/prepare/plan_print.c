@@ -1,0 +1,45 @@
+#include "client/deploy/prepare/plan_print.h"
+
+#include "client/apps/app_audience.h"
+#include "client/cli/print.h"
+#include "client/cli/summary_print.h"
+#include "client/lib/output/shape_summary.h"
+
+void plan_print_lines(const char *label, const json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        command_put_line(label, json_string_value(json_array_get(lines, i)));
+    }
+}
+
+static void put_json(const struct deploy *d, const struct plan_report *report)
+{
+    json_t *all =
+        json_pack("{s:s,s:s,s:s,s:O,s:O}", "name", report->name, "found", report->found, "region",
+                  d->plan.input.region, "notes", report->notes, "kept", report->kept);
+
+    (void)json_object_update_new(all, report->describe(report));
+    command_put_json(shape_summary_into(all, report->summary));
+}
+
+static void put_text(const struct deploy *d, const struct plan_report *report)
+{
+    command_put_line("name", report->name);
+    command_put_line("found", report->found);
+    report->put_details(report);
+    app_put_audiences(json_object_get(report->summary, "audiences"));
+    if (d->target.live != NULL) {
+        summary_put(report->summary);
+    }
+}
+
+void plan_print(const struct deploy *d, const struct plan_report *report)
+{
+    if (d->command->json) {
+        put_json(d, report);
+    } else {
+        put_text(d, report);
+    }
+    json_decref(report->notes);
+    json_decref(report->summary);
+}
