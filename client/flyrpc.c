@@ -12,11 +12,11 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/redact.h"
-#include "client/command/apps/deploy_command.h"
+#include "client/command/apps/orders.h"
 #include "client/command/cluster/doctor.h"
 #include "client/deploy/builder/side.h"
 #include "client/source/credentials/stored.h"
-#include "client/worker/arguments.h"
+#include "client/worker/command_line.h"
 #include "client/worker/credential.h"
 #include "client/worker/curl.h"
 #include "client/worker/order.h"
@@ -89,37 +89,33 @@ static int run_command(int argc, char **argv)
         commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }
 
-/* The request borrows from the order, which therefore stays. */
-static int run_deploy_order(Fly__Worker__Order *order, int argc, char **argv)
+/* Runs in the sandbox. The command borrows from the order, which therefore stays. */
+static int run_app_order(Fly__Worker__Order *order, int argc, char **argv)
 {
     static Fly__Worker__Order *volatile kept;
+    static struct worker_command_line line;
+    const bool is_request = order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY;
 
     kept = order;
     variables_take_secrets_literally();
-    worker_enter(kept->deploy->git_push ? kept->deploy->branch : "");
+    worker_enter(is_request && kept->deploy->git_push ? kept->deploy->branch : "");
+    if (order->job_case == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {
+        worker_command_line_read(order->command_line, argv[0], &line);
+        return run_command(line.count, line.list);
+    }
     begin(argc, argv);
-    return deploy_order_main(kept->deploy);
+    return is_request ? order_run(order->deploy) : follow_order_main(order->follow);
 }
 
-/* Frees the order. A job for an app runs as a command in the sandbox. */
+/* Takes over the order. */
 static int run_order(Fly__Worker__Order *order, int argc, char **argv)
 {
-    static struct deploy_arguments arguments;
     const Fly__Worker__Order__JobCase job = order->job_case;
 
     stored_take_pass(order->pass);
-    if (job == FLY__WORKER__ORDER__JOB_DEPLOY &&
-        (order->deploy->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY ||
-         order->deploy->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN)) {
-        return run_deploy_order(order, argc, argv);
-    }
     if (job == FLY__WORKER__ORDER__JOB_DEPLOY || job == FLY__WORKER__ORDER__JOB_FOLLOW ||
         job == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {
-        deploy_arguments_of(order, argv[0], &arguments);
-        fly__worker__order__free_unpacked(order, NULL);
-        variables_take_secrets_literally();
-        worker_enter("");
-        return run_command(arguments.count, arguments.list);
+        return run_app_order(order, argc, argv);
     }
     if (job == FLY__WORKER__ORDER__JOB_CREDENTIAL) {
         worker_enter("");

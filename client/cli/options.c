@@ -6,6 +6,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
 #include "client/cli/usage.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -243,12 +244,45 @@ static void begin_trace(struct command *command)
     }
 }
 
+static void prepare_session(struct command *command, bool over_nng)
+{
+    const char *timeout = getenv("FLYRPC_TIMEOUT");
+    struct fly_error error = {0};
+
+    if (command->timeout_given_ms == 0 && timeout != NULL && timeout[0] != '\0') {
+        command->timeout_ms = parse_timeout("FLYRPC_TIMEOUT", timeout);
+    }
+    if (settings_resolve(&command->flags, &command->settings, &error) != FLY_OK) {
+        command_usage("%s", error.text);
+    }
+    if (address_list_check(command->settings.addr, &error) != FLY_OK ||
+        (command->settings.ca[0] != '\0' &&
+         settings_read_ca(command->settings.ca, command->ca_pem, &error) != FLY_OK)) {
+        command_usage("%s", error.text);
+    }
+    session_init(&command->session, command->settings.addr, command->settings.token);
+    command->session.ca_pem = command->ca_pem[0] != '\0' ? command->ca_pem : NULL;
+    command->session.prefers_nng =
+        over_nng && command->settings.transport != SETTINGS_TRANSPORT_SOCKET;
+    begin_trace(command);
+}
+
+void command_begin_for_node(struct command *command, const char *name, const char *app)
+{
+    *command = (struct command){.name = name, .json = true, .timeout_ms = TIMEOUT_DEFAULT_MS};
+    usage_set(name, true);
+    if (app != NULL) {
+        command->words[command->word_count++] = app;
+        command->takes_app = true;
+    }
+    prepare_session(command, false);
+}
+
 void command_begin(struct command *command, const struct command_spec *spec, int argc, char **argv)
 {
     const struct argp_option *const tables[] = {spec->options,
                                                 spec->app != NULL ? app_options : NULL,
                                                 spec->local ? NULL : edge_options, print_options};
-    struct fly_error error = {0};
 
     *command = (struct command){.name = spec->name, .timeout_ms = TIMEOUT_DEFAULT_MS};
     int end = usage_check(spec, tables, FLY_ARRAY_COUNT(tables), argc, argv);
@@ -268,23 +302,7 @@ void command_begin(struct command *command, const struct command_spec *spec, int
     if (spec->local) {
         return;
     }
-    const char *timeout = getenv("FLYRPC_TIMEOUT");
-    if (command->timeout_given_ms == 0 && timeout != NULL && timeout[0] != '\0') {
-        command->timeout_ms = parse_timeout("FLYRPC_TIMEOUT", timeout);
-    }
-    if (settings_resolve(&command->flags, &command->settings, &error) != FLY_OK) {
-        command_usage("%s", error.text);
-    }
-    if (address_list_check(command->settings.addr, &error) != FLY_OK ||
-        (command->settings.ca[0] != '\0' &&
-         settings_read_ca(command->settings.ca, command->ca_pem, &error) != FLY_OK)) {
-        command_usage("%s", error.text);
-    }
-    session_init(&command->session, command->settings.addr, command->settings.token);
-    command->session.ca_pem = command->ca_pem[0] != '\0' ? command->ca_pem : NULL;
-    command->session.prefers_nng =
-        spec->over_nng && command->settings.transport != SETTINGS_TRANSPORT_SOCKET;
-    begin_trace(command);
+    prepare_session(command, spec->over_nng);
     if (finds_app) {
         complete_words(command, spec, spec->app->find(command, spec));
     }

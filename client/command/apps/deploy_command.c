@@ -1,9 +1,10 @@
-#include "client/command/apps/deploy_command.h"
-
+/* flyrpc deploy - from a command line or from a node's order. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
+#include "client/command/apps/orders.h"
 #include "client/deploy/driver/driver.h"
 #include "client/deploy/driver/follow_loop.h"
 #include "client/deploy/prepare/take_settings.h"
@@ -33,11 +34,7 @@ COMMAND_MAIN(command_deploy)
 
 int deploy_order_main(const Fly__V1__StartDeployRequest *order)
 {
-    char name[] = "deploy";
-    char json[] = "--json";
-    char *argv[] = {name, json, NULL};
-
-    deploy_options_parse(&command, &request, 2, argv);
+    command_begin_for_node(&command, "flyrpc deploy", NULL);
     deploy_order_read(order, &request);
     return command_end(&command, deploy_run(&command, &request));
 }

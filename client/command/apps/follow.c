@@ -1,8 +1,8 @@
 /*
  * flyrpc follow - the git branch that the cluster deploys for an app.
  *
- * `status`, `webhook` and `stop` are for users. Nodes run the other subcommands
- * (node/apps/deploys/).
+ * `status`, `webhook` and `stop` are for users. Nodes order the other steps (node/apps/deploys/),
+ * for which a node of 0.13 uses unlisted subcommands.
  */
 #include <string.h>
 
@@ -11,7 +11,9 @@
 #include "client/apps/app_dashboard.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
 #include "client/cli/print.h"
+#include "client/command/apps/orders.h"
 #include "client/deploy/follow/handover.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/source/credentials/private_git.h"
@@ -276,46 +278,23 @@ static int stop(int argc, char **argv)
 
 /* --- for nodes --- */
 
-static const char *app_name = "";
-static const char *branch_name = "";
-
-static void take(int key, const char *value, void *user)
+static int record(const Fly__Worker__Follow *order)
 {
-    (void)user;
-    *(key == KEY_APP ? &app_name : &branch_name) = value;
-}
-
-static void begin_for_node(int words, int argc, char **argv)
-{
-    static const struct argp_option options[] = {
-        {"app", KEY_APP, "NAME", 0, "The app", 0},
-        {"branch", KEY_BRANCH, "NAME", 0, "The branch to record", 0},
-        {0}};
-    const struct command_spec spec = {.name = "flyrpc follow",
-                                      .doc = "Nodes run this command to follow a branch.",
-                                      .options = options,
-                                      .take = take,
-                                      .words_min = words,
-                                      .words_max = words};
-
-    command_begin(&command, &spec, argc, argv);
-}
-
-static int record(int argc, char **argv)
-{
+    const struct branch branch = {order->git_url, order->branch, true};
     char why[RPC_TEXT_SIZE];
 
-    begin_for_node(1, argc, argv);
-    const struct branch branch = {command.words[0], branch_name, true};
-    if (!handover_record(&command, &branch, app_name, why)) {
-        return end(command_fail_text(&command, why));
+    if (branch.url[0] == '-') { /* git would get it */
+        command_usage("the source in the request begins with -");
     }
-    command_say(&command, "the cluster now follows branch %s", branch_name);
-    return end(EXIT_DONE);
+    if (!handover_record(&command, &branch, order->app, why)) {
+        return command_fail_text(&command, why);
+    }
+    command_say(&command, "the cluster now follows branch %s", branch.name);
+    return EXIT_DONE;
 }
 
 /* Reads the app. Its `follow` is the caller's if the result is EXIT_DONE. */
-static int get_own_follow(void)
+static int get_own_follow(const char *app_name)
 {
     struct token_claims claims = {0};
     const int code = get_app(app_name);
@@ -394,18 +373,74 @@ static int sync_branch(const Fly__V1__AppFollow *follow)
     return retrying ? store(NULL, "") : EXIT_DONE;
 }
 
-static int sync_once(int argc, char **argv)
+static int run_step(const Fly__Worker__Follow *order)
 {
-    begin_for_node(0, argc, argv);
-    const int code = get_own_follow();
-    return end(code == EXIT_DONE ? sync_branch(view.app->follow) : code);
+    if (order->step == FLY__WORKER__FOLLOW__STEP__RECORD) {
+        return end(record(order));
+    }
+    const bool syncs = order->step == FLY__WORKER__FOLLOW__STEP__SYNC;
+    if (!syncs && order->step != FLY__WORKER__FOLLOW__STEP__REVOKED) {
+        command_usage("flyrpc does not know the node's action");
+    }
+    const int code = get_own_follow(order->app);
+    if (code != EXIT_DONE) {
+        return end(code);
+    }
+    return end(syncs ? sync_branch(view.app->follow) : store(NULL, GIT_FOLLOW_REVOKED));
 }
 
-static int revoked(int argc, char **argv)
+int follow_order_main(const Fly__Worker__Follow *order)
 {
-    begin_for_node(0, argc, argv);
-    const int code = get_own_follow();
-    return end(code == EXIT_DONE ? store(NULL, GIT_FOLLOW_REVOKED) : code);
+    command_begin_for_node(&command, "flyrpc follow", NULL);
+    return run_step(order);
+}
+
+/* --- for nodes of 0.13 --- */
+
+static void take(int key, const char *value, void *user)
+{
+    Fly__Worker__Follow *order = user;
+
+    *(key == KEY_APP ? &order->app : &order->branch) = (char *)(uintptr_t)value;
+}
+
+static int run_line(Fly__Worker__Follow__Step step, int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        {"app", KEY_APP, "NAME", 0, "The app", 0},
+        {"branch", KEY_BRANCH, "NAME", 0, "The branch to record", 0},
+        {0}};
+    Fly__Worker__Follow order = FLY__WORKER__FOLLOW__INIT;
+    const int words = step == FLY__WORKER__FOLLOW__STEP__RECORD ? 1 : 0;
+    const struct command_spec spec = {.name = "flyrpc follow",
+                                      .doc = "Nodes run this command to follow a branch.",
+                                      .options = options,
+                                      .take = take,
+                                      .user = &order,
+                                      .words_min = words,
+                                      .words_max = words};
+
+    command_begin(&command, &spec, argc, argv);
+    order.step = step;
+    if (words > 0) {
+        order.git_url = (char *)(uintptr_t)command.words[0];
+    }
+    return run_step(&order);
+}
+
+static int record_line(int argc, char **argv)
+{
+    return run_line(FLY__WORKER__FOLLOW__STEP__RECORD, argc, argv);
+}
+
+static int sync_line(int argc, char **argv)
+{
+    return run_line(FLY__WORKER__FOLLOW__STEP__SYNC, argc, argv);
+}
+
+static int revoked_line(int argc, char **argv)
+{
+    return run_line(FLY__WORKER__FOLLOW__STEP__REVOKED, argc, argv);
 }
 
 COMMAND_MAIN(command_follow)
@@ -414,9 +449,9 @@ COMMAND_MAIN(command_follow)
         {"status", status, "Show the branch and its last commit", "shop"},
         {"webhook", webhook, "Show or rotate the secret of the branch's webhook", "shop"},
         {"stop", stop, "Stop following the branch", "shop"},
-        {"record", record, NULL, NULL},
-        {"sync", sync_once, NULL, NULL},
-        {"revoked", revoked, NULL, NULL},
+        {"record", record_line, NULL, NULL},
+        {"sync", sync_line, NULL, NULL},
+        {"revoked", revoked_line, NULL, NULL},
     };
 
     return command_dispatch("flyrpc follow",

@@ -4,8 +4,10 @@
 
 #include "client/apps/app_list.h"
 #include "client/cli/arguments.h"
+#include "client/cli/node_command.h"
 #include "client/cli/print.h"
 #include "client/command/apps/app_commands.h"
+#include "client/command/apps/orders.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/kept/record.h"
 #include "client/lib/output/shape.h"
@@ -193,6 +195,23 @@ static int put_result(const struct survey *s)
     return s->unknown > 0 || s->incomplete ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
 
+static int run(struct command *command)
+{
+    struct survey survey = {.command = command, .images = json_array(), .verdicts = json_object()};
+    const char *name = command->word_count > 0 ? command_plain(command->words[0]) : NULL;
+
+    if (name != NULL && name[0] == '\0') {
+        command_usage("the app's name is empty");
+    }
+    int code = name != NULL ? add_app(&survey, "", name, true) : add_all(&survey);
+    if (code == EXIT_DONE) {
+        code = session_interrupted() ? EXIT_INTERRUPTED : put_result(&survey);
+    }
+    json_decref(survey.images);
+    json_decref(survey.verdicts);
+    return command_end(command, code);
+}
+
 int apps_outdated_main(int argc, char **argv)
 {
     const struct command_spec spec = {
@@ -207,16 +226,13 @@ int apps_outdated_main(int argc, char **argv)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    struct survey survey = {.command = &command, .images = json_array(), .verdicts = json_object()};
-    const char *name = command.word_count > 0 ? command_plain(command.words[0]) : NULL;
-    if (name != NULL && name[0] == '\0') {
-        command_usage("the app's name is empty");
-    }
-    int code = name != NULL ? add_app(&survey, "", name, true) : add_all(&survey);
-    if (code == EXIT_DONE) {
-        code = session_interrupted() ? EXIT_INTERRUPTED : put_result(&survey);
-    }
-    json_decref(survey.images);
-    json_decref(survey.verdicts);
-    return command_end(&command, code);
+    return run(&command);
+}
+
+int outdated_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    struct command command;
+
+    command_begin_for_node(&command, "flyrpc apps outdated", order->app);
+    return run(&command);
 }

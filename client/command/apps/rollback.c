@@ -7,7 +7,9 @@
 #include "client/cli/arguments.h"
 #include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
 #include "client/cli/print.h"
+#include "client/command/apps/orders.h"
 #include "client/command/apps/release_change.h"
 #include "client/command/apps/rollback_data.h"
 #include "client/command/apps/rollback_keeps.h"
@@ -18,6 +20,8 @@
 #include "client/deploy/rollout/spec.h"
 #include "client/deploy/rollout/watch_rollout.h"
 #include "proto/base/clock.h"
+
+static const char *named_release; /* NULL: the default */
 
 static bool has_lost_its_hosts(const struct deploy_target *t)
 {
@@ -273,8 +277,7 @@ static int restore(struct deploy_target *t, void *user)
                              "host %s is unreachable, and no other host stores a release of %s",
                              t->releases.missing, t->name);
     }
-    const char *word =
-        command->word_count > 1 ? command->words[1] : rollback_data_default(t, &data);
+    const char *word = named_release != NULL ? named_release : rollback_data_default(t, &data);
     if (word == NULL && data.after_cancel) {
         return EXIT_DONE; /* the cancellation has left no snapshot to restore */
     }
@@ -330,7 +333,7 @@ static int restore(struct deploy_target *t, void *user)
 /* Sets `done` if cancelling a rollout was all that the command had to do. */
 static int cancel_rollout(struct deploy_target *t, bool *done)
 {
-    const bool to_previous = t->command->word_count == 1;
+    const bool to_previous = named_release == NULL;
     bool cancelled = false;
     int code = deploy_target_read(t, DEPLOY_TO_READ);
 
@@ -339,7 +342,7 @@ static int cancel_rollout(struct deploy_target *t, bool *done)
         return code;
     }
     if (!to_previous) { /* refuses an unknown release before anything changes */
-        const struct deploy_release *to = choose(t, t->command->words[1]);
+        const struct deploy_release *to = choose(t, named_release);
         if (t->view.app->rollout->release != NULL &&
             to->number == t->view.app->rollout->release->number) {
             command_usage("release %u is still being rolled out", to->number);
@@ -349,6 +352,20 @@ static int cancel_rollout(struct deploy_target *t, bool *done)
     *done = cancelled && to_previous && !data.wanted;
     data.after_cancel = cancelled;
     return code;
+}
+
+static int run(struct deploy_target *t)
+{
+    bool done = false;
+    int code = t->service == NULL ? cancel_rollout(t, &done) : EXIT_DONE;
+
+    if (code == EXIT_DONE && !done && t->service == NULL && named_release == NULL) {
+        code = wait_for_hosts(t);
+    }
+    if (code == EXIT_DONE && !done) {
+        code = deploy_rollout_change(t, restore, t->command);
+    }
+    return command_end(t->command, code);
 }
 
 enum { KEY_DETACH = 1, KEY_DOWNTIME, KEY_RESTORE_ENV, KEY_WITH_DATA, KEY_YES };
@@ -396,16 +413,25 @@ COMMAND_MAIN(command_rollback)
         .words_max = 2,
     };
     struct command command;
-    bool done = false;
 
     command_begin(&command, &spec, argc, argv);
     deploy_target_init_word(&target, &command, NULL);
-    int code = target.service == NULL ? cancel_rollout(&target, &done) : EXIT_DONE;
-    if (code == EXIT_DONE && !done && target.service == NULL && command.word_count == 1) {
-        code = wait_for_hosts(&target);
-    }
-    if (code == EXIT_DONE && !done) {
-        code = deploy_rollout_change(&target, restore, &command);
-    }
-    return command_end(&command, code);
+    named_release = command.word_count > 1 ? command.words[1] : NULL;
+    return run(&target);
+}
+
+int rollback_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    static struct deploy_target target;
+    static char number[16];
+    struct command command;
+
+    command_begin_for_node(&command, "flyrpc rollback", order->app);
+    target.allow_downtime = order->allow_downtime;
+    restores_env = order->restore_env;
+    data.wanted = order->with_data;
+    (void)snprintf(number, sizeof number, "%u", order->release);
+    named_release = order->release != 0 ? number : NULL;
+    deploy_target_init(&target, &command, order->app);
+    return run(&target);
 }

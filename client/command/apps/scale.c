@@ -7,8 +7,12 @@
 #include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
+#include "client/command/apps/orders.h"
 #include "client/deploy/plan/deploy_plan.h"
+#include "client/deploy/request/node_order.h"
 #include "client/deploy/rollout/rollout.h"
+#include "client/workload/program_settings.h"
 #include "proto/base/check.h"
 
 enum { KEY_DETACH = 0x200, KEY_DOWNTIME, KEY_PROCESS, COUNT_MAX = 1000 };
@@ -45,6 +49,15 @@ static bool is_count(const char *word)
     return app_argument_is_number(word) || strchr(word, '=') != NULL || strcmp(word, "count") == 0;
 }
 
+static void add_count(struct scale *s, const char *process, size_t size, uint32_t count)
+{
+    if (size >= DEPLOY_PROCESS_NAME_SIZE) {
+        command_usage("a process name has at most %d characters", DEPLOY_PROCESS_NAME_SIZE - 1);
+    }
+    memcpy(s->counts[s->count_count].process, process, size);
+    s->counts[s->count_count++].count = count;
+}
+
 /* "3" or "worker=3". */
 static void take_count(struct scale *s, const char *word)
 {
@@ -61,11 +74,7 @@ static void take_count(struct scale *s, const char *word)
         command_usage(
             "--process cannot be combined with PROCESS=REPLICAS, and neither can APP/SERVICE");
     }
-    if (size >= DEPLOY_PROCESS_NAME_SIZE) {
-        command_usage("a process name has at most %d characters", DEPLOY_PROCESS_NAME_SIZE - 1);
-    }
-    memcpy(s->counts[s->count_count].process, equals != NULL ? word : s->process, size);
-    s->counts[s->count_count++].count = count;
+    add_count(s, equals != NULL ? word : s->process, size, count);
 }
 
 /* `web`, and `worker` for an app without a port, also name the main process. */
@@ -123,6 +132,17 @@ static int apply(struct deploy_target *t, void *user)
     return resized || moves || t->live == NULL ? deploy_target_load(t) : EXIT_DONE;
 }
 
+static int run(struct command *command, struct scale *s)
+{
+    deploy_target_init(&s->target, command, command_plain(command->words[0]));
+    const int code = deploy_rollout_change(&s->target, apply, s);
+    if (code == EXIT_NO_PLACEMENT && s->size.memory != NULL && launch_like_mb(&s->size)) {
+        command_say(command, "hint: --memory %s means GB; did you mean %sMB?", s->size.memory,
+                    s->size.memory);
+    }
+    return command_end(command, code);
+}
+
 COMMAND_MAIN(command_scale)
 {
     static const char *const taken[] = {"memory", "cores", "region"};
@@ -162,11 +182,28 @@ COMMAND_MAIN(command_scale)
     for (int i = says_count ? 2 : 1; i < command.word_count; i++) {
         take_count(&s, command.words[i]);
     }
-    deploy_target_init(&s.target, &command, command_plain(command.words[0]));
-    const int code = deploy_rollout_change(&s.target, apply, &s);
-    if (code == EXIT_NO_PLACEMENT && s.size.memory != NULL && launch_like_mb(&s.size)) {
-        command_say(&command, "hint: --memory %s means GB; did you mean %sMB?", s.size.memory,
-                    s.size.memory);
+    return run(&command, &s);
+}
+
+int scale_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    static struct deploy_request request;
+    static struct scale s;
+    struct command command;
+
+    command_begin_for_node(&command, "flyrpc scale", order->app);
+    program_init(&s.size.program);
+    s.process = order->process;
+    deploy_order_read_size(order, &request);
+    for (size_t i = 0; i < request.value_count; i++) {
+        workload_setting_take(request.values[i].setting, request.values[i].text, &s.size);
     }
-    return command_end(&command, code);
+    if (order->n_count > 0) {
+        if (order->count[0] > COUNT_MAX) {
+            command_usage("invalid replica count '%u': must be 0 to %d", order->count[0],
+                          COUNT_MAX);
+        }
+        add_count(&s, s.process, strlen(s.process), order->count[0]);
+    }
+    return run(&command, &s);
 }

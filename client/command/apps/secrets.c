@@ -8,8 +8,11 @@
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
-#include "client/cli/print.h"
+#include "client/cli/node_command.h"
+#include "client/cli/redact.h"
+#include "client/command/apps/orders.h"
 #include "client/command/apps/secret_references.h"
+#include "client/command/apps/variable_list.h"
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
@@ -23,6 +26,8 @@ enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, KEY_DETACH };
 static struct deploy_target target;
 static struct command command;
 static struct variables given;
+static const char *const *names; /* to unset */
+static size_t name_count;
 static struct secrets_process processes[DEPLOY_PROCESSES_MAX];
 static struct service_secrets owners;
 static const char *named_service; /* of `unset`, for which it may be a removed one */
@@ -40,117 +45,6 @@ static void take(int key, const char *value, void *user)
     *(key == KEY_DETACH     ? &target.detaches
       : key == KEY_DOWNTIME ? &target.allow_downtime
                             : &target.allow_single_host) = true;
-}
-
-static void begin(const struct command_spec *spec, int argc, char **argv)
-{
-    command_begin(&command, spec, argc, argv);
-    deploy_target_init_word(&target, &command, NULL);
-}
-
-/* After deploy_target_load. */
-static void read_owners(struct deploy_target *t)
-{
-    for (size_t i = 0; i < t->process_count; i++) {
-        processes[i] = (struct secrets_process){.name = t->processes[i].name,
-                                                .program = t->processes[i].program};
-    }
-    service_secrets_read(&owners, t->name, processes, t->process_count);
-}
-
-/* --- list --- */
-
-/* Reads the chosen process. */
-static int read_app(void)
-{
-    int code = deploy_target_read(&target, DEPLOY_TO_READ);
-
-    code = code == EXIT_DONE ? deploy_target_require(&target) : code;
-    if (code == EXIT_DONE && target.service == NULL && !app_service_is_project(target.live)) {
-        target.process_count = 1;
-    }
-    return code == EXIT_DONE ? deploy_target_load(&target) : code;
-}
-
-static void put_variable(const struct variables *variables, const Fly__V1__Variable *one,
-                         size_t index)
-{
-    if (one->secret && command.json) {
-        command_put_json_element(json_string(one->name), index);
-    } else if (one->secret) {
-        (void)puts(one->name);
-    } else if (command.json) {
-        command_put_json_element(json_pack("{s:s,s:s,s:b}", "name", one->name, "value", one->value,
-                                           "persistent", persistent_has(variables, one->name)),
-                                 index);
-    } else {
-        (void)printf("%s=", one->name);
-        command_put_log_line(stdout, one->value, strlen(one->value));
-    }
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp((*(Fly__V1__Variable *const *)a)->name, (*(Fly__V1__Variable *const *)b)->name);
-}
-
-/* The secrets of a whole Compose project are those of all its services. */
-static struct variables *listed_variables(bool secrets)
-{
-    struct variables *own = &deploy_target_chosen(&target)->program->variables;
-
-    for (size_t i = 1; secrets && target.service == NULL && i < target.process_count; i++) {
-        const struct variables *other = &target.processes[i].program->variables;
-        for (size_t k = 0; k < other->count; k++) {
-            if (other->list[k]->secret) {
-                variables_replace(own, other->list[k]);
-            }
-        }
-    }
-    return own;
-}
-
-static void say_removed_services(void)
-{
-    const char *name = NULL;
-    const json_t *entry = NULL;
-
-    read_owners(&target);
-    json_object_foreach(owners.removed, name, entry)
-    {
-        json_t *variables = service_secrets_of_removed(&owners, name);
-        if (json_object_size(variables) > 0) {
-            command_say(&command, "kept for the removed service %s: %s", name,
-                        service_secrets_list(variables));
-        }
-    }
-    if (json_object_size(owners.defaults) > 0) {
-        command_say(&command, "kept for new services: %s", service_secrets_list(owners.defaults));
-    }
-}
-
-static int list(const struct command_spec *spec, int argc, char **argv, bool secrets)
-{
-    size_t count = 0;
-
-    begin(spec, argc, argv);
-    const int code = read_app();
-    if (code == EXIT_DONE && secrets && target.service == NULL) {
-        say_removed_services();
-    }
-    struct variables *variables = code == EXIT_DONE ? listed_variables(secrets) : &given;
-    qsort((void *)variables->list, variables->count, sizeof(Fly__V1__Variable *), by_name);
-    for (size_t i = 0; code == EXIT_DONE && i < variables->count; i++) {
-        const Fly__V1__Variable *one = variables->list[i];
-        if (secrets ? one->secret && !env_is_withheld(one->name) && !env_is_sealed(one->name)
-                    : !one->secret && !persistent_is_internal(one->name)) {
-            put_variable(variables, one, count++);
-        }
-    }
-    if (code == EXIT_DONE && command.json) {
-        command_end_json_elements(count);
-    }
-    return command_end(&command, code);
 }
 
 /* --- set and unset --- */
@@ -184,7 +78,7 @@ static int load(struct deploy_target *t)
     }
     const int code = deploy_target_load(t);
     if (code == EXIT_DONE) {
-        read_owners(t);
+        variable_list_read_owners(t, processes, &owners);
     }
     return code;
 }
@@ -199,13 +93,13 @@ static void clear_filled(const struct deploy_target *t)
 /* Fills the services again, and records which secrets belong to single services. */
 static void finish(struct deploy_target *t)
 {
-    const size_t count = given.count > 0 ? given.count : (size_t)command.word_count - 1;
+    const size_t count = given.count > 0 ? given.count : name_count;
 
     for (size_t i = 0; i < t->process_count; i++) {
         const json_t *seen = filled_apply(t->processes[i].program, t->command);
         for (size_t k = 0; k < count && t->secrets_change; k++) {
             secret_references_say(t, &t->processes[i], seen,
-                                  given.count > 0 ? given.list[k]->name : command.words[k + 1],
+                                  given.count > 0 ? given.list[k]->name : names[k],
                                   given.count > 0);
         }
     }
@@ -304,9 +198,9 @@ static void unset_one(struct deploy_target *t, const char *name)
 
 static void unset_removed(struct deploy_target *t, json_t *variables)
 {
-    for (int i = 1; i < command.word_count; i++) {
-        if (json_object_del(variables, command.words[i]) != 0) {
-            refuse_missing(t, command.words[i]);
+    for (size_t i = 0; i < name_count; i++) {
+        if (json_object_del(variables, names[i]) != 0) {
+            refuse_missing(t, names[i]);
         }
     }
     t->record_changes = service_secrets_write(&owners, processes, t->process_count);
@@ -329,10 +223,10 @@ static int apply_unset(struct deploy_target *t, void *user)
     if (t->service != NULL) {
         app_service_require(t->view.app, t->service);
     }
-    for (int i = 1; i < command.word_count; i++) {
-        refuse_internal(command.words[i]);
-        refuse_secret(t, command.words[i]);
-        unset_one(t, command.words[i]);
+    for (size_t i = 0; i < name_count; i++) {
+        refuse_internal(names[i]);
+        refuse_secret(t, names[i]);
+        unset_one(t, names[i]);
     }
     clear_filled(t);
     finish(t);
@@ -356,10 +250,6 @@ static void read_variables(bool secrets)
         command_usage("no %s given: pass NAME=VALUE after %s, or on stdin",
                       secrets ? "secrets" : "environment variables", target.name);
     }
-    for (size_t i = 0; i < given.count; i++) {
-        refuse_internal(given.list[i]->name);
-        given.list[i]->secret = secrets;
-    }
 }
 
 /* NAME=VALUE, or a NAME that no app can have. */
@@ -369,6 +259,27 @@ static bool is_variable(const char *word)
 
     return strchr(word, '=') != NULL ||
            (word[0] != '\0' && word[strspn(word, letters)] == '\0' && !fly_name_ok(word));
+}
+
+static int run(bool secrets, bool sets)
+{
+    target.secrets_change = secrets;
+    (void)snprintf(target.what, sizeof target.what, "%s changed",
+                   secrets ? "secrets" : "environment variables");
+    for (size_t i = 0; i < given.count; i++) {
+        refuse_internal(given.list[i]->name);
+        given.list[i]->secret = secrets;
+    }
+    if (!sets) {
+        named_service = target.service;
+        target.service = NULL;
+    }
+    const int code = deploy_rollout_change(&target, sets ? apply_set : apply_unset, NULL);
+    if (code == EXIT_ERROR && secrets && sets && target.view.app != NULL && target.live == NULL) {
+        command_say(&command,
+                    "hint: give the secrets of a first release with `flyrpc deploy --secret NAME`");
+    }
+    return command_end(&command, code);
 }
 
 /* `spec` has the command's texts. */
@@ -381,37 +292,50 @@ static int change(struct command_spec spec, int argc, char **argv, bool secrets,
     spec.follows_app = is_variable;
     spec.words_min = sets ? 1 : 2;
     spec.words_max = COMMAND_VARIABLE_WORDS_MAX;
-    begin(&spec, argc, argv);
-    target.secrets_change = secrets;
-    (void)snprintf(target.what, sizeof target.what, "%s changed",
-                   secrets ? "secrets" : "environment variables");
+    command_begin(&command, &spec, argc, argv);
+    deploy_target_init_word(&target, &command, NULL);
     if (sets) {
         read_variables(secrets);
     } else {
-        named_service = target.service;
-        target.service = NULL;
+        names = command.words + 1;
+        name_count = (size_t)command.word_count - 1;
     }
-    const int code = deploy_rollout_change(&target, sets ? apply_set : apply_unset, NULL);
-    if (code == EXIT_ERROR && secrets && sets && target.view.app != NULL && target.live == NULL) {
-        command_say(&command,
-                    "hint: give the secrets of a first release with `flyrpc deploy --secret NAME`");
+    return run(secrets, sets);
+}
+
+static void take_ordered(Fly__V1__DeployVariable *const *list, size_t count, bool secrets)
+{
+    for (size_t i = 0; i < count; i++) {
+        char *text = NULL;
+        FLY_CHECK(asprintf(&text, "%s=%s", list[i]->name, list[i]->value) > 0);
+        redact_learn_value(text, true);
+        secrets ? variables_take_secret(&given, text) : variables_take(&given, text);
+        free(text);
     }
-    return command_end(&command, code);
+}
+
+int variables_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    const bool secrets = order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS ||
+                         order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS;
+    const bool sets = order->n_names == 0;
+
+    if (secrets) {
+        command_begin_for_node(&command, sets ? "flyrpc secrets set" : "flyrpc secrets unset",
+                               order->app);
+    } else {
+        command_begin_for_node(&command, sets ? "flyrpc env set" : "flyrpc env unset", order->app);
+    }
+    target.allow_downtime = order->allow_downtime;
+    deploy_target_init_word(&target, &command, order->process[0] != '\0' ? order->process : NULL);
+    take_ordered(order->env, order->n_env, false);
+    take_ordered(order->secrets, order->n_secrets, true);
+    names = (const char *const *)order->names;
+    name_count = order->n_names;
+    return run(secrets, sets);
 }
 
 /* --- the commands --- */
-
-static int secrets_list(int argc, char **argv)
-{
-    const struct command_spec spec = {.name = "flyrpc secrets list",
-                                      .args_doc = "APP[/SERVICE]",
-                                      .app = &app_argument,
-                                      .doc = "Lists the names of an app's secrets.",
-                                      .words_min = 1,
-                                      .words_max = 1};
-
-    return list(&spec, argc, argv, true);
-}
 
 static int secrets_set(int argc, char **argv)
 {
@@ -432,19 +356,6 @@ static int secrets_unset(int argc, char **argv)
         .doc = "Removes secrets from an app and replaces its replicas to apply the change."};
 
     return change(spec, argc, argv, true, false);
-}
-
-static int env_list(int argc, char **argv)
-{
-    const struct command_spec spec = {
-        .name = "flyrpc env list",
-        .args_doc = "APP[/SERVICE]",
-        .app = &app_argument,
-        .doc = "Lists the environment variables of an app's main process, except its secrets.",
-        .words_min = 1,
-        .words_max = 1};
-
-    return list(&spec, argc, argv, false);
 }
 
 static int env_set(int argc, char **argv)
@@ -473,8 +384,8 @@ static int env_unset(int argc, char **argv)
 COMMAND_MAIN(command_secrets)
 {
     static const struct command_entry commands[] = {
-        {"list", secrets_list, "List the names of secrets", "shop"},
-        {"ls", secrets_list, NULL, NULL},
+        {"list", secrets_list_main, "List the names of secrets", "shop"},
+        {"ls", secrets_list_main, NULL, NULL},
         {"set", secrets_set, "Set secrets", "shop API_KEY=abc"},
         {"unset", secrets_unset, "Remove secrets", "shop API_KEY"},
     };
@@ -488,8 +399,8 @@ COMMAND_MAIN(command_secrets)
 COMMAND_MAIN(command_env)
 {
     static const struct command_entry commands[] = {
-        {"list", env_list, "List environment variables", "shop"},
-        {"ls", env_list, NULL, NULL},
+        {"list", env_list_main, "List environment variables", "shop"},
+        {"ls", env_list_main, NULL, NULL},
         {"set", env_set, "Set environment variables", "shop LOG=debug"},
         {"unset", env_unset, "Remove environment variables", "shop LOG"},
     };

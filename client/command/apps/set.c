@@ -6,8 +6,11 @@
 #include "client/apps/app_audience.h"
 #include "client/apps/app_service.h"
 #include "client/cli/arguments.h"
+#include "client/cli/node_command.h"
+#include "client/cli/redact.h"
 #include "client/cli/setting_option.h"
 #include "client/command/apps/app_commands.h"
+#include "client/command/apps/orders.h"
 #include "client/command/apps/set_service.h"
 #include "client/command/apps/set_settings.h"
 #include "client/deploy/kept/persistent.h"
@@ -15,6 +18,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/request/command_line.h"
+#include "client/deploy/request/node_order.h"
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/rollout.h"
 #include "proto/base/check.h"
@@ -404,6 +408,31 @@ static void refuse_whole_app_settings(void)
     }
 }
 
+static int run(struct command *command)
+{
+    struct deploy *d = set.deploy = deploy_create(command, &set.request);
+
+    deploy_refuse_settings(d, SETTING_IN_APPS_SET, false);
+    publishing_read(d->plan.options, "publish", &set.publish);
+    publishing_read(d->plan.options, "unpublish", &set.unpublish);
+    if (set.process != NULL) {
+        refuse_whole_app_settings();
+    }
+    if (!needs_release(d)) {
+        if (d->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
+            command_usage("no change is given: see `flyrpc apps set --help`");
+        }
+        if (set.process != NULL) {
+            command_usage("--process: an app is public as a whole");
+        }
+        return command_end(
+            command, app_set_public(command, command_plain(command->words[0]), d->public_ports));
+    }
+    deploy_target_init(&d->target, command, command_plain(command->words[0]));
+    d->target.public_ports = d->public_ports;
+    return command_end(command, deploy_rollout_change(&d->target, apply, NULL));
+}
+
 int apps_set_main(int argc, char **argv)
 {
     enum { OWN_OPTIONS = 3 };
@@ -433,24 +462,23 @@ int apps_set_main(int argc, char **argv)
     set.request.command = command.program;
     set.request.command_count = command.program_count;
     set.process = app_service_take(&command, set.process);
-    struct deploy *d = set.deploy = deploy_create(&command, &set.request);
-    deploy_refuse_settings(d, SETTING_IN_APPS_SET, false);
-    publishing_read(d->plan.options, "publish", &set.publish);
-    publishing_read(d->plan.options, "unpublish", &set.unpublish);
-    if (set.process != NULL) {
-        refuse_whole_app_settings();
+    return run(&command);
+}
+
+int set_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    const Fly__V1__DeploySettings *settings = order->settings;
+    static struct command command;
+
+    command_begin_for_node(&command, "flyrpc apps set", order->app);
+    deploy_order_read_change(order, &set.request);
+    set.process = order->process[0] != '\0' ? order->process : NULL;
+    for (size_t i = 0; settings != NULL && i < settings->n_schedule; i++) {
+        redact_learn_value(settings->schedule[i], false);
+        add_value(&set.schedule, settings->schedule[i]);
     }
-    if (!needs_release(d)) {
-        if (d->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
-            command_usage("no change is given: see `flyrpc apps set --help`");
-        }
-        if (set.process != NULL) {
-            command_usage("--process: an app is public as a whole");
-        }
-        return command_end(
-            &command, app_set_public(&command, command_plain(command.words[0]), d->public_ports));
+    for (size_t i = 0; settings != NULL && i < settings->n_unschedule; i++) {
+        add_value(&set.unschedule, settings->unschedule[i]);
     }
-    deploy_target_init(&d->target, &command, command_plain(command.words[0]));
-    d->target.public_ports = d->public_ports;
-    return command_end(&command, deploy_rollout_change(&d->target, apply, NULL));
+    return run(&command);
 }

@@ -5,7 +5,9 @@
 #include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
 #include "client/cli/print.h"
+#include "client/command/apps/orders.h"
 #include "client/command/apps/secret_references.h"
 #include "client/command/database/database.h"
 #include "client/deploy/compose/stack.h"
@@ -32,6 +34,7 @@ enum {
 struct addition {
     struct command command;
     const char *to;
+    const char *service; /* of a node's order; a command line has it in `to` */
     const char *name;
     const char *variable;
     bool prints_url;
@@ -286,7 +289,7 @@ static void check_options(struct addition *a)
         command_usage("--print-url changes no app: give --name, and neither --to nor --variable");
     }
     if (!a->prints_url) {
-        deploy_target_init_word(&a->app, &a->command, NULL);
+        deploy_target_init_word(&a->app, &a->command, a->service);
     }
     a->name =
         a->name != NULL ? a->name : stack_format("%s-%s", a->app.name, a->database.kind->name);
@@ -306,6 +309,13 @@ static void check_options(struct addition *a)
     if (image != NULL && !consists_of(image, "-./:@")) {
         command_usage("--image needs the name of an image in a registry, such as postgres:16");
     }
+}
+
+static int run(struct addition *a)
+{
+    check_options(a);
+    deploy_target_init(&a->database.app, &a->command, a->name);
+    return command_end(&a->command, a->prints_url ? print_url(a) : add_to_app(a));
 }
 
 COMMAND_MAIN(command_add)
@@ -353,7 +363,25 @@ COMMAND_MAIN(command_add)
         (void)fputs(a.database.kind->template, stdout);
         return command_end(&a.command, EXIT_DONE);
     }
-    check_options(&a);
-    deploy_target_init(&a.database.app, &a.command, a.name);
-    return command_end(&a.command, a.prints_url ? print_url(&a) : add_to_app(&a));
+    return run(&a);
+}
+
+static const char *given(const char *text)
+{
+    return text[0] != '\0' ? command_plain(text) : NULL;
+}
+
+int add_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    static struct addition a;
+
+    command_begin_for_node(&a.command, "flyrpc add", order->app);
+    a.to = order->app;
+    a.service = given(order->process);
+    a.name = given(order->database->name);
+    a.variable = given(order->database->variable);
+    a.app.allow_downtime = order->allow_downtime;
+    a.database.image = given(order->image);
+    a.database.kind = database_kind_find(order->database->kind);
+    return run(&a);
 }

@@ -4,7 +4,9 @@
 #include "client/cli/arguments.h"
 #include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
 #include "client/cli/print.h"
+#include "client/command/apps/orders.h"
 #include "client/command/trash/restore.h"
 #include "client/command/trash/restore_app.h"
 #include "client/deploy/deploy_calls.h"
@@ -255,6 +257,26 @@ static int restore_entry(struct command *command, const Fly__V1__TrashEntry *ent
     return EXIT_DONE;
 }
 
+static int restore_named(struct command *command, const char *word, const struct input *in)
+{
+    Fly__V1__ListTrashRequest request = FLY__V1__LIST_TRASH_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    request.subject = in->subject;
+    const Fly__V1__TrashReply *told =
+        trash_call(command, &rpc_trash_list, &request.base, &reply, &code);
+    const struct token_claims claims = deploy_claims(command);
+    const char *owner = in->subject[0] != '\0' ? in->subject : claims.subject;
+    const Fly__V1__TrashEntry *entry =
+        told != NULL ? find_entry(command, told, word, owner, &code) : NULL;
+    if (entry != NULL) {
+        code = restore_entry(command, entry, in->name);
+    }
+    rpc_reply_fini(&reply);
+    return command_end(command, code);
+}
+
 static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -276,25 +298,20 @@ static int restore(int argc, char **argv)
         .take = take,
         .user = &in,
     };
-    Fly__V1__ListTrashRequest request = FLY__V1__LIST_TRASH_REQUEST__INIT;
-    struct rpc_reply reply = {0};
     struct command command;
-    int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    request.subject = in.subject;
-    const Fly__V1__TrashReply *told =
-        trash_call(&command, &rpc_trash_list, &request.base, &reply, &code);
-    const struct token_claims claims = deploy_claims(&command);
-    const Fly__V1__TrashEntry *entry =
-        told != NULL ? find_entry(&command, told, command_plain(command.words[0]),
-                                  in.subject[0] != '\0' ? in.subject : claims.subject, &code)
-                     : NULL;
-    if (entry != NULL) {
-        code = restore_entry(&command, entry, in.name);
-    }
-    rpc_reply_fini(&reply);
-    return command_end(&command, code);
+    return restore_named(&command, command_plain(command.words[0]), &in);
+}
+
+int trash_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    struct input in = no_input();
+    struct command command;
+
+    command_begin_for_node(&command, "flyrpc trash restore", NULL);
+    in.name = order->trash_name;
+    return restore_named(&command, order->trash_id, &in);
 }
 
 /* --- empty --- */

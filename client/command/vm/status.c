@@ -13,8 +13,10 @@
 #include "client/apps/app_word.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/node_command.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
+#include "client/command/apps/orders.h"
 #include "client/command/vm/app_word.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
@@ -250,6 +252,52 @@ static bool show_app(struct command *command, const struct command_about *about,
     return done;
 }
 
+static int run(struct command *command, const struct command_about *about, bool waits)
+{
+    const bool asks = about->want == FLY__V1__VM_WANT__VM_WANT_NONE;
+    Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
+    Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    char vm[16] = "";
+    int code = EXIT_DONE;
+
+    if (asks ? show_app(command, about, vm, &code)
+             : change_app(command, about->want, waits, &code)) {
+        return command_end(command, code);
+    }
+    command->takes_copies = about->copies != NULL || about->show != NULL;
+    status.vm = want.vm = command->copies != NULL ? command->copies[0]
+                          : vm[0] != '\0'         ? vm
+                                          : (char *)(uintptr_t)command_vm_word(command, 0, vm);
+    want.want = about->want;
+    if (command->copy_count > 1 && about->copies != NULL) {
+        return command_end(command, about->copies(command));
+    }
+    if (waits) {
+        return command_end(command, change_and_wait(command, want.vm, want.want));
+    }
+    if (command_try(command, asks ? &rpc_edge_status : &rpc_edge_want,
+                    asks ? &status.base : &want.base, &reply, &failure) != FLY_OK) {
+        code = command_fail_vm(command, &failure, !asks);
+    } else {
+        const Fly__V1__Vm *told = ((const Fly__V1__StatusReply *)reply.message)->vm;
+        if (!asks && told != NULL) {
+            command_did(command, "VM %s was asked to %s", told->id, strrchr(about->name, ' ') + 1);
+        }
+        /* of an answer without a VM the latter says what is wrong */
+        code = told != NULL && about->show != NULL ? about->show(command, told)
+                                                   : show_changed(command, told, false);
+        if (asks && about->show == NULL && code == EXIT_DONE && !command->json) {
+            put_app_address(command, told);
+            command_put_volumes(command, told);
+        }
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return command_end(command, code);
+}
+
 int command_about_vm(int argc, char **argv, const struct command_about *about)
 {
     static const struct argp_option options[] = {
@@ -267,49 +315,10 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
         .words_min = 1,
         .words_max = 1,
     };
-    Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
-    Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct failure failure = {0};
     struct command command;
-    char vm[16] = "";
-    int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    if (asks ? show_app(&command, about, vm, &code)
-             : change_app(&command, about->want, waits, &code)) {
-        return command_end(&command, code);
-    }
-    command.takes_copies = about->copies != NULL || about->show != NULL;
-    status.vm = want.vm = command.copies != NULL ? command.copies[0]
-                          : vm[0] != '\0'        ? vm
-                                          : (char *)(uintptr_t)command_vm_word(&command, 0, vm);
-    want.want = about->want;
-    if (command.copy_count > 1 && about->copies != NULL) {
-        return command_end(&command, about->copies(&command));
-    }
-    if (waits) {
-        return command_end(&command, change_and_wait(&command, want.vm, want.want));
-    }
-    if (command_try(&command, asks ? &rpc_edge_status : &rpc_edge_want,
-                    asks ? &status.base : &want.base, &reply, &failure) != FLY_OK) {
-        code = command_fail_vm(&command, &failure, !asks);
-    } else {
-        const Fly__V1__Vm *told = ((const Fly__V1__StatusReply *)reply.message)->vm;
-        if (!asks && told != NULL) {
-            command_did(&command, "VM %s was asked to %s", told->id, strrchr(about->name, ' ') + 1);
-        }
-        /* of an answer without a VM the latter says what is wrong */
-        code = told != NULL && about->show != NULL ? about->show(&command, told)
-                                                   : show_changed(&command, told, false);
-        if (asks && about->show == NULL && code == EXIT_DONE && !command.json) {
-            put_app_address(&command, told);
-            command_put_volumes(&command, told);
-        }
-    }
-    rpc_reply_fini(&reply);
-    failure_fini(&failure);
-    return command_end(&command, code);
+    return run(&command, about, waits);
 }
 
 COMMAND_MAIN(command_status)
@@ -363,16 +372,24 @@ static int restart_copies(struct command *command)
     return code;
 }
 
+static const struct command_about restart = {
+    .name = "flyrpc restart",
+    .doc = "Restarts the program in a VM, or the replicas of an app.\v"
+           "The replicas of an app restart one at a time. Exit code 75 means that the "
+           "response was lost and the program may have restarted: check 'flyrpc status'.",
+    .want = FLY__V1__VM_WANT__VM_WANT_RESTART,
+    .copies = restart_copies,
+};
+
 COMMAND_MAIN(command_restart)
 {
-    return command_about_vm(
-        argc, argv,
-        &(struct command_about){
-            .name = "flyrpc restart",
-            .doc = "Restarts the program in a VM, or the replicas of an app.\v"
-                   "The replicas of an app restart one at a time. Exit code 75 means that the "
-                   "response was lost and the program may have restarted: check 'flyrpc status'.",
-            .want = FLY__V1__VM_WANT__VM_WANT_RESTART,
-            .copies = restart_copies,
-        });
+    return command_about_vm(argc, argv, &restart);
+}
+
+int restart_order_main(const Fly__V1__StartDeployRequest *order)
+{
+    struct command command;
+
+    command_begin_for_node(&command, restart.name, order->app);
+    return run(&command, &restart, false);
 }

@@ -90,37 +90,51 @@ static void read_source(const Fly__V1__StartDeployRequest *order, struct deploy_
     }
 }
 
-/* The settings whose rows have `has_field`. A new setting gets no field. */
-static void read_fields(const Fly__V1__StartDeployRequest *order, struct deploy_request *request)
+void deploy_order_read_size(const Fly__V1__StartDeployRequest *order,
+                            struct deploy_request *request)
 {
     char cores[CORES_TEXT_SIZE];
 
-    add_text(request, "name", order->app);
     add_text(request, "region", order->region);
-    add_number(request, "count", order->n_count > 0 ? order->count[0] : 0, "");
     add_number(request, "cores", order->cores, "");
     if (order->millicores != 0) {
         add_made(request, "cores", json_string(millicores_format(order->millicores, cores)));
     }
     add_number(request, "memory", order->memory_bytes, "B");
+}
+
+/* The settings whose rows have `has_field`. A new setting gets no field. */
+static void read_fields(const Fly__V1__StartDeployRequest *order, struct deploy_request *request)
+{
+    add_text(request, "name", order->app);
+    add_number(request, "count", order->n_count > 0 ? order->count[0] : 0, "");
+    deploy_order_read_size(order, request);
     add_text(request, "failover", order->failover);
     add_flag(request, "worker", order->worker);
     add_variables(request, "env", order->env, order->n_env);
     add_variables(request, "secret", order->secrets, order->n_secrets);
     add_number(request, "port", order->port, "");
     add_text(request, "health", order->health);
-    add_flag(request, "public", order->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON);
-    add_text(request, "unset",
-             order->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF ? "public" : "");
     add_texts(request, "volume", order->volumes, order->n_volumes);
     add_texts(request, "file", order->compose_files, order->n_compose_files);
     add_texts(request, "profile", order->profiles, order->n_profiles);
     add_text(request, "pull", order->pull);
+}
+
+/* What both a deploy and a change can have. */
+static void read_shared(const Fly__V1__StartDeployRequest *order, struct deploy_request *request)
+{
+    add_flag(request, "public", order->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON);
+    add_text(request, "unset",
+             order->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF ? "public" : "");
     add_flag(request, "allow-downtime", order->allow_downtime);
     request->command = order->command;
     request->command_count = order->n_command;
     for (size_t i = 0; i < order->n_command; i++) {
         redact_learn_value(order->command[i], false);
+    }
+    for (size_t i = 0; i < order->n_options; i++) {
+        add(request, worker_named_setting(order, order->options[i]), order->options[i]->value);
     }
 }
 
@@ -129,7 +143,19 @@ void deploy_order_read(const Fly__V1__StartDeployRequest *order, struct deploy_r
     add_flag(request, "plan", order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN);
     read_source(order, request);
     read_fields(order, request);
-    for (size_t i = 0; i < order->n_options; i++) {
-        add(request, worker_named_setting(order, order->options[i]), order->options[i]->value);
+    read_shared(order, request);
+}
+
+void deploy_order_read_change(const Fly__V1__StartDeployRequest *order,
+                              struct deploy_request *request)
+{
+    const Fly__V1__DeploySettings *settings = order->settings;
+
+    if (settings != NULL) {
+        add_texts(request, "publish", settings->publish, settings->n_publish);
+        add_texts(request, "unpublish", settings->unpublish, settings->n_unpublish);
+        add_texts(request, "volume", settings->volume, settings->n_volume);
+        add_texts(request, "unmount", settings->unmount, settings->n_unmount);
     }
+    read_shared(order, request);
 }

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -13,13 +14,13 @@
 
 #include "client/deploy/request/node_order.h"
 #include "client/lib/output/exits.h"
-#include "client/worker/arguments.h"
+#include "client/worker/command_line.h"
 #include "client/worker/curl.h"
 #include "client/worker/order.h"
 #include "proto/base/process.h"
 #include "tests/unit/support/fork_quietly.h"
 
-static struct deploy_arguments arguments;
+static struct worker_command_line arguments;
 static char program[] = "flyrpc";
 
 static Fly__Worker__Order *read_from(const char *option, const void *bytes, size_t size)
@@ -42,7 +43,7 @@ static void test_the_input_of_an_older_node(void **state)
     (void)state;
     memset(line + 9, 'x', sizeof line - 10);
     Fly__Worker__Order *order = read_from("--edge-worker", line, sizeof line);
-    deploy_arguments_of(order, program, &arguments);
+    worker_command_line_read(order->command_line, program, &arguments);
     assert_int_equal(arguments.count, 5);
     assert_string_equal(arguments.list[2], "set");
     assert_string_equal(arguments.list[3], "");
@@ -88,17 +89,15 @@ static void test_what_is_not_understood_is_refused(void **state)
     assert_int_equal(exit_code_for("\x0a\x03\xf8\x7f\x01", 5), EXIT_TRY_AGAIN); /* setting 2047 */
 }
 
-static bool is_deploy(const Fly__V1__StartDeployRequest *order)
-{
-    return order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY ||
-           order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
-}
-
 static json_t *describe_request(const Fly__V1__StartDeployRequest *order)
 {
     struct deploy_request request = {.source = NULL};
 
-    deploy_order_read(order, &request);
+    if (order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE) {
+        deploy_order_read_change(order, &request);
+    } else {
+        deploy_order_read(order, &request);
+    }
     json_t *all = json_pack("[s?,i,s?,O?,i]", request.source, request.trust, request.source_version,
                             request.edits, (int)request.command_count);
     for (size_t i = 0; i < request.value_count; i++) {
@@ -110,21 +109,16 @@ static json_t *describe_request(const Fly__V1__StartDeployRequest *order)
 }
 
 /* What the worker makes of a request with an action, an app and `extra`, which is packed. */
-static json_t *arguments_with(int action, const uint8_t *extra, size_t size)
+static json_t *request_with(int action, const uint8_t *extra, size_t size)
 {
     uint8_t packed[32] = {0x08, (uint8_t)(action | 0x80), (uint8_t)(action >> 7), 0x12, 1, 'a'};
-    Fly__Worker__Order order = FLY__WORKER__ORDER__INIT;
 
     memcpy(packed + 6, extra, size);
-    order.job_case = FLY__WORKER__ORDER__JOB_DEPLOY;
-    order.deploy = fly__v1__start_deploy_request__unpack(NULL, 6 + size, packed);
-    assert_non_null(order.deploy);
-    if (!is_deploy(order.deploy)) {
-        deploy_arguments_of(&order, program, &arguments);
-    }
-    json_t *result = is_deploy(order.deploy) ? describe_request(order.deploy)
-                                             : json_stringn_nocheck(arguments.text, arguments.size);
-    fly__v1__start_deploy_request__free_unpacked(order.deploy, NULL);
+    Fly__V1__StartDeployRequest *order =
+        fly__v1__start_deploy_request__unpack(NULL, 6 + size, packed);
+    assert_non_null(order);
+    json_t *result = describe_request(order);
+    fly__v1__start_deploy_request__free_unpacked(order, NULL);
     return result;
 }
 
@@ -140,8 +134,8 @@ static bool reaches_a_command(const ProtobufCFieldDescriptor *field)
     bool reaches = false;
 
     for (unsigned i = 0; i < actions->n_values; i++) {
-        json_t *without = arguments_with(actions->values[i].value, extra, 0);
-        json_t *with = arguments_with(actions->values[i].value, extra, number ? 3 : 6);
+        json_t *without = request_with(actions->values[i].value, extra, 0);
+        json_t *with = request_with(actions->values[i].value, extra, number ? 3 : 6);
         reaches = reaches || !json_equal(without, with);
         json_decref(without);
         json_decref(with);
@@ -151,110 +145,45 @@ static bool reaches_a_command(const ProtobufCFieldDescriptor *field)
 
 static void test_no_field_of_a_request_is_ignored(void **state)
 {
+    /* `follow` makes a second order, `git_push` counts only beside `branch`, and `options` has its
+     * own test. The commands of the other actions read the rest themselves. */
+    static const char others[] = " follow git_push options release restore_env with_data names "
+                                 "process database trash_id trash_name ";
     const ProtobufCMessageDescriptor *type = &fly__v1__start_deploy_request__descriptor;
+    char word[64];
 
     (void)state;
     for (unsigned i = 0; i < type->n_fields; i++) {
-        const char *name = type->fields[i].name;
-        /* `follow` makes a second order, `trash_name` counts only beside `trash_id`, and `git_push`
-         * only beside `branch`; `options` must name a setting, and has its own test */
-        if (strcmp(name, "options") != 0 && strcmp(name, "follow") != 0 &&
-            strcmp(name, "trash_name") != 0 && strcmp(name, "git_push") != 0 &&
-            !reaches_a_command(&type->fields[i])) {
-            fail_msg("the worker ignores %s", name);
+        (void)snprintf(word, sizeof word, " %s ", type->fields[i].name);
+        if (strstr(others, word) == NULL && !reaches_a_command(&type->fields[i])) {
+            fail_msg("the worker ignores %s", type->fields[i].name);
         }
     }
 }
 
 static char dash[] = "--addr=x";
 
-/* In a child: exits 0 if `dash` is only a value or follows --, and 1 if it became an option. */
-static _Noreturn void look_for_option(Fly__Worker__Order *order)
-{
-    if (order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY && is_deploy(order->deploy)) {
-        const char *source = json_string_value(json_array_get(describe_request(order->deploy), 0));
-        _exit(source != NULL && source[0] == '-' ? EXIT_ERROR : EXIT_DONE);
-    }
-    deploy_arguments_of(order, program, &arguments);
-    for (int i = 0; i < arguments.count && strcmp(arguments.list[i], "--") != 0; i++) {
-        if (strncmp(arguments.list[i], dash, strlen(dash)) == 0) {
-            _exit(EXIT_ERROR);
-        }
-    }
-    _exit(EXIT_DONE);
-}
-
-static int outcome_of(Fly__Worker__Order *order)
+static int outcome_of(const Fly__V1__StartDeployRequest *order)
 {
     const pid_t child = fork_quietly();
 
     if (child == 0) {
-        look_for_option(order);
+        (void)describe_request(order);
+        _exit(EXIT_DONE);
     }
     return fly_process_wait(child);
 }
 
-/* Puts `dash` into each text of the message in turn. Returns how many orders were refused. */
-static int try_dash_in(Fly__Worker__Order *order, ProtobufCMessage *message)
+static void test_no_source_becomes_an_option_of_git_or_skopeo(void **state)
 {
-    char *list[] = {dash};
-    int refused = 0;
-
-    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        if (field->type != PROTOBUF_C_TYPE_STRING) {
-            continue;
-        }
-        const bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
-        size_t unused = 0;
-        size_t *count = repeated ? (size_t *)((char *)message + field->quantifier_offset) : &unused;
-        void **value = (void **)((char *)message + field->offset);
-        void *before = *value;
-        *value = repeated ? (void *)list : dash;
-        *count = 1;
-        const int code = outcome_of(order);
-        if (code != EXIT_DONE && code != EXIT_USAGE) {
-            fail_msg("%s.%s became an option", message->descriptor->name, field->name);
-        }
-        refused += code == EXIT_USAGE;
-        *value = before;
-        *count = 0;
-    }
-    return refused;
-}
-
-static void test_no_value_becomes_an_option(void **state)
-{
-    const ProtobufCEnumDescriptor *actions = &fly__v1__deploy_action__descriptor;
-    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
-    Fly__V1__DeploySettings settings = FLY__V1__DEPLOY_SETTINGS__INIT;
-    Fly__V1__DeployVariable variable = FLY__V1__DEPLOY_VARIABLE__INIT;
-    Fly__V1__DeployVariable *variables[] = {&variable};
-    Fly__Worker__Follow follow = FLY__WORKER__FOLLOW__INIT;
-    Fly__Worker__Order order = FLY__WORKER__ORDER__INIT;
+    Fly__V1__StartDeployRequest image = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    Fly__V1__StartDeployRequest repository = image;
 
     (void)state;
-    order.job_case = FLY__WORKER__ORDER__JOB_DEPLOY;
-    order.deploy = &request;
-    request.settings = &settings;
-    request.env = request.secrets = variables;
-    for (unsigned i = 0; i < actions->n_values; i++) {
-        request.action = (Fly__V1__DeployAction)actions->values[i].value;
-        request.n_env = request.n_secrets = 0;
-        assert_int_equal(outcome_of(&order), EXIT_DONE);
-        assert_true(try_dash_in(&order, &request.base) > 0);
-        assert_int_equal(try_dash_in(&order, &settings.base), 0);
-        request.n_env = request.n_secrets = 1;
-        assert_true(try_dash_in(&order, &variable.base) <= 1); /* the name, and never the value */
-    }
-    request.action = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV;
-    request.process = program; /* APP/PROCESS */
-    request.app = dash;
-    assert_int_equal(outcome_of(&order), EXIT_USAGE);
-
-    order.job_case = FLY__WORKER__ORDER__JOB_FOLLOW;
-    order.follow = &follow;
-    assert_int_equal(try_dash_in(&order, &follow.base), 1); /* the URL */
+    assert_int_equal(outcome_of(&image), EXIT_DONE);
+    image.image = repository.git_url = dash;
+    assert_int_equal(outcome_of(&image), EXIT_USAGE);
+    assert_int_equal(outcome_of(&repository), EXIT_USAGE);
 }
 
 static void test_options_are_those_of_the_table(void **state)
@@ -285,18 +214,15 @@ static void test_options_are_those_of_the_table(void **state)
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
     Fly__V1__DeployOption option = FLY__V1__DEPLOY_OPTION__INIT;
     Fly__V1__DeployOption *options[] = {&option};
-    Fly__Worker__Order order = FLY__WORKER__ORDER__INIT;
 
     (void)state;
-    order.job_case = FLY__WORKER__ORDER__JOB_DEPLOY;
-    order.deploy = &request;
     request.options = options;
     request.n_options = 1;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         request.action = (Fly__V1__DeployAction)rows[i].action;
         option.name = rows[i].name;
         option.value = rows[i].value;
-        if (outcome_of(&order) != rows[i].code) {
+        if (outcome_of(&request) != rows[i].code) {
             fail_msg("%s=%s: the exit code is not %d", option.name, option.value, rows[i].code);
         }
     }
@@ -330,7 +256,7 @@ int main(void)
         cmocka_unit_test(test_the_input_of_an_older_node),
         cmocka_unit_test(test_what_is_not_understood_is_refused),
         cmocka_unit_test(test_no_field_of_a_request_is_ignored),
-        cmocka_unit_test(test_no_value_becomes_an_option),
+        cmocka_unit_test(test_no_source_becomes_an_option_of_git_or_skopeo),
         cmocka_unit_test(test_options_are_those_of_the_table),
         cmocka_unit_test(test_curl_gets_the_url_and_the_body_unchanged),
     };
