@@ -66,9 +66,12 @@ def exceptions(row: Row) -> list[str]:
         lines.append(f"Not in `x-flylight`: {project['file']}.")
     if "set" in program:
         lines.append(f"Not for `flyrpc apps set`: {program['set']}.")
-    elif row["needs_source"] or row["detected"]:
-        change = "a change" if row["needs_source"] else "its removal"
-        lines.append(f"`flyrpc apps set` records {change}, which takes effect with the next deploy.")
+    elif row["needs_source"]:
+        lines.append("If the running release cannot take a change, `flyrpc apps set` records it for the next deploy, "
+                     "and says so.")
+    elif row["detected"]:
+        lines.append("If only the source says what applies without it, `flyrpc apps set` records its removal for the "
+                     "next deploy, and says so.")
     if "unset" in program and row["kept"]:
         lines.append(f"Instead of `--unset`, {program['unset']}.")
     if "api" in program:

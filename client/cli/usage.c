@@ -1,5 +1,6 @@
 #include "client/cli/usage.h"
 
+#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,10 @@ enum { OPTIONS_MAX = HINT_OPTIONS_MAX };
 static const char *usage_name = "flyrpc";
 static bool usage_json;
 static const char *usage_place;
+static struct {
+    jmp_buf resume;
+    char *refusal; /* NULL: usage_try is not running */
+} trial;
 
 void usage_set(const char *name, bool json)
 {
@@ -36,6 +41,20 @@ void usage_set_place(const char *place)
     usage_place = place;
 }
 
+bool usage_try(void (*check)(const void *subject), const void *subject,
+               char refusal[static RPC_TEXT_SIZE])
+{
+    FLY_CHECK(trial.refusal == NULL);
+    trial.refusal = refusal;
+    if (setjmp(trial.resume) != 0) {
+        trial.refusal = NULL;
+        return false;
+    }
+    check(subject);
+    trial.refusal = NULL;
+    return true;
+}
+
 _Noreturn void command_usage(const char *format, ...)
 {
     struct failure failure = {.status = FLY_INVALID_ARGUMENT};
@@ -48,6 +67,10 @@ _Noreturn void command_usage(const char *format, ...)
     (void)vsnprintf(text + used, sizeof text - used, format, args);
     va_end(args);
     redact(text, sizeof text);
+    if (trial.refusal != NULL) {
+        text_clean(text, trial.refusal, RPC_TEXT_SIZE);
+        longjmp(trial.resume, 1);
+    }
     text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);
     (void)fprintf(stderr, "%s: %s\nTry '%s --help'.\n", usage_name, failure.message, usage_name);
     if (usage_json) {

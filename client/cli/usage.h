@@ -14,6 +14,10 @@ void usage_set(const char *name, bool json);
 void usage_set_name(const char *name);
 /* Errors begin with this place in a file, such as "flylight.toml:3: disk", until it is NULL. */
 void usage_set_place(const char *place);
+/* Runs `check`. False: it has called command_usage, whose message is then in `refusal` and was not
+ * printed. Whatever `check` allocates must stay reachable. */
+bool usage_try(void (*check)(const void *subject), const void *subject,
+               char refusal[static RPC_TEXT_SIZE]);
 /* Refuses an argument that the command has no place for. */
 _Noreturn void usage_refuse_word(const struct command_spec *spec, const char *word);
 /* Checks argv against the option tables, some of which may be NULL, and replaces other tools'

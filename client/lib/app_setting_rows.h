@@ -66,12 +66,12 @@ DEPLOY_SETTING(take_protect, .name = "protect",
 DEPLOY_SETTING(NULL, .name = "command", .value_name = "PROGRAM [ARGUMENT...]",
                .help = "Run this command instead of the detected one", .example = "/bin/app",
                .type = SETTING_WORDS, .scope = SETTING_OF_MAIN_PROCESS,
-               .kept = SETTING_KEPT_AS_OPTION, .needs_source = true, .toml_key = "processes",
+               .kept = SETTING_KEPT_AS_OPTION, .detected = true, .toml_key = "processes",
                .has_field = true, .not_for_compose = "set command in its file")
 PROGRAM_SETTING(take_entrypoint, .name = "entrypoint", .value_name = "PROGRAM",
                 .help = "Override the image's ENTRYPOINT", .example = "/bin/sh",
                 .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
-                .needs_source = true, .not_for_compose = "set entrypoint in its file")
+                .not_for_compose = "set entrypoint in its file")
 PROGRAM_SETTING(
     take_pid1, .name = "pid1",
     .help = "Run the image's program as process 1, as Docker does; s6-overlay needs this",
@@ -80,7 +80,7 @@ PROGRAM_SETTING(
     .service_default = "on", .not_for_compose = "a service is process 1 unless its file sets init")
 DEPLOY_SETTING(NULL, .name = "worker", .help = "Deploy a worker, which listens on no port",
                .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS,
-               .kept = SETTING_KEPT_AS_OPTION, .needs_source = true, .has_field = true,
+               .kept = SETTING_KEPT_AS_OPTION, .detected = true, .has_field = true,
                .not_for_compose = "a service without ports is a worker")
 PROGRAM_SETTING(take_env, .name = "env", .value_name = "NAME[=VALUE]",
                 .help = "Set an environment variable (repeatable); NAME alone passes your value",

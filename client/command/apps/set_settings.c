@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "client/apps/app_service.h"
+#include "client/command/apps/set_program.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/edit.h"
 #include "client/deploy/kept/persistent.h"
@@ -86,39 +87,50 @@ static bool waits_for_deploy(const struct app_setting *setting, const json_t *va
     return setting->needs_source || (setting->detected && json_is_null(value));
 }
 
-static void say_deferred(const struct deploy *d, json_t *changes)
+/* By option: why its change waits. Removing what was never set changes nothing. */
+static json_t *list_waiting(json_t *changes, const json_t *before)
 {
+    json_t *waiting = persistent_hold(json_object());
     const char *name = NULL;
     const json_t *value = NULL;
 
     json_object_foreach(changes, name, value)
     {
-        if (waits_for_deploy(app_setting_named(name), value)) {
-            command_say(d->command,
-                        "the change of %s is recorded, and takes effect with the next deploy of "
-                        "%s, because it depends on the source",
-                        name, d->target.name);
+        const struct app_setting *setting = app_setting_named(name);
+        if (waits_for_deploy(setting, value) &&
+            (!json_is_null(value) || json_object_get(before, name) != NULL)) {
+            (void)json_object_set_new(
+                waiting, name,
+                json_string(setting->needs_source
+                                ? "the release was made for the earlier value"
+                                : "only the source says what applies without it"));
         }
     }
+    return waiting;
 }
 
-static bool runs_main_code(const struct deploy_target *t, const struct deploy_process *p)
+static void say_waiting(const struct deploy *d, json_t *waiting)
 {
-    const Fly__V1__Image *image = p->program->workload.image;
-    const Fly__V1__Image *main_image = t->processes[0].program->workload.image;
+    const char *name = NULL;
+    const json_t *reason = NULL;
 
-    return image == NULL || (main_image != NULL && strcmp(image->name, main_image->name) == 0);
-}
-
-static void edit_process(struct deploy_target *t, struct deploy_process *p, json_t *changes)
-{
-    const Fly__V1__Workload before = p->program->workload;
-    Fly__V1__Workload *w = &p->program->workload;
-
-    if (json_object_size(changes) > 0) {
-        edit_workload(w, changes, false);
+    json_object_foreach(waiting, name, reason)
+    {
+        command_say(d->command,
+                    "the change of %s is recorded, but takes effect only with the next deploy of "
+                    "%s: %s",
+                    name, d->target.name, json_string_value(reason));
     }
-    mark_if_changed(t, &before, w);
+}
+
+/* `before` is the workload as it was stored. */
+static void edit_process(struct deploy_target *t, struct deploy_process *p,
+                         const Fly__V1__Workload *before, json_t *changes)
+{
+    if (json_object_size(changes) > 0) {
+        edit_workload(&p->program->workload, changes, false);
+    }
+    mark_if_changed(t, before, &p->program->workload);
 }
 
 /* The changes that a process of a program takes now. */
@@ -132,8 +144,9 @@ static json_t *changes_of_process(const struct deploy_target *t, const struct de
     json_object_foreach(changes, name, value)
     {
         const struct app_setting *setting = app_setting_named(name);
-        const bool applies = p == &t->processes[0] || setting->scope == SETTING_OF_EACH_PROCESS ||
-                             (setting->scope == SETTING_OF_MAIN_CODE && runs_main_code(t, p));
+        const bool applies =
+            p == &t->processes[0] || setting->scope == SETTING_OF_EACH_PROCESS ||
+            (setting->scope == SETTING_OF_MAIN_CODE && set_program_is_main_code(t, p));
         if (applies && app_setting_is_of_process(setting) && !waits_for_deploy(setting, value)) {
             (void)json_object_set(own, name, value);
         }
@@ -141,42 +154,40 @@ static json_t *changes_of_process(const struct deploy_target *t, const struct de
     return own;
 }
 
-/* This includes the processes that have their own image. */
-static void unpublish_all(struct deploy_target *t)
+static void change_program(struct deploy *d, json_t *record, const json_t *before, json_t *changes)
 {
-    for (size_t i = 0; i < t->process_count; i++) {
-        Fly__V1__Workload *w = &t->processes[i].program->workload;
-        const Fly__V1__Workload before = *w;
-        w->n_publish = 0;
-        mark_if_changed(t, &before, w);
-    }
-}
-
-static void change_program(struct deploy *d, json_t *options, json_t *changes)
-{
+    Fly__V1__Workload *stored = deploy_allocate(d->target.process_count * sizeof *stored);
+    json_t *options = json_object_get(record, "options");
     struct deploy_target *t = &d->target;
     const Fly__V1__Workload *w = &t->processes[0].program->workload;
     const char *how = json_string_value(json_object_get(changes, "health"));
+    const bool hides = json_is_string(json_object_get(changes, "private"));
 
-    if (json_is_string(json_object_get(changes, "entrypoint")) && w->image == NULL) {
-        command_usage("--entrypoint requires an image, but %s runs none", t->name);
+    for (size_t i = 0; i < t->process_count; i++) {
+        stored[i] = t->processes[i].program->workload;
+        if (hides) { /* also a process that has its own image */
+            t->processes[i].program->workload.n_publish = 0;
+        }
     }
-    if (json_is_string(json_object_get(changes, "private"))) {
+    if (hides) {
         (void)json_object_del(options, "publish");
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
-        unpublish_all(t);
     }
     change_options(options, changes);
-    say_deferred(d, changes);
+    const struct program_change change = {t, record, before, changes,
+                                          list_waiting(changes, before)};
+    set_program_apply(&change);
     if (how != NULL && strcmp(how, "any") != 0 && json_object_get(options, "health-cmd") == NULL) {
         (void)json_object_set(changes, "health-cmd", json_null()); /* it replaces a HEALTHCHECK */
     }
     for (size_t i = 0; i < t->process_count; i++) {
-        edit_process(t, &t->processes[i], changes_of_process(t, &t->processes[i], changes));
+        edit_process(t, &t->processes[i], &stored[i],
+                     changes_of_process(t, &t->processes[i], changes));
     }
     if (w->unpublished && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON) {
         command_usage("--public: the app is private; add --unset private");
     }
+    say_waiting(d, change.waiting);
 }
 
 static json_t *member(json_t *object, const char *key)
@@ -222,11 +233,12 @@ static void change_project(struct deploy *d, const struct deploy_process *chosen
         }
         change_options(member(services, p->name), own);
         drop_if_empty(services, p->name);
-        edit_process(t, p, own);
+        const Fly__V1__Workload stored = p->program->workload;
+        edit_process(t, p, &stored, own);
     }
     drop_if_empty(project, RECORD_SERVICES);
+    say_waiting(d, list_waiting(of_app, options));
     change_options(options, of_app);
-    say_deferred(d, of_app);
 }
 
 bool set_options(struct deploy *d, const struct deploy_process *chosen)
@@ -248,7 +260,7 @@ bool set_options(struct deploy *d, const struct deploy_process *chosen)
     if (app_service_is_project(t->live)) {
         change_project(d, chosen, options, changes);
     } else if (chosen == NULL || chosen == &t->processes[0]) {
-        change_program(d, options, changes);
+        change_program(d, record, before, changes);
     } else {
         command_usage("the process %s has no options of its own: omit it, or use its configuration "
                       "file",

@@ -19,6 +19,8 @@
 #define RECORD_COMPOSE "compose"
 /* Its member with the options of each service, by the service's name. */
 #define RECORD_SERVICES "services"
+/* The member of a record with the `entrypoint` of flylight.toml, if that applied. */
+#define RECORD_FILE_ENTRYPOINT "file_entrypoint"
 
 /* What a command says about the options that are kept. */
 struct record_change {

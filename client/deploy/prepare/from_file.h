@@ -9,5 +9,8 @@
  * array `notes` gets a sentence for each setting that they override. */
 void deploy_take_file_settings(struct deploy *d, json_t *settings, const json_t *places,
                                json_t *notes);
+/* Before that, for flylight.toml: replaces each setting that is invalid, or that does not fit the
+ * program, with a note. Released versions deployed such a file, because they ignored these keys. */
+void deploy_drop_unfit_settings(struct deploy *d);
 
 #endif

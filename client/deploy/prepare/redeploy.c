@@ -270,7 +270,10 @@ void redeploy_note_options(const struct deploy *d, struct variables *variables)
         (void)json_array_append_new(build_args, json_string(name));
     }
     const bool has_env = add_names(record, "env", env);
-    if (add_names(record, "build_args", build_args) || has_env) {
+    const bool has_entrypoint =
+        json_object_set(record, RECORD_FILE_ENTRYPOINT,
+                        json_object_get(d->plan.from_file, "entrypoint")) == 0;
+    if (add_names(record, "build_args", build_args) || has_env || has_entrypoint) {
         set_record(variables, RECORD_VARIABLE, record);
     }
     json_decref(record);

@@ -17,7 +17,8 @@ int redeploy_restore_files(struct deploy *d);
 int redeploy_check_version(const struct deploy *d);
 void redeploy_repeat_variables(struct deploy *d);
 
-/* After record_write: adds the names of --env, --env-file and --build-arg to the record. */
+/* After record_write: adds the names of --env, --env-file and --build-arg to the record,
+ * and the entry point of the app's file. */
 void redeploy_note_options(const struct deploy *d, struct variables *variables);
 /* Stores a Compose project's record, which it takes over, among the main process's complete
  * variables. NULL: the source is a repository. */

@@ -84,6 +84,7 @@ static int inherit(struct deploy *d)
                     t->live->number);
     }
     deploy_inherit_settings(&d->inherit);
+    deploy_drop_unfit_settings(d);
     deploy_take_file_settings(d, d->plan.app.settings, d->plan.app.places, d->plan.app.notes);
     d->wishes = (struct file_wishes){d->plan.app.protects, d->plan.app.declines_protection,
                                      d->plan.app.public_ports};

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/source/detect/app.h"
+#include "client/source/detect/script.h"
 #include "proto/base/start_script.h"
 
 /* Follows the copy and the install steps, so that a restart of the same VM skips them. */
@@ -113,4 +114,34 @@ void app_script_beside(char out[static APP_SCRIPT_SIZE])
 {
     (void)snprintf(out, APP_SCRIPT_SIZE, START_SCRIPT_PREFIX "cd $d/app || exit; %s%s", around,
                    arguments);
+}
+
+/* Returns where the start command begins, with its exec_prefix. NULL: that is unknown. */
+static const char *find_start(const char *script, const char *earlier)
+{
+    static const char exec[] = "; exec env ";
+    const char *marker = strstr(script, arguments);
+    const size_t size = strlen(exec_prefix(earlier)) + strlen(earlier);
+
+    if (marker != NULL) {
+        return marker + strlen(arguments);
+    }
+    if (earlier[0] != '\0' && size <= strlen(script) &&
+        strcmp(script + strlen(script) - strlen(earlier), earlier) == 0) {
+        return script + strlen(script) - size;
+    }
+    if (strncmp(script, exec + strlen("; "), strlen("exec env ")) == 0) {
+        return script;
+    }
+    marker = strstr(script, exec);
+    return marker != NULL ? marker + strlen("; ") : NULL;
+}
+
+bool app_script_replace_start(const char *script, const char *earlier, const char *start,
+                              char out[static APP_SCRIPT_SIZE])
+{
+    const char *at = find_start(script, earlier);
+
+    return at != NULL && snprintf(out, APP_SCRIPT_SIZE, "%.*s%s%s", (int)(at - script), script,
+                                  exec_prefix(start), start) < APP_SCRIPT_SIZE;
 }

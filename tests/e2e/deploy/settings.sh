@@ -53,15 +53,16 @@ expect_exit 0 flyrpc apps set nap --unlink other
 expect_exit 0 fly_release nap
 expect_json '.processes | map([.record.count, .workload.links]) == [[1, null], [2, null]]'
 
-step "--private closes the ports of every process, and an error in a file names its line"
+step "--private closes the ports of every process, and an error in a file is reported with its line"
 mkdir "$tmp/shop"
 printf '[build]\nimage = "%s"\n[processes]\nweb = "/bin/app"\nside = { image = "%s" }
 [[services]]\nprocesses = ["side"]\ninternal_port = 8080\nports = [{ port = 18090 }]\n' "$image" "$image" \
     >"$tmp/shop/flylight.toml"
 sed -i '1i publish = ["18091:8080"]\ndisk = "huge"' "$tmp/shop/flylight.toml"
 printf '[http_service]\nprocesses = ["web"]\ninternal_port = 8080\n' >>"$tmp/shop/flylight.toml"
-expect_exit 64 flyrpc deploy "$tmp/shop"
-expect_text "$err" "flylight.toml:2: disk: --disk: 'huge' is not a size"
+expect_exit 0 flyrpc deploy "$tmp/shop" --plan
+expect_text "$err" "flylight.toml:2: disk is ignored: --disk: 'huge' is not a size"
+sed -i 's/huge/30MB/' "$tmp/shop/flylight.toml"
 expect_exit 0 flyrpc deploy "$tmp/shop" --disk 20MB
 expect_text "$err" "flylight.toml:2: disk is ignored: an option overrides it"
 expect_exit 0 fly_release shop
@@ -69,3 +70,33 @@ expect_json '[.processes[].record.publish[].port] == [18091, 18090]'
 expect_exit 0 flyrpc apps set shop --private
 expect_exit 0 fly_release shop
 expect_json 'all(.processes[]; .record.publish == null and .workload.publish == null)'
+
+step "apps set changes the command of an image, and the entry point of each process that runs it"
+mkdir "$tmp/full"
+printf 'entrypoint = "/bin/sh"\n[build]\nimage = "%s"\n[processes]\nweb = "one"\njobs = "two"\n' "${image%bare}full" \
+    >"$tmp/full/flylight.toml"
+runs() { expect_exit 0 fly_release "$1" && expect_json "[.processes[].workload.command] == $2"; }
+expect_exit 0 flyrpc deploy "$tmp/full" --port 8080 --health tcp
+expect_exit 0 flyrpc apps set full --entrypoint /bin/app
+runs full '[["/bin/app", "one"], ["/bin/app", "two"]]'
+expect_exit 0 flyrpc apps set full --unset entrypoint -- three
+runs full '[["/bin/sh", "three"], ["/bin/sh", "two"]]'
+expect_exit 0 flyrpc apps set full --unset command
+expect_text "$err" "the change of command is recorded, but takes effect only with the next deploy of full"
+runs full '[["/bin/sh", "three"], ["/bin/sh", "two"]]'
+expect_exit 64 flyrpc apps set full --arch amd64 --process jobs
+expect_exit 0 flyrpc apps set full --arch other
+expect_text "$err" "the change of arch is recorded"
+
+step "a flylight.toml with keys that mean nothing for its program still deploys, and apps set changes its command"
+mkdir "$tmp/script"
+printf 'runtime = "nodejs18"\nnetwork = "host"\nentrypoint = "run"\nfailover = 1\nworker = true\nhealth_retries = 3\n' \
+    >"$tmp/script/flylight.toml"
+expect_exit 0 flyrpc deploy "$tmp/script" --stop-timeout 1s -- sh -c 'echo first; exec sleep 1000'
+for place in 1:\ runtime 2:\ network 3:\ entrypoint 4:\ failover 6:\ health_retries; do
+    expect_text "$err" "flylight.toml:$place is ignored: "
+done
+expect_exit 64 flyrpc apps set script --build-target one
+expect_exit 0 flyrpc apps set script -- sh -c 'echo second; exec sleep 1000'
+has_printed() { flyrpc logs script >"$out" 2>"$err" && grep -q second "$out"; }
+wait_for 60 "the new command" has_printed
