@@ -44,21 +44,26 @@ static const char *cause_of(struct group *g, struct pool *pool)
     return pool_text(pool, text);
 }
 
-/* `g` may be NULL. 0: the age is unknown. */
-static int64_t age_of(const Fly__V1__StandbyCopy *copy, struct group *g)
+/* `g` may be NULL. The age stays 0 if it is unknown. */
+static void fill_age(Fly__V1__StandbyHostGroup *out, const Fly__V1__StandbyCopy *copy,
+                     struct group *g)
 {
     if (copy->role == ROLE_OLD) {
-        return copy->retired_ms != 0 ? clock_watch_age_ms(copy->retired_ms) : 0;
+        out->age_ms = copy->retired_ms != 0 ? clock_watch_age_ms(copy->retired_ms) : 0;
+        return;
     }
     if (copy_whole_volumes(copy) == 0 || copy->round->time_ms == 0) {
-        return 0;
+        return;
     }
     if (g == NULL || g->copy != copy) {
-        return clock_watch_age_ms(copy->round->time_ms);
+        out->age_ms = clock_watch_age_ms(copy->round->time_ms);
+        out->age_estimated = true;
+        return;
     }
     const struct duty_facts facts = group_facts(g);
     const int64_t age_ms = duty_copy_age_ms(&g->duty, &facts);
-    return age_ms > 0 ? age_ms : 0;
+    out->age_ms = age_ms > 0 ? age_ms : 0;
+    out->age_estimated = duty_age_is_estimated(&g->duty, &facts);
 }
 
 static void add(Fly__V1__StandbyCopiesReply *reply, struct pool *pool,
@@ -67,7 +72,7 @@ static void add(Fly__V1__StandbyCopiesReply *reply, struct pool *pool,
     Fly__V1__StandbyHostGroup *one = pool_message(pool, &fly__v1__standby_host_group__descriptor);
 
     one->copy = (Fly__V1__StandbyCopy *)(uintptr_t)copy;
-    one->age_ms = age_of(copy, g);
+    fill_age(one, copy, g);
     if (g != NULL) {
         one->cause = (char *)(uintptr_t)cause_of(g, pool);
         one->round_ms = g->round_ms;

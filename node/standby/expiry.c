@@ -40,8 +40,8 @@ static bool has_current_copy(struct group *g, const Fly__V1__AppStandby *entry)
         return false;
     }
     const struct duty_facts facts = group_facts(g);
-    const int64_t age_ms = duty_copy_age_ms(&g->duty, &facts);
-    return age_ms >= 0 && age_ms < loss_bound_ms(entry);
+    return !duty_age_is_estimated(&g->duty, &facts) &&
+           duty_copy_age_ms(&g->duty, &facts) < loss_bound_ms(entry);
 }
 
 /* An old copy may be all that is left, so it stays while the group lacks one of its two hosts. */

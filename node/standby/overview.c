@@ -41,6 +41,7 @@ Fly__V1__VolumeCopy *overview_copy(struct overview *o, uint32_t slice,
     out->max_loss_ms = lead.bound_ms;
     out->written_ms = copy->written_ms;
     out->age_ms = told->age_ms;
+    out->age_estimated = told->age_estimated;
     out->percent = out->old || copy_is_complete(copy) ? 100
                    : copy->round != NULL              ? copy->round->percent
                                                       : 0;
@@ -120,7 +121,10 @@ static bool judge_loss(const struct overview *o, Fly__V1__VolumeGroup *g,
         return true;
     }
     copy.age_ms = g->standby->age_ms;
-    g->loss_ms = loss_judge(entry, &copy, tracks_lag).span_ms;
+    copy.age_estimated = g->standby->age_estimated;
+    const struct loss loss = loss_judge(entry, &copy, tracks_lag);
+    g->loss_ms = loss.span_ms;
+    g->loss_estimated = loss.estimated;
     copy.fence = entry->fence;
     return entry_is_forced(entry) || loss_judge(entry, &copy, tracks_lag).verdict == LOSS_ACCEPTED;
 }

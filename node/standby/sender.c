@@ -431,6 +431,9 @@ static void commit(struct front *f, struct front_timer *timer)
     Fly__V1__StandbyRound round = *t->round;
 
     (void)f;
+    if (round.last) { /* after the handover, this host is a standby with that round */
+        duty_stamp_round(&g->duty, (struct duty_stamp){round.time_ms, t->cut_ms});
+    }
     round.time_ms = fly_clock_boot_ms() - t->cut_ms; /* the hosts' clocks may differ */
     request.topic = STANDBY_TOPIC(COMMIT);
     request.round = &round;

@@ -52,6 +52,20 @@ void group_free(struct group *g)
     free(g);
 }
 
+/* This host may have started with a stale date, so the clocks of the live members count too. */
+static int64_t latest_wall_ms(const struct directory *directory, int64_t boot_ms)
+{
+    int64_t latest_ms = fly_clock_wall_ms() + clock_watch_behind_ms();
+
+    for (uint32_t i = 0; i < directory->member_count; i++) {
+        const struct gossip_member *m = &directory->members[i];
+        if (!m->self && directory_compares_clock(m) && boot_ms + m->clock_ms > latest_ms) {
+            latest_ms = boot_ms + m->clock_ms;
+        }
+    }
+    return latest_ms;
+}
+
 struct duty_facts group_facts(struct group *g)
 {
     const struct front *f = g->standby->front;
@@ -60,20 +74,22 @@ struct duty_facts group_facts(struct group *g)
     const bool regroups = entry != NULL && g->copy != NULL &&
                           copy_roster(entry->volumes, entry->n_volumes) !=
                               copy_roster(g->copy->volumes, g->copy->n_volumes);
-    const struct duty_facts facts = {.self = f->config.tag,
-                                     .entry = entry,
-                                     .regroups = regroups,
-                                     .disk_failed = *f->config.disk_failed,
-                                     .copy = g->copy,
-                                     .quorum = store_guards(apps_reconciler(f), app),
-                                     .synced = apps_synced(f),
-                                     .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
-                                     .agent_silent = g->standby->agent_silent,
-                                     .now_ms = fly_clock_boot_ms(),
-                                     .wall_ms = fly_clock_wall_ms() + clock_watch_behind_ms()};
+    struct duty_facts facts = {.self = f->config.tag,
+                               .entry = entry,
+                               .regroups = regroups,
+                               .disk_failed = *f->config.disk_failed,
+                               .copy = g->copy,
+                               .quorum = store_guards(apps_reconciler(f), app),
+                               .synced = apps_synced(f),
+                               .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
+                               .agent_silent = g->standby->agent_silent,
+                               .now_ms = fly_clock_boot_ms()};
 
     if (g->standby->list != NULL) {
         duty_observe(&g->duty, &facts);
+    }
+    if (g->copy != NULL && g->copy->round != NULL && duty_age_is_estimated(&g->duty, &facts)) {
+        facts.wall_ms = latest_wall_ms(f->config.directory, facts.now_ms);
     }
     return facts;
 }

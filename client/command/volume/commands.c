@@ -296,13 +296,20 @@ static int confirm(struct group_view *view, const Fly__V1__VolumeCopy *copy, boo
     char answer[16] = "";
 
     fly_time_format(copy->time_ms, time);
-    const int64_t loss_ms = copy == g->standby && g->loss_ms != 0 ? g->loss_ms : copy->age_ms;
+    const bool is_judged = copy == g->standby && g->loss_ms != 0;
+    const int64_t loss_ms = is_judged ? g->loss_ms : copy->age_ms;
     command_age_text((uint64_t)loss_ms + 999, age);
     command_say(view->command,
                 "host %.63s %s. The copy on %.63s is from %s: up to %s of writes may be lost.",
                 g->machine,
                 g->reachable ? "answers, but is not asked to hand over" : "is unreachable",
                 copy->machine, time, age);
+    if (is_judged ? g->loss_estimated : copy->age_estimated) {
+        command_say(view->command,
+                    "that amount is an estimate: %.63s has restarted since the copy arrived, and "
+                    "more is lost if the cluster's clocks are behind",
+                    copy->machine);
+    }
     for (size_t i = 0; i < copy->n_lacks; i++) {
         command_say(view->command,
                     "the copy lacks volume '%.63s', which stays on %.63s; a process that also has "

@@ -26,13 +26,13 @@ static json_t *shape_copy(const Fly__V1__VolumeCopy *copy)
         (void)json_array_append_new(lacks, shape_text(copy->lacks[i]));
     }
     const bool knows_lead = copy->lead[0] != '\0' && strcmp(copy->lead, "unknown") != 0;
-    return json_pack("{s:o, s:b, s:o, s:o, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "machine",
+    return json_pack("{s:o, s:b, s:o, s:o, s:b, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "machine",
                      shape_text(copy->machine), "old", (int)copy->old, "time", optional_text(time),
                      "age_ms", copy->time_ms != 0 ? json_integer(copy->age_ms) : json_null(),
-                     "percent", (json_int_t)copy->percent, "size_bytes",
-                     (json_int_t)copy->size_bytes, "directory", shape_text(copy->directory),
-                     "lacks", lacks, "expires", optional_text(expires), "lead",
-                     optional_text(copy->lead), "lead_ms",
+                     "age_estimated", (int)copy->age_estimated, "percent",
+                     (json_int_t)copy->percent, "size_bytes", (json_int_t)copy->size_bytes,
+                     "directory", shape_text(copy->directory), "lacks", lacks, "expires",
+                     optional_text(expires), "lead", optional_text(copy->lead), "lead_ms",
                      knows_lead ? json_integer(copy->lead_ms) : json_null());
 }
 

@@ -85,10 +85,15 @@ void duty_stamp_round(struct duty *d, struct duty_stamp stamp)
     d->arrived = stamp;
 }
 
+bool duty_age_is_estimated(const struct duty *d, const struct duty_facts *f)
+{
+    return !shows_stamp(f->copy, d->applied);
+}
+
 int64_t duty_copy_age_ms(const struct duty *d, const struct duty_facts *f)
 {
-    return shows_stamp(f->copy, d->applied) ? f->now_ms - d->applied.boot_ms
-                                            : f->wall_ms - f->copy->round->time_ms;
+    return duty_age_is_estimated(d, f) ? f->wall_ms - f->copy->round->time_ms
+                                       : f->now_ms - d->applied.boot_ms;
 }
 
 void duty_observe(struct duty *d, const struct duty_facts *f)
@@ -490,6 +495,7 @@ void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__Stan
     }
     report->time_ms = c->round->time_ms;
     report->age_ms = duty_copy_age_ms(d, f);
+    report->age_estimated = duty_age_is_estimated(d, f);
     if (d->fence != 0) {
         report_fence(d, f, report);
     }

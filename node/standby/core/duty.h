@@ -32,7 +32,7 @@ struct duty_facts {
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool agent_silent;                /* the agent has not answered the latest question */
     int64_t now_ms;                   /* by the boot clock */
-    int64_t wall_ms; /* it dates a copy that arrived before the node started; rather too late */
+    int64_t wall_ms; /* needed only while duty_age_is_estimated; rather too late than too early */
 };
 
 /* The moment of a round, by both clocks of the standby's host. */
@@ -104,8 +104,11 @@ enum duty_step {
 void duty_observe(struct duty *duty, const struct duty_facts *facts);
 /* A standby is about to apply or confirm a round. */
 void duty_stamp_round(struct duty *duty, struct duty_stamp stamp);
-/* The age of the copy's round, which must exist. It is negative if only the wall clock can tell,
- * and that was set back. */
+/* Whether only wall clocks date the copy's round. A host that has started with a stale date then
+ * takes the copy for newer than it is. */
+bool duty_age_is_estimated(const struct duty *duty, const struct duty_facts *facts);
+/* The age of the copy's round, which must exist. An estimate is negative if a clock was set back.
+ */
 int64_t duty_copy_age_ms(const struct duty *duty, const struct duty_facts *facts);
 /* Begins a step. The caller performs one at a time, and has fresh facts for the next. */
 enum duty_step duty_next(struct duty *duty, const struct duty_facts *facts);

@@ -10,10 +10,16 @@ static struct lead judge(const Fly__V1__StandbyPromotion *promotion, int64_t spa
     return (struct lead){span_ms > bound_ms ? LEAD_AHEAD : LEAD_WITHIN, span_ms, bound_ms, false};
 }
 
+/* Whether the record's figure is an upper bound of the loss. */
+static bool is_bounded(const Fly__V1__StandbyPromotion *promotion)
+{
+    return !promotion->unleased && !promotion->loss_estimated;
+}
+
 static struct lead lead_of_primary(const Fly__V1__StandbyCopy *copy,
                                    const Fly__V1__StandbyPromotion *promotion)
 {
-    if (!promotion->unleased) {
+    if (is_bounded(promotion)) {
         return judge(promotion, promotion->loss_ms);
     }
     if (copy->written_ms == 0) {
@@ -45,7 +51,7 @@ static struct lead lead_of_standby(const Fly__V1__StandbyCopy *copy,
         if (span_ms > lead.span_ms) {
             lead = judge(promotion, span_ms);
         }
-        if (promotion->unleased || judge(promotion, promotion->loss_ms).verdict != LEAD_WITHIN) {
+        if (!is_bounded(promotion) || judge(promotion, promotion->loss_ms).verdict != LEAD_WITHIN) {
             estimated = true; /* the record does not bound what the primary had */
         }
     }

@@ -37,6 +37,12 @@ static int64_t final_age_ms(const Fly__V1__AppStandby *entry, const Fly__V1__Sta
     return age_ms > 0 ? age_ms : 0;
 }
 
+/* A host before 0.15.0 does not say whether it has measured the age. */
+static bool may_be_older(const Fly__V1__StandbyReport *copy)
+{
+    return copy->age_estimated || copy->age_ms < -CLOCK_SLACK_MS;
+}
+
 static bool is_current(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy,
                        bool tracks_lag)
 {
@@ -45,32 +51,34 @@ static bool is_current(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyR
     if (tracks_lag && entry->promised_lag_ms != 0 && entry->promised_lag_ms <= bound_ms) {
         return true;
     }
-    if ((tracks_lag && entry->excess_lag_ms != 0) || copy->age_ms < -CLOCK_SLACK_MS) {
+    if ((tracks_lag && entry->excess_lag_ms != 0) || may_be_older(copy)) {
         return false;
     }
     return final_age_ms(entry, copy) + (entry->fence == 0 ? NOTICE_MS : 0) <= bound_ms;
 }
 
 /* The record's figure where the copy's age is no better. That age includes the time without a
- * quorum, and depends on a wall clock. */
-static int64_t lag_ms(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy,
-                      bool tracks_lag)
+ * quorum, and may be an estimate. */
+static struct loss find_lag(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy,
+                            bool tracks_lag)
 {
     const int64_t age_ms = final_age_ms(entry, copy);
     const uint32_t recorded_ms =
         entry->promised_lag_ms != 0 ? entry->promised_lag_ms : entry->excess_lag_ms;
 
     if (!tracks_lag || !entry->armed || recorded_ms == 0 || recorded_ms == LOSS_LAG_UNKNOWN) {
-        return age_ms;
+        return (struct loss){.lag_ms = age_ms, .estimated = may_be_older(copy)};
     }
-    return recorded_ms < age_ms || copy->age_ms < -CLOCK_SLACK_MS ? recorded_ms : age_ms;
+    return (struct loss){.lag_ms =
+                             recorded_ms < age_ms || may_be_older(copy) ? recorded_ms : age_ms};
 }
 
 struct loss loss_judge(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy,
                        bool tracks_lag)
 {
-    struct loss loss = {.verdict = LOSS_ACCEPTED, .lag_ms = lag_ms(entry, copy, tracks_lag)};
+    struct loss loss = find_lag(entry, copy, tracks_lag);
 
+    loss.verdict = LOSS_ACCEPTED;
     loss.span_ms = loss.lag_ms + (entry->armed ? failover_lease_ms(entry->failover_s) : 0);
     if (entry->shutting_down) {
         loss.verdict = LOSS_SHUT_DOWN;

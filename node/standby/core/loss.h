@@ -25,6 +25,7 @@ struct loss {
     enum loss_verdict verdict;
     int64_t lag_ms;  /* how far the copy was behind, at most, when the primary was last heard */
     int64_t span_ms; /* the longest period whose writes are lost: the lag, and the lease */
+    bool estimated;  /* both rest on an estimated age, and may be too small */
 };
 
 /* The greatest lag that a failover accepts. */

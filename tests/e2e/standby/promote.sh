@@ -94,6 +94,12 @@ before=$(modified "$(image_on "$from" box_own)")
 await_group '(.reachable | not) and .copy.age_ms > 2000'
 expect_exit 64 fly volume promote box_own
 expect_text "$err" "of writes may be lost"
+refuse_text "$err" "is an estimate"
+power_off "$standby" # only wall clocks then date the copy
+power_on "$standby"
+await_group '(.reachable | not) and .copy.age_ms > 2000 and .copy.age_estimated'
+expect_exit 64 fly volume promote box_own
+expect_text "$err" "is an estimate"
 expect_exit 0 fly volume promote box_own --yes
 expect_word two
 

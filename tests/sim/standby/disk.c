@@ -17,6 +17,11 @@ static Fly__V1__StandbyRound *keep_round(struct disk *d, const struct round *rou
     return &d->round.pb;
 }
 
+static void stamp_round(struct host *h, const struct round *round)
+{
+    duty_stamp_round(&h->node.duty, (struct duty_stamp){round->pb.time_ms, round->pb.time_ms});
+}
+
 struct duty_facts facts_of(struct world *w, struct host *h)
 {
     Fly__V1__StandbyCopy *copy = &h->disk.copy;
@@ -29,7 +34,8 @@ struct duty_facts facts_of(struct world *w, struct host *h)
                                      .disk_failed = h->ailments.disk_failed &&
                                                     w->now_ms >= h->ailments.noticed_ms,
                                      .now_ms = w->now_ms,
-                                     .wall_ms = w->now_ms};
+                                     /* the stalest date with which a host can start */
+                                     .wall_ms = h->disk.round.pb.time_ms};
 
     copy->tracked = h->machine.tracked;
     copy->sealed = h->machine.tracked && !h->disk.live;
@@ -109,6 +115,7 @@ static bool hand_over(struct world *w, struct host *h)
         return false;
     }
     stop_tracker(h);
+    stamp_round(h, &h->node.round);
     copy_hand_over(&h->disk.copy, keep_round(&h->disk, &h->node.round));
     w->handed = h->disk.image;
     w->handed_epoch = h->disk.copy.epoch;
@@ -237,6 +244,7 @@ bool take_round(struct world *w, struct host *h, const struct round *round)
     if (has_no_room(h) || !d->has_copy || !copy_continues(&d->copy, &received.pb)) {
         return false;
     }
+    stamp_round(h, round);
     copy_store(&d->copy, keep_round(d, round));
     for (unsigned i = 0; i < BLOCKS; i++) {
         d->image.blocks[i] =

@@ -85,7 +85,11 @@ void promotion_describe_loss(const Fly__V1__StandbyPromotion *promotion,
     promotion_format_span(promotion->loss_ms, span);
     fly_time_format(promotion->copy_time_ms, time);
     (void)snprintf(out, APP_TEXT_SIZE, "up to %s of writes after %s may be lost%s", span, time,
-                   promotion->unleased ? ", or more if the former primary still runs" : "");
+                   promotion->unleased && promotion->loss_estimated
+                       ? ", or more if a clock is wrong or the former primary still runs"
+                   : promotion->unleased       ? ", or more if the former primary still runs"
+                   : promotion->loss_estimated ? ", or more if a clock is wrong"
+                                               : "");
 }
 
 static void explain_wait(const struct app_view *v, const Fly__V1__AppStandby *entry,
@@ -104,9 +108,10 @@ static void explain_wait(const struct app_view *v, const Fly__V1__AppStandby *en
     promotion_format_span(verdict->loss.span_ms, span);
     (void)snprintf(out, APP_TEXT_SIZE,
                    "host %.40s %s, and only a user can promote volume %.40s%s: `flyrpc volume "
-                   "promote %.63s%s` loses up to %s of writes",
+                   "promote %.63s%s` loses %s %s of writes",
                    primary->name, state, entry->volumes[0], reason, entry->volumes[0],
-                   primary->report != NULL ? " --force" : "", span);
+                   primary->report != NULL ? " --force" : "",
+                   verdict->loss.estimated ? "an estimated" : "up to", span);
 }
 
 static void explain_lag(const Fly__V1__AppStandby *entry, const struct promotion_verdict *verdict,
@@ -159,7 +164,8 @@ static size_t index_to_forget(const Fly__V1__AppStandby *entry)
 {
     for (size_t i = 0; i < entry->n_promotions; i++) {
         const Fly__V1__StandbyPromotion *p = entry->promotions[i];
-        if (p->lag_ms <= p->max_loss_ms && !p->unleased && !p->shutting_down) {
+        if (p->lag_ms <= p->max_loss_ms && !p->unleased && !p->loss_estimated &&
+            !p->shutting_down) {
             return i;
         }
     }
@@ -210,6 +216,7 @@ void promotion_apply(struct app_draft *d, const struct app_view *v, Fly__V1__App
     promotion->loss_ms = loss.span_ms;
     promotion->max_loss_ms = loss_bound_ms(entry);
     promotion->unleased = !entry->armed;
+    promotion->loss_estimated = loss.estimated;
     promotion->shutting_down = entry->shutting_down;
 
     entry_promote(entry, host->slice);

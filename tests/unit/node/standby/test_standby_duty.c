@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "node/standby/core/duty.h"
+#include "node/standby/core/loss.h"
 
 enum { PRIMARY = 1, STANDBY = 2, FENCE = 7, BOUND_MS = 30000, LEASE_MS = 11250, STEP_MS = 100 };
 
@@ -170,6 +171,38 @@ static void test_a_step_of_the_clock_changes_no_verdict(void **state)
     assert_false(report().stale);
 }
 
+/* The copy is an hour old, but the host has started with the date of the copy. */
+static struct loss restart_with_stale_date(uint32_t promised_lag_ms, uint32_t excess_lag_ms)
+{
+    begin(STANDBY);
+    entry.promised_lag_ms = promised_lag_ms;
+    entry.excess_lag_ms = excess_lag_ms;
+    entry.fence = FENCE;
+    pass(16000, true);
+    const Fly__V1__StandbyReport told = report();
+    assert_int_equal(told.fence, FENCE);
+    return loss_judge(&entry, &told, true);
+}
+
+static void test_a_stale_date_understates_no_loss(void **state)
+{
+    (void)state;
+    struct loss loss = restart_with_stale_date(0, 0);
+    assert_true(report().stale);
+    assert_true(loss.estimated);
+    loss = restart_with_stale_date(0, LOSS_LAG_UNKNOWN);
+    assert_true(report().stale);
+    assert_true(loss.estimated);
+    loss = restart_with_stale_date(0, 3600000);
+    assert_int_equal(loss.lag_ms, 3600000);
+    assert_false(loss.estimated);
+    loss = restart_with_stale_date(30000, 0);
+    assert_false(report().stale);
+    assert_int_equal(loss.lag_ms, 30000);
+    apply_round();
+    assert_false(report().age_estimated);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -178,6 +211,7 @@ int main(void)
         cmocka_unit_test(test_standby_misses_renewals),
         cmocka_unit_test(test_failover_time_needs_a_quorum),
         cmocka_unit_test(test_a_step_of_the_clock_changes_no_verdict),
+        cmocka_unit_test(test_a_stale_date_understates_no_loss),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -115,6 +115,16 @@ static void test_a_primary_without_a_lease_may_have_written_on(void **state)
     expect_lead(LEAD_AHEAD, 600000);
 }
 
+static void test_an_estimated_loss_lets_no_copy_expire(void **state)
+{
+    (void)state;
+    promotion.loss_estimated = true;
+    old.written_ms = COPY_TIME_MS + 1;
+    expect_kept();
+    old.written_ms = COPY_TIME_MS + 600000;
+    expect_lead(LEAD_AHEAD, 600000);
+}
+
 static void test_a_former_standby(void **state)
 {
     Fly__V1__StandbyRound round = FLY__V1__STANDBY_ROUND__INIT;
@@ -181,6 +191,7 @@ int main(void)
         cmocka_unit_test_setup(test_a_copy_that_is_ahead_stays, begin),
         cmocka_unit_test_setup(test_a_copy_without_its_promotion_stays, begin),
         cmocka_unit_test_setup(test_a_primary_without_a_lease_may_have_written_on, begin),
+        cmocka_unit_test_setup(test_an_estimated_loss_lets_no_copy_expire, begin),
         cmocka_unit_test_setup(test_a_former_standby, begin),
         cmocka_unit_test_setup(test_a_former_standby_whose_clock_was_behind_stays, begin),
         cmocka_unit_test_setup(test_an_earlier_copy_with_a_later_date_supersedes_none, begin),
