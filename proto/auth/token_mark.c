@@ -8,6 +8,10 @@
 #include "proto/base/id.h"
 
 enum { DIGITS = 2 * TOKEN_MARK_SIZE, ID_DIGITS_MIN = 16 };
+/* An id with a subject mark: random digits, SUBJECT_TAG, the subject mark, and the mark. */
+enum { ID_DIGITS = 32, SUBJECT_AT = ID_DIGITS - 2 * DIGITS, SUBJECT_TAG_AT = SUBJECT_AT - DIGITS };
+
+static const char SUBJECT_TAG[DIGITS + 1] = "5b7ec7";
 
 void token_mark_of(struct token_revocations known, uint8_t out[static TOKEN_MARK_SIZE])
 {
@@ -45,4 +49,25 @@ bool token_mark_fits(const char *id, struct token_revocations known)
 
     format(known, digits);
     return size >= ID_DIGITS_MIN && memcmp(id + size - DIGITS, digits, DIGITS) == 0;
+}
+
+void token_mark_put_subject(char *id, int64_t subject_ms)
+{
+    char digits[DIGITS + 1];
+
+    FLY_CHECK(strlen(id) == ID_DIGITS);
+    format((struct token_revocations){.subject_ms = subject_ms}, digits);
+    memcpy(id + SUBJECT_TAG_AT, SUBJECT_TAG, DIGITS);
+    memcpy(id + SUBJECT_AT, digits, DIGITS);
+}
+
+bool token_mark_predates(const char *id, int64_t subject_ms)
+{
+    char digits[DIGITS + 1];
+
+    if (strcspn(id, ".") != ID_DIGITS || memcmp(id + SUBJECT_TAG_AT, SUBJECT_TAG, DIGITS) != 0) {
+        return false;
+    }
+    format((struct token_revocations){.subject_ms = subject_ms}, digits);
+    return memcmp(id + SUBJECT_AT, digits, DIGITS) != 0;
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <sodium.h>
 
@@ -78,7 +79,10 @@ enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_erro
     if (status != FLY_OK) {
         issuer_close(out);
     } else {
+        char clock[sizeof out->registry];
         (void)snprintf(out->registry, sizeof out->registry, "%s/tokens", dir);
+        (void)snprintf(clock, sizeof clock, "%s/clock", dir);
+        out->marks_subject = access(clock, F_OK) == 0;
     }
     return status;
 }
@@ -148,7 +152,11 @@ enum fly_status issuer_token(const struct issuer *issuer, const char *subject, u
     (void)fly_copy_string(made.subject, sizeof made.subject, subject);
     randombytes_buf(random, sizeof random);
     fly_hex_encode(random, sizeof random, made.id);
-    token_mark_put(made.id, known_revocations(issuer, subject));
+    const struct token_revocations known = known_revocations(issuer, subject);
+    if (issuer->marks_subject) {
+        token_mark_put_subject(made.id, known.subject_ms);
+    }
+    token_mark_put(made.id, known);
     made.issued_ms = now_ms;
     made.not_before_ms = now_ms;
     made.expires_ms = now_ms + ttl_ms;

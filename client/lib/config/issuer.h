@@ -19,6 +19,7 @@ struct issuer {
     struct cluster_record record;
     struct token_secret_key key;
     char registry[4096]; /* the path of the token registry, for token_mark.h */
+    bool marks_subject;  /* issuer_open sets it if a node has run in the directory */
 };
 
 #define ISSUER_TTL_MAX_MS (INT64_C(365) * 24 * 3600 * 1000)

@@ -112,6 +112,7 @@ void own_node_settings(struct settings *out)
         if (out->ca[0] == '\0' && access(path, R_OK) == 0) {
             (void)fly_copy_string(out->ca, sizeof out->ca, path);
         }
+        issuer.marks_subject = false; /* a node that cannot store its registry locks nobody out */
         (void)issuer_token(&issuer, "admin", TOKEN_SCOPE_ALL, TOKEN_TTL_MS, fly_clock_wall_ms(),
                            out->token, NULL, &error);
     }

@@ -7,6 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/index.h"
+#include "proto/base/timeline.h"
 
 enum { NOTES_MAX = TOKEN_BOOK_MAX + TOKEN_BOOK_SETTINGS_MAX };
 
@@ -375,6 +376,11 @@ int64_t token_book_revoked(const struct token_book *book, const char *id, const 
         return book->notes[itself].revoked_ms;
     }
     const struct token_revocations known = token_book_revocations(book, subject, kid);
+    /* Just after a revocation, the issuer's node may not have stored it yet. */
+    if (known.subject_ms != 0 && issued_ms - TIMELINE_JUMP_MS > known.subject_ms &&
+        token_mark_predates(id, known.subject_ms)) {
+        return known.subject_ms;
+    }
     if (issued_ms > later(known.subject_ms, known.key_ms) || token_mark_fits(id, known)) {
         return 0;
     }

@@ -94,7 +94,7 @@ struct token_revocations token_book_revocations(const struct token_book *book, c
 /* When a token was revoked; 0: it was not. `kid`: of the key that signed it. An id with points in
  * it is of a token that was made from another one, whose id stands before the last point: it ends
  * with that one. A token with a fitting mark (token_mark.h) is newer than the revocations of its
- * subject and key. O(points). */
+ * subject and key, and one with an earlier subject mark is older. O(points). */
 int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
                            const char *kid, int64_t issued_ms);
 

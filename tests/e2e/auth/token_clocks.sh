@@ -65,6 +65,7 @@ is_revoked "$during"
 step "a token and an invite from a clock that was ahead do not outlive a revocation"
 expect_exit 0 shifted flyrpc token create --subject dan --scope regions --ttl 30d
 postdated=$(cat "$out")
+unused=$(offline dan)
 expect_exit 0 shifted flyrpc invite dan --scope regions
 invite=$(cat "$out")
 now_is 0
@@ -72,6 +73,8 @@ expect_exit 0 flyrpc token revoke --subject dan
 expect_exit 77 user login "$invite"
 now_is $((732 * day))
 is_revoked "$postdated"
+is_revoked "$unused"
+expect_exit 0 as "$(offline dan)" flyrpc regions
 
 step "a login that was renewed while the clocks were ahead works after the correction"
 now_is 0
