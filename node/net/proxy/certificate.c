@@ -142,6 +142,24 @@ static const char *describe(const X509 *leaf, struct certificate *out)
     return NULL;
 }
 
+/* A chain ends with its first certificate to expire. The last of three or more may be a
+ * cross-signed root, which clients do not need. */
+static const char *limit_by_issuers(const struct parsed *p, struct certificate *out)
+{
+    const size_t needed = p->count > 2 ? p->count - 1 : p->count;
+
+    for (size_t i = 1; i < needed; i++) {
+        int64_t end_ms = 0;
+        if (!time_ms(X509_get0_notAfter(p->chain[i]), &end_ms)) {
+            return "a certificate is damaged";
+        }
+        if (end_ms < out->facts.not_after_ms) {
+            out->facts.not_after_ms = end_ms;
+        }
+    }
+    return NULL;
+}
+
 static const char *encode(const struct parsed *p, struct certificate *out)
 {
     BIO *text = BIO_new(BIO_s_secmem());
@@ -172,6 +190,7 @@ enum fly_status certificate_read(const char *chain, const char *key, const char 
     const char *problem = parse(chain, key, &p);
     problem = problem != NULL ? problem : verify(&p);
     problem = problem != NULL ? problem : describe(p.chain[0], out);
+    problem = problem != NULL ? problem : limit_by_issuers(&p, out);
     problem = problem != NULL ? problem : encode(&p, out);
     const bool covers =
         problem == NULL &&
@@ -207,5 +226,5 @@ enum fly_status certificate_check_time(const struct certificate *c, int64_t wall
         (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &parts);
     }
     return fly_error_set(error, FLY_INVALID_ARGUMENT, "the certificate %s %s",
-                         expired ? "expired on" : "is not valid before", text);
+                         expired ? "or its issuer expired on" : "is not valid before", text);
 }

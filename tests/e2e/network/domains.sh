@@ -132,6 +132,9 @@ make_certificate weak DNS:blog.example.com 90 rsa:1024
     refused 64 "too weak" bob blog blog.example.com $(own weak)
     refused 64 "no private key" bob blog blog.example.com --cert "$tmp/good.pem"
     expect_exit 1 bob domains show blog.example.com
+    cat "$tmp/good.pem" "$tmp/own.pem" >"$tmp/chain.pem" # the issuer lasts 30 days, and the leaf 90
+    expect_exit 0 bob domains add blog blog.example.com $(own chain good) --json
+    expect_json '.certificate.not_after | (sub("[.][0-9]+"; "") | fromdate - now) / 86400 | round == 30'
     expect_exit 0 bob domains add blog blog.example.com $(own good)
     trusted=$tmp/own.pem shows 1 https://blog.example.com/ "this is blog" || fail "no page with the own certificate"
     shows 1 https://shop.example.org/ "this is shop" || fail "another user's certificate is presented"
