@@ -165,8 +165,8 @@ bool prune_backups(struct backup_job *job, const struct backup_catalog *before,
 
     if (due && job->order->defers_pruning) {
         command_say(job->command,
-                    "old backups are not pruned yet: the clock has jumped or the node "
-                    "was off for over a day, and the new time must first hold for a day");
+                    "old backups are not pruned yet: the clock has jumped, or the node "
+                    "is new, upgraded or was off for long, and the time must first hold for a day");
     } else if (due && !repository_list(job, &catalog)) {
         return false;
     }

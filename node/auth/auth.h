@@ -33,6 +33,9 @@ void front_tokens_learn(struct front *f, const struct token_note *note);
 
 /* The cluster's time, or a later one if this node knows that the clock is behind. */
 int64_t token_latest_ms(const struct front *f, struct owner_now now);
+/* The subject of the token that a key holder signs for each backup job. */
+#define TOKEN_BACKUP_SUBJECT "flylight-backup"
+
 /* For the mark (token_mark.h) of a token that this key holder signs now. */
 struct token_revocations token_revocations_known(const struct front *f, const char *subject);
 void token_revoke_id(struct front *f, const char *id, struct owner_now now);

@@ -85,8 +85,9 @@ void token_note_use(struct front *f, const struct gate_peer *user, int64_t wall_
         return;
     }
     const struct token_note *known = token_book_find(t->book, TOKEN_NOTE_ID, user->id);
-    /* A narrowed token does not tell when its original expires. */
-    if (known != NULL ? known->used_ms > wall_ms - DAY_MS : user->narrowed) {
+    /* A narrowed token does not tell when its original expires, and a job's needs no successor. */
+    const bool is_unlisted = user->narrowed || strcmp(user->subject, TOKEN_BACKUP_SUBJECT) == 0;
+    if (known != NULL ? known->used_ms > wall_ms - DAY_MS : is_unlisted) {
         return;
     }
     struct token_note note = {.kind = TOKEN_NOTE_ID,

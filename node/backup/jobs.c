@@ -169,7 +169,7 @@ static enum fly_status sign_token(const struct front *f, int64_t wall_ms,
                                   char out[static TOKEN_TEXT_MAX + 1], struct fly_error *error)
 {
     struct token_claims claims = {.issuer = "flylight",
-                                  .subject = "flylight-backup",
+                                  .subject = TOKEN_BACKUP_SUBJECT,
                                   .scopes = TOKEN_SCOPE_ALL,
                                   .issued_ms = wall_ms,
                                   .not_before_ms = wall_ms,
@@ -192,12 +192,11 @@ static void add_domains(struct front *f, Fly__V1__BackupOrder *order, struct poo
     }
 }
 
-/* Whether the clock disagrees with the time that this node kept before a jump or a downtime. */
-static bool is_clock_in_doubt(void)
+static bool is_clock_in_doubt(const struct identity *identity)
 {
     const struct timeline timeline = clock_watch_timeline();
 
-    return llabs(timeline_error_ms(&timeline)) > TIMELINE_JUMP_MS;
+    return timeline_is_in_doubt(&timeline, identity->record.created_ms);
 }
 
 static enum fly_status send_order(struct backups *b, struct backup_job *job, const char *token,
@@ -227,7 +226,7 @@ static enum fly_status send_order(struct backups *b, struct backup_job *job, con
     order.records_restores = front_older_than(b->f, SOFTWARE_DATA_SAFETY) == NULL;
     order.protects = front_older_than(b->f, SOFTWARE_PROTECTION) == NULL;
     order.orders_by_sequence = orders_by_sequence(b);
-    order.defers_pruning = is_clock_in_doubt();
+    order.defers_pruning = is_clock_in_doubt(identity);
     order.follows_failure = backup_report_version(b->report) != 0 && b->report->run->failures > 0;
     const enum fly_status status = worker_start(
         &job->worker, b->f, &WORKER_ORDER(BACKUP, backup, &order), token, job->outcome, error);

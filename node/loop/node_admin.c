@@ -14,6 +14,7 @@
 #include "node/loop/node_clock.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
+#include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
@@ -37,6 +38,7 @@ struct member_message {
     Fly__V1__MemberSlice slices[GOSSIP_SLICES_MAX];
     Fly__V1__MemberSlice *slice_pointers[GOSSIP_SLICES_MAX];
     char slice_texts[GOSSIP_SLICES_MAX][SLICE_TEXT_SIZE];
+    Fly__V1__ClockJump clock_jump;
     char software[16];
     char clock[DIRECTORY_CLOCK_SIZE];
     char credential[GOSSIP_NOTE_SIZE];
@@ -172,6 +174,7 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.since_ms = now_ms > from->since_ms ? (uint64_t)(now_ms - from->since_ms) : 0;
     m->pb.self = from->self;
     m->pb.version_text = m->software;
+    m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
     add_note(m, from->meta.note);
     fill_foreign(m, from);
     fill_disk(m, from);
@@ -207,7 +210,6 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     const bool alone = n->directory.member_count == 0;
     uint32_t count = n->directory.member_count + alone;
     Fly__V1__MembersReply reply = FLY__V1__MEMBERS_REPLY__INIT;
-    Fly__V1__ClockJump jump;
     struct gossip_member self; /* messages point into it */
     struct member_message *messages = calloc(count + 1, sizeof *messages);
     struct member_message **order = calloc(count + 1, sizeof(void *));
@@ -241,7 +243,10 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     }
     seating_summary(&n->directory, missing, copies);
     reply.copies = copies;
-    reply.clock_jump = node_clock_jump(&jump);
+    char tls_ca[X509_CERT_TEXT_SIZE];
+    renewal_tls_ca(&n->identity, tls_ca);
+    reply.earlier_ca_expires_at_ms =
+        identity_ca_earlier_end_ms(&n->identity.record, tls_ca, now.wall_ms);
     reply.n_members = count;
     reply.members = pointers;
     if (n->gossip != NULL) {

@@ -14,6 +14,7 @@
 #include "node/cluster/peers/answer.h"
 #include "node/cluster/peers/hearsay.h"
 #include "node/events/event_pub.h"
+#include "node/loop/node_clock.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
@@ -181,6 +182,7 @@ void node_tell(struct node *n)
     meta.runs = n->agent.agent != NULL;
     meta.disk_failed = n->disk.failed;
     meta.disk_full = n->disk.full;
+    meta.clock_jump = (uint8_t)node_clock_last_jump();
     memcpy(meta.env_key, node_agent_env_key(n), sizeof meta.env_key);
     meta.names_port = ingress_hosts_port(n->ingress);
     meta.shares = n->seating != NULL ? n->host != NULL && host_shares(n->host) : n->etcd != NULL;

@@ -38,6 +38,8 @@ enum {
     IDENTITY_CREDENTIAL_YEARS = 1,
     IDENTITY_ADMISSION_YEARS = 10, /* and a TLS issuer */
     IDENTITY_TLS_CA_YEARS = 20,
+    IDENTITY_TLS_CA_STEP_YEARS =
+        10, /* a renewal adds whole steps, so earlier ends can be computed */
 };
 
 /* What this node shows in TLS: PEM texts. */
@@ -112,6 +114,9 @@ enum fly_status identity_issuer(const struct identity *identity, struct token_se
 /* Updates tls.ca in memory, if `offered` has a newer certificate of the CA. False: neither text has
  * the founding certificate. */
 bool identity_ca_learn(struct identity *identity, const char *offered);
+/* When the next of the CA's certificates before the newest one expires; 0: none is valid. */
+int64_t identity_ca_earlier_end_ms(const struct cluster_record *record, const char *tls_ca,
+                                   int64_t now_ms);
 /* The certificates of `tls_ca` for a node or a client, which expects the founding one first. */
 void identity_ca_offer(const struct cluster_record *record, const char *tls_ca,
                        char out[static X509_CERT_TEXT_SIZE]);

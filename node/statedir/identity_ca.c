@@ -41,6 +41,21 @@ bool identity_ca_learn(struct identity *identity, const char *offered)
     return true;
 }
 
+int64_t identity_ca_earlier_end_ms(const struct cluster_record *record, const char *tls_ca,
+                                   int64_t now_ms)
+{
+    struct certificates chosen = {.founding = ""};
+
+    if (!choose(record, tls_ca, "", &chosen) || chosen.newest[0] == '\0') {
+        return 0;
+    }
+    int64_t end_ms = x509_period_of(chosen.founding, NULL).until_ms;
+    while (end_ms <= now_ms) {
+        end_ms += IDENTITY_TLS_CA_STEP_YEARS * IDENTITY_YEAR_MS;
+    }
+    return end_ms < x509_period_of(chosen.newest, NULL).until_ms ? end_ms : 0;
+}
+
 void identity_ca_offer(const struct cluster_record *record, const char *tls_ca,
                        char out[static X509_CERT_TEXT_SIZE])
 {

@@ -4,7 +4,9 @@
 
 #include "node/statedir/identity_parts.h"
 #include "node/statedir/renewal.h"
+#include "proto/base/clock_watch.h"
 
+#define CREDENTIAL_LIFE_MS (IDENTITY_CREDENTIAL_YEARS * IDENTITY_YEAR_MS)
 #define ADMISSION_LIFE_MS (IDENTITY_ADMISSION_YEARS * IDENTITY_YEAR_MS)
 #define TLS_CA_LIFE_MS (IDENTITY_TLS_CA_YEARS * IDENTITY_YEAR_MS)
 
@@ -19,6 +21,16 @@ static int64_t later(int64_t a, int64_t b)
 }
 
 /* --- for other nodes --- */
+
+/* This clock may be behind, so a renewal takes away only what it gave while it was ahead. */
+static int64_t credential_end_ms(int64_t held_until_ms, int64_t now_ms)
+{
+    const struct timeline timeline = clock_watch_timeline();
+
+    return timeline_is_refuted(&timeline, held_until_ms - CREDENTIAL_LIFE_MS)
+               ? now_ms + CREDENTIAL_LIFE_MS
+               : later(now_ms + CREDENTIAL_LIFE_MS, held_until_ms);
+}
 
 enum fly_status identity_grant(const struct identity *identity, const struct identity_grant *grant,
                                int64_t now_ms, struct credential *out,
@@ -36,9 +48,7 @@ enum fly_status identity_grant(const struct identity *identity, const struct ide
     if ((grant->roles & ~a->roles) != 0) {
         return fly_error_set(error, FLY_PERMISSION_DENIED, "this node may not grant these roles");
     }
-    c.expires_ms =
-        later(now_ms + IDENTITY_CREDENTIAL_YEARS * IDENTITY_YEAR_MS, grant->held_until_ms);
-    c.expires_ms = earlier(c.expires_ms, a->expires_ms);
+    c.expires_ms = earlier(credential_end_ms(grant->held_until_ms, now_ms), a->expires_ms);
     memcpy(c.key, grant->key, sizeof c.key);
     memcpy(c.name, grant->name, sizeof c.name);
     x509_spki_hash(&grant->tls, c.tls_hash);
@@ -110,8 +120,11 @@ static enum fly_status renew_tls_ca(struct identity *id, int64_t now_ms, struct 
     if (period.until_ms > now_ms + ADMISSION_LIFE_MS && !renewal_is_postdated(period, now_ms)) {
         return FLY_OK;
     }
-    const enum fly_status status =
-        sign_tls_ca(id, later(now_ms + TLS_CA_LIFE_MS, period.until_ms), renewed, error);
+    int64_t until_ms = period.until_ms;
+    while (until_ms <= now_ms + ADMISSION_LIFE_MS) {
+        until_ms += IDENTITY_TLS_CA_STEP_YEARS * IDENTITY_YEAR_MS;
+    }
+    const enum fly_status status = sign_tls_ca(id, until_ms, renewed, error);
     if (status == FLY_OK) {
         (void)identity_ca_learn(id, renewed);
     }

@@ -17,6 +17,8 @@ int64_t renewal_due_ms(const struct credential *c);
 bool renewal_is_postdated(struct x509_period period, int64_t now_ms);
 /* `tls`: when the node's certificate, its issuer and the CA are all valid. */
 bool renewal_is_due(const struct credential *c, struct x509_period tls, int64_t now_ms);
+/* Whether the credential ends over a day later than a new one would. */
+bool renewal_is_overlong(const struct credential *c, int64_t now_ms);
 /* Whether a running node must restart to use its renewed certificates: those in use are invalid, or
  * expire within `margin_ms`, and the renewed ones are better. */
 bool renewal_needs_restart(struct x509_period in_use, struct x509_period renewed, int64_t margin_ms,

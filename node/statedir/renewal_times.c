@@ -23,6 +23,11 @@ bool renewal_is_due(const struct credential *c, struct x509_period tls, int64_t 
            renewal_is_postdated(tls, now_ms);
 }
 
+bool renewal_is_overlong(const struct credential *c, int64_t now_ms)
+{
+    return timeline_is_ahead(c->expires_ms - LIFE_MS, now_ms);
+}
+
 bool renewal_needs_restart(struct x509_period in_use, struct x509_period renewed, int64_t margin_ms,
                            int64_t now_ms)
 {

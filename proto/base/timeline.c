@@ -227,6 +227,46 @@ int64_t timeline_error_ms(const struct timeline *t)
     return current(t)->to_ms - continued_ms(last_credible(t));
 }
 
+enum timeline_jump timeline_last_jump(const struct timeline *t)
+{
+    const int64_t error_ms = llabs(timeline_error_ms(t));
+
+    if (!timeline_is_possible(timeline_wall_ms(t))) {
+        return TIMELINE_JUMP_UNCONFIRMED;
+    }
+    if (timeline_is_settled(t) || t->jump_ms == 0) {
+        return TIMELINE_JUMP_NONE;
+    }
+    if (error_ms <= TIMELINE_DOWNTIME_MS && error_ms * 2 < llabs(t->jump_ms)) {
+        return TIMELINE_JUMP_CORRECTION;
+    }
+    return t->after_downtime ? TIMELINE_JUMP_DOWNTIME : TIMELINE_JUMP_UNCONFIRMED;
+}
+
+bool timeline_is_in_doubt(const struct timeline *t, int64_t known_ms)
+{
+    const int64_t shown_age_ms = timeline_wall_ms(t) - in_range(known_ms);
+
+    return llabs(timeline_error_ms(t)) > TIMELINE_JUMP_MS ||
+           (last_settled(t) == NULL &&
+            llabs(shown_age_ms - timeline_age_ms(t, known_ms)) > TIMELINE_JUMP_MS);
+}
+
+bool timeline_is_refuted(const struct timeline *t, int64_t stamp_ms)
+{
+    bool shown = false;
+
+    for (uint32_t i = 0; i < t->count; i++) {
+        if (has_shown(&t->eras[i], stamp_ms)) {
+            if (t->eras[i].settled) {
+                return false;
+            }
+            shown = true;
+        }
+    }
+    return shown && timeline_is_settled(t) && timeline_is_ahead(stamp_ms, timeline_wall_ms(t));
+}
+
 bool timeline_is_ahead(int64_t stored_ms, int64_t wall_ms)
 {
     return in_range(stored_ms) - in_range(wall_ms) > TIMELINE_AHEAD_MS;

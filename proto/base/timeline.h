@@ -43,6 +43,14 @@ struct timeline_era {
     bool settled;
 };
 
+/* What began the current era. The values are those of fly.v1.ClockJumpKind. */
+enum timeline_jump {
+    TIMELINE_JUMP_NONE, /* the clock is settled, or it has never jumped and shows a possible date */
+    TIMELINE_JUMP_UNCONFIRMED,
+    TIMELINE_JUMP_CORRECTION, /* the clock is back at the time of the last credible era */
+    TIMELINE_JUMP_DOWNTIME,   /* the step was found at a start */
+};
+
 /* All zeros is an empty timeline. */
 struct timeline {
     struct timeline_era eras[TIMELINE_ERAS_MAX]; /* the oldest first; the last is the current one */
@@ -73,6 +81,13 @@ int64_t timeline_passed_ms(const struct timeline *t);
 /* How far the wall clock is ahead of the time that the last credible era would show now. It is
  * about 0 while the clock is settled, and after a wrong clock has been corrected. */
 int64_t timeline_error_ms(const struct timeline *t);
+enum timeline_jump timeline_last_jump(const struct timeline *t);
+/* Whether the wall clock disagrees with the last credible era. A timeline that has never settled
+ * also doubts the time since `known_ms`, a date from its state directory, unless it is short. */
+bool timeline_is_in_doubt(const struct timeline *t, int64_t known_ms);
+/* Whether this host's clock showed the stamp while it was ahead: that time never held for a day,
+ * and the present one has. */
+bool timeline_is_refuted(const struct timeline *t, int64_t stamp_ms);
 
 /* Whether a correct clock can show this time. */
 bool timeline_is_possible(int64_t wall_ms);

@@ -1,19 +1,40 @@
 #include "client/command/cluster/doctor_clock.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "client/cli/print.h"
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
+
+#define JUMP(kind) FLY__V1__CLOCK_JUMP_KIND__CLOCK_JUMP_##kind
 
 static void span_text(int64_t ms, char out[static COMMAND_AGE_TEXT])
 {
     command_age_text(ms < 0 ? -(uint64_t)ms : (uint64_t)ms, out);
 }
 
-void doctor_report_clock_jump(struct doctor *d, const char *name, const Fly__V1__ClockJump *jump,
-                              int64_t own_ms)
+/* Gossip carries only the kind of a jump. */
+static void report_kind(struct doctor *d, const char *name, Fly__V1__ClockJumpKind kind)
+{
+    const char *text = NULL;
+
+    if (kind == JUMP(CORRECTION)) {
+        text = doctor_text(d, "the clock of %s was wrong, and has been corrected", name);
+    } else if (kind == JUMP(DOWNTIME)) {
+        text = doctor_text(d,
+                           "%s was down for over a day, or its clock has jumped; for expiry, that "
+                           "time counts after a day of uptime",
+                           name);
+    } else {
+        text = doctor_text(
+            d, "the clock of %s has jumped; for expiry, the new time counts after a day of uptime",
+            name);
+    }
+    doctor_warn(d, "clocks", text);
+}
+
+static void report_step(struct doctor *d, const char *name, const Fly__V1__ClockJump *jump,
+                        int64_t own_ms)
 {
     char step[COMMAND_AGE_TEXT];
     char left[COMMAND_AGE_TEXT];
@@ -39,13 +60,12 @@ void doctor_report_clock_jump(struct doctor *d, const char *name, const Fly__V1_
                 "the clock of %s has jumped %s by %s to %.10s, but this computer has another date",
                 name, direction, step, shown),
             fix);
-    } else if (jump->error_ms >= -TIMELINE_DOWNTIME_MS && jump->error_ms <= TIMELINE_DOWNTIME_MS &&
-               llabs(jump->error_ms) * 2 < llabs(jump->step_ms)) {
+    } else if (jump->kind == JUMP(CORRECTION)) {
         doctor_warn(
             d, "clocks",
             doctor_text(d, "the clock of %s was wrong, and has been corrected: it jumped %s by %s",
                         name, direction, step));
-    } else if (jump->after_downtime) {
+    } else if (jump->kind == JUMP(DOWNTIME)) {
         doctor_warn(d, "clocks",
                     doctor_text(d,
                                 "%s was down for %s, or its clock has jumped to %.10s; for expiry, "
@@ -57,5 +77,31 @@ void doctor_report_clock_jump(struct doctor *d, const char *name, const Fly__V1_
                                 "the clock of %s has jumped %s by %s to %.16s UTC; for expiry, the "
                                 "new time counts in %s",
                                 name, direction, step, shown, left));
+    }
+}
+
+/* A step back of up to a day repeats no run of a schedule. */
+static void report_pause(struct doctor *d, const char *name, const Fly__V1__ClockJump *jump)
+{
+    const int64_t left_ms = -jump->step_ms - jump->held_ms;
+    char left[COMMAND_AGE_TEXT];
+
+    if (left_ms > 0 && jump->step_ms >= -TIMELINE_AHEAD_MS) {
+        span_text(left_ms, left);
+        doctor_warn(d, "schedules",
+                    doctor_text(d,
+                                "schedules that ran before the clock of %s was set back repeat no "
+                                "run, so they pause for up to %s",
+                                name, left));
+    }
+}
+
+void doctor_report_clock_jump(struct doctor *d, const Fly__V1__Member *member, int64_t own_ms)
+{
+    if (member->self) {
+        report_step(d, member->name, member->clock_jump, own_ms);
+        report_pause(d, member->name, member->clock_jump);
+    } else {
+        report_kind(d, member->name, member->clock_jump->kind);
     }
 }

@@ -4,8 +4,7 @@
 
 #include "client/command/cluster/doctor_nodes.h"
 
-/* Adds the finding for the node `name`. `own_ms` is this computer's wall clock. */
-void doctor_report_clock_jump(struct doctor *d, const char *name, const Fly__V1__ClockJump *jump,
-                              int64_t own_ms);
+/* Adds the finding for a member with `clock_jump`. `own_ms` is this computer's wall clock. */
+void doctor_report_clock_jump(struct doctor *d, const Fly__V1__Member *member, int64_t own_ms);
 
 #endif

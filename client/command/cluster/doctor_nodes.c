@@ -1,16 +1,14 @@
 #include "client/command/cluster/doctor_nodes.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/command/cluster/doctor_clock.h"
 #include "client/lib/session/address.h"
-#include "fly/v1/admin.rpc.h"
-#include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/time.h"
 
-enum { CONNECT_MS = 2000, CLOCK_MS = 500 };
+enum { CONNECT_MS = 2000, CLOCK_MS = 500, CA_WARNING_DAYS = 90 };
 
 #define DAY_MS INT64_C(86400000)
 
@@ -203,18 +201,8 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
     }
 }
 
-/* Each node knows only of its own clock's jump. `out` stays empty if the node does not answer. */
-static void ask_for_members(struct session *session, struct rpc_reply *out)
-{
-    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
-
-    (void)session_call(session, &rpc_admin_members, &request.base, CONNECT_MS, out, NULL);
-}
-
-/* Each edge is called from here: a firewall between is seen by nobody else. `views` receives the
- * other edges' lists of members, in the order of `all`. */
-static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all,
-                          struct rpc_reply *views)
+/* Each edge is called from here: a firewall between is seen by nobody else. */
+static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
     size_t edges = 0;
@@ -247,8 +235,6 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all,
                        doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
                                    failure.message),
                        fix);
-        } else if (!m->self) {
-            ask_for_members(&session, &views[i]);
         }
         failure_fini(&failure);
         session_fini(&session);
@@ -259,8 +245,7 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all,
     }
 }
 
-static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all,
-                           const struct rpc_reply *views)
+static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const size_t before = json_array_size(d->findings);
     char fix[DOCTOR_TEXT_SIZE];
@@ -278,10 +263,8 @@ static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all,
                     m->clock_ahead_ms < 0 ? "behind" : "ahead of"),
                 fix);
         }
-        const Fly__V1__MembersReply *view =
-            m->self ? all : (const Fly__V1__MembersReply *)views[i].message;
-        if (view != NULL && view->clock_jump != NULL) {
-            doctor_report_clock_jump(d, m->name, view->clock_jump, fly_clock_wall_ms());
+        if (lives(m) && m->clock_jump != NULL) {
+            doctor_report_clock_jump(d, m, fly_clock_wall_ms());
         }
     }
     if (json_array_size(d->findings) == before) {
@@ -325,6 +308,24 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
     }
 }
 
+/* Only a login receives the renewed certificate, and the cluster cannot see the other copies. */
+static void look_at_ca_copies(struct doctor *d, int64_t expires_ms, int64_t now_ms)
+{
+    char date[FLY_TIME_TEXT_SIZE];
+
+    if (expires_ms == 0 || expires_ms - now_ms > CA_WARNING_DAYS * DAY_MS) {
+        return;
+    }
+    fly_time_format(expires_ms, date);
+    doctor_warn(
+        d, "certificates",
+        doctor_text(d,
+                    "an earlier certificate of the cluster's CA expires on %.10s: replace its "
+                    "copies in browsers and CI systems with a node's present tls-ca.pem",
+                    date));
+    doctor_alert(d, "certificate:ca");
+}
+
 void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
@@ -358,16 +359,10 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 
 void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int64_t now_ms)
 {
-    struct rpc_reply *views = calloc(all->n_members + 1, sizeof *views);
-
-    FLY_CHECK(views != NULL);
     look_at_quorum(d, all);
     look_at_life(d, all);
-    look_at_ports(d, all, views);
-    look_at_clocks(d, all, views);
+    look_at_ports(d, all);
+    look_at_clocks(d, all);
     look_at_certificates(d, all, now_ms);
-    for (size_t i = 0; i < all->n_members; i++) {
-        rpc_reply_fini(&views[i]);
-    }
-    free(views);
+    look_at_ca_copies(d, all->earlier_ca_expires_at_ms, now_ms);
 }

@@ -7,6 +7,7 @@
 #include <sodium.h>
 
 #include "node/cluster/join/join_parts.h"
+#include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/wire/validate.h"
@@ -247,6 +248,8 @@ static enum fly_status compare_held(const struct join_client *c, struct x509_per
     const bool extends =
         given->expires_ms > c->held.expires_ms ||
         (given->expires_ms == c->held.expires_ms && tls.until_ms > held_tls.until_ms);
+    const bool corrects = renewal_is_overlong(&c->held, now_ms) &&
+                          !renewal_is_overlong(given, now_ms) && now_ms < renewal_due_ms(given);
 
     if (!c->again) {
         return FLY_OK;
@@ -255,7 +258,7 @@ static enum fly_status compare_held(const struct join_client *c, struct x509_per
         return refuse(error, "wrong slice for this node: the admitting node runs an older version; "
                              "upgrade it, or use another admitting node");
     }
-    return extends || repairs || given->roles != c->held.roles
+    return extends || repairs || corrects || given->roles != c->held.roles
                ? FLY_OK
                : refuse(error, "the new credential expires no later than the current one: check "
                                "the admitting node's clock");

@@ -14,6 +14,7 @@
 #include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
@@ -51,7 +52,8 @@ struct renewing {
     int64_t ask_ms;
     int64_t again_ms; /* the pause after the next failure */
     int64_t warn_ms;
-    int64_t clock_ms; /* the wall clock less the boot clock, at the last look */
+    int64_t shorten_ms; /* the next try to replace a credential from a clock that was ahead */
+    int64_t clock_ms;   /* the wall clock less the boot clock, at the last look */
 };
 
 static bool is_ending(struct renewing *r)
@@ -156,6 +158,17 @@ static void try_renewal(struct renewing *r, int64_t now_ms)
     r->again_ms = 2 * r->again_ms < AGAIN_MAX_MS ? 2 * r->again_ms : AGAIN_MAX_MS;
 }
 
+/* The key holder may be unable to tell that its clock was ahead, so a try a day is enough. */
+static void try_shortening(struct renewing *r, int64_t now_ms, int64_t wall_ms)
+{
+    if (now_ms >= r->shorten_ms && renewal_is_overlong(&r->identity->credential, wall_ms) &&
+        clock_watch_is_settled()) {
+        struct fly_error error;
+        r->shorten_ms = now_ms + TIMELINE_SETTLE_MS;
+        (void)renew(r, &error);
+    }
+}
+
 static bool has_expired_member(const struct renewing *r, int64_t wall_ms)
 {
     uint32_t count = 0;
@@ -196,6 +209,7 @@ static void look(struct renewing *r)
     if (now_ms >= r->ask_ms && renewal_is_due(&r->identity->credential, r->saved, wall_ms)) {
         try_renewal(r, now_ms);
     }
+    try_shortening(r, now_ms, wall_ms);
     consider_restart(r, now_ms, wall_ms);
 }
 

@@ -28,6 +28,8 @@ expect_exit 0 flyrpc backup setup "$tmp/repository" --every 365d --keep-last 1 -
     --keep-monthly 0
 back_up first
 first=$made
+expect_exit 0 flyrpc token list
+refuse_text "$out" flylight-backup # doctor would warn of the expiry of the job's token
 
 step "a jump prunes nothing"
 for days in 100 200; do
@@ -54,4 +56,14 @@ expect_exit 0 flyrpc backup list --json
 expect_json "$days_from_now"' map(.time | days) | .[:3] == [0, 200, 100]'
 # The older backup of today has expired as usual, unless midnight lies between the two.
 expect_json 'length == 3 or (.[3].id == $first and .[3].time[:10] != .[0].time[:10])' --arg first "$first"
+
+step "a first start without a saved clock prunes nothing either"
+stop_node a
+rm "$tmp/a/state/clock"
+set_clock $((300 * 86400))
+shifted start_member a
+days_ahead 300
+back_up upgraded
+expect_json '.pruned == 0'
+expect_text "$err" "not pruned yet"
 stop_node a

@@ -64,6 +64,8 @@ replace_replica
 replace_replica
 restart_at $((6 * hour))
 jump "$hour"
+run shifted flyrpc doctor
+expect_text "$out" "so they pause for up to"
 replace_replica
 
 step "a clock that is 40 days ahead ends nothing"

@@ -1,5 +1,6 @@
 #!/bin/bash
-# doctor names the one of three nodes whose clock has jumped, also after the correction and through another node.
+# doctor names the one of three nodes whose clock has jumped, also after the correction and although that node is no
+# edge. A credential from the wrong time loses its excess life.
 # Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/clock.sh"
@@ -13,11 +14,12 @@ clocks_are() {
     jq -e "map(select(.about == \"clocks\")) | $1" "$out" >/dev/null
 }
 
-cluster_init a --roles-for-join edge,admit
+head -n 1 "$root/data/machines.csv" >"$tmp/machines.csv"
+cluster_init a --roles-for-join peer,edge,admit
 start_member a --machines "$root/data/machines.csv"
-cluster_join b
-shifted start_member b
-cluster_join c
+cluster_join b --roles peer,admit
+shifted start_member b --machines "$tmp/machines.csv"
+cluster_join c --roles edge
 start_member c
 use_edges regions,read,admin a
 wait_for 60 "all to see each other" members_are alive a b c
@@ -32,3 +34,17 @@ step "it is corrected"
 set_clock 0
 wait_for 60 "doctor to name the correction" clocks_are 'length == 1 and .[0].warning and
     (.[0].what | startswith("the clock of b was wrong, and has been corrected"))'
+
+step "a credential from a clock that was ahead is replaced once the correct time has held for a day"
+# credential_lasts MIN_DAYS MAX_DAYS - that of b
+credential_lasts() {
+    run flyrpc members --json
+    jq -e --argjson min "$1" --argjson max "$2" '.[] | select(.name == "b").credential_expires_at |
+        (sub("[.][0-9]+"; "") | fromdate - now) / 86400 | . > $min and . < $max' "$out" >/dev/null
+}
+set_clock $((300 * 86400))
+wait_for 60 "the renewal" grep -q node.credential_renewed "$tmp/b/log"
+set_clock 0
+wait_for 60 "the longer credential" credential_lasts 660 670
+set_clock 86460 86460
+wait_for 60 "the shorter credential" credential_lasts 360 370

@@ -189,6 +189,53 @@ static void a_first_start_trusts_only_a_short_past(void **state)
     assert_int_equal(timeline_age_ms(&h.t, TODAY - YEAR), YEAR + DAY + HOUR);
 }
 
+static void a_first_start_doubts_the_date_of_an_old_cluster(void **state)
+{
+    struct host h = new_host();
+
+    (void)state;
+    assert_false(timeline_is_in_doubt(&h.t, TODAY - HOUR));
+    assert_true(timeline_is_in_doubt(&h.t, TODAY - 2 * DAY));
+    assert_true(timeline_is_in_doubt(&h.t, TODAY + YEAR));
+    run_for(&h, DAY);
+    assert_false(timeline_is_in_doubt(&h.t, TODAY - 2 * DAY));
+    assert_false(timeline_is_in_doubt(&h.t, TODAY + YEAR));
+    jump(&h, HOUR);
+    assert_true(timeline_is_in_doubt(&h.t, TODAY));
+}
+
+static void each_jump_has_its_kind_for_a_day(void **state)
+{
+    struct host h = new_host();
+
+    (void)state;
+    assert_int_equal(timeline_last_jump(&h.t), TIMELINE_JUMP_NONE);
+    jump(&h, YEAR);
+    assert_int_equal(timeline_last_jump(&h.t), TIMELINE_JUMP_UNCONFIRMED);
+    jump(&h, -YEAR);
+    assert_int_equal(timeline_last_jump(&h.t), TIMELINE_JUMP_CORRECTION);
+    reboot(&h, 2 * DAY);
+    assert_int_equal(timeline_last_jump(&h.t), TIMELINE_JUMP_DOWNTIME);
+    run_for(&h, DAY);
+    assert_int_equal(timeline_last_jump(&h.t), TIMELINE_JUMP_NONE);
+}
+
+static void only_a_time_that_never_held_is_refuted(void **state)
+{
+    struct host h = settled_host();
+
+    (void)state;
+    jump(&h, YEAR);
+    jump(&h, -YEAR);
+    assert_false(timeline_is_refuted(&h.t, TODAY + YEAR));
+    run_for(&h, DAY);
+    assert_true(timeline_is_refuted(&h.t, TODAY + YEAR));
+    assert_false(timeline_is_refuted(&h.t, TODAY + 2 * YEAR));
+    jump(&h, -YEAR);
+    run_for(&h, DAY);
+    assert_false(timeline_is_refuted(&h.t, TODAY));
+}
+
 static void only_a_time_over_a_day_ahead_is_discarded(void **state)
 {
     (void)state;
@@ -228,6 +275,9 @@ int main(void)
         cmocka_unit_test(the_year_1970_never_settles),
         cmocka_unit_test(a_settled_error_ends_with_its_correction),
         cmocka_unit_test(a_first_start_trusts_only_a_short_past),
+        cmocka_unit_test(a_first_start_doubts_the_date_of_an_old_cluster),
+        cmocka_unit_test(each_jump_has_its_kind_for_a_day),
+        cmocka_unit_test(only_a_time_that_never_held_is_refuted),
         cmocka_unit_test(only_a_time_over_a_day_ahead_is_discarded),
         cmocka_unit_test(the_decoder_reads_every_timeline_and_no_fragment),
     };

@@ -9,6 +9,7 @@
 
 #include "client/command/cluster/doctor_clock.h"
 
+#define JUMP(kind) FLY__V1__CLOCK_JUMP_KIND__CLOCK_JUMP_##kind
 #define HOUR INT64_C(3600000)
 #define MONTH (720 * HOUR)
 #define TODAY INT64_C(1800000000000)
@@ -17,19 +18,21 @@ static void test_findings(void **state)
 {
     static const struct {
         int64_t step_ms;
-        int64_t error_ms;
+        Fly__V1__ClockJumpKind kind;
         int64_t wall_ms;
         int64_t own_ms;
         size_t faults;
         const char *text;
     } rows[] = {
-        {-TODAY, -TODAY, 0, TODAY, 1, "1970-01-01, which cannot be right"},
-        {0, 0, 0, 0, 1, "1970-01-01, which cannot be right"},
-        {2 * TODAY, 2 * TODAY, 3 * TODAY, TODAY, 1, "which cannot be right"},
-        {MONTH, MONTH, TODAY + MONTH, TODAY, 1, "2027-02-14, but this computer has another date"},
-        {-MONTH, -MONTH, TODAY - MONTH, TODAY, 1, "2026-12-16, but this computer has another date"},
-        {-MONTH, 0, TODAY, TODAY, 0, "has been corrected"},
-        {HOUR, HOUR, TODAY + HOUR, TODAY, 0, "has jumped forward"},
+        {-TODAY, JUMP(UNCONFIRMED), 0, TODAY, 1, "1970-01-01, which cannot be right"},
+        {0, JUMP(UNCONFIRMED), 0, 0, 1, "1970-01-01, which cannot be right"},
+        {2 * TODAY, JUMP(UNCONFIRMED), 3 * TODAY, TODAY, 1, "which cannot be right"},
+        {MONTH, JUMP(UNCONFIRMED), TODAY + MONTH, TODAY, 1,
+         "2027-02-14, but this computer has another date"},
+        {-MONTH, JUMP(UNCONFIRMED), TODAY - MONTH, TODAY, 1,
+         "2026-12-16, but this computer has another date"},
+        {-MONTH, JUMP(CORRECTION), TODAY, TODAY, 0, "has been corrected"},
+        {HOUR, JUMP(UNCONFIRMED), TODAY + HOUR, TODAY, 0, "has jumped forward"},
     };
     static struct command command = {.json = true};
 
@@ -38,9 +41,14 @@ static void test_findings(void **state)
         struct doctor d = {.command = &command, .findings = json_array()};
         Fly__V1__ClockJump jump = FLY__V1__CLOCK_JUMP__INIT;
         jump.step_ms = rows[i].step_ms;
-        jump.error_ms = rows[i].error_ms;
+        jump.kind = rows[i].kind;
         jump.wall_ms = rows[i].wall_ms;
-        doctor_report_clock_jump(&d, "beta", &jump, rows[i].own_ms);
+        Fly__V1__Member member = FLY__V1__MEMBER__INIT;
+        char name[] = "beta";
+        member.name = name;
+        member.self = true;
+        member.clock_jump = &jump;
+        doctor_report_clock_jump(&d, &member, rows[i].own_ms);
         assert_int_equal(json_array_size(d.findings), 1);
         const char *what =
             json_string_value(json_object_get(json_array_get(d.findings, 0), "what"));

@@ -212,6 +212,7 @@ static void test_a_century(void **state)
     char offered[X509_CERT_TEXT_SIZE];
     char dir[112];
     unsigned restarts = 0;
+    unsigned replaced = 0;
 
     world_open(*state, "a", &world);
     const int64_t began_ms = world.now.wall_ms;
@@ -234,11 +235,20 @@ static void test_a_century(void **state)
         }
         identity_ca_offer(&member.record, member.tls.ca, offered);
         assert_memory_equal(offered, founding, strlen(founding));
-        (void)tls_ca_update(login, offered);
+        const int64_t copy_end_ms = x509_period_of(login, NULL).until_ms;
+        if (tls_ca_update(login, offered)) { /* the node can warn of the replaced copy's end */
+            assert_int_equal(
+                identity_ca_earlier_end_ms(&member.record, member.tls.ca, copy_end_ms - DAY_MS),
+                copy_end_ms);
+            assert_int_equal(identity_ca_earlier_end_ms(&member.record, member.tls.ca, copy_end_ms),
+                             0);
+            replaced++;
+        }
         /* a device that has only the founding certificate works until that expires */
         assert_int_equal(is_accepted(founding, now_ms), now_ms < began_ms + 20 * IDENTITY_YEAR_MS);
     }
     assert_in_range(restarts, 10, 13);
+    assert_int_equal(replaced, 10);
     identity_close(&member);
     assert_int_equal(identity_open_made(dir, now_ms, &member, NULL), FLY_OK);
     assert_true(is_accepted(member.tls.ca, now_ms));
