@@ -243,10 +243,7 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     }
     seating_summary(&n->directory, missing, copies);
     reply.copies = copies;
-    char tls_ca[X509_CERT_TEXT_SIZE];
-    renewal_tls_ca(&n->identity, tls_ca);
-    reply.earlier_ca_expires_at_ms =
-        identity_ca_earlier_end_ms(&n->identity.record, tls_ca, now.wall_ms);
+    reply.earlier_ca_expires_at_ms = renewal_earlier_ca_end_ms(&n->identity, now.wall_ms);
     reply.n_members = count;
     reply.members = pointers;
     if (n->gossip != NULL) {

@@ -27,6 +27,14 @@ void renewal_tls_ca(const struct identity *identity, char out[static X509_CERT_T
     FLY_CHECK(pthread_mutex_unlock(&lock) == 0);
 }
 
+int64_t renewal_earlier_ca_end_ms(const struct identity *identity, int64_t now_ms)
+{
+    char tls_ca[X509_CERT_TEXT_SIZE];
+
+    renewal_tls_ca(identity, tls_ca);
+    return identity_ca_earlier_end_ms(&identity->record, tls_ca, now_ms);
+}
+
 static void copy_admission(struct identity_admission *to, const struct identity_admission *from)
 {
     to->record = from->record;

@@ -29,7 +29,9 @@ bool renewal_needs_restart(struct x509_period in_use, struct x509_period renewed
 void renewal_credential(const struct identity *identity, struct credential *out);
 /* The same for the TLS CA's certificates, in the form of tls.ca. */
 void renewal_tls_ca(const struct identity *identity, char out[static X509_CERT_TEXT_SIZE]);
-/* The same for all that a key holder signs with: brings a copy of the identity up to date. */
+/* identity_ca_earlier_end_ms for those certificates. */
+int64_t renewal_earlier_ca_end_ms(const struct identity *identity, int64_t now_ms);
+/* Brings a copy of the identity up to date with all that a key holder signs with. Any thread. */
 void renewal_refresh(const struct identity *identity, struct identity *copy);
 /* Puts the credential, the admission and the CA's certificates of `renewed` in force. */
 void renewal_take(struct identity *identity, const struct identity *renewed);

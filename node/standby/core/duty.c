@@ -294,10 +294,7 @@ static enum duty_step follow(const struct duty *d, const struct duty_facts *f)
     if (c->handed_over && c->peer != e->primary) {
         return DUTY_RETIRE;
     }
-    if (is_doomed(d, c)) {
-        return DUTY_DROP;
-    }
-    return DUTY_ASK;
+    return is_doomed(d, c) ? DUTY_DROP : DUTY_ASK;
 }
 
 enum duty_step duty_next(struct duty *d, const struct duty_facts *f)
