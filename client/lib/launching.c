@@ -20,6 +20,7 @@ struct run {
     struct launching_result *result;
     struct outcome outcome;
     struct launching_avoid avoid;
+    struct launching_avoid misdated; /* slices that have refused the time of a fresh key */
     int64_t deadline_ms;
 };
 
@@ -190,6 +191,9 @@ static void mint_again(struct run *run)
 
     if (key_minted(key) && run->avoid.count < LAUNCHING_AVOID_MAX) {
         run->avoid.tags[run->avoid.count++] = key_home(key, 0);
+        if (aged) {
+            run->misdated.tags[run->misdated.count++] = key_home(key, 0);
+        }
     }
     mint(run, refusal == NULL || aged
                   ? 0
@@ -257,6 +261,22 @@ static enum fly_status try_once(struct run *run)
                         &result->reply, &result->failure);
 }
 
+/* A slice that has refused the time of one key would refuse the next, so the root slice's key is
+ * kept, even while that slice does not answer. */
+static bool has_other_room(const struct run *run, const Fly__V1__Refusal *refusal)
+{
+    const struct fly_key *key = &run->result->key;
+    const uint32_t home = key_minted(key) ? key_home(key, 0) : 0;
+
+    for (size_t i = 0; i < refusal->n_tags; i++) {
+        if (!avoided(refusal->tags[i], &run->misdated) &&
+            launching_other_room(&refusal->tags[i], 1, run->spec, home)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct outcome_try describe(const struct run *run, enum fly_status status)
 {
     const struct failure *failure = &run->result->failure;
@@ -272,9 +292,7 @@ static struct outcome_try describe(const struct run *run, enum fly_status status
     ended.sent = failure->sent;
     ended.settled = failure->refusal != NULL && failure->refusal->settled;
     if (failure->refusal != NULL && run->result->has_key) {
-        uint32_t home = key_minted(&run->result->key) ? key_home(&run->result->key, 0) : 0;
-        ended.other_room =
-            launching_other_room(failure->refusal->tags, failure->refusal->n_tags, run->spec, home);
+        ended.other_room = has_other_room(run, failure->refusal);
     }
     return ended;
 }

@@ -8,6 +8,8 @@
 
 #define JUMP(kind) FLY__V1__CLOCK_JUMP_KIND__CLOCK_JUMP_##kind
 
+enum { STEP_ERROR_MS = 1000 };
+
 static void span_text(int64_t ms, char out[static COMMAND_AGE_TEXT])
 {
     command_age_text(ms < 0 ? -(uint64_t)ms : (uint64_t)ms, out);
@@ -42,7 +44,8 @@ static void report_step(struct doctor *d, const char *name, const Fly__V1__Clock
     char fix[DOCTOR_TEXT_SIZE];
 
     const char *direction = jump->step_ms < 0 ? "back" : "forward";
-    span_text(jump->step_ms, step);
+    /* A measured step is slightly inexact, and the text rounds down. */
+    span_text(jump->step_ms + (jump->step_ms < 0 ? -STEP_ERROR_MS : STEP_ERROR_MS), step);
     span_text(TIMELINE_SETTLE_MS - jump->held_ms, left);
     fly_time_format(jump->wall_ms, shown);
     (void)snprintf(fix, sizeof fix, "on %s: sudo timedatectl set-ntp true", name);

@@ -14,11 +14,12 @@ clocks_are() {
     jq -e "map(select(.about == \"clocks\")) | $1" "$out" >/dev/null
 }
 
-head -n 1 "$root/data/machines.csv" >"$tmp/machines.csv"
+grep -E '^name,|,DEN,' "$root/data/machines.csv" >"$tmp/a.csv"
+grep -E '^name,|,SIN,' "$root/data/machines.csv" >"$tmp/b.csv"
 cluster_init a --roles-for-join peer,edge,admit
-start_member a --machines "$root/data/machines.csv"
+start_member a --machines "$tmp/a.csv"
 cluster_join b --roles peer,admit
-shifted start_member b --machines "$tmp/machines.csv"
+shifted start_member b --machines "$tmp/b.csv"
 cluster_join c --roles edge
 start_member c
 use_edges regions,read,admin a
@@ -48,3 +49,18 @@ set_clock 0
 wait_for 60 "the longer credential" credential_lasts 660 670
 set_clock 86460 86460
 wait_for 60 "the shorter credential" credential_lasts 360 370
+
+step "doctor warns before the copies of the founding certificate of the CA expire"
+for name in a b c; do stop_node "$name"; done
+# warns_on_day DAY - after the founding
+warns_on_day() {
+    set_clock $(($1 * 86400))
+    shifted start_member a --machines "$tmp/a.csv"
+    shifted use_edges regions,read,admin a
+    run shifted flyrpc doctor
+    stop_node a
+    expect_text "$out" certificates
+    grep -q "an earlier certificate of the cluster's CA expires" "$out"
+}
+! warns_on_day $((19 * 365)) || fail "doctor warns a year early"
+warns_on_day $((20 * 365 - 30)) || fail "doctor does not warn: $(cat "$out")"

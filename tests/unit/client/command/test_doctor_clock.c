@@ -33,6 +33,7 @@ static void test_findings(void **state)
          "2026-12-16, but this computer has another date"},
         {-MONTH, JUMP(CORRECTION), TODAY, TODAY, 0, "has been corrected"},
         {HOUR, JUMP(UNCONFIRMED), TODAY + HOUR, TODAY, 0, "has jumped forward"},
+        {5 * HOUR - 1, JUMP(UNCONFIRMED), TODAY + 5 * HOUR, TODAY, 0, "forward by 5 h"},
     };
     static struct command command = {.json = true};
 
