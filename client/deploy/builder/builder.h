@@ -6,9 +6,11 @@
 #include "client/workload/launch_options.h"
 #include "proto/model/builder.h"
 
-/* For syntax that a host's own buildah lacks. The tag is the version below. The publisher
- * overwrites tags without this suffix. */
-#define BUILDER_IMAGE "quay.io/buildah/stable:v1.43.5-immutable"
+/* For syntax that a host's own buildah lacks. The digest decides what is pulled, and the tag shows
+ * its version. */
+#define BUILDER_IMAGE                                                                              \
+    "quay.io/buildah/stable:v1.43.5-immutable"                                                     \
+    "@sha256:7c2b605262748ace2c5c57c5550942d0adad57aec82ede3070927722306c0ffb"
 enum { BUILDER_IMAGE_VERSION = 143, BUILDER_TIMEOUT_MS = 3600000 };
 
 enum builder_place { BUILDER_NOWHERE, BUILDER_LOCAL, BUILDER_HOST };

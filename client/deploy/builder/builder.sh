@@ -135,12 +135,21 @@ counts() {
     return 1
 }
 
+# buildah gives a step's output pipes to root, so another user cannot open them by name. Logs often link to them.
+was_denied_output() {
+    case $(tail -n 30 output 2>/dev/null) in
+    */dev/std???": Permission denied"* | *'.log" failed (13: Permission denied)'*) return 0 ;;
+    esac
+    return 1
+}
+
 # explain - ends with one of the codes of host_build.c
 explain() {
     ! counts memory.events oom_kill && ! counts memory/memory.oom_control oom_kill || exit 101
     ! counts pids.events max && ! counts pids/pids.events max || exit 103
     has_free 250000000 || { true >/cache/short; exit 102; }
     buildah images >/dev/null 2>&1 || exit 104
+    ! was_denied_output || exit 106
     exit 105
 }
 
@@ -156,11 +165,24 @@ list_limits() {
     done </proc/self/limits
 }
 
+# buildah would replace the VM's name server, which has a loopback address, with public ones.
+list_resolver() {
+    while read -r key values; do
+        for value in $values; do
+            case $key in
+            nameserver) echo "--dns=$value" ;;
+            search) echo "--dns-search=$value" ;;
+            options) echo "--dns-option=$value" ;;
+            esac
+        done
+    done </etc/resolv.conf
+}
+
 # By default, buildah 1.28 asks the registry about each image that it already has.
 run_buildah() (
     # shellcheck disable=SC2046
     set -- bud --isolation=chroot --layers --format=docker --force-rm=false "$policy" $(list_limits) \
-        --pull=missing --file=Dockerfile --ignorefile=Dockerfile.dockerignore --iidfile=id
+        $(list_resolver) --pull=missing --file=Dockerfile --ignorefile=Dockerfile.dockerignore --iidfile=id
     set -- "$(command -v buildah)" "$@"
     # shellcheck disable=SC1091
     . ./arguments # it may set any variable
@@ -181,8 +203,10 @@ send_image() {
     tar -c -f - -C out built.json index.json blobs
 }
 
+# buildah writes the file `id` last.
 build() {
-    run_buildah </dev/null >&2 && send_image || explain
+    run_buildah </dev/null 2>&1 | tee -i output >&2
+    [ -s id ] && send_image || explain
 }
 
 case $1 in

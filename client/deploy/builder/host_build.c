@@ -33,7 +33,15 @@ enum {
 };
 
 /* Exit codes of builder.sh. */
-enum { LACKS_BASES = 100, OUT_OF_MEMORY, OUT_OF_DISK, OUT_OF_PROCESSES, NO_OVERLAY, FAILED };
+enum {
+    LACKS_BASES = 100,
+    OUT_OF_MEMORY,
+    OUT_OF_DISK,
+    OUT_OF_PROCESSES,
+    NO_OVERLAY,
+    FAILED,
+    OUTPUT_DENIED
+};
 
 __asm__(".section .rodata\n.global fly_builder_script\nfly_builder_script:\n"
         ".incbin \"" FLY_BUILDER_SCRIPT "\"\n.byte 0\n.previous");
@@ -190,7 +198,7 @@ static enum fly_status explain(const struct job *job, int ended)
 {
     char limit[FLY_TIME_TEXT_SIZE];
     char cause[FLY_ERROR_TEXT_SIZE] = "";
-    const bool cut_off = ended < OUT_OF_MEMORY || ended > FAILED;
+    const bool cut_off = ended < OUT_OF_MEMORY || ended > OUTPUT_DENIED;
 
     if (cut_off && fly_clock_boot_ms() >= job->deadline_ms) {
         (void)snprintf(cause, sizeof cause,
@@ -205,6 +213,10 @@ static enum fly_status explain(const struct job *job, int ended)
                        "; it was killed, probably at its memory limit of %s: raise the limit with "
                        "--memory shared:SIZE",
                        limit);
+    } else if (ended == OUTPUT_DENIED) {
+        (void)fly_copy_string(cause, sizeof cause,
+                              "; on a host, only root can open /dev/stdout, /dev/stderr and logs "
+                              "that link to them: write >&2, or move the step above USER");
     } else if (ended >= OUT_OF_DISK && ended <= NO_OVERLAY) {
         (void)fly_copy_string(
             cause, sizeof cause,

@@ -132,13 +132,27 @@ static json_t *configure_stored(const char *host)
     return auths != NULL ? json_pack("{s:o}", "auths", auths) : NULL;
 }
 
-/* The caller frees the configuration. NULL: the store supplies no login. */
+/* A login through the browser also stores two tokens of Docker's own services. skopeo would take
+ * any of the three entries for Docker Hub. True: the configuration had such a token. */
+static bool remove_browser_tokens(json_t *configuration)
+{
+    json_t *auths = json_object_get(configuration, "auths");
+    const bool had_access = json_object_del(auths, HUB_SERVER "access-token") == 0;
+    const bool had_refresh = json_object_del(auths, HUB_SERVER "refresh-token") == 0;
+
+    return had_access || had_refresh;
+}
+
+/* The caller frees the configuration. NULL: Docker's own file serves as it is. */
 static json_t *configure_store(const char *host)
 {
     json_t *configuration = read_configuration();
     const char *store = manifest_text(configuration, "credsStore");
+    const bool had_tokens = remove_browser_tokens(configuration);
+    const bool has_logins =
+        store[0] != '\0' && strchr(store, '/') == NULL && add_logins(configuration, store, host);
 
-    if (store[0] != '\0' && strchr(store, '/') == NULL && add_logins(configuration, store, host)) {
+    if (had_tokens || has_logins) {
         return configuration;
     }
     json_decref(configuration);

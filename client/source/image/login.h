@@ -18,7 +18,7 @@ struct login {
 };
 
 /* Programs that start before login_end find the store's login for `host`, or with NULL for every
- * registry that the user has signed in to. False: the store supplies no login. */
+ * registry that the user has signed in to. False: they read Docker's own configuration. */
 bool login_begin(struct login *login, const char *host);
 void login_end(struct login *login);
 

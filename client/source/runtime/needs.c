@@ -18,7 +18,7 @@ const struct runtime runtimes[APP_LANGUAGES] = {
                     "",
                     {"3.12", "3.13", "3.11", "3.14", "3.10", "3.9", "3.8"}},
     [APP_NODE] = {"Node.js", "node", "npm", HUB "node:", "", {"22", "24", "20", "18", "16", "14"}},
-    [APP_GO] = {"Go", "go", NULL, HUB "golang:", "-trixie", {"1.25"}},
+    [APP_GO] = {"Go", "go", NULL, HUB "golang:", "-trixie", {"1"}},
     [APP_PHP] = {"PHP",
                  "php",
                  NULL,

@@ -91,11 +91,33 @@ static void jekyll_install(const struct recipe *r, FILE *out)
                           "bundle install");
 }
 
+#define JEKYLL_BUILD(options)                                                                      \
+    "bundle exec jekyll build" options " --baseurl '' --destination /site && "                     \
+    "rm -f /site/Dockerfile* /site/Gemfile*"
+#define JEKYLL_EMPTY_URL "echo 'url: \"\"' >/data/url.yml && "
+
+/* GitHub's plugin gives a site without `url` an address at github.com. */
+static bool jekyll_needs_url(const struct recipe *r)
+{
+    const bool has_plugin = !has(r, "Gemfile") ||
+                            detect_contains(r->folder, "Gemfile", "github-pages") ||
+                            detect_contains(r->folder, "Gemfile", "github-metadata");
+
+    return has_plugin && !has(r, "_config.yaml") && !has(r, "_config.toml") &&
+           !detect_contains(r->folder, "_config.yml", "\nurl: \"") &&
+           !detect_contains(r->folder, "_config.yml", "\nurl: '") &&
+           !detect_contains(r->folder, "_config.yml", "\nurl: http");
+}
+
 static void jekyll_build(const struct recipe *r, FILE *out)
 {
-    (void)r;
-    recipe_run(out, "bundle exec jekyll build --baseurl '' --destination /site && "
-                    "rm -f /site/Dockerfile* /site/Gemfile*");
+    if (!jekyll_needs_url(r)) {
+        recipe_run(out, JEKYLL_BUILD(""));
+    } else if (has(r, "_config.yml")) { /* the later file takes precedence */
+        recipe_run(out, JEKYLL_EMPTY_URL JEKYLL_BUILD(" --config /data/url.yml,_config.yml"));
+    } else {
+        recipe_run(out, JEKYLL_EMPTY_URL JEKYLL_BUILD(" --config /data/url.yml"));
+    }
 }
 
 /* --- Rust --- */

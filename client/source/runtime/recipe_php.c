@@ -33,6 +33,17 @@ static const struct {
 #define SEEDS "/usr/local/share/volumes"
 #define ENTRYPOINT "/usr/local/bin/fill-volumes"
 #define APT_INSTALL "apt-get update && apt-get install -y --no-install-recommends"
+#define APT_FROM_ARCHIVE                                                                           \
+    ". /etc/os-release && echo \"deb http://archive.debian.org/debian $VERSION_CODENAME main\" "   \
+    ">/etc/apt/sources.list && "
+
+/* The images before PHP 8.1 have a release of Debian whose packages have left the usual mirrors. */
+static const char *apt_install(const struct recipe *r)
+{
+    return version_matches("<8.1", VERSION_COMPOSER, r->tags[APP_PHP]) == VERSION_YES
+               ? APT_FROM_ARCHIVE APT_INSTALL
+               : APT_INSTALL;
+}
 
 static json_t *load(const struct recipe *r, const char *name)
 {
@@ -88,7 +99,7 @@ static void put_extensions(const struct recipe *r, FILE *out)
         }
     }
     if (packages[0] != '\0') {
-        (void)fprintf(out, "RUN " APT_INSTALL "%s\n", packages);
+        (void)fprintf(out, "RUN %s%s\n", apt_install(r), packages);
     }
     if (detect_has_word(names, "gd")) {
         recipe_run(out, "docker-php-ext-configure gd --with-freetype --with-jpeg --with-webp");
@@ -162,7 +173,10 @@ static void php_early(const struct recipe *r, FILE *out)
 {
     if (language_uses_composer(r->folder)) {
         (void)fputs("COPY --from=docker.io/library/composer:2 /usr/bin/composer /usr/bin/\n", out);
-        recipe_run(out, "command -v unzip || { " APT_INSTALL " git unzip; }");
+        char command[APP_WORD_SIZE];
+        (void)snprintf(command, sizeof command, "command -v unzip || { %s git unzip; }",
+                       apt_install(r));
+        recipe_run(out, command);
     }
 }
 

@@ -8,7 +8,8 @@ run_isolated unpacked buildah "$@"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/official_images.sh"
 conda=$root/build/conda/buildah
 [ -x "$conda/bin/buildah" ] || skip "needs conda-forge's buildah"
-builder=$(sed -n 's/^#define BUILDER_IMAGE "\(.*\)"/\1/p' "$root/client/deploy/builder/builder.h")
+pinned=$(grep -A 2 '^#define BUILDER_IMAGE ' "$root/client/deploy/builder/builder.h" | grep -o '".*"' | tr -d '"\n')
+builder=${pinned%@*}
 
 deploy() { flyrpc deploy "$tmp/shop" --disk 20MB --memory 64MB --worker --builder host "$@"; }
 restart_with() {
@@ -22,7 +23,7 @@ printf '[[registry]]\nprefix = "%s"\nlocation = "%s"\ninsecure = true\n' "${buil
     >>"$HOME/.config/containers/registries.conf"
 shell_tree "$tmp/base" sleep
 push_tree "$tmp/base" library/base:1
-shell_tree "$tmp/builder" sleep tar flock stat sync truncate
+shell_tree "$tmp/builder" sleep tar flock stat sync truncate tee tail
 cp "$conda/bin/buildah" "$tmp/builder/usr/bin"
 ldd "$conda/bin/buildah" | grep -oP '\s\K/\S+' | grep "^$conda/" | xargs cp -L -t "$tmp/builder/usr/lib"
 add_libraries "$tmp/builder" "$conda/bin/buildah"
@@ -57,7 +58,10 @@ COPY --link --parents a/page /app/
 CMD ["sleep", "1000"]
 END
 expect_exit 0 deploy --plan --json
-expect_json '.builder.image == $image' --arg image "$builder"
+expect_json '.builder.image == $image' --arg image "$pinned"
+expect_exit 64 deploy # the stand-in has the tag, but not the digest
+expect_text "$err" "needs the builder image"
+restart_with "$builder"
 expect_exit 0 deploy
 expect_exit 0 flyrpc exec shop -- cat /stamp
 stamp=$(<"$out")

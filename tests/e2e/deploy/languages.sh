@@ -244,7 +244,7 @@ try_go() {
     tar -C "$from/go" -c --exclude={test,testdata,'*_test.go',./src/cmd,./api,./bin} . | tar -C "$tree/usr/local/go" -x
     install -D "$from/bin/go" "$tree/usr/local/go/bin/go"
     complete_tree "$tree"
-    push_tree "$tree" library/golang:1.25-trixie --config.env GOROOT=/usr/local/go --config.env GOTOOLCHAIN=local
+    push_tree "$tree" library/golang:1-trixie --config.env GOROOT=/usr/local/go --config.env GOTOOLCHAIN=local
     printf 'module example.org/job\n\ngo 1.25.0\n' | file job/go.mod
     printf 'package main\n\nimport "time"\n\nfunc main() { time.Sleep(time.Hour) }\n' | file job/main.go
     deploys "$apps/job" --worker --runtime image

@@ -125,3 +125,12 @@ echo "{\"auths\": {\"$registry\": {}}, \"credsStore\": \"test\"}" >"$HOME/.docke
 PATH=$tmp/bin:$PATH counted 0 deploy "$registry/private/tools:1" --name private --worker
 prints private 'cat /version' 3
 expect_equal "$(find "$XDG_RUNTIME_DIR" "$TMPDIR" -name config.json)" "" "the copies of the login that are left"
+
+step "the tokens of a login through the browser do not reach skopeo"
+hub=https://index.docker.io/v1/
+jq -n --arg hub "$hub" '{auths: {($hub): {}, ($hub + "access-token"): {}, ($hub + "refresh-token"): {}}}' \
+    >"$HOME/.docker/config.json"
+mkdir "$tmp/spy"
+printf '#!/bin/sh\ncp "$DOCKER_CONFIG/config.json" %s\nexit 1\n' "$tmp/seen.json" | install /dev/stdin "$tmp/spy/skopeo"
+PATH=$tmp/spy:$PATH expect_exit 1 deploy "$registry/private/tools:2" --name other --worker
+expect_equal "$(jq -r '.auths | keys | join(" ")' "$tmp/seen.json")" "$hub" "the logins that skopeo sees"

@@ -96,12 +96,19 @@ static void test_tags(void **state)
         const char *earlier;
         const char *tag;
     } rows[] = {
-        {APP_NODE, "", NULL, "22"},          {APP_NODE, "", "18", "18"},
-        {APP_NODE, "", "18\nRUN a", "22"},   {APP_NODE, ">=20", "18", "22"},
-        {APP_NODE, ">=23", NULL, "24"},      {APP_NODE, ">=41.2", NULL, "41"},
-        {APP_NODE, "~20.11", NULL, "20.11"}, {APP_NODE, "20.11.1", NULL, "20.11.1"},
-        {APP_PYTHON, "<3.12", NULL, "3.11"}, {APP_GO, ">=1.31.2", "1.25", "1.31"},
-        {APP_HUGO, "", NULL, "latest"},      {APP_HUGO, "0.140.2", "latest", "0.140.2"},
+        {APP_NODE, "", NULL, "22"},
+        {APP_NODE, "", "18", "18"},
+        {APP_NODE, "", "18\nRUN a", "22"},
+        {APP_NODE, ">=20", "18", "22"},
+        {APP_NODE, ">=23", NULL, "24"},
+        {APP_NODE, ">=41.2", NULL, "41"},
+        {APP_NODE, "~20.11", NULL, "20.11"},
+        {APP_NODE, "20.11.1", NULL, "20.11.1"},
+        {APP_PYTHON, "<3.12", NULL, "3.11"},
+        {APP_GO, ">=1.31.2", "1.25", "1"},
+        {APP_GO, ">=1.22", "1.25", "1.25"},
+        {APP_HUGO, "", NULL, "latest"},
+        {APP_HUGO, "0.140.2", "latest", "0.140.2"},
     };
     char tag[VERSION_TAG_SIZE];
 
@@ -248,7 +255,7 @@ static void test_dockerfiles(void **state)
         {{{"manage.py", ""}, NODE("")}, "COPY --from=nodejs /usr/local/"},
         {{{"manage.py", ""}},
          "CMD [\"bash\", \"-c\", \"manage_without_debug='import os, runpy, sys\\n"},
-        {{GO, {"go.mod", "module a\n\ngo 1.40.1\n"}}, "/golang:1.40-trixie AS"},
+        {{GO, {"go.mod", "module a\n\ngo 1.40.1\n"}}, "/golang:1-trixie AS"},
         {{GO, {"go.mod", ""}}, " && go build -o bin/app '.'\n"},
         {{{"config.ru", ""}, {"Gemfile", "ruby '>= 3.0', '< 3.3'"}}, "/ruby:3.2 AS"},
         {{{"config.ru", ""}, {"Gemfile", "ruby file: 'a'"}, {".ruby-version", "ruby-3.4.1"}},
@@ -265,6 +272,12 @@ static void test_dockerfiles(void **state)
         {{COMPOSER, {".gitignore", "vendor/bin/*\n"}}, "Composer does not run"},
         {{COMPOSER, {".gitignore", "a\r\n/vendor/\r\n"}}, "composer install"},
         {{COMPOSER}, "composer install"},
+        {{COMPOSER}, "|| { apt-get update"},
+        {{{"index.php", ""}, {"composer.json", "{\"require\": {\"php\": \"^7.4\"}}"}},
+         "archive.debian.org"},
+        {{{"index.md", ""}, {"_config.yml", "title: a"}}, "--config /data/url.yml,_config.yml"},
+        {{{"index.md", ""}, {"_config.yml", "title: a\nurl: https://example.org"}},
+         "jekyll build --baseurl"},
         {{{"index.php", ""},
           {".dockerignore", "data"},
           {"data/.htaccess", "Deny from all"},
