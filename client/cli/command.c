@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/advice.h"
 #include "client/cli/arguments.h"
 #include "client/cli/hint.h"
 #include "client/cli/near_app.h"
@@ -23,7 +24,6 @@
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 #include "proto/base/time.h"
-#include "proto/model/env.h"
 #include "proto/model/key.h"
 #include "proto/model/vmid.h"
 
@@ -75,6 +75,7 @@ void command_say(const struct command *command, const char *format, ...)
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
     redact(text, sizeof text);
+    advice_fit(text, sizeof text);
     text_clean(text, clean, sizeof clean);
     (void)fprintf(stderr, "%s: %s\n", command->name, clean);
 }
@@ -145,29 +146,18 @@ static void add_hint(const struct settings *settings, struct failure *failure)
     }
 }
 
-/* An edge before 0.14.0 names its lower limit for variables, and does not know of the new one. */
-static void explain_old_limit(struct failure *failure)
-{
-    static const char words[] = "variables are too large (";
-    const char *size = strstr(failure->message, words);
-
-    if (failure->status == FLY_INVALID_ARGUMENT && size != NULL &&
-        strtoul(size + strlen(words), NULL, 10) <= ENV_BYTES_MAX) {
-        (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                              "upgrade all nodes to 0.14.0, which allows this size");
-    }
-}
-
 int command_fail_as(const struct command *command, const struct failure *told, int code)
 {
     struct failure hinted = *told;
     const struct failure *failure = &hinted;
 
-    explain_old_limit(&hinted);
+    hint_explain_old_limit(&hinted);
     add_hint(&command->settings, &hinted);
     hint_fit(hinted.hint);
     redact(hinted.message, sizeof hinted.message);
     redact(hinted.hint, sizeof hinted.hint);
+    advice_fit(hinted.message, sizeof hinted.message);
+    advice_fit(hinted.hint, sizeof hinted.hint);
     const char *message =
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
 

@@ -1,9 +1,12 @@
 #include "client/cli/hint.h"
 
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/env.h"
 
 static const char *options[HINT_OPTIONS_MAX];
 static size_t option_count;
@@ -92,4 +95,16 @@ const char *hint_skip_prefix(const char *message)
         return message + 2 + size + 2;
     }
     return message;
+}
+
+void hint_explain_old_limit(struct failure *failure)
+{
+    static const char words[] = "variables are too large (";
+    const char *size = strstr(failure->message, words);
+
+    if (failure->status == FLY_INVALID_ARGUMENT && size != NULL &&
+        strtoul(size + strlen(words), NULL, 10) <= ENV_BYTES_MAX) {
+        (void)fly_copy_string(failure->hint, sizeof failure->hint,
+                              "upgrade all nodes to 0.14.0, which allows this size");
+    }
 }

@@ -9,6 +9,8 @@
 
 #include <stddef.h>
 
+#include "client/lib/session/session.h"
+
 enum { HINT_OPTIONS_MAX = 96 };
 
 /* Sets the option names (without dashes) of this process's command. The strings are not copied. */
@@ -20,5 +22,8 @@ void hint_fit(char *hint);
 
 /* Returns `message` without its "--option: " prefix if the command lacks that option. */
 const char *hint_skip_prefix(const char *message);
+
+/* An edge before 0.14.0 names its lower limit for variables, and does not know of the new one. */
+void hint_explain_old_limit(struct failure *failure);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/advice.h"
 #include "client/cli/familiar.h"
 #include "client/cli/hint.h"
 #include "client/cli/print.h"
@@ -71,6 +72,7 @@ _Noreturn void command_usage(const char *format, ...)
         text_clean(text, trial.refusal, RPC_TEXT_SIZE);
         longjmp(trial.resume, 1);
     }
+    advice_fit(text, sizeof text);
     text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);
     (void)fprintf(stderr, "%s: %s\nTry '%s --help'.\n", usage_name, failure.message, usage_name);
     if (usage_json) {

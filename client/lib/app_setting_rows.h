@@ -243,11 +243,21 @@ PROGRAM_SETTING(take_volume, .name = "volume", .example = "data:/store:10MB",
 DEPLOY_SETTING(take_selection, .name = "file", .value_name = "FILE",
                .help = "Deploy this Compose file; repeatable", .type = SETTING_LIST,
                .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_PROJECT, .letter = 'f',
-               .api_name = "compose_files", .has_field = true)
+               .toml_key = "compose_files", .api_name = "compose_files", .has_field = true)
 DEPLOY_SETTING(take_selection, .name = "profile", .value_name = "NAME",
                .help = "Activate a profile of the Compose file; repeatable", .type = SETTING_LIST,
-               .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_PROJECT, .api_name = "profiles",
-               .has_field = true)
+               .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_PROJECT, .toml_key = "profiles",
+               .api_name = "profiles", .has_field = true)
+DEPLOY_SETTING(NULL, .name = "subdirectory", .value_name = "PATH",
+               .help = "Deploy this directory of the repository or archive",
+               .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION,
+               .software = SOFTWARE_PROJECT_CHOICES, .needs_source = true,
+               .toml_key = "subdirectory", .not_in_files = "it chooses the files to read")
+DEPLOY_SETTING(NULL, .name = "document-root", .value_name = "PATH",
+               .help = "Serve this directory of a PHP app or a static site",
+               .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION,
+               .software = SOFTWARE_PROJECT_CHOICES, .needs_source = true,
+               .not_for_compose = "each service has an image")
 DEPLOY_SETTING(NULL, .name = "runtime", .value_name = "host|image",
                .help = "Use the hosts' Node.js, Python or Go, or the official image",
                .example = "host", .type = SETTING_CHOICE, .scope = SETTING_OF_APP,

@@ -48,6 +48,7 @@ static const char attributes[] = "* -export-ignore -export-subst\n";
 static char commit_id[LINE_SIZE];
 static char commit_text[LINE_SIZE];
 static bool forced;
+static json_t *options;
 
 /* --- git --- */
 
@@ -178,6 +179,26 @@ static size_t read_line(int fd, off_t *at, char out[static PKT_SIZE])
     return complete ? size : 0;
 }
 
+static enum fly_status take_option(const char *text, struct fly_error *error)
+{
+    const size_t size = strcspn(text, "=");
+
+    if (strcmp(text, "force") == 0) {
+        forced = true;
+        return FLY_OK;
+    }
+    if (strncmp(text, "subdirectory=", size + 1) != 0 && strncmp(text, "unset=", size + 1) != 0) {
+        return INVALID("unknown push option '%.60s': the options are force, subdirectory=PATH and "
+                       "unset=SETTING",
+                       text);
+    }
+    options = options != NULL ? options : json_array();
+    json_t *option = json_pack("[s%,s]", text, size, text + size + 1);
+    return json_array_append_new(options, option) == 0 && json_array_size(options) <= WORDS_MAX
+               ? FLY_OK
+               : INVALID("a push takes at most %d options, in UTF-8", WORDS_MAX);
+}
+
 /* git passes the options only to hooks, which the sandbox cannot run. They follow the commands, if
  * the capabilities after a command's NUL announce them. */
 static enum fly_status read_options(int fd, struct fly_error *error)
@@ -193,10 +214,9 @@ static enum fly_status read_options(int fd, struct fly_error *error)
     }
     while (announced && read_line(fd, &at, line) > 0) {
         line[strcspn(line, "\n")] = '\0';
-        if (strcmp(line, "force") != 0) {
-            return INVALID("unknown push option '%.60s': the only option is force", line);
+        if (take_option(line, error) != FLY_OK) {
+            return error->status;
         }
-        forced = true;
     }
     return FLY_OK;
 }
@@ -292,6 +312,11 @@ enum fly_status push_unpack(int fd, const char *branch, const char *directory,
 const char *push_commit(void)
 {
     return commit_text[0] != '\0' ? commit_text : NULL;
+}
+
+const json_t *push_settings(void)
+{
+    return options;
 }
 
 bool push_is_forced(void)

@@ -7,6 +7,7 @@
 #ifndef FLY_CLIENT_WORKER_PUSH_H
 #define FLY_CLIENT_WORKER_PUSH_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 #include "proto/base/status.h"
@@ -19,6 +20,8 @@ enum fly_status push_unpack(int fd, const char *branch, const char *directory,
 const char *push_commit(void);
 /* Whether the push has the option `force`. git does not send --force to a server. */
 bool push_is_forced(void);
+/* The settings among its options, as an array of [NAME, VALUE]; NULL: there are none. */
+const json_t *push_settings(void);
 
 enum push_history {
     PUSH_CONTINUES,   /* also if this process has no push, or the release has no commit */

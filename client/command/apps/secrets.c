@@ -13,6 +13,7 @@
 #include "client/command/apps/orders.h"
 #include "client/command/apps/secret_references.h"
 #include "client/command/apps/variable_list.h"
+#include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
@@ -132,6 +133,25 @@ static void separate(const struct deploy_target *t, const char *name)
     service_secrets_separate(&owners, name);
 }
 
+/* Before the change. `after` is NULL for a removal. A build gets no secrets. */
+static void say_if_built_with(struct deploy_target *t, const char *name,
+                              const Fly__V1__Variable *after)
+{
+    const Fly__V1__Variable *before =
+        variables_get(&deploy_target_chosen(t)->program->variables, name);
+    const char *old_value = before != NULL && !before->secret ? before->value : NULL;
+    const char *new_value = after != NULL && !after->secret ? after->value : NULL;
+    const bool changes = old_value != NULL && new_value != NULL ? strcmp(old_value, new_value) != 0
+                                                                : old_value != new_value;
+
+    if (changes && built_with_note_change(&t->processes[0].program->variables, name)) {
+        command_say(t->command,
+                    "the build of %s gets %.64s too, and this command does not build: if the build "
+                    "uses the variable, deploy again to build with the change",
+                    t->name, name);
+    }
+}
+
 static int apply_set(struct deploy_target *t, void *user)
 {
     const int code = load(t);
@@ -142,6 +162,7 @@ static int apply_set(struct deploy_target *t, void *user)
     }
     for (size_t i = 0; i < given.count; i++) {
         refuse_secret(t, given.list[i]->name);
+        say_if_built_with(t, given.list[i]->name, given.list[i]);
     }
     clear_filled(t);
     for (size_t i = 0; i < given.count; i++) {
@@ -226,6 +247,7 @@ static int apply_unset(struct deploy_target *t, void *user)
     for (size_t i = 0; i < name_count; i++) {
         refuse_internal(names[i]);
         refuse_secret(t, names[i]);
+        say_if_built_with(t, names[i], NULL);
         unset_one(t, names[i]);
     }
     clear_filled(t);

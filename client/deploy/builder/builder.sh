@@ -147,9 +147,9 @@ was_denied_output() {
 explain() {
     ! counts memory.events oom_kill && ! counts memory/memory.oom_control oom_kill || exit 101
     ! counts pids.events max && ! counts pids/pids.events max || exit 103
+    ! was_denied_output || exit 106
     has_free 250000000 || { true >/cache/short; exit 102; }
     buildah images >/dev/null 2>&1 || exit 104
-    ! was_denied_output || exit 106
     exit 105
 }
 

@@ -64,7 +64,38 @@ static void set_name(struct deploy *d, const char *own)
     input->name = input->name_text;
 }
 
-/* True: the selection has changed. */
+/* Whether flylight.toml gave this part of a selection. */
+static bool is_from_file(const json_t *selection, const char *option)
+{
+    return json_object_get(json_object_get(selection, RECORD_FROM_FILE), option) != NULL;
+}
+
+static void mark_from_file(json_t *selection, const char *option)
+{
+    (void)json_object_update_recursive(
+        selection, persistent_hold(json_pack("{s:{s:b}}", RECORD_FROM_FILE, option, true)));
+}
+
+static void unmark_from_file(json_t *selection, const char *option)
+{
+    json_t *marks = json_object_get(selection, RECORD_FROM_FILE);
+
+    (void)json_object_del(marks, option);
+    if (json_object_size(marks) == 0) {
+        (void)json_object_del(selection, RECORD_FROM_FILE);
+    }
+}
+
+static void select_from_file(json_t *selection, const char *option, json_t *values)
+{
+    if (json_array_size(values) > 0 && json_object_get(selection, option) == NULL) {
+        (void)json_object_set(selection, option, values);
+        mark_from_file(selection, option);
+    }
+}
+
+/* An option overrides flylight.toml, and is kept. The file's values follow the file, unless a
+ * redeploy lacks it. True: the selection has changed. */
 static bool keep_selection(struct job *job)
 {
     static const char *const options[] = {"file", "env-file", "profile"};
@@ -72,12 +103,17 @@ static bool keep_selection(struct job *job)
 
     for (size_t k = 0; k < FLY_ARRAY_COUNT(options); k++) {
         json_t *earlier = json_object_get(recorded(job, RECORD_COMPOSE), options[k]);
-        if (earlier == NULL || json_object_get(job->selection, options[k]) != NULL ||
-            json_object_get(job->d->inherit.unset, options[k]) != NULL) {
+        const bool was_from_file = is_from_file(recorded(job, RECORD_COMPOSE), options[k]);
+        if (earlier == NULL || json_object_get(job->d->compose, options[k]) != NULL ||
+            json_object_get(job->d->inherit.unset, options[k]) != NULL ||
+            (was_from_file && job->d->redeploy.record == NULL) ||
+            (json_equal(earlier, json_object_get(job->selection, options[k])) &&
+             was_from_file == is_from_file(job->selection, options[k]))) {
             continue;
         }
         (void)json_object_set(job->selection, options[k], earlier);
-        for (size_t i = 0; i < json_array_size(earlier); i++) {
+        (was_from_file ? mark_from_file : unmark_from_file)(job->selection, options[k]);
+        for (size_t i = 0; !was_from_file && i < json_array_size(earlier); i++) {
             (void)json_array_append_new(
                 job->d->plan.kept,
                 json_sprintf("--%s %s", options[k], value_text(json_array_get(earlier, i))));
@@ -128,10 +164,15 @@ void compose_name_app(struct deploy *d)
     if (d->plan.source.kind != DEPLOY_FOLDER) {
         command_usage("--file needs a directory or a git repository, not an image");
     }
-    d->plan.app.region[0] = '\0'; /* a program's files do not count */
-    job->stack.unsupported = json_array();
+    d->plan.app.region[0] = '\0';      /* a program's files do not count */
+    compose_free(&job->stack.project); /* the choice of a kind may have read it before */
+    job->stack.any_secret = false;
+    job->stack.unsupported = persistent_hold(json_array());
+    job->looked_up = false;
     job->d = d;
-    job->selection = project_select(d);
+    job->selection = persistent_hold(project_select(d));
+    select_from_file(job->selection, "file", d->choices.compose_files);
+    select_from_file(job->selection, "profile", d->choices.profiles);
     job->given_name = d->plan.input.name;
     job->status = read_for_name(job, &job->error);
     job->own_name = job->status == FLY_OK ? project_app_name(&job->stack) : "";
@@ -153,9 +194,14 @@ void compose_name_app(struct deploy *d)
 
 bool compose_yields_to_command(const struct deploy *d)
 {
-    return recorded(&the_job, "command") != NULL &&
-           json_object_get(the_job.selection, "file") == NULL &&
+    return recorded(&the_job, "command") != NULL && json_object_get(d->compose, "file") == NULL &&
            json_object_get(d->inherit.unset, "command") == NULL;
+}
+
+const json_t *compose_named_project(struct fly_error *error)
+{
+    *error = the_job.error;
+    return the_job.status == FLY_OK ? the_job.stack.project.config : NULL;
 }
 
 /* Reads the project again, if the app's name, files or secrets change it. */
@@ -207,6 +253,34 @@ static void keep_app_options(struct job *job)
     record_describe(kept, d->plan.kept);
     (void)json_object_update(d->plan.options, kept);
     record_apply(kept, &d->plan.input, d->command);
+}
+
+static void note_overridden(const struct job *job, const char *option, const char *key,
+                            const json_t *stated)
+{
+    const json_t *used = json_object_get(job->selection, option);
+
+    if (stated != NULL && used != NULL && !json_equal(stated, used)) {
+        (void)json_array_append_new(
+            job->stack.project.warnings,
+            json_sprintf(CHOICES_FILE ": %s is ignored: an option overrides it; to follow the "
+                                      "file, use --unset %s",
+                         key, option));
+    }
+}
+
+static void note_unused_choices(const struct job *job)
+{
+    const struct app_choices *choices = &job->d->choices;
+
+    note_overridden(job, "file", "compose_files", choices->compose_files);
+    note_overridden(job, "profile", "profiles", choices->profiles);
+    for (size_t i = 0; i < json_array_size(choices->other_keys); i++) {
+        (void)json_array_append_new(
+            job->stack.project.warnings,
+            json_sprintf("%s is ignored: a Compose project has its settings in its own files",
+                         value_text(json_array_get(choices->other_keys, i))));
+    }
 }
 
 static void take_extension(struct job *job)
@@ -384,6 +458,7 @@ static int prepare(struct deploy *d)
     keep_app_options(job);
     cluster_take_address(&job->stack, d->target.live);
     take_extension(job);
+    note_unused_choices(job);
     stack_translate(&job->stack);
     return d->inherit.only_plan ? EXIT_DONE : load_images(job);
 }

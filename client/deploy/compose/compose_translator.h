@@ -9,6 +9,8 @@
 void compose_name_app(struct deploy *d);
 /* After that: whether the app is a program whose kept command the Compose file does not replace. */
 bool compose_yields_to_command(const struct deploy *d);
+/* Likewise: the project's configuration. NULL: `error` says why it cannot be read. */
+const json_t *compose_named_project(struct fly_error *error);
 
 extern const struct deploy_translator compose_translator;
 

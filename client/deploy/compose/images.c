@@ -1,10 +1,12 @@
 #include "client/deploy/compose/images.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/deploy/builder/host_build.h"
 #include "client/deploy/compose/local_path.h"
+#include "client/deploy/compose/service_arguments.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/source/source.h"
@@ -359,6 +361,23 @@ void images_plan(const struct stack *stack, struct deploy *d)
     }
 }
 
+static int take_arguments(struct stack_service *service, struct deploy *d)
+{
+    struct fly_error ignored = {0}; /* the build reports it */
+
+    if (has_git_context(service)) {
+        return service_arguments_take(service, d, NULL);
+    }
+    const struct build_paths paths = find_paths(service, service->stack, context_text(service));
+    char *text = dockerfile_read(&(struct dockerfile_build){.context = paths.context,
+                                                            .file = paths.file,
+                                                            .text = inline_text(service)},
+                                 &ignored);
+    const int code = service_arguments_take(service, d, text);
+    free(text);
+    return code;
+}
+
 int images_load(const struct stack *stack, struct deploy *d)
 {
     const struct loading l = loading_of(stack, d);
@@ -380,6 +399,12 @@ int images_load(const struct stack *stack, struct deploy *d)
     }
     if (!builds && (d->plan.builder.place != BUILDER_NOWHERE || d->plan.builder.timeout_ms != 0)) {
         command_say(l.command, "--builder and --build-timeout are ignored: no image is built");
+    }
+    for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
+        code = is_built(&stack->services[i]) ? take_arguments(&stack->services[i], d) : EXIT_DONE;
+    }
+    if (builds && code == EXIT_DONE) {
+        service_arguments_say_dropped(stack, d);
     }
     image_prefer_arch(ask_hosts, l.command);
     for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {

@@ -11,7 +11,6 @@
 
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/values.h"
-#include "client/source/detect/app.h"
 #include "proto/base/check.h"
 
 static const char *real_directory(const char *path)
@@ -46,32 +45,6 @@ void project_default_source(struct deploy *d)
         }
     }
     d->plan.word = dirname(stack_format("%s", value_text(json_array_get(files, 0))));
-}
-
-bool project_is_only_choice(const struct deploy *d)
-{
-    static const char *const manifests[] = {"flylight.toml", "fly.toml", "shipwreck.toml",
-                                            "Procfile"};
-    static struct app app;
-    const char *directory = d->plan.source.path;
-    struct fly_error ignored = {0};
-
-    if (d->plan.source.kind != DEPLOY_FOLDER || d->request->command_count > 0 ||
-        compose_find(directory) == NULL) {
-        return false;
-    }
-    app_init(&app);
-    enum fly_status status = app_find(&app, directory, &ignored);
-    if (status == FLY_OK && app.image_need == APP_IMAGE_REQUIRED) {
-        status = FLY_NOT_FOUND; /* the project's own way to run precedes a generated Dockerfile */
-    }
-    app_fini(&app);
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(manifests) && status != FLY_NOT_FOUND; i++) {
-        if (app_has(directory, manifests[i])) {
-            return false; /* a mistake in it must not change what is deployed */
-        }
-    }
-    return status != FLY_OK;
 }
 
 /* A Compose file is looked for in the source first, and a variables file in the working directory.

@@ -12,8 +12,6 @@
 
 /* Without a source on the command line, the first --file's directory is the source. */
 void project_default_source(struct deploy *d);
-/* Whether the source has a Compose file, and nothing else that can be deployed. */
-bool project_is_only_choice(const struct deploy *d);
 /* The selection of the command line, which the caller frees. May call command_usage. */
 json_t *project_select(const struct deploy *d);
 /* Reads stack->project and sets the inputs that depend on the source. `name` may be NULL. */

@@ -1,9 +1,14 @@
 #include "client/deploy/driver/driver.h"
 
+#include <stdlib.h>
+
 #include "client/apps/app_service.h"
+#include "client/cli/advice.h"
 #include "client/deploy/compose/compose_translator.h"
 #include "client/deploy/compose/project.h"
-#include "client/deploy/kept/record.h"
+#include "client/deploy/driver/kind.h"
+#include "client/deploy/driver/subdirectory.h"
+#include "client/deploy/follow/branch.h"
 #include "client/deploy/prepare/argument.h"
 #include "client/deploy/prepare/plan_print.h"
 #include "client/deploy/prepare/redeploy.h"
@@ -39,22 +44,6 @@ static int open_source(struct deploy *d)
 
 /* --- the kind of app --- */
 
-static bool leaves_compose(const struct deploy *d)
-{
-    return json_object_get(d->inherit.unset, RECORD_COMPOSE) != NULL;
-}
-
-static bool stays_project(const struct deploy *d)
-{
-    return app_service_is_project(d->target.live) && !leaves_compose(d);
-}
-
-static bool source_is_project(const struct deploy *d)
-{
-    return d->redeploy.record != NULL || json_object_get(d->compose, "file") != NULL ||
-           (!leaves_compose(d) && project_is_only_choice(d));
-}
-
 static void take_variable_files(struct deploy *d)
 {
     const json_t *paths = json_object_get(d->compose, "env-file");
@@ -83,27 +72,20 @@ static int name_program(struct deploy *d)
     } else {
         code = deploy_read_app(d);
     }
-    if (code == EXIT_DONE && may_be_project && !stays_project(d)) {
+    if (code == EXIT_DONE && may_be_project && !kind_stays_project(d)) {
         take_variable_files(d);
     }
     return code;
 }
 
-/* An app keeps its kind, whatever files come and go in its directory. */
 static int choose_translator(struct deploy *d, const struct deploy_translator **out)
 {
     *out = &compose_translator;
-    if (source_is_project(d)) {
-        compose_name_app(d);
-        if (!compose_yields_to_command(d)) {
-            return EXIT_DONE;
-        }
-        if (d->redeploy.record != NULL) {
-            command_usage("%s is no longer a Compose project", d->plan.input.name);
-        }
+    if (kind_choose_project(d)) {
+        return EXIT_DONE;
     }
     const int code = name_program(d);
-    if (code != EXIT_DONE || !stays_project(d)) {
+    if (code != EXIT_DONE || !kind_stays_project(d)) {
         *out = &program_translator;
         d->app_is_read = true;
         return code;
@@ -115,6 +97,17 @@ static int choose_translator(struct deploy *d, const struct deploy_translator **
     }
     compose_name_app(d);
     return EXIT_DONE;
+}
+
+static int choose_what_to_deploy(struct deploy *d, const struct deploy_translator **out)
+{
+    subdirectory_enter(d);
+    const int code = choose_translator(d, out);
+    if (code == EXIT_DONE) {
+        advice_set_project(*out == &compose_translator);
+        subdirectory_check(d);
+    }
+    return code;
 }
 
 /* --- planning and rolling out --- */
@@ -136,10 +129,19 @@ static int attempt(struct deploy *d, const struct deploy_translator *translator)
     int code = d->app_is_read ? EXIT_DONE : deploy_read_app(d);
 
     d->app_is_read = false;
-    if (code == EXIT_DONE && translator == &program_translator && stays_project(d)) {
+    if (code == EXIT_DONE && translator == &program_translator && kind_stays_project(d)) {
         return deploy_refuse(d->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
                              "another command has just made %s a Compose project: try again",
                              d->target.name);
+    }
+    if (code == EXIT_DONE && d->guessed_project && d->target.live != NULL &&
+        !app_service_is_project(d->target.live)) {
+        return deploy_refuse(d->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                             "%s runs one program, which was not known at first: try again",
+                             d->target.name);
+    }
+    if (code == EXIT_DONE) {
+        subdirectory_check(d);
     }
     code = code == EXIT_DONE ? translator->translate(d) : code;
     code = code == EXIT_DONE ? deploy_require_software(d) : code;
@@ -161,8 +163,11 @@ int deploy_run(struct command *command, const struct deploy_request *request)
 
     command->program = request->command;
     command->program_count = request->command_count;
+    if (getenv(BRANCH_DEPLOY_VARIABLE) != NULL) {
+        advice_set_entrance(ADVICE_FILES);
+    }
     int code = open_source(d);
-    code = code == EXIT_DONE ? choose_translator(d, &translator) : code;
+    code = code == EXIT_DONE ? choose_what_to_deploy(d, &translator) : code;
     code = code == EXIT_DONE ? translator->prepare(d) : code;
     if (code != EXIT_DONE) {
         return code;

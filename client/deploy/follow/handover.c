@@ -49,9 +49,11 @@ static bool take_plan(const Fly__V1__Deploy *deploy, char name[static FLY_NAME_S
     return good || refuse(why, deploy->error);
 }
 
-bool handover_check(struct command *command, const struct branch *branch,
+bool handover_check(struct command *command, const struct branch *branch, const char *subdirectory,
                     char name[static FLY_NAME_SIZE], char why[static RPC_TEXT_SIZE])
 {
+    Fly__V1__DeployOption option = FLY__V1__DEPLOY_OPTION__INIT;
+    Fly__V1__DeployOption *options[] = {&option};
     Fly__V1__StartDeployRequest start = FLY__V1__START_DEPLOY_REQUEST__INIT;
     Fly__V1__GetDeployRequest get = FLY__V1__GET_DEPLOY_REQUEST__INIT;
     struct failure failure = {0};
@@ -66,6 +68,10 @@ bool handover_check(struct command *command, const struct branch *branch,
     start.app = name;
     start.git_url = (char *)(uintptr_t)branch->url;
     start.branch = (char *)(uintptr_t)branch->name;
+    option.name = (char *)(uintptr_t) "subdirectory";
+    option.value = (char *)(uintptr_t)subdirectory;
+    start.options = options;
+    start.n_options = subdirectory != NULL ? 1 : 0;
     get.id = id;
     get.from_line = UINT64_MAX;
     get.wait_ms = WAIT_MS;

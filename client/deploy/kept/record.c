@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/deploy/kept/persistent.h"
 #include "client/lib/output/text.h"
 #include "client/workload/program_settings.h"
 #include "proto/base/check.h"
@@ -174,6 +175,18 @@ void record_write(struct variables *variables, json_t *options, const char *orig
         variables_take_over(variables, &variable);
     }
     json_decref(record);
+}
+
+void record_replace(struct variables *variables, const json_t *record)
+{
+    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
+    char *text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
+
+    FLY_CHECK(text != NULL);
+    variable.name = (char *)(uintptr_t)RECORD_VARIABLE;
+    variable.value = (char *)(uintptr_t)json_string_value(persistent_hold(json_string(text)));
+    variables_replace(variables, &variable);
+    free(text);
 }
 
 /* --- releases without a record --- */

@@ -22,6 +22,9 @@
 /* The member of a record with the `entrypoint` of flylight.toml, if that applied. */
 #define RECORD_FILE_ENTRYPOINT "file_entrypoint"
 
+/* Its member whose keys are the parts of the selection that flylight.toml gave. */
+#define RECORD_FROM_FILE "from_file"
+
 /* What a command says about the options that are kept. */
 struct record_change {
     json_t *given;
@@ -51,6 +54,8 @@ json_t *record_read(const struct variables *variables);
  * Dockerfile, which may be NULL. */
 void record_write(struct variables *variables, json_t *options, const char *origin,
                   const char *repository, json_t *processes, json_t *runtime);
+/* Stores a record that was read and changed. */
+void record_replace(struct variables *variables, const json_t *record);
 /* The options of a release without a record: whatever `detected`, from the app's files, does not
  * explain. The command of an image is left out. The caller frees them. */
 json_t *record_infer(const Fly__V1__Workload *workload, const struct app *detected);

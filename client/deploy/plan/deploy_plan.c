@@ -37,12 +37,18 @@ static void take_words(struct deploy_plan *plan)
 void deploy_plan_detect(struct deploy_plan *plan)
 {
     const json_t *words = json_object_get(plan->options, "command");
+    const char *root = json_string_value(json_object_get(plan->options, "document-root"));
 
     free((char *)(uintptr_t)plan->app.command);
     app_fini(&plan->app);
     app_init(&plan->app);
     plan->app.command = words != NULL ? record_shell_text(words) : NULL;
+    plan->app.given_root = root;
     if (plan->source.kind == DEPLOY_IMAGE) {
+        if (root != NULL) {
+            command_usage("--document-root requires a directory; use --unset document-root to "
+                          "remove the value from an earlier deploy");
+        }
         plan->app.kind = APP_IMAGE;
         (void)fly_copy_string(plan->app.image, sizeof plan->app.image, plan->source.path);
         (void)fly_copy_string(plan->app.why, sizeof plan->app.why, "the command line");
@@ -54,6 +60,7 @@ void deploy_plan_detect(struct deploy_plan *plan)
         app_fini(&plan->app);
         app_init(&plan->app);
         plan->app.others = others;
+        plan->app.given_root = root;
         status = app_find(&plan->app, plan->source.path, &plan->undetected);
         plan->app.others = NULL;
         json_decref(others);

@@ -7,6 +7,7 @@
 #include "client/cli/print.h"
 #include "client/deploy/builder/hosts.h"
 #include "client/deploy/builder/registry.h"
+#include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -262,34 +263,19 @@ static bool is_argument(const char *name)
 static void add_variables(const struct runtime_choice *choice, const struct runtime_inputs *in,
                           json_t *arguments)
 {
-    const struct variables *given = &in->input->program.variables;
-    const struct variables *before = choice->previous != NULL ? &choice->previous->variables : NULL;
+    json_t *variables =
+        built_with_variables(in->app->env, &in->input->program.variables,
+                             choice->previous != NULL ? &choice->previous->variables : NULL);
     const char *name = NULL;
     json_t *value = NULL;
-    void *next = NULL;
 
-    (void)json_object_update(arguments, in->app->env);
-    for (size_t i = 0; before != NULL && i < before->count; i++) {
-        const Fly__V1__Variable *v = before->list[i];
-        if (v->secret) {
-            (void)json_object_del(arguments, v->name);
-        } else if (persistent_has(before, v->name)) {
-            (void)json_object_set_new(arguments, v->name, json_string(v->value));
-        }
-    }
-    for (size_t i = 0; i < given->count; i++) {
-        const Fly__V1__Variable *v = given->list[i];
-        (void)json_object_del(arguments, v->name);
-        if (!v->secret) {
-            (void)json_object_set_new(arguments, v->name, json_string(v->value));
-        }
-    }
-    json_object_foreach_safe(arguments, next, name, value)
+    json_object_foreach(variables, name, value)
     {
-        if (!is_argument(name)) {
-            (void)json_object_del(arguments, name);
+        if (json_is_string(value) && is_argument(name)) {
+            (void)json_object_set(arguments, name, value);
         }
     }
+    json_decref(variables);
 }
 
 /* The builder reads these values from its environment, because they may contain tokens. */

@@ -17,6 +17,7 @@
 
 #include "client/deploy/prepare/inherit.h"
 #include "client/deploy/request/request.h"
+#include "client/source/detect/choices.h"
 
 /* See client/deploy/prepare/redeploy.h. */
 struct redeploy {
@@ -54,9 +55,14 @@ struct deploy {
     const struct app_setting *newest; /* of those taken, the one that needs the latest version */
 
     struct redeploy redeploy;
+    struct app_choices choices; /* of the source's directory */
+    bool guessed_project;       /* a new app is a Compose project only because of its files */
+    json_t *alternative;        /* for a plan: the other kind that the source allows; or NULL */
+    json_t *built;              /* see client/deploy/kept/built_with.h; NULL: nothing to record */
     struct file_wishes wishes;
-    bool found;       /* deploy_look_up has read the app */
-    bool app_is_read; /* the next attempt to roll out need not read the app */
+    bool is_unreachable; /* deploy_look_up has found no edge */
+    bool found;          /* deploy_look_up has read the app */
+    bool app_is_read;    /* the next attempt to roll out need not read the app */
     struct deploy_target target;
 };
 

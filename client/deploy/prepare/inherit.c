@@ -176,7 +176,8 @@ static void keep_options(struct deploy_inherit *in, const json_t *record, json_t
     record_describe(earlier, plan->kept);
     (void)json_object_update(plan->options, earlier); /* which now owns the values */
     record_apply(earlier, &plan->input, in->target->command);
-    if (json_object_get(earlier, "command") != NULL) {
+    if (json_object_get(earlier, "command") != NULL ||
+        json_object_get(earlier, "document-root") != NULL) {
         deploy_plan_detect(plan);
     }
     json_decref(earlier);

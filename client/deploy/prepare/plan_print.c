@@ -1,6 +1,7 @@
 #include "client/deploy/prepare/plan_print.h"
 
 #include "client/apps/app_audience.h"
+#include "client/cli/advice.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
 #include "client/lib/output/shape_summary.h"
@@ -19,6 +20,8 @@ static void put_json(const struct deploy *d, const struct plan_report *report)
                   d->plan.input.region, "notes", report->notes, "kept", report->kept);
 
     (void)json_object_update_new(all, report->describe(report));
+    (void)json_object_set(all, "alternative",
+                          d->alternative != NULL ? d->alternative : json_null());
     command_put_json(shape_summary_into(all, report->summary));
 }
 
@@ -35,6 +38,7 @@ static void put_text(const struct deploy *d, const struct plan_report *report)
 
 void plan_print(const struct deploy *d, const struct plan_report *report)
 {
+    advice_fit_all(report->notes);
     if (d->command->json) {
         put_json(d, report);
     } else {

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/cli/cluster_version.h"
+#include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
 #include "client/lib/app_source.h"
@@ -270,10 +271,11 @@ void redeploy_note_options(const struct deploy *d, struct variables *variables)
         (void)json_array_append_new(build_args, json_string(name));
     }
     const bool has_env = add_names(record, "env", env);
+    const bool has_build = json_object_set(record, BUILT_MEMBER, d->built) == 0;
     const bool has_entrypoint =
         json_object_set(record, RECORD_FILE_ENTRYPOINT,
                         json_object_get(d->plan.from_file, "entrypoint")) == 0;
-    if (add_names(record, "build_args", build_args) || has_env || has_entrypoint) {
+    if (add_names(record, "build_args", build_args) || has_env || has_entrypoint || has_build) {
         set_record(variables, RECORD_VARIABLE, record);
     }
     json_decref(record);

@@ -32,12 +32,14 @@ void deploy_look_up(struct deploy *d)
 {
     const bool json = d->command->json;
     struct failure failure = {0};
+    const bool was_unreachable = d->is_unreachable;
 
     d->command->json = false;
-    const bool found =
-        session_connect(&d->command->session, d->command->timeout_ms, &failure) == FLY_OK &&
-        read_app(&d->target, DEPLOY_TO_READ) == EXIT_DONE;
-    if (!found && d->inherit.only_plan) {
+    d->is_unreachable =
+        was_unreachable ||
+        session_connect(&d->command->session, d->command->timeout_ms, &failure) != FLY_OK;
+    const bool found = !d->is_unreachable && read_app(&d->target, DEPLOY_TO_READ) == EXIT_DONE;
+    if (!found && d->inherit.only_plan && !was_unreachable) {
         command_say(
             d->command,
             "cannot look up the app, so this plan omits the settings kept from earlier deploys");

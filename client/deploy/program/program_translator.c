@@ -12,9 +12,11 @@
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/plan/app_image.h"
+#include "client/deploy/prepare/beside.h"
 #include "client/deploy/prepare/from_file.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/whole_app.h"
+#include "client/deploy/program/build_inputs.h"
 #include "client/deploy/program/links.h"
 #include "client/deploy/program/packages.h"
 #include "client/deploy/program/plan.h"
@@ -67,6 +69,26 @@ static _Noreturn void ask_for_compose_file(const struct deploy *d)
                       : "--file");
 }
 
+/* An index.html is the last guess. In the source of a live program, it shows only that the start
+ * command is lost, and a site would publish that source. */
+static void refuse_guessed_site(const struct deploy *d)
+{
+    const struct app *app = &d->plan.app;
+    const Fly__V1__Workload *live = &d->target.previous->workload;
+    const char *origin = json_string_value(json_object_get(d->inherit.record, "origin"));
+    const bool is_guess = app->kind == APP_SITE && app->command == NULL && !app->states_root &&
+                          !app_has_steps(app) && strstr(app->why, "index.html") != NULL;
+
+    if (is_guess && d->target.live != NULL && d->target.current != NULL && live->service == NULL &&
+        !workload_is_site(live) && json_object_get(d->inherit.unset, "command") == NULL &&
+        origin != NULL && strcmp(origin, d->plan.source.origin) == 0) {
+        command_usage(
+            "%s runs a program, but its files no longer say how that starts: restore the "
+            "start command, or publish the files as a static site with --document-root %s",
+            d->target.name, app->site[0] != '\0' ? app->site : ".");
+    }
+}
+
 /* Completes the plan with what the app keeps. */
 static int inherit(struct deploy *d)
 {
@@ -91,7 +113,10 @@ static int inherit(struct deploy *d)
     const bool first = t->current == NULL && t->live == NULL;
     d->plan.runtime.previous = first ? NULL : t->previous;
     d->plan.runtime.earlier = first ? NULL : json_object_get(d->inherit.record, "runtime");
+    refuse_guessed_site(d);
+    beside_note_left_out(d);
     deploy_plan_finish(&d->plan, d->command, first);
+    build_inputs_take_arguments(d);
     if (d->pull != NULL && d->plan.app.kind != APP_BUILD &&
         !deploy_processes_name_registry_image(&d->plan)) {
         ask_for_compose_file(d);
@@ -226,11 +251,12 @@ static void make_release(struct deploy *d, bool migrates)
     deploy_describe_source(d);
     identify(d);
     deploy_inherit_variables(&d->inherit);
+    t->build = deploy_packages_may(plan, d->command) ? build : NULL;
+    build_inputs_record(d, t->build != NULL);
     write_record(d);
     if (migrates && plan->app.release[0] != '\0') {
         deploy_processes_add_release_command(t, plan);
     }
-    t->build = deploy_packages_may(plan, d->command) ? build : NULL;
     t->user = d;
     t->installs = app_has_steps(&plan->app) && t->build == NULL;
     t->first_answer = t->live == NULL

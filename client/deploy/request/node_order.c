@@ -3,10 +3,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "client/cli/advice.h"
 #include "client/cli/command.h"
 #include "client/cli/redact.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/worker/named_settings.h"
+#include "client/worker/push.h"
 #include "proto/base/reservation.h"
 #include "proto/model/edge_worker.h"
 
@@ -141,9 +143,17 @@ static void read_shared(const Fly__V1__StartDeployRequest *order, struct deploy_
 void deploy_order_read(const Fly__V1__StartDeployRequest *order, struct deploy_request *request)
 {
     add_flag(request, "plan", order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN);
+    advice_set_entrance(order->git_push           ? ADVICE_PUSH
+                        : order->image[0] != '\0' ? ADVICE_IMAGE
+                                                  : ADVICE_FILES);
     read_source(order, request);
     read_fields(order, request);
     read_shared(order, request);
+    for (size_t i = 0; i < json_array_size(push_settings()); i++) {
+        const json_t *option = json_array_get(push_settings(), i);
+        add_made(request, json_string_value(json_array_get(option, 0)),
+                 json_copy(json_array_get(option, 1)));
+    }
 }
 
 void deploy_order_read_change(const Fly__V1__StartDeployRequest *order,

@@ -143,7 +143,7 @@ static void take_shell_variables(const struct compose_reader *r, json_t *values)
     }
 }
 
-json_t *compose_file_options(const char *directory, const char *name)
+json_t *compose_file_list(const char *directory, const char *name)
 {
     const struct compose_request request = {.directory = directory, .confined = true};
     const char *chosen = getenv("COMPOSE_FILE");
@@ -153,7 +153,6 @@ json_t *compose_file_options(const char *directory, const char *name)
                                .unset = json_object(),
                                .warnings = json_array(),
                                .error = &ignored};
-    json_t *options = json_string("");
 
     (void)json_object_set_new(r.variables, "COMPOSE_FILE", json_string(chosen));
     (void)read_variables(&r);
@@ -164,6 +163,17 @@ json_t *compose_file_options(const char *directory, const char *name)
         (void)json_array_append_new(
             paths, json_string(first_existing(directory, overrides, FLY_ARRAY_COUNT(overrides))));
     }
+    json_decref(r.variables);
+    json_decref(r.unset);
+    json_decref(r.warnings);
+    return paths;
+}
+
+json_t *compose_file_options(const char *directory, const char *name)
+{
+    json_t *paths = compose_file_list(directory, name);
+    json_t *options = json_string("");
+
     for (size_t i = 0; i < json_array_size(paths); i++) {
         json_t *longer = json_sprintf("%s%s--file %s", json_string_value(options), i > 0 ? " " : "",
                                       json_string_value(json_array_get(paths, i)));
@@ -171,9 +181,6 @@ json_t *compose_file_options(const char *directory, const char *name)
         options = longer;
     }
     json_decref(paths);
-    json_decref(r.variables);
-    json_decref(r.unset);
-    json_decref(r.warnings);
     return options;
 }
 
@@ -236,6 +243,7 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
                                         .origins = json_object(),
                                         .split = json_object(),
                                         .inactive = json_object(),
+                                        .open_arguments = json_object(),
                                         .texts = json_object(),
                                         .variable_files = json_object(),
                                         .shell = json_object()};
@@ -246,6 +254,7 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
                                .shell = json_object(),
                                .split = project->split,
                                .inactive = project->inactive,
+                               .open_arguments = project->open_arguments,
                                .files = project->files,
                                .texts = project->texts,
                                .variable_files = project->variable_files,
@@ -283,6 +292,7 @@ void compose_free(struct compose_project *project)
     json_decref(project->templates);
     json_decref(project->split);
     json_decref(project->inactive);
+    json_decref(project->open_arguments);
     json_decref(project->texts);
     json_decref(project->variable_files);
     json_decref(project->shell);

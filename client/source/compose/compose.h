@@ -42,15 +42,19 @@ struct compose_project {
     json_t *templates;
     json_t *split;    /* its keys are the variables that were split into the words of a command */
     json_t *inactive; /* its keys are the services outside the active profiles */
-    json_t *texts;    /* of all files that were read, by path; null: large, or not UTF-8 */
+    /* By service: an object whose keys are the build arguments that have got no value. */
+    json_t *open_arguments;
+    json_t *texts;          /* of all files that were read, by path; null: large, or not UTF-8 */
     json_t *variable_files; /* its keys are those that only supplied variables for references */
     json_t *shell;          /* the values that the project took from the process's environment */
 };
 
 /* The name of the default Compose file in `directory`, or NULL. */
 const char *compose_find(const char *directory);
-/* The options that select `name` together with the files that a deploy without --file would merge
- * into it: "--file compose.yaml --file compose.override.yaml". A new string. */
+/* A new array of `name` and the files that a deploy without --file would merge into it. */
+json_t *compose_file_list(const char *directory, const char *name);
+/* The options that select those files: "--file compose.yaml --file compose.override.yaml". A new
+ * string. */
 json_t *compose_file_options(const char *directory, const char *name);
 /* INVALID_ARGUMENT, with "FILE:LINE: " and the cause. After a failure there is nothing to free. */
 enum fly_status compose_read(const struct compose_request *request, struct compose_project *project,

@@ -37,8 +37,9 @@ struct compose_reader {
     json_t *variables; /* of the project or the included project that is being read */
     json_t *unset;     /* the variables that were already reported */
     json_t *shell;     /* the process's variables; true for those that were used */
-    json_t *split;     /* these two: as in compose_project */
+    json_t *split;     /* these three: as in compose_project */
     json_t *inactive;
+    json_t *open_arguments;
     json_t *files;
     json_t *texts;
     json_t *variable_files;

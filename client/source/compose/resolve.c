@@ -162,6 +162,22 @@ static void resolve_mounts(json_t *service)
     }
 }
 
+/* resolve_build removes them from the project, as Docker Compose does. */
+static void list_open_arguments(const struct compose_reader *r, const char *service_name,
+                                const json_t *service)
+{
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    json_object_foreach(json_object_get(json_object_get(service, "build"), "args"), name, value)
+    {
+        if (json_is_null(value) && compose_variable(r, name) == NULL) {
+            (void)json_object_set_new(compose_member(r->open_arguments, service_name), name,
+                                      json_true());
+        }
+    }
+}
+
 static void resolve_build(const struct compose_reader *r, json_t *build)
 {
     inherit(r, json_object_get(build, "args"), true);
@@ -264,7 +280,10 @@ bool compose_resolve(struct compose_reader *r, const struct compose_document *pr
         if (!is_active(service, profiles)) {
             (void)json_object_set_new(r->inactive, name, json_true());
             (void)json_object_del(services, name);
-        } else if (!resolve_service(r, service, compose_below(origins, name))) {
+            continue;
+        }
+        list_open_arguments(r, name, service);
+        if (!resolve_service(r, service, compose_below(origins, name))) {
             return false;
         }
     }

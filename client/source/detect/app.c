@@ -301,3 +301,21 @@ enum fly_status app_read(const char *folder, const char *name, char *out, struct
             : small_file_read(path, SMALL_FILE_PUBLIC, out, APP_FILE_MAX, error);
     return status == FLY_OK ? FLY_OK : FLY_INVALID_ARGUMENT;
 }
+
+enum fly_status app_file_read_toml(struct app_file *file, const char *folder, const char *name)
+{
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error why = {0};
+
+    FLY_CHECK(text != NULL);
+    file->name = name;
+    enum fly_status status = app_read(folder, name, text, file->error);
+    if (status == FLY_OK && toml_read(&file->toml, text, &why) != FLY_OK) {
+        status = fly_error_set(file->error, FLY_INVALID_ARGUMENT, "%s:%s", name, why.text);
+    } else if (status == FLY_OK && file->toml.nul_line != 0) {
+        status = app_file_refuse(file, file->toml.nul_line, "a setting cannot contain \\u0000");
+        toml_fini(&file->toml);
+    }
+    free(text);
+    return status;
+}

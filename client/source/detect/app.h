@@ -86,7 +86,10 @@ struct app {
 
     enum app_language language; /* none, or one that only a generated Dockerfile builds */
     enum app_image_need image_need;
-    char document_root[APP_WORD_SIZE]; /* of PHP, below the folder */
+    char document_root[APP_WORD_SIZE]; /* of PHP or a site, below the folder */
+    const char *given_root;            /* input: the value of --document-root; NULL: none */
+    bool states_root;                  /* that option or flylight.toml has set `document_root` */
+    bool declines_compose;             /* flylight.toml has an empty compose_files */
     bool generated; /* the deploy has chosen to generate the Dockerfile; `build` is only a name */
 
     char exports[APP_WORD_SIZE * 6]; /* shell commands that set variables before `start` */
@@ -124,7 +127,8 @@ struct app {
     const json_t *others; /* that result: tables for these processes do not apply to the main one */
     const char *wanted;   /* read the size and volumes of this process instead */
     bool worker;          /* it answers no requests */
-    /* Keys of [build], each as {"value", "place"}: args, build-target, ignorefile. May be NULL. */
+    /* Keys of [build], each as {"value", "place"}: args, build-target, ignorefile, and
+     * "variables", which maps arguments to the app's variables that supply them. May be NULL. */
     json_t *build_settings;
     bool release_uses_entrypoint; /* `release` comes from a fly.toml */
     json_t *env;                  /* texts by name */

@@ -14,6 +14,9 @@ struct app_file {
     struct app_settings *settings; /* from app_settings_begin to app_settings_end */
 };
 
+/* Reads a manifest into file->toml. NOT_FOUND: there is none. */
+enum fly_status app_file_read_toml(struct app_file *file, const char *folder, const char *name);
+
 /* "NAME:LINE: …" for a person. Line 0: of the whole file. */
 __attribute__((format(printf, 3, 4))) void app_note(const struct app_file *file, unsigned line,
                                                     const char *format, ...);
@@ -88,6 +91,8 @@ uint64_t app_take_memory(json_t *table, const char *key);
 
 /* fly.toml, and flylight.toml, which has the same words. */
 enum fly_status fly_toml_read(struct app_file *file);
+/* For a program, reports the keys of choices.h, which the deploy has read before. */
+void fly_toml_take_choices(const struct app_file *file);
 /* Takes its release_command. Refuses one that would not run. */
 enum fly_status fly_toml_take_release(const struct app_file *file);
 /* Takes `sleep`, or else auto_stop_machines. Call it before the service is taken. */

@@ -4,6 +4,8 @@
 
 #include <stddef.h>
 
+#include <limits.h>
+
 #include "client/source/detect/app_parts.h"
 
 /* A step is a subshell in the app's directory. Its downloads and temporary files go to the disk,
@@ -110,5 +112,11 @@ bool language_uses_composer(const char *folder);
 bool language_lacks_puma(const struct app *app, const char *folder);
 /* Recognizes a package.json that needs Bun. */
 void language_find_bun(struct app *app, const char *folder, const json_t *package);
+
+/* nothing_found.c */
+/* NOT_FOUND, with what the directory should state. */
+enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *error);
+/* Finds a subdirectory with index.php or index.html. */
+bool detect_find_page_directory(const char *folder, char out[static NAME_MAX + 1]);
 
 #endif

@@ -1,32 +1,13 @@
-#include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/source/compose/compose.h"
+#include "client/source/detect/choices.h"
 #include "client/source/detect/detect.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-
-/* Reads a manifest in TOML; NOT_FOUND: there is none. */
-static enum fly_status read_toml(struct app_file *file, const char *folder, const char *name)
-{
-    char *text = malloc(APP_FILE_MAX);
-    struct fly_error why = {0};
-
-    FLY_CHECK(text != NULL);
-    file->name = name;
-    enum fly_status status = app_read(folder, name, text, file->error);
-    if (status == FLY_OK && toml_read(&file->toml, text, &why) != FLY_OK) {
-        status = fly_error_set(file->error, FLY_INVALID_ARGUMENT, "%s:%s", name, why.text);
-    } else if (status == FLY_OK && file->toml.nul_line != 0) {
-        status = app_file_refuse(file, file->toml.nul_line, "a setting cannot contain \\u0000");
-        toml_fini(&file->toml);
-    }
-    free(text);
-    return status;
-}
 
 static bool has_release_command(const struct app_file *file)
 {
@@ -39,7 +20,7 @@ static enum fly_status check_hidden_release(const char *folder, struct fly_error
     struct fly_error ignored = {0};
     struct app_file file = {.error = &ignored};
 
-    if (read_toml(&file, folder, "fly.toml") != FLY_OK) {
+    if (app_file_read_toml(&file, folder, "fly.toml") != FLY_OK) {
         return FLY_OK;
     }
     const bool hidden = has_release_command(&file);
@@ -53,10 +34,10 @@ static enum fly_status check_hidden_release(const char *folder, struct fly_error
 static enum fly_status find_fly(struct app *app, const char *folder, struct fly_error *error)
 {
     struct app_file file = {.app = app, .error = error};
-    enum fly_status status = read_toml(&file, folder, "flylight.toml");
+    enum fly_status status = app_file_read_toml(&file, folder, "flylight.toml");
     const bool may_hide = status == FLY_OK && !has_release_command(&file);
 
-    status = status == FLY_NOT_FOUND ? read_toml(&file, folder, "fly.toml") : status;
+    status = status == FLY_NOT_FOUND ? app_file_read_toml(&file, folder, "fly.toml") : status;
     if (status == FLY_OK) {
         status = fly_toml_read(&file);
         toml_fini(&file.toml);
@@ -91,6 +72,12 @@ static enum fly_status find_site(struct app *app, const char *folder, struct fly
         }
     }
     free(text);
+    (void)snprintf(page, sizeof page, "%.200s/index.html", app->document_root);
+    if (app->states_root && app_has(folder, page)) {
+        app->kind = APP_SITE;
+        (void)snprintf(app->why, sizeof app->why, "%s", page + (page[0] == '/'));
+        (void)snprintf(app->site, sizeof app->site, "%s", app->document_root);
+    }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(folders) && app->kind == APP_UNKNOWN; i++) {
         (void)snprintf(page, sizeof page, "%s%sindex.html", folders[i], i > 0 ? "/" : "");
         if (app_has(folder, page)) {
@@ -107,7 +94,7 @@ static enum fly_status find_shipwreck(struct app *app, const char *folder, struc
 {
     struct app_file file = {.app = app, .error = error};
     char lang[APP_WORD_SIZE];
-    enum fly_status status = read_toml(&file, folder, "shipwreck.toml");
+    enum fly_status status = app_file_read_toml(&file, folder, "shipwreck.toml");
 
     if (status != FLY_OK) {
         return status;
@@ -145,49 +132,6 @@ static enum fly_status find_dockerfile(struct app *app, const char *folder)
     (void)snprintf(app->why, sizeof app->why, "Dockerfile");
     (void)snprintf(app->build, sizeof app->build, "Dockerfile");
     return FLY_OK;
-}
-
-/* As in an archive that was made with a prefix. */
-static bool has_only_a_subdirectory(const char *folder)
-{
-    DIR *dir = opendir(folder);
-    size_t directories = 0;
-    size_t others = 0;
-
-    if (dir == NULL) {
-        return false;
-    }
-    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
-        if (entry->d_name[0] != '.') {
-            directories += entry->d_type == DT_DIR;
-            others += entry->d_type != DT_DIR;
-        }
-    }
-    (void)closedir(dir);
-    return directories == 1 && others == 0;
-}
-
-/* Files of other platforms that nothing here reads, and what does instead. */
-static enum fly_status say_nothing_found(const char *folder, struct fly_error *error)
-{
-    static const char *const others[] = {"captain-definition", "config/deploy.yml"};
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
-        if (app_has(folder, others[i])) {
-            return fly_error_set(error, FLY_NOT_FOUND,
-                                 "%s is not supported: add a Procfile with a line such as web: "
-                                 "python3 app.py, or deploy the app's image by name",
-                                 others[i]);
-        }
-    }
-    if (has_only_a_subdirectory(folder)) {
-        return fly_error_set(error, FLY_NOT_FOUND,
-                             "cannot detect a start command: the app's files must be at the top "
-                             "level of the directory or archive, not in a subdirectory");
-    }
-    return fly_error_set(error, FLY_NOT_FOUND,
-                         "cannot detect a start command: give the command after --, or add a "
-                         "Procfile with a line such as web: ./server");
 }
 
 /* Whether the directory is a server whose start command was not found, rather than a site. */
@@ -345,12 +289,65 @@ static enum fly_status check_site(struct app *app, const char *folder, struct fl
     return languages_check_site(app, directory, error);
 }
 
+/* The path becomes part of Apache's configuration, so few characters are allowed. */
+static enum fly_status take_document_root(struct app *app, const char *folder,
+                                          struct fly_error *error)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./";
+    const char *root = app->given_root != NULL
+                           ? app->given_root
+                           : json_string_value(json_object_get(app->settings, "document-root"));
+
+    if (root == NULL) {
+        return FLY_OK;
+    }
+    const char *fault = root[strspn(root, plain)] != '\0' || strstr(root, "..") != NULL
+                            ? "may have only letters, digits, _, -, / and single dots"
+                            : app_directory_fault(folder, root);
+    if (fault != NULL) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the document root '%.200s' %s", root,
+                             fault);
+    }
+    while (root[0] == '.' && (root[1] == '/' || root[1] == '\0')) {
+        root += 1 + strspn(root + 1, "/");
+    }
+    size_t size = strlen(root);
+    while (size > 0 && root[size - 1] == '/') {
+        size--;
+    }
+    (void)snprintf(app->document_root, sizeof app->document_root, "%.*s", (int)size, root);
+    app->states_root = true;
+    return FLY_OK;
+}
+
+/* Serving another directory could publish what the user meant to keep out. */
+static enum fly_status check_document_root(const struct app *app, struct fly_error *error)
+{
+    const bool is_served =
+        app->kind == APP_SITE && !app_has_steps(app) && strcmp(app->site, app->document_root) == 0;
+
+    if (!app->states_root || app->kind == APP_UNKNOWN || app->language == APP_PHP || is_served) {
+        return FLY_OK;
+    }
+    if (app->kind == APP_SITE && !app_has_steps(app)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the document root '%.200s' has neither index.html nor index.php",
+                             app->document_root);
+    }
+    (void)json_array_append_new(
+        app->notes, json_string("the document root is ignored: it applies only to PHP without a "
+                                "Dockerfile, and to a static site without a build"));
+    return FLY_OK;
+}
+
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error)
 {
     enum fly_status status = find_fly(app, folder, error);
 
     status = status == FLY_NOT_FOUND ? find_shipwreck(app, folder, error) : status;
     status = status == FLY_NOT_FOUND ? FLY_OK : status;
+    status = status == FLY_OK ? take_document_root(app, folder, error) : status;
     if (status == FLY_OK && app->kind == APP_UNKNOWN) {
         status = find_dockerfile(app, folder);
     }
@@ -371,6 +368,8 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
     if (status == FLY_NOT_FOUND) { /* only a command after -- can start it */
         app->kind = APP_UNKNOWN;
     }
+    status = status == FLY_OK ? check_document_root(app, error) : status;
     status = status == FLY_OK ? app_check_processes(app, error) : status;
-    return status == FLY_OK && app->kind == APP_UNKNOWN ? say_nothing_found(folder, error) : status;
+    return status == FLY_OK && app->kind == APP_UNKNOWN ? detect_say_nothing_found(folder, error)
+                                                        : status;
 }

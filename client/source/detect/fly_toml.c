@@ -224,6 +224,7 @@ enum fly_status fly_toml_read(struct app_file *file)
     take_mounts(file, process);
     status = status == FLY_OK ? take_cron(file) : status;
     if (strcmp(file->name, "flylight.toml") == 0) {
+        fly_toml_take_choices(file);
         take_settings(file);
     }
     app_settings_end(file, fly_toml_rules);

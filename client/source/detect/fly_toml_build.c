@@ -54,8 +54,31 @@ static void take_args(const struct app_file *file, json_t *build)
     json_decref(args);
 }
 
+/* API_URL = { variable = "API_URL" } */
+static void take_variable_args(const struct app_file *file, json_t *build)
+{
+    json_t *variables = json_object();
+    char variable[APP_WORD_SIZE];
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    json_object_foreach(json_object_get(build, "args"), name, value)
+    {
+        if (name[0] != '\0' && strchr(name, '=') == NULL &&
+            json_string_length(json_object_get(value, "variable")) > 0 &&
+            app_take_text(value, "variable", variable, sizeof variable)) {
+            (void)json_object_set_new(variables, name, json_string(variable));
+        }
+    }
+    if (json_object_size(variables) > 0) {
+        store(file, toml_line(&file->toml, build, "args"), "variables", json_incref(variables));
+    }
+    json_decref(variables);
+}
+
 void fly_toml_take_build_settings(const struct app_file *file, json_t *build)
 {
+    take_variable_args(file, build);
     take_args(file, build);
     take_text(file, build, "build-target");
     take_text(file, build, "ignorefile");

@@ -32,7 +32,7 @@ static void take_heroku_php(struct app *app, const char *folder)
     if (last != NULL && last[1 + strspn(last + 1, PLAIN "/")] == '\0') {
         (void)snprintf(root, sizeof root, "%.200s/.", last + 1);
     }
-    if (root[0] != '\0' && app_has(folder, root)) {
+    if (root[0] != '\0' && !app->states_root && app_has(folder, root)) {
         (void)snprintf(app->document_root, sizeof app->document_root, "%.200s", last + 1);
     }
     if (strstr(app->start, " -") != NULL || strstr(app->start, "nginx") != NULL) {
@@ -55,7 +55,7 @@ static void start_php(struct app *app, const char *folder, const char *why)
         "htdocs/index.php", "webroot/index.php", "public_html/index.php", NULL};
     const char *page = find_first(folder, pages);
 
-    if (page != NULL && strchr(page, '/') != NULL) {
+    if (page != NULL && !app->states_root && strchr(page, '/') != NULL) {
         (void)snprintf(app->document_root, sizeof app->document_root, "%.*s",
                        (int)strcspn(page, "/"), page);
     }
@@ -64,7 +64,7 @@ static void start_php(struct app *app, const char *folder, const char *why)
     }
     if (strstr(app->start, "heroku-php") != NULL) {
         take_heroku_php(app, folder);
-    } else if (app->kind == APP_UNKNOWN && page != NULL) {
+    } else if (app->kind == APP_UNKNOWN && (page != NULL || app->states_root)) {
         app_start(app, why, "apache2-foreground");
     }
 }

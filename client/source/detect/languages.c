@@ -69,6 +69,13 @@ static bool has_match(const char *folder, const char *pattern, char name[static 
     return found;
 }
 
+static bool has_stated_page(const struct app *app, const char *folder, const struct language *l,
+                            char name[static NAME_MAX + 1])
+{
+    (void)snprintf(name, NAME_MAX + 1, "%.200s/index.php", app->document_root);
+    return l->language == APP_PHP && app->document_root[0] != '\0' && app_has(folder, name);
+}
+
 static enum fly_status require(struct app *app, const char *folder, const struct language *l,
                                const char *name, struct fly_error *error)
 {
@@ -80,6 +87,15 @@ static enum fly_status require(struct app *app, const char *folder, const struct
     app->language = l->language;
     app->image_need = APP_IMAGE_REQUIRED;
     language_find_start(app, folder, name);
+    if (app->kind == APP_UNKNOWN && l->language == APP_PHP) {
+        char directory[NAME_MAX + 1] = "DIRECTORY";
+        (void)detect_find_page_directory(folder, directory);
+        return fly_error_set(error, FLY_NOT_FOUND,
+                             "%.64s: cannot tell how this PHP app starts: name the directory of "
+                             "its index.php with --document-root %.60s, or add a Procfile with a "
+                             "line such as web: %s",
+                             name, directory, l->advice);
+    }
     return app->kind != APP_UNKNOWN
                ? FLY_OK
                : fly_error_set(error, FLY_NOT_FOUND,
@@ -95,7 +111,7 @@ enum fly_status languages_find(struct app *app, const char *folder, struct fly_e
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(languages); i++) {
         const struct language *l = &languages[i];
-        if (!has_match(folder, l->pattern, name)) {
+        if (!has_match(folder, l->pattern, name) && !has_stated_page(app, folder, l, name)) {
             continue;
         }
         const bool built = l->built != NULL && app_has(folder, l->built);

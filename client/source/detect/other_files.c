@@ -189,7 +189,7 @@ void app_note_other_files(struct app *app, const char *folder)
         note_file(app, folder, files[i].name, files[i].syntax, files[i].advice);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(compose_files); i++) {
-        if (app_has(folder, compose_files[i])) {
+        if (!app->declines_compose && app_has(folder, compose_files[i])) {
             note_compose_file(app, folder, compose_files[i]);
         }
     }

@@ -122,11 +122,22 @@ static void put_lines(FILE *out, const char *const *lines, size_t count, const c
     (void)fprintf(out, "    >%s\n", path);
 }
 
+/* A stated root such as src may hold the whole app, unlike the usual ones for public files. */
+static bool serves_own_files(const struct app *app)
+{
+    const char *slash = strrchr(app->document_root, '/');
+    const char *name = slash != NULL ? slash + 1 : app->document_root;
+
+    return app->document_root[0] == '\0' ||
+           (app->states_root &&
+            !detect_has_word(name, "public public_html web webroot www htdocs"));
+}
+
 /* Where the app's own directory is the document root, Apache must not serve data or settings. */
 static void put_site(const struct recipe *r, FILE *out)
 {
     const char *root = r->app->document_root;
-    const bool exposed = root[0] == '\0';
+    const bool exposed = serves_own_files(r->app);
     char document_root[2 * APP_WORD_SIZE];
     char directory[2 * APP_WORD_SIZE];
 

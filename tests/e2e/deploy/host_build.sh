@@ -109,7 +109,7 @@ expect_exit 0 flyrpc apps destroy moved
 step "Compose builds from a private registry, whose login stays on this computer"
 cat >"$tmp/stack/compose.yaml" <<'END'
 services:
-  app: {build: {context: ., args: {WORD: "it's here"}}, init: true, command: sleep 1000}
+  app: {build: {context: ., args: {WORD: "it's here", LATER: null}}, init: true, command: sleep 1000}
 END
 digest=sha256:$(skopeo inspect --raw --tls-verify=false "docker://$registry/library/base:1" | sha256sum | head -c 64)
 printf 'FROM %s\nARG WORD\nRUN echo "${#WORD}" >/word\n' "$private/library/base@$digest" >"$tmp/stack/Dockerfile"
@@ -121,6 +121,13 @@ printf '{"auths": {"%s": {"auth": "%s"}}}' "$private" "$login" >"$HOME/.docker/c
 expect_exit 0 flyrpc deploy -f "$tmp/stack/compose.yaml" --builder host
 prints stack/app 'cat /word' 9
 
+step "an argument without a value takes the service's variable, and a dropped argument is named"
+printf 'ARG LATER\nARG ONCE\nRUN echo "$LATER" >/later\n' >>"$tmp/stack/Dockerfile"
+expect_exit 0 flyrpc env set stack LATER=now
+expect_text "$err" "deploy again to build"
+expect_exit 0 flyrpc deploy -f "$tmp/stack/compose.yaml" --builder host --build-arg ONCE=1
+prints stack/app 'cat /later' now
+
 step "the HTTP API builds that project with a stored login"
 expect_exit 0 bash -c 'flyrpc credentials set "$0" --user ada --no-verify <<<"$1"' "$private" "$password"
 mkdir "$tmp/stack/app"
@@ -130,6 +137,7 @@ sed -i 's/context: \./context: app/' "$tmp/stack/compose.yaml"
 upload stack "$tmp/stack"
 wait_for 240 "the deploy" change_is .ended
 expect_json '.exit_code == 0'
+expect_text "$out" "drops the build argument ONCE"
 prints stack/app 'cat /word' stored
 expect_exit 0 flyrpc apps destroy stack
 

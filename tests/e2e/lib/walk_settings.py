@@ -18,7 +18,8 @@ ROWS = json.loads((HOME / "rows.json").read_text())
 # These contradict rows of the first group, which has all others.
 APART = [{"private", "http2", "volume"}, {"worker"}]
 # These need a repository, a Dockerfile, further files or three peers, and have tests of their own.
-ELSEWHERE = {"secret", "protect", "file", "env-file", "profile", "build-target", "runtime", "compose", "copy"}
+ELSEWHERE = {"secret", "protect", "file", "env-file", "profile", "build-target", "runtime", "compose", "copy",
+             "subdirectory", "document-root"}
 
 
 def flyrpc(*words, code=0):

@@ -34,6 +34,9 @@
   let sent = $state(1)
   let source = $state('')
   let branch = $state('')
+  let subdirectory = $state('')
+  /** The settings that choose between a program and a Compose project in the same source. */
+  let chosenKind = $state.raw<Readonly<Record<string, unknown>>>({})
   let compose = $state('')
   let files = $state<{ path: string; text: string }[]>([])
   let name = $state(target)
@@ -61,6 +64,7 @@
   const services = $derived(Array.isArray(plan?.['services']) ? (plan['services'] as Service[]) : null)
   const entrances = $derived(Array.isArray(plan?.['audiences']) ? (plan['audiences'] as Entrance[]) : [])
   const unsupported = $derived(texts(plan?.['unsupported']))
+  const alternative = $derived((plan?.['alternative'] ?? null) as { kind: 'compose' | 'program'; compose_files?: string[] } | null)
   const existing = $derived(apps.all.find((one) => one.name === name))
   /** After a failure the settings can be corrected. */
   const editing = $derived(part === 'plan' || (!busy && failed !== ''))
@@ -71,13 +75,14 @@
 
   async function work(path: string, settings: Record<string, unknown>): Promise<AppChange | null> {
     const where = { git: { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) }, image: { image: source.trim() }, upload: again !== '' && settings['name'] === target ? { source_version: again } : {}, compose: {} }[kind]
+    const directory = (kind === 'git' || kind === 'upload') && subdirectory.trim() !== '' ? { subdirectory: subdirectory.trim() } : {}
     busy = true
     failed = ''
     now = null
     try {
       const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: compose }, ...files]) : kind === 'upload' ? upload?.archive : undefined
       sent = kind === 'upload' ? 0 : 1
-      const end = await changeApp('POST', path, { ...where, ...settings }, (told) => (now = told), archive, (fraction) => (sent = fraction))
+      const end = await changeApp('POST', path, { ...where, ...directory, ...chosenKind, ...settings }, (told) => (now = told), archive, (fraction) => (sent = fraction))
       failed = failureOf(end)
       return failed === '' ? end : null
     } catch (thrown) {
@@ -131,6 +136,11 @@
   function forget(): void {
     part = 'none'
     plan = null
+    chosenKind = {}
+  }
+  function chooseKind(settings: Record<string, unknown>): void {
+    chosenKind = settings
+    void look()
   }
   function choose(chosen: Upload | null): void {
     upload = chosen
@@ -201,6 +211,9 @@
     {#if kind === 'git'}
       <input class="field branch" placeholder="branch" aria-label="Branch (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={branch} oninput={forget} />
     {/if}
+    {#if kind === 'git' || (kind === 'upload' && upload !== null)}
+      <input class="field branch" placeholder="subdirectory" aria-label="Subdirectory (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={subdirectory} oninput={forget} data-subdirectory />
+    {/if}
     {#if kind !== 'upload' || (upload !== null && plan === null && !busy)}
       <button class="button" class:main={plan === null} aria-disabled={busy || denied !== ''} title={denied || undefined} data-check>{plan === null ? 'Check' : 'Check again'}</button>
     {/if}
@@ -228,6 +241,11 @@
           {@render step('Detect the app', 'done', kind === 'image' ? `Runs the image ${source.trim()}.` : `${String(plan['found'])}. Runs ${text(plan['start']) || text(plan['image']) || 'as a static site'}.`)}
         {/if}
         {@render notes(texts(plan['notes']), 'muted')}
+        {#if editing && Object.keys(chosenKind).length > 0}
+          <p class="say"><button type="button" class="button" onclick={() => chooseKind({})} data-other-kind>{services === null ? 'Deploy the Compose project instead' : 'Deploy only the app instead'}</button></p>
+        {:else if editing && alternative !== null}
+          <p class="say"><button type="button" class="button" onclick={() => chooseKind(alternative.kind === 'compose' ? { compose_files: alternative.compose_files } : { unset: ['compose'] })} data-other-kind>{alternative.kind === 'compose' ? 'Deploy the Compose project instead' : 'Deploy only the app instead'}</button></p>
+        {/if}
       </li>
     {/if}
     {#if plan !== null && unsupported.length === 0}

@@ -1,0 +1,92 @@
+/* nothing_found - says what a directory without a start command should state. */
+#include <dirent.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/source/detect/choices.h"
+#include "client/source/detect/detect.h"
+#include "proto/base/check.h"
+
+static bool has_page(const char *directory)
+{
+    return app_has(directory, "index.php") || app_has(directory, "index.html");
+}
+
+/* A page alone is the content of a document root. */
+static bool has_project(const char *directory)
+{
+    char marker[APP_WORD_SIZE];
+
+    return app_has(directory, "Dockerfile") || app_has(directory, "Procfile") ||
+           app_has(directory, "flylight.toml") || app_has(directory, "compose.yaml") ||
+           app_has(directory, "docker-compose.yml") || app_has(directory, "package.json") ||
+           (app_find_marker(directory, marker) && !has_page(directory));
+}
+
+static bool is_page(const char *path)
+{
+    return fnmatch("*.html", path, 0) == 0;
+}
+
+/* Counts the entries whose paths pass the test, and writes the first one's name. */
+static size_t find_entries(const char *folder, bool (*passes)(const char *path),
+                           char out[static NAME_MAX + 1])
+{
+    DIR *dir = opendir(folder);
+    char path[PATH_MAX];
+    size_t count = 0;
+
+    if (dir == NULL) {
+        return 0;
+    }
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        (void)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
+        if (entry->d_name[0] == '.' || !app_has(folder, entry->d_name) || !passes(path)) {
+            continue;
+        }
+        if (count++ == 0 || strcmp(entry->d_name, out) < 0) {
+            (void)snprintf(out, NAME_MAX + 1, "%s", entry->d_name);
+        }
+    }
+    (void)closedir(dir);
+    return count;
+}
+
+bool detect_find_page_directory(const char *folder, char out[static NAME_MAX + 1])
+{
+    return find_entries(folder, has_page, out) > 0;
+}
+
+enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *error)
+{
+    static const char *const others[] = {"captain-definition", "config/deploy.yml"};
+    char marker[APP_WORD_SIZE];
+    char name[NAME_MAX + 1];
+    char advice[2 * NAME_MAX] = "";
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
+        if (app_has(folder, others[i])) {
+            return fly_error_set(error, FLY_NOT_FOUND,
+                                 "%s is not supported: add a Procfile with a line such as web: "
+                                 "python3 app.py, or deploy the app's image by name",
+                                 others[i]);
+        }
+    }
+    if (find_entries(folder, has_project, name) > 0) {
+        (void)snprintf(advice, sizeof advice,
+                       "; if the app is in a subdirectory, use --subdirectory %.60s", name);
+    } else if (detect_find_page_directory(folder, name)) {
+        (void)snprintf(advice, sizeof advice,
+                       "; to serve the pages in a subdirectory, use --document-root %.60s", name);
+    } else if (!app_find_marker(folder, marker) && find_entries(folder, is_page, name) > 0) {
+        (void)snprintf(advice, sizeof advice, "; for a static site, rename %.60s to index.html",
+                       name);
+    }
+    return fly_error_set(error, FLY_NOT_FOUND,
+                         "cannot detect a start command: give the command after --, or add a "
+                         "Procfile with a line such as web: ./server%s",
+                         advice);
+}

@@ -1,0 +1,157 @@
+#!/bin/bash
+# A repository states what is deployed, and a live app keeps its kind. Pushes get advice that they can follow, and a
+# changed variable reaches the build.
+# Labels: slow no-asan cost=20
+# shellcheck disable=SC2016,SC2154
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/run.sh"
+
+needs skopeo curl git npm
+[ -n "${FLY_ISOLATED:-}" ] || skip "needs a mount namespace of its own"
+export HOME=$tmp/home GIT_CONFIG_NOSYSTEM=1 GIT_TERMINAL_PROMPT=0
+mkdir -p "$HOME"
+
+# write PATH TEXT
+write() { mkdir -p "$(dirname "$1")" && printf '%b\n' "$2" >"$1"; }
+enter() { mkdir "$tmp/$1" && cd "$tmp/$1" || exit; }
+plan() { expect_exit 0 flyrpc deploy --plan --json "$@"; }
+# push APP [OPTION...] - commits the directory and pushes it
+push() {
+    git add -A && git -c user.name=t -c user.email=t@example.com commit -q --allow-empty -m change &&
+        git push "${@:2}" "http://git:$FLYRPC_TOKEN@$dashboard/git/$1.git" HEAD:main
+}
+# runs APP PROCESSES
+runs() {
+    expect_exit 0 fly_release "$1"
+    expect_equal "$(jq -r '[.processes[].record.name] | sort | join(" ")' "$out")" "$2" "the processes of $1"
+}
+
+step "a host with a dashboard, and a registry"
+free_port
+image=127.0.0.1:$port/small:bare
+python3 "$root/tests/e2e/lib/small_images.py" "$tmp/hub/oci" "$FLY_BIN/fly_responder"
+python3 "$root/tests/e2e/lib/faulty_registry.py" "$tmp/hub" "$port" >"$tmp/registry.log" 2>&1 </dev/null &
+wait_for 60 "the registry" curl -s -o /dev/null "http://127.0.0.1:$port/v2/"
+printf '[[registry]]\nlocation = "%s"\ninsecure = true\n' "${image%/*}" >"$tmp/registries.conf"
+mount --bind "$tmp/registries.conf" /etc/containers/registries.conf || skip "cannot configure the node's worker"
+free_port
+dashboard=127.0.0.1:$port
+start_node a --host --host-cores 8 --region SIN --http "$dashboard"
+use a regions,launch,run,read,destroy,exec
+has_host() { flyrpc machines --json 2>/dev/null | jq -e 'any(.host != null)' >/dev/null; }
+wait_for 30 "the host" has_host
+cache="  cache: {image: '$image', volumes: ['./docker:/init']}"
+
+step "a first deploy takes a Compose file only if it runs the app beside it"
+enter php
+write public/index.php '<?php'
+write docker/init.sql ''
+write compose.yaml "services:\n$cache"
+plan
+expect_json '.services == null and .alternative.compose_files == ["compose.yaml"]'
+expect_text "$err" "neither builds nor mounts the app beside it"
+write compose.yaml "services:\n$cache\n  web: {image: '$image', volumes: ['.:/app']}"
+plan
+expect_json '(.services | length) == 2 and .alternative.kind == "program"'
+write flylight.toml 'compose_files = []'
+plan
+expect_json '.services == null and .notes == []'
+rm flylight.toml
+write package.json '{,}'
+expect_exit 64 flyrpc deploy --plan
+expect_text "$err" "package.json:1:"
+
+step "the document root"
+enter pages
+write src/index.php '<?php'
+expect_exit 64 flyrpc deploy --plan
+expect_text "$err" "--document-root src"
+write flylight.toml 'document_root = "./src/"'
+plan
+expect_json '.runtime.dockerfile | contains("DocumentRoot /app/src") and contains("sqlite")'
+write docs/index.html page
+plan --document-root docs
+expect_json '.site == "docs"'
+expect_exit 64 flyrpc deploy --plan --document-root ../php
+expect_text "$err" "the document root '../php'"
+
+step "a Dockerfile's plan names what it leaves out, and which variables its build gets"
+enter both
+write Dockerfile 'FROM scratch\nARG API\nARG COLOUR\nARG KEY'
+write compose.yaml "services:\n  web: {build: ., volumes: ['orders:/store']}\n$cache\nvolumes: {orders: {}}"
+write flylight.toml '[env]\nURL = "there"\nCOLOUR = "red"\n[build.args]\nAPI = { variable = "URL" }'
+plan --secret KEY=hidden
+expect_json '.build_args == {API: "there"}'
+expect_text "$err" "leaves out the service cache and the volume orders at /store"
+expect_text "$err" "Dockerfile:3: ARG COLOUR does not get the app's variable"
+expect_text "$err" "Dockerfile:4: ARG KEY does not get the secret"
+expect_exit 64 flyrpc deploy --plan --secret URL=hidden
+expect_text "$err" "URL is a secret"
+
+step "a push is told which line names its subdirectory, and later pushes keep the option"
+enter shop
+git init -q
+write api/flylight.toml "[build]\nimage = '$image'"
+expect_exit 1 push shop
+expect_text "$err" 'use `subdirectory = "api"` at the top of flylight.toml'
+! grep -q -e ' --' "$err" || fail "the push is told of an option"
+ln -s /etc outside
+expect_exit 1 push shop -o subdirectory=outside
+rm outside
+expect_exit 0 push shop -o subdirectory=api
+write index.html other
+expect_exit 0 push shop
+runs shop web
+expect_json '.processes[0].workload.image != null'
+expect_exit 64 flyrpc deploy --name shop
+expect_text "$err" "shop runs the subdirectory api"
+expect_exit 0 flyrpc deploy api --name shop --plan
+
+step "a live program stays one, until its file says otherwise"
+write api/compose.yaml "services:\n  cache: {image: '$image'}"
+rm api/flylight.toml
+expect_exit 1 push shop
+expect_text "$err" 'shop runs one program; to replace it with the services of compose.yaml, use `compose_files = ['
+runs shop web
+write api/prod.yaml "services:\n  one: {image: '$image'}\n  two: {image: '$image', profiles: [more]}"
+write api/flylight.toml 'compose_files = ["prod.yaml"]\nprofiles = ["more"]'
+expect_exit 0 push shop
+runs shop "one two"
+
+step "a redeploy keeps the file's choice, and a push follows the file"
+api() { curl -fsS -H "Authorization: Bearer $FLYRPC_TOKEN" "http://$dashboard/v1/$1" "${@:2}"; }
+version=$(api apps/shop/source | jq -r .version)
+expect_exit 0 api 'apps?wait=4m' --json "{\"name\": \"shop\", \"source_version\": \"$version\"}"
+runs shop "one two"
+write api/flylight.toml 'compose_files = ["prod.yaml"]'
+write api/package.json '{,}'
+expect_exit 0 push shop
+runs shop one
+write api/flylight.toml "compose_files = []\n[build]\nimage = '$image'"
+expect_exit 0 push shop
+runs shop web
+rm index.html
+expect_exit 1 push shop -o unset=subdirectory
+expect_text "$err" "cannot detect a start command"
+expect_exit 0 flyrpc apps destroy shop --yes
+
+step "a changed variable reaches a build script with the next deploy"
+enter front
+write package.json '{"scripts": {"build": "echo $API >api"}}'
+write Procfile 'web: sleep 1000'
+expect_exit 0 flyrpc deploy --worker
+expect_exit 0 flyrpc env set front API=there
+expect_text "$err" "deploy again to build"
+expect_exit 0 flyrpc deploy
+expect_exit 0 flyrpc exec front -- cat api
+expect_text "$out" there
+expect_exit 0 flyrpc deploy --json
+expect_json '.started == 0'
+
+step "a program that loses its start command does not become a site"
+rm Procfile package.json
+write index.html page
+expect_exit 64 flyrpc deploy --unset worker
+expect_text "$err" "front runs a program"
+plan --unset worker --document-root .
+expect_json '.site == ""'
