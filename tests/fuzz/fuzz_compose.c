@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct compose_reader r = {.request = &request,
                                .variables = json_pack("{s:s}", "A", "1"),
                                .unset = json_object(),
+                               .open_arguments = json_object(),
                                .warnings = json_array(),
                                .error = &error};
     json_t *documents = compose_parse(&r, "f", size > 0 ? (const char *)data : "", size);
@@ -39,7 +40,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         FLY_CHECK(printable != NULL);
         json_decref(printable);
     }
-    json_t *const owned[] = {documents, all.values, all.origins, r.variables, r.unset, r.warnings};
+    json_t *const owned[] = {documents, all.values, all.origins,     r.variables,
+                             r.unset,   r.warnings, r.open_arguments};
     for (size_t i = 0; i < FLY_ARRAY_COUNT(owned); i++) {
         json_decref(owned[i]);
     }

@@ -132,5 +132,5 @@ jq -n --arg hub "$hub" '{auths: {($hub): {}, ($hub + "access-token"): {}, ($hub 
     >"$HOME/.docker/config.json"
 mkdir "$tmp/spy"
 printf '#!/bin/sh\ncp "$DOCKER_CONFIG/config.json" %s\nexit 1\n' "$tmp/seen.json" | install /dev/stdin "$tmp/spy/skopeo"
-PATH=$tmp/spy:$PATH expect_exit 1 deploy "$registry/private/tools:2" --name other --worker
+PATH=$tmp/spy:$PATH expect_exit 1 flyrpc deploy "$registry/private/tools:2" --name other --worker
 expect_equal "$(jq -r '.auths | keys | join(" ")' "$tmp/seen.json")" "$hub" "the logins that skopeo sees"
