@@ -146,7 +146,7 @@ static const char *refuse_in_apps_set(const struct app_setting *setting, bool is
     if (setting->kept == SETTING_KEPT_BY_PROJECT) {
         return "it chooses the files to read, so only a deploy changes it";
     }
-    /* The command changes a service's size, volumes and ports until its file is deployed again. */
+    /* The command changes a service's size, volumes and ports, until its file states them. */
     const bool changes_services =
         setting->kept != SETTING_KEPT_AS_OPTION || strcmp(setting->name, "publish") == 0;
     return is_project && !changes_services ? setting->not_for_compose : NULL;

@@ -167,7 +167,7 @@ static void change_ports(struct deploy_process *p)
         mark("publish", json_string_value(json_array_get(list, i)));
     }
     json_decref(list);
-    if (p == &set.deploy->target.processes[0]) {
+    if (p == &set.deploy->target.processes[0] && w->service == NULL) {
         record_ports(&p->program->variables);
     }
 }
@@ -285,6 +285,7 @@ static void change_mounts(struct deploy_process *p)
     }
     for (size_t i = 0; i < volumes->count; i++) {
         Fly__V1__Volume *volume = volumes->list[i];
+        volume->concurrent = w->service != NULL; /* as for the volumes of its file */
         const size_t other = find_mount(list, count, volume->path);
         if (other < count && strcmp(list[other]->name, volume->name) != 0) {
             command_usage("volume '%s' is already mounted at %s: unmount it first",
@@ -338,11 +339,15 @@ static int apply(struct deploy_target *t, void *user)
     const bool options = set_options(d, chosen);
     const bool links = set_links(d);
     const bool placement = set_placement(d, chosen);
+    const Fly__V1__Workload before = p->program->workload;
     if (ports) {
         change_ports(p);
     }
     if (mounts) {
         change_mounts(p);
+    }
+    if ((ports || mounts) && before.service != NULL) {
+        set_record_additions(t, p, &before);
     }
     if (network) {
         deploy_network_switch(t);

@@ -172,7 +172,8 @@ static void choose_public(struct deploy *d)
                     t->owner, t->name);
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
     } else if (is_public && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
-        command_say(d->command, "keeping --public");
+        command_say(d->command, "keeping --public: only --unset public, or public set to false in "
+                                "the app's file, ends it");
     }
 }
 
