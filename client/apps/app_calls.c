@@ -182,28 +182,9 @@ int app_send_change(struct command *command, Fly__V1__ChangeAppRequest *request,
     return code;
 }
 
-bool app_needs_upgrade(struct command *command, const struct failure *failure)
-{
-    return failure->status == FLY_UNIMPLEMENTED ||
-           (failure->status == FLY_FAILED_PRECONDITION &&
-            (strstr(failure->message, "0.13.0") != NULL ||
-             (failure->reason == FLY__V1__REASON__REASON_NONE &&
-              cluster_version_below(command, SOFTWARE_APPS))));
-}
-
 int app_fail(struct command *command, struct failure *failure)
 {
-    const Fly__V1__HelloReply *hello = command->session.hello;
-
-    if (failure->status == FLY_UNIMPLEMENTED && hello != NULL) {
-        (void)snprintf(failure->message, sizeof failure->message,
-                       "the node %.64s runs Flylight %.32s, and changing apps requires 0.13.0 on "
-                       "every node; nothing was changed",
-                       hello->node, hello->version);
-        (void)snprintf(failure->hint, sizeof failure->hint, "upgrade node %.64s", hello->node);
-    }
-    if (!session_interrupted() &&
-        (outcome_is_unknown(failure) || app_needs_upgrade(command, failure))) {
+    if (!session_interrupted() && outcome_is_unknown(failure)) {
         return command_fail_as(command, failure, EXIT_TRY_AGAIN);
     }
     return command_fail(command, failure);
@@ -243,7 +224,7 @@ int app_fail_without_record(struct command *command, const char *name)
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_START;
     request.any_revision = true;
     request.dry_run = true; /* only its refusal names the old node */
-    const bool old = cluster_version_below(command, SOFTWARE_APPS) &&
+    const bool old = cluster_version_below(command, SOFTWARE_OLDEST_MEMBER) &&
                      app_try_change(command, &request, &reply, &failure) != FLY_OK;
     const int code = old ? app_fail(command, &failure) : app_fail_missing(command, name);
     rpc_reply_fini(&reply);

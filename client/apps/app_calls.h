@@ -43,8 +43,6 @@ int app_send_change(struct command *command, Fly__V1__ChangeAppRequest *request,
 
 /* Whether a change met a rollout or another revision: read the app again and reapply the change. */
 bool app_is_busy(const struct failure *failure);
-/* Whether a call failed because the edge or another node is too old for app records. */
-bool app_needs_upgrade(struct command *command, const struct failure *failure);
 /* Shows the failure of an Apps call. The code is 75 if a node needs an upgrade. */
 int app_fail(struct command *command, struct failure *failure);
 /* Says that there is no such app, and suggests a similar name. */

@@ -63,7 +63,7 @@ static int read_all(struct command *command, struct app_events *events)
     }
     if (status != FLY_OK && (!failure.connected || status == FLY_UNAUTHENTICATED)) {
         code = command_fail(command, &failure);
-    } else if (status != FLY_OK && !app_needs_upgrade(command, &failure)) {
+    } else if (status != FLY_OK) {
         command_say(command, "the events of apps are missing: %s", failure.message);
     }
     failure_fini(&failure);

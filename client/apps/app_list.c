@@ -130,14 +130,12 @@ enum fly_status app_list_all(struct command *command, struct app_list *list,
 {
     const enum fly_status status = app_list_records(command, list, failure);
 
-    if (status != FLY_OK && !app_needs_upgrade(command, failure)) {
+    if (status != FLY_OK) {
         return status;
     }
-    failure_fini(failure);
     if (group_vms(command, "", list, failure) != FLY_OK) {
         return failure->status;
     }
-    const bool mixed = status != FLY_OK || cluster_version_below(command, SOFTWARE_APPS);
     const size_t records = list->count;
     for (size_t i = 0; i < list->groups.count; i++) {
         const Fly__V1__AppStatus *group = app_groups_at(&list->groups, i);
@@ -145,13 +143,9 @@ enum fly_status app_list_all(struct command *command, struct app_list *list,
             bsearch(&group, list->apps, records, sizeof(Fly__V1__AppStatus *), compare) != NULL) {
             continue;
         }
-        if (mixed) {
-            add(list, group);
-        } else {
-            add_unlisted(command, list, group);
-        }
+        add_unlisted(command, list, group);
     }
-    if (!mixed) {
+    if (list->missing[0] != '\0' && !cluster_version_below(command, SOFTWARE_OLDEST_MEMBER)) {
         list->missing[0] = '\0'; /* the records cover the apps of a silent host */
     }
     sort(list);
@@ -166,8 +160,7 @@ enum fly_status app_list_named(struct command *command, const char *name, struct
 
     if (status == FLY_OK && app_has_release(view.app)) {
         add_view(list, &view);
-    } else if (status == FLY_OK ? !was_destroyed(view.app) : app_needs_upgrade(command, failure)) {
-        failure_fini(failure);
+    } else if (status == FLY_OK && !was_destroyed(view.app)) {
         status = group_vms(command, name, list, failure);
         for (size_t i = 0; i < list->groups.count; i++) {
             add(list, app_groups_at(&list->groups, i));

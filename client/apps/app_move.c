@@ -103,7 +103,8 @@ static int ask(struct command *command, const struct move *move, struct app_view
         if (busy) {
             command_say(command, "waiting for the rollout of %s to end", request.name);
             code = app_wait(command, request.owner, request.name, &wait, view);
-        } else if (refused && app_needs_upgrade(command, &failure)) {
+        } else if (refused &&
+                   refusal_needs_upgrade(failure.status, failure.message, failure.hint)) {
             code = app_fail(command, &failure);
         } else if (refused) {
             (void)snprintf(why, RPC_TEXT_SIZE, "%s", failure.message);

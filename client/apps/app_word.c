@@ -22,7 +22,7 @@ int app_word(struct command *command, struct app_view *view)
     if (status == FLY_OK && !app_has_release(view->app) && view->app->revision == 0) {
         app_view_fini(view);
     } else if (status != FLY_OK && status != FLY_PERMISSION_DENIED &&
-               status != FLY_INVALID_ARGUMENT && !app_needs_upgrade(command, &failure)) {
+               status != FLY_INVALID_ARGUMENT && status != FLY_UNIMPLEMENTED) {
         code = command_fail(command, &failure);
     }
     failure_fini(&failure);

@@ -18,7 +18,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     SHOWN_MAX = 8,
@@ -152,17 +151,11 @@ static enum fly_status look_through(struct command *command, struct search *sear
 static enum fly_status look(struct command *command, struct search *search, struct failure *failure)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    struct failure ignored = {0};
-    bool finds = session_need(&command->session, SOFTWARE_LIST_FILTERS >> 8, command->timeout_ms,
-                              &ignored) == FLY_OK;
 
-    failure_fini(&ignored);
     search->whole = true;
-    if (finds) {
-        request.name_prefix = (char *)(uintptr_t)search->name;
-    }
+    request.name_prefix = (char *)(uintptr_t)search->name;
     enum fly_status status = look_through(command, search, request, failure);
-    if (finds && status == FLY_OK && search->id[0] != '\0') {
+    if (status == FLY_OK && search->id[0] != '\0') {
         search->names_known = true;
         request.name_prefix = "";
         request.id_prefix = (char *)(uintptr_t)search->id;

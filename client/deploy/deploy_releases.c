@@ -113,8 +113,7 @@ int deploy_releases_find(struct deploy_releases *out, struct command *command, c
     request.app = (char *)(uintptr_t)app;
     request.subject = subject_of(command, owner);
     request.software = SOFTWARE_ADDRESSES;
-    if (command_need(command, SOFTWARE_RELEASES >> 8, &code) &&
-        command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
+    if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases; i++) {
             const Fly__V1__HostRelease *host = told->releases[i];

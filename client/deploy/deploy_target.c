@@ -84,8 +84,7 @@ static int read_record(struct deploy_target *t, enum deploy_purpose purpose)
                    ? wait_for_rollout(t)
                    : code;
     }
-    if (app_try_get(t->command, t->owner, t->name, &t->view, &failure) != FLY_OK &&
-        !app_needs_upgrade(t->command, &failure)) {
+    if (app_try_get(t->command, t->owner, t->name, &t->view, &failure) != FLY_OK) {
         code = app_fail(t->command, &failure);
     }
     failure_fini(&failure);

@@ -43,8 +43,8 @@ PROGRAM_SETTING(take_memory, .name = "memory", .value_name = "SIZE",
                 .removal = "use --memory shared")
 PROGRAM_SETTING(take_arch, .name = "arch", .value_name = "ARCH",
                 .help = "Host architecture, such as arm64", .example = "amd64",
-                .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_ARCH,
-                .of_launch = true, .needs_source = true)
+                .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
+                .needs_source = true)
 PROGRAM_SETTING(take_spread, .name = "spread",
                 .help = "Spread the replicas over the hosts, as the cluster does anyway",
                 .type = SETTING_FLAG, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION,
@@ -52,8 +52,8 @@ PROGRAM_SETTING(take_spread, .name = "spread",
 DEPLOY_SETTING(
     take_failover, .name = "failover", .value_name = "TIME|off|default",
     .help = "Replace the replicas of a host that is down for this long, and never run one twice",
-    .example = "off", .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP,
-    .software = SOFTWARE_FAILOVER, .has_field = true, .removal = "use --failover default")
+    .example = "off", .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP, .has_field = true,
+    .removal = "use --failover default")
 DEPLOY_SETTING(take_protect, .name = "protect",
                .help = "Protect the app after the deploy, as 'flyrpc protect' does",
                .type = SETTING_FLAG, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP,
@@ -76,8 +76,8 @@ PROGRAM_SETTING(
     take_pid1, .name = "pid1",
     .help = "Run the image's program as process 1, as Docker does; s6-overlay needs this",
     .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION,
-    .software = SOFTWARE_CONTAINERS, .of_launch = true, .program_default = "off",
-    .service_default = "on", .not_for_compose = "a service is process 1 unless its file sets init")
+    .of_launch = true, .program_default = "off", .service_default = "on",
+    .not_for_compose = "a service is process 1 unless its file sets init")
 DEPLOY_SETTING(NULL, .name = "worker", .help = "Deploy a worker, which listens on no port",
                .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS,
                .kept = SETTING_KEPT_AS_OPTION, .detected = true, .has_field = true,
@@ -103,15 +103,13 @@ PROGRAM_SETTING(take_stop_timeout, .name = "stop-timeout", .value_name = "TIME",
                 .help = "How long requests may take to finish, and then the program to exit, "
                         "before it is killed (default 10s)",
                 .example = "3s", .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_GRACEFUL_STOP, .of_launch = true, .toml_key = "kill_timeout",
-                .compose_key = "stop_grace_period")
+                .of_launch = true, .toml_key = "kill_timeout", .compose_key = "stop_grace_period")
 PROGRAM_SETTING(
     take_stop_signal, .name = "stop-signal", .value_name = "SIGNAL",
     .help =
         "The signal that asks the program to exit (default: the image's STOPSIGNAL, or SIGTERM)",
     .example = "SIGINT", .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION,
-    .software = SOFTWARE_GRACEFUL_STOP, .of_launch = true, .toml_key = "kill_signal",
-    .compose_key = "stop_signal")
+    .of_launch = true, .toml_key = "kill_signal", .compose_key = "stop_signal")
 
 /* --- the port and its health check --- */
 
@@ -137,69 +135,61 @@ PROGRAM_SETTING(
     .help =
         "Shell command that must exit with 0 in a healthy VM (default: the image's HEALTHCHECK)",
     .example = "true", .not_for_compose = "set healthcheck.test in its file",
-    .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-    .software = SOFTWARE_HEALTH_SETTINGS, .of_launch = true)
+    .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_header, .name = "health-header", .value_name = "HEADER",
                 .help = "Add 'Name: value' to the HTTP health check (repeatable)",
                 .example = "X-Check: 1", .type = SETTING_LIST, .needs_port = true,
                 .toml_key = "http_service.checks.headers", .api_name = "health_headers",
-                .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_HEALTH_SETTINGS, .of_launch = true)
+                .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_interval, .name = "health-interval", .value_name = "TIME",
                 .help = "Time between health checks (default 5s)", .example = "2s",
                 .program_default = "5s", .service_default = "30s",
                 .toml_key = "http_service.checks.interval", .compose_key = "healthcheck.interval",
-                .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_HEALTH_SETTINGS, .of_launch = true)
+                .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_timeout, .name = "health-timeout", .value_name = "TIME",
                 .help = "Time limit of one health check (default 5s, or 30s for a command)",
                 .example = "20s", .program_default = "5s, or 30s for a command",
                 .service_default = "30s", .toml_key = "http_service.checks.timeout",
                 .compose_key = "healthcheck.timeout", .scope = SETTING_OF_MAIN_PROCESS,
-                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_HEALTH_SETTINGS,
-                .of_launch = true)
+                .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_start_period, .name = "health-start-period", .value_name = "TIME",
                 .help = "Time after a start in which failed checks cause no restart or rollback",
                 .example = "40s", .toml_key = "http_service.checks.grace_period",
                 .compose_key = "healthcheck.start_period", .scope = SETTING_OF_MAIN_PROCESS,
-                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_HEALTH_SETTINGS,
-                .of_launch = true)
+                .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_retries, .name = "health-retries", .value_name = "N",
                 .help = "Consecutive failed checks that make the program unhealthy (default 3)",
                 .example = "5", .type = SETTING_NUMBER, .max = HEALTH_SETTINGS_RETRIES_MAX,
                 .compose_key = "healthcheck.retries", .scope = SETTING_OF_MAIN_PROCESS,
-                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_HEALTH_SETTINGS,
-                .of_launch = true)
+                .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(
     take_health_restart_after, .name = "health-restart-after", .value_name = "TIME|off",
     .help =
         "Restart a program that fails its checks for this long (default 30s, or 5m with a volume)",
     .example = "10m", .program_default = "30s, or 5m with a volume", .service_default = "off",
-    .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-    .software = SOFTWARE_HEALTH_SETTINGS, .of_launch = true)
+    .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(
     take_sleep, .name = "sleep", .value_name = "TIME|off",
     .help =
         "Stop the program after this time without use, such as 5m; the next connection wakes it",
     .example = "1h", .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-    .software = SOFTWARE_SLEEP, .of_launch = true, .needs_port = true, .toml_key = "sleep")
+    .of_launch = true, .needs_port = true, .toml_key = "sleep")
 
 /* --- the network --- */
 
 PROGRAM_SETTING(take_http2, .name = "http2",
                 .help = "The program expects HTTP/2 without TLS, as gRPC servers do",
                 .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS,
-                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PORTS, .needs_port = true,
-                .toml_key = "http2")
+                .kept = SETTING_KEPT_AS_OPTION, .needs_port = true, .toml_key = "http2")
 DEPLOY_SETTING(take_ports, .name = "publish", .value_name = "PORT[:TARGET][/udp]",
                .help = "Accept clients at this port on every edge; repeatable",
                .example = "18053:53/udp", .type = SETTING_LIST, .scope = SETTING_OF_MAIN_PROCESS,
-               .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PORTS, .toml_key = "publish",
+               .kept = SETTING_KEPT_AS_OPTION, .toml_key = "publish",
                .not_for_compose = "set ports in its file")
 PROGRAM_SETTING(take_private, .name = "private",
                 .help = "Publish no name and no port; only links reach the program",
                 .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_PORTS, .of_launch = true, .toml_key = "private",
+                .of_launch = true, .toml_key = "private",
                 .not_for_compose = "a service without ports is private")
 DEPLOY_SETTING(
     take_public, .name = "public",
@@ -229,7 +219,7 @@ DEPLOY_SETTING(take_network, .name = "network", .value_name = "routed|relayed",
 PROGRAM_SETTING(take_disk, .name = "disk", .value_name = "SIZE",
                 .help = "Size of the disk at /data, such as 2 (GB) or 500MB (default 1 GB)",
                 .example = "30MB", .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_DISKS, .of_launch = true, .compose_key = "storage_opt.size")
+                .of_launch = true, .compose_key = "storage_opt.size")
 PROGRAM_SETTING(take_volume, .name = "volume", .example = "data:/store:10MB",
                 .value_name = "NAME:/PATH[:SIZE][:ro]",
                 .help = "Mount a persistent volume that outlives the VM (repeatable). Without "
@@ -300,12 +290,12 @@ DEPLOY_SETTING(take_unset, .name = "unset", .value_name = "SETTING",
                .help = "Reset a setting kept from an earlier deploy", .type = SETTING_LIST)
 DEPLOY_SETTING(take_unmount, .name = "unmount", .value_name = "VOLUME",
                .help = "Remove a volume from the app; its data stays", .type = SETTING_LIST,
-               .not_for_compose = "remove the volume from its file")
+               .not_for_compose = "remove the volume from its file, or else with 'flyrpc apps set'")
 DEPLOY_SETTING(take_unlink, .name = "unlink", .value_name = "NAME[:PORT]",
                .help = "Remove a link from the app", .type = SETTING_LIST)
 DEPLOY_SETTING(take_ports, .name = "unpublish", .example = "18053/udp", .value_name = "PORT[/udp]",
                .help = "Remove a published port from the app", .type = SETTING_LIST,
-               .not_for_compose = "remove the port from its file")
+               .not_for_compose = "remove the port from its file, or else with 'flyrpc apps set'")
 DEPLOY_SETTING(NULL, .name = "compose", .help = "The app is a Compose project",
                .type = SETTING_STATE, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_PROJECT)
 DEPLOY_SETTING(NULL, .name = "copy",

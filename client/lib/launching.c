@@ -216,14 +216,6 @@ static enum fly_status try_once(struct run *run)
             return status;
         }
     }
-    if (run->spec->minor != 0) {
-        /* an older edge would pass over some of it, such as the architecture */
-        enum fly_status status =
-            session_need(run->session, run->spec->minor, left_ms(run), &result->failure);
-        if (status != FLY_OK) {
-            return status;
-        }
-    }
     if (run->spec->arch != NULL) {
         request.arch = (char *)(uintptr_t)run->spec->arch;
     }

@@ -38,7 +38,6 @@ struct launching_spec {
     const char *not_with;                          /* on no machine with a VM of these labels */
     uint32_t count;                                /* VMs; 0 and 1: one */
     bool partial;   /* of several take fewer, if there is no room for all */
-    unsigned minor; /* edges before 0.MINOR cannot do it, and may not say so; 0: all can */
     bool key_given; /* by a person; else `key` is not looked at, … */
     bool key_kept;  /* … unless an earlier try left it without a VM: this one begins with it */
     struct fly_key key;

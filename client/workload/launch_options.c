@@ -9,7 +9,6 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/failover.h"
-#include "proto/model/software.h"
 
 enum {
     KEY_VM_MEMORY = 1,
@@ -206,50 +205,6 @@ void launch_check(const struct launch_input *input)
     }
 }
 
-/* Of the edge's release. */
-static unsigned needed_minor(const struct launch_input *input)
-{
-    const struct program *program = &input->program;
-    const Fly__V1__Workload *w = &program->workload;
-    bool several = strchr(input->region, ',') != NULL || region_is_any(input->region);
-
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        if (w->volumes[i]->read_only || w->volumes[i]->shared) {
-            return SOFTWARE_VOLUME_MODES >> 8;
-        }
-    }
-    if (w->container != NULL) {
-        return SOFTWARE_CONTAINERS >> 8;
-    }
-    if (w->sleep_ms != 0) {
-        return SOFTWARE_SLEEP >> 8;
-    }
-    if (reservation_is_partial(VM_SIZE_RESERVATION(input))) {
-        return SOFTWARE_RESERVATIONS >> 8;
-    }
-    if (input->candidates.count > 0) {
-        return SOFTWARE_CANDIDATES >> 8;
-    }
-    if (w->check != NULL) {
-        return SOFTWARE_HEALTH_SETTINGS >> 8;
-    }
-    if (w->unpublished) {
-        return SOFTWARE_PORTS >> 8;
-    }
-    return w->stop_timeout_ms != 0 || w->stop_signal != 0 ? SOFTWARE_GRACEFUL_STOP >> 8
-           : failover_seconds(input->labels) != 0         ? SOFTWARE_FAILOVER >> 8
-           : w->release != NULL                           ? SOFTWARE_RELEASES >> 8
-           : input->count > 1 || input->labels[0] != '\0' || input->not_with[0] != '\0' ||
-                   strcmp(w->health, "any") == 0
-               ? SOFTWARE_TOGETHER >> 8
-           : several || input->packing != PACKING_NONE || (!program->given && w->ttl_s != 0)
-               ? SOFTWARE_PACKING >> 8
-           : w->image != NULL || w->n_volumes > 0 || w->n_links > 0 || w->open
-               ? SOFTWARE_IMAGES >> 8
-           : program->arch != NULL ? SOFTWARE_ARCH >> 8
-                                   : 0;
-}
-
 struct launching_spec launch_spec(const struct launch_input *input, const struct command *command,
                                   struct fly_bytes workload)
 {
@@ -268,7 +223,6 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .not_with = input->not_with,
         .count = input->count,
         .partial = input->partial,
-        .minor = needed_minor(input),
         .key_given = input->key_given,
         .timeout_ms = command->timeout_ms,
     };

@@ -179,7 +179,7 @@ struct fly_bytes program_pack(struct program *program, struct command *command)
     program->health.ignore_image =
         program->health.ignore_image ||
         (workload->port == 0 && (command->program_count > 0 || program->entrypoint != NULL));
-    vm_health_finish(&program->health, workload, program->image.config, command);
+    vm_health_finish(&program->health, workload, program->image.config);
     return program_bytes(program);
 }
 

@@ -5,14 +5,12 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/lib/output/text.h"
 #include "client/workload/image_merge.h"
 #include "proto/base/check.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/time.h"
 #include "proto/model/app_volumes.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum { DOCKER_INTERVAL_MS = 30000 };
@@ -271,8 +269,7 @@ void vm_health_update(struct vm_health *h, Fly__V1__Workload *workload, bool may
     conclude(h, workload, may_get_command);
 }
 
-void vm_health_finish(struct vm_health *h, Fly__V1__Workload *workload, const json_t *image,
-                      struct command *command)
+void vm_health_finish(struct vm_health *h, Fly__V1__Workload *workload, const json_t *image)
 {
     const char *how = workload->health;
     const char *option = given_option(h);
@@ -292,11 +289,4 @@ void vm_health_finish(struct vm_health *h, Fly__V1__Workload *workload, const js
         command_usage("%s cannot be combined with --health none or --no-healthcheck", option);
     }
     conclude(h, workload, false);
-    /* Files and images must still run on an old cluster. The edge refuses the options instead. */
-    if (workload->check != NULL && option == NULL &&
-        cluster_version_below(command, SOFTWARE_HEALTH_SETTINGS)) {
-        command_say(command, "HEALTHCHECK, and the headers and times of checks in fly.toml, have "
-                             "no effect until all nodes run Flylight 0.13.0");
-        workload->check = NULL;
-    }
 }

@@ -35,8 +35,7 @@ struct vm_health {
 void vm_health_take(struct vm_health *health, enum vm_health_option option, const char *value);
 /* Sets workload->check, which then points into `health`. The workload has its command, port and
  * health. `image`: the image's configuration, or NULL. May call command_usage. */
-void vm_health_finish(struct vm_health *health, Fly__V1__Workload *workload, const json_t *image,
-                      struct command *command);
+void vm_health_finish(struct vm_health *health, Fly__V1__Workload *workload, const json_t *image);
 /* These two change a finished check: call the first before vm_health_take, and the second in place
  * of vm_health_finish. `may_get_command`: the image, which may have a check, is not read yet. */
 void vm_health_resume(struct vm_health *health, const Fly__V1__HealthSettings *check);

@@ -6,7 +6,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum {
@@ -33,7 +32,6 @@ static void run_launch(struct task *task, struct session *session)
         .name = task->name,
         .packing = task->packing,
         .candidates = &task->candidates,
-        .minor = task->candidates.count > 0 ? SOFTWARE_CANDIDATES >> 8 : 0,
         .workload = task->useless ? pack_useless(workload) : (struct fly_bytes){0},
         .key_given = task->key_given,
         .key = task->key,
@@ -59,25 +57,12 @@ static void run_launch(struct task *task, struct session *session)
     }
 }
 
-static bool has_filters(const struct task *task)
-{
-    const Fly__V1__ListRequest *list = (const Fly__V1__ListRequest *)task->request;
-
-    return task->method == &rpc_edge_list &&
-           (list->machine[0] != '\0' || list->name_prefix[0] != '\0' || list->subject[0] != '\0');
-}
-
 static void run_call(struct task *task, struct session *session)
 {
     int64_t left_ms = task->until_ms - fly_clock_boot_ms();
 
-    task->status = has_filters(task)
-                       ? session_need(session, SOFTWARE_LIST_FILTERS >> 8, left_ms, &task->failure)
-                       : FLY_OK;
-    if (task->status == FLY_OK) {
-        task->status = (task->once ? session_call : session_call_again)(
-            session, task->method, task->request, left_ms, &task->reply, &task->failure);
-    }
+    task->status = (task->once ? session_call : session_call_again)(
+        session, task->method, task->request, left_ms, &task->reply, &task->failure);
 }
 
 static void on_run(struct action *action, struct session *session, struct failure *failure)

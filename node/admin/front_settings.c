@@ -289,7 +289,7 @@ static void front_set(struct front *f, const struct front_request *in)
         note.set_ms = before->set_ms + 1;
     }
     note.expires_ms = note.setting_size > 0 ? INT64_MAX : note.set_ms + REMOVED_MS;
-    if (front_hosts_agree(f, in->call, sets_audience ? SOFTWARE_ACCESS_ENDS : SOFTWARE_SETTINGS) &&
+    if ((!sets_audience || front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) &&
         front_tokens_note(f, in->call, &note, in->now)) {
         fly_log_info(sets_audience                   ? "audience.set"
                      : note.kind == TOKEN_NOTE_QUOTA ? "quota.set"

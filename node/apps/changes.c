@@ -44,20 +44,6 @@ static bool has_scopes(struct front *f, const struct front_request *in,
                        in->now);
 }
 
-static bool nodes_agree(const struct front *f, struct rpc_call *call)
-{
-    const struct gossip_member *m = front_older_than(f, SOFTWARE_APPS);
-
-    if (m != NULL) {
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        "finish the upgrade, or use the older flyrpc until then",
-                        "node %s runs Flylight %u.%u.%u: upgrade it to 0.13.0 first",
-                        m->credential.name, m->meta.software >> 16, m->meta.software >> 8 & 0xff,
-                        m->meta.software & 0xff);
-    }
-    return m == NULL;
-}
-
 /* The request has passed app_change_check. */
 static bool deploys_routed(const Fly__V1__ChangeAppRequest *q)
 {
@@ -95,7 +81,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||
             front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
            (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
-           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE || nodes_agree(f, in->call));
+           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
+            front_hosts_agree(f, in->call, SOFTWARE_OLDEST_MEMBER));
 }
 
 /* Writes the regions with their canonical codes. False: refused here. */

@@ -4,7 +4,6 @@
 #include "node/apps/app_access.h"
 #include "node/server/front_round.h"
 #include "node/server/handler.h"
-#include "proto/model/software.h"
 
 enum { QUESTION_MAX = 4096 };
 
@@ -88,14 +87,6 @@ static uint32_t scope_of(const Fly__V1__SliceReleasesRequest *q)
                                                    : TOKEN_SCOPE_READ;
 }
 
-/* An older host would ignore these fields, and return or drop the wrong workloads. */
-static bool selects_processes(const Fly__V1__SliceReleasesRequest *q)
-{
-    return q->ask->digest[0] != '\0' ||
-           (q->drop != NULL &&
-            (q->drop->n_except > 0 || q->drop->digest[0] != '\0' || q->drop->until_ms != 0));
-}
-
 static void front_releases(struct front *f, const struct front_request *in)
 {
     const ProtobufCMessage *request = rpc_call_request(in->call);
@@ -105,8 +96,7 @@ static void front_releases(struct front *f, const struct front_request *in)
 
     if (make(f, &question, in->call, user, drops ? NULL : (const Fly__V1__ReleasesRequest *)request,
              drops ? (const Fly__V1__DropReleasesRequest *)request : NULL) &&
-        front_scope(f, in->call, user, scope_of(&question.q), in->now) &&
-        (!selects_processes(&question.q) || front_hosts_agree(f, in->call, SOFTWARE_APPS))) {
+        front_scope(f, in->call, user, scope_of(&question.q), in->now)) {
         (void)front_round(f, in->call, &kind, &question.q, &question.about, front_round_answer,
                           NULL);
     }

@@ -74,7 +74,7 @@ static bool check(const struct front *f, struct rpc_call *call, struct checked *
         return false;
     }
     c->workload = stage_check(f, call, user, c->packed, NULL);
-    return c->workload != NULL && front_hosts_agree(f, call, SOFTWARE_APPS) &&
+    return c->workload != NULL && front_hosts_agree(f, call, SOFTWARE_OLDEST_MEMBER) &&
            ((c->workload->subnet == 0 && !container_sets_dns(c->workload->container)) ||
             front_hosts_agree(f, call, SOFTWARE_ADDRESSES)) &&
            front_env_agreed(f, call, c->env) && find_host(f, call, c);

@@ -18,8 +18,7 @@ static const int64_t stages_ms[] = {0, 5000, APP_HEAL_MS, STANDBYS_LOST_MS};
 
 bool members_stores(const struct gossip_member *m, uint32_t roles)
 {
-    return m->state == GOSSIP_ALIVE && m->meta.software >= SOFTWARE_APPS &&
-           (m->credential.roles & m->meta.roles & roles) != 0;
+    return m->state == GOSSIP_ALIVE && (m->credential.roles & m->meta.roles & roles) != 0;
 }
 
 static bool may_coordinate(const struct gossip_member *m, const void *unused)

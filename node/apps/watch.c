@@ -158,13 +158,13 @@ static void scan(struct reconciler *r, int64_t now_ms)
     r->scanned_members = r->members_version;
 }
 
-/* An older client may be at work on every app, as long as the cluster has an older node. */
+/* An app is not adopted while a node is too old to report its replicas. */
 static bool may_plan(const struct reconciler *r, const struct app_watch *w)
 {
     const struct app_entry *entry = table_find(&r->table, w->name, w->owner);
 
     return (entry != NULL && !app_is_unmanaged(entry->app)) ||
-           front_older_than(r->f, SOFTWARE_APPS) == NULL;
+           front_older_than(r->f, SOFTWARE_OLDEST_MEMBER) == NULL;
 }
 
 /* A program somewhere has changed, which may be what a rollout waits for. */

@@ -17,6 +17,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/old_member.h"
 #include "proto/model/software.h"
 #include "proto/wire/validate.h"
 
@@ -151,6 +152,11 @@ static struct peer *admit_node(struct front *f, struct rpc_hello *hello,
     }
     if (status == FLY_OK) {
         status = key_store_check(f->config.key_store, &peer->node.id, peer->node.name, &error);
+    }
+    const char *version = strchr(request->agent, '/');
+    if (status == FLY_OK && version != NULL && old_member_version(version + 1)) {
+        status = fly_error_set(&error, FLY_UNAUTHENTICATED, OLD_MEMBER_FORMAT "; " OLD_MEMBER_STEPS,
+                               peer->node.name, version + 1);
     }
     if (status != FLY_OK) {
         error.status = FLY_UNAUTHENTICATED;

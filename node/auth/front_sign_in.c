@@ -21,7 +21,6 @@
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
 #include "proto/model/invite.h"
-#include "proto/model/software.h"
 
 enum { INVITE_EDGE_COUNT = 3 };
 enum { PART_SIZE = 10 }; /* a point, 8 digits and the NUL */
@@ -295,8 +294,7 @@ static void login(struct front *f, const struct front_request *in)
     char token[TOKEN_TEXT_MAX + 1];
     struct fly_error error;
 
-    if (!may_issue(in->call, in->user) || !read_login(f, in->call, wall_ms, &invite) ||
-        !front_hosts_agree(f, in->call, SOFTWARE_INVITES)) {
+    if (!may_issue(in->call, in->user) || !read_login(f, in->call, wall_ms, &invite)) {
         return;
     }
     /* another node asks for a token even here */

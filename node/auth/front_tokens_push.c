@@ -15,7 +15,6 @@
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum { PUSH_AGAIN_MS = 100, CALL_MS = 2000 };
 
@@ -63,7 +62,7 @@ static struct token_member *member_of(struct front_tokens *t, const struct node_
 
 static bool talks(const struct gossip_member *m)
 {
-    return !m->self && m->state == GOSSIP_ALIVE && m->meta.software >= SOFTWARE_NOTES;
+    return !m->self && m->state == GOSSIP_ALIVE;
 }
 
 /* What a reply brought; if it was new, others may lack it too. */
@@ -243,7 +242,7 @@ bool token_notes_others(const struct front *f)
 
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        if (!m->self && m->state != GOSSIP_LEFT && m->meta.software >= SOFTWARE_NOTES) {
+        if (!m->self && m->state != GOSSIP_LEFT) {
             return true;
         }
     }

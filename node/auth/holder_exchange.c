@@ -6,7 +6,6 @@
 #include "node/auth/key_holder.h"
 #include "node/server/forward.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     AWAIT_MS = 10000, /* for the answer of a node that is alive but silent */
@@ -93,8 +92,7 @@ static void list_candidates(const struct front *f, int64_t now_ms)
     }
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        if (!m->self && (m->credential.roles & NODE_ROLE_ADMIT) != 0 && directory_serves(m) &&
-            m->meta.software >= SOFTWARE_APPS) {
+        if (!m->self && (m->credential.roles & NODE_ROLE_ADMIT) != 0 && directory_serves(m)) {
             (void)find_or_add(t, m, now_ms);
         }
     }

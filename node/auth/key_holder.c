@@ -9,7 +9,6 @@
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 #include "proto/wire/metadata.h"
 
 enum { PROBE_MS = 2000, CALL_MS = 10000 };
@@ -114,15 +113,9 @@ static bool send_call(const struct key_search *s, const struct rpc_call *call)
 static void refuse(const struct key_search *s)
 {
     struct rpc_call *call = front_slot_give(&s->front->served, s->ticket);
-    const struct gossip_member *old = front_older_than(s->front, SOFTWARE_FORWARDED_TOKENS);
     const char *key = s->issuer ? "issuer.key" : "an admission key";
 
-    if (old != NULL) { /* on REASON_ROLE, flyrpc asks the admitting nodes directly */
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
-                        "upgrade that node, or connect to the cluster's first node",
-                        "this edge lacks %s, and node %s is too old to accept forwarded calls", key,
-                        old->credential.name);
-    } else if (s->unreachable || s->count > 0) {
+    if (s->unreachable || s->count > 0) {
         front_turn_away(
             call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
             "`flyrpc keys` shows which nodes hold the key, and whether they are running",
@@ -208,7 +201,7 @@ static void add_candidates(struct key_search *s, uint32_t admit_role)
         }
         if (m->state == GOSSIP_DEAD || m->state == GOSSIP_LEFT) {
             s->unreachable = true;
-        } else if (m->meta.software >= SOFTWARE_FORWARDED_TOKENS) {
+        } else {
             s->candidates[s->count++] = m->credential.id;
         }
     }

@@ -11,7 +11,6 @@
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/backup_repository.h"
-#include "proto/model/software.h"
 #include "proto/wire/metadata.h"
 
 enum { FORWARD_MS = 8000, NAME_MAX_SIZE = 256 };
@@ -210,8 +209,7 @@ static void start(struct front *f, const struct front_request *in)
     struct completed c = {.repository = FLY__V1__BACKUP_REPOSITORY__INIT};
     struct fly_error error;
 
-    if (!front_may_be_in(in->call, in->user, "") || !is_informed(f, in) ||
-        !front_hosts_agree(f, in->call, SOFTWARE_APPS)) {
+    if (!front_may_be_in(in->call, in->user, "") || !is_informed(f, in)) {
         return;
     }
     if (check_selection(in->message, &error) != FLY_OK ||

@@ -4,7 +4,6 @@
 
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum { PATIENCE_MS = 3000, RETRY_MS = 50 };
 
@@ -17,8 +16,7 @@ struct broadcast_target {
 
 bool broadcast_reaches(const struct gossip_member *m, uint32_t roles)
 {
-    return m->state == GOSSIP_ALIVE && m->meta.software >= SOFTWARE_DOMAINS &&
-           (m->credential.roles & m->meta.roles & roles) != 0;
+    return m->state == GOSSIP_ALIVE && (m->credential.roles & m->meta.roles & roles) != 0;
 }
 
 static void settle(struct broadcast *b, struct broadcast_target *target,

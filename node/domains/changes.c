@@ -95,9 +95,8 @@ static bool is_allowed(struct front *f, struct rpc_call *call, const struct gate
     const Fly__V1__App *app = apps_resolve(f, user, q->owner, q->app);
     const struct domain_entry *present =
         app != NULL ? domain_find(domains_view(domains_of(f)), name, app->owner, app->name) : NULL;
-    return (is_admin(user) || (present != NULL && domain_in_effect(present)) ||
-            is_free_of_cluster(f, call, name, q->app)) &&
-           front_hosts_agree(f, call, SOFTWARE_DOMAINS);
+    return is_admin(user) || (present != NULL && domain_in_effect(present)) ||
+           is_free_of_cluster(f, call, name, q->app);
 }
 
 static bool is_in_region(struct rpc_call *call, const struct gate_peer *user,

@@ -174,8 +174,8 @@ static void on_reply(struct fanout *fan, uint64_t at, const struct rpc_reply *re
 
     if (reply->status == FLY_OK) {
         read_blocks(&p->parts[at], (struct fly_bytes){told->blocks.data, told->blocks.len});
-    } else { /* a node before 0.11.0 has no files */
-        p->parts[at].silent = reply->status != FLY_UNIMPLEMENTED;
+    } else {
+        p->parts[at].silent = true;
     }
 }
 

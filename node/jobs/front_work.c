@@ -8,10 +8,9 @@
 #include "node/jobs/feature_state.h"
 #include "node/jobs/front_work_parts.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum {
-    LOOK_MS = 2000, /* how often other slices are asked for jobs that are left there */
+    LOOK_MS = 2000, /* how often the other parts of a split queue are asked for jobs */
 };
 
 struct front_work *front_work_create(struct front *f)
@@ -76,12 +75,6 @@ static void refuse_unreachable(struct rpc_call *call, uint32_t slice)
 
 static work_located on_located;
 
-/* Older nodes route by hash alone, and all edges must agree. */
-static bool homes_enabled(const struct front_work *w)
-{
-    return front_older_than(w->front, SOFTWARE_QUEUE_HOMES) == NULL;
-}
-
 static void search_again(struct front_work *w, struct rpc_call *call)
 {
     struct work_route *route = work_route_find(w, work_request_of(call)->queue);
@@ -128,7 +121,7 @@ static bool ask_away(struct front_work *w, const struct rpc_call *call, uint32_t
 
     at.slice = slice;
     at.request = (Fly__V1__WorkRequest *)(uintptr_t)q;
-    at.only_if_held = w->routes_used && work_routed_by_name(q);
+    at.only_if_held = work_routed_by_name(q);
     return front_send(w->front, &remote, done, user, context);
 }
 
@@ -138,7 +131,7 @@ static void go_to(struct front_work *w, struct rpc_call *call, uint32_t slice,
     struct owner *owner = router_owner(w->front->config.router, slice);
 
     if (owner != NULL) {
-        if (w->routes_used && work_routed_by_name(q) && !work_holds(w, owner, q, now)) {
+        if (work_routed_by_name(q) && !work_holds(w, owner, q, now)) {
             search_again(w, call);
         } else {
             work_serve(w, call, slice, front_user(call), q, NULL, now);
@@ -150,101 +143,6 @@ static void go_to(struct front_work *w, struct rpc_call *call, uint32_t slice,
     if (ticket != 0 && !ask_away(w, call, slice, q, on_reply, w, ticket)) {
         (void)work_slot_give(w, ticket, &was);
         refuse_unreachable(call, slice);
-    }
-}
-
-/* --- leases while a member is older than SOFTWARE_QUEUE_HOMES --- */
-
-/* A queue is at home elsewhere once a slice has come, and jobs of before wait on where they are. So
- * now and then a worker is sent to all other slices first; home only if nothing waits there. */
-struct look {
-    struct front_work *work;
-    uint64_t ticket;
-    uint32_t home;
-    uint32_t slices[WORK_SLICES_MAX]; /* not asked yet */
-    uint32_t count;
-};
-
-static bool waits_here(const struct front_work *w, uint32_t slice, const char *queue)
-{
-    struct owner *owner = router_owner(w->front->config.router, slice);
-    const struct work *work = owner != NULL ? slice_work(owner_state(owner)) : NULL;
-    const uint32_t at = work != NULL ? work_queue_find(work, queue) : UINT32_MAX;
-
-    return at != UINT32_MAX && work_ready(work_queue_at(work, at)) > 0;
-}
-
-static void look_on(struct look *l);
-
-static void on_look(void *user, uint64_t context, struct rpc_reply *reply)
-{
-    struct look *l = user;
-    const Fly__V1__WorkReply *told = (const Fly__V1__WorkReply *)reply->message;
-    struct work_slot was;
-
-    (void)context;
-    if (reply->status == FLY_OK && told->n_jobs > 0) {
-        struct rpc_call *call = work_slot_give(l->work, l->ticket, &was);
-        l->work->looked_ms[work_weight(told->jobs[0]->queue, 0) % WORK_LOOKS] = 0; /* for more */
-        if (call != NULL) {
-            rpc_call_reply(call, &told->base);
-        }
-        free(l);
-    } else {
-        look_on(l);
-    }
-    rpc_reply_fini(reply);
-}
-
-/* Goes to the next slice, or home. */
-static void look_on(struct look *l)
-{
-    struct front_work *w = l->work;
-    struct rpc_call *call = work_slot_call(w, l->ticket);
-    struct work_slot was;
-
-    if (call == NULL) {
-        free(l); /* the node is stopping */
-        return;
-    }
-    const Fly__V1__WorkRequest *q = (const Fly__V1__WorkRequest *)rpc_call_request(call);
-    uint32_t to = l->home;
-    while (l->count > 0 && to == l->home) {
-        const uint32_t slice = l->slices[--l->count];
-        Fly__V1__WorkRequest look = *q;
-        look.wait_ms = 0;
-        if (waits_here(w, slice, q->queue)) {
-            to = slice;
-        } else if (slice != l->home && router_owner(w->front->config.router, slice) == NULL &&
-                   ask_away(w, call, slice, &look, on_look, l, 0)) {
-            return;
-        }
-    }
-    (void)work_slot_give(w, l->ticket, &was);
-    free(l);
-    go_to(w, call, to, q, host_now());
-}
-
-static void lease(struct front_work *w, struct rpc_call *call, const Fly__V1__WorkRequest *q,
-                  struct owner_now now)
-{
-    int64_t *looked_ms = &w->looked_ms[work_weight(q->queue, 0) % WORK_LOOKS];
-    uint32_t slices[WORK_SLICES_MAX];
-    const uint32_t count = work_slices(w, slices);
-    const uint32_t home = work_home(q->queue, slices, count);
-
-    if (count < 2 || now.boot_ms - *looked_ms < LOOK_MS) {
-        go_to(w, call, home, q, now);
-        return;
-    }
-    const uint64_t ticket = work_slot_take(w, call, 0, q->kind);
-    if (ticket != 0) {
-        struct look *l = calloc(1, sizeof *l);
-        FLY_CHECK(l != NULL);
-        *l = (struct look){.work = w, .ticket = ticket, .home = home, .count = count};
-        memcpy(l->slices, slices, sizeof slices);
-        *looked_ms = now.boot_ms;
-        look_on(l);
     }
 }
 
@@ -310,21 +208,10 @@ static bool needs_search(const Fly__V1__WorkRequest *q)
 static void route_by_name(struct front_work *w, struct rpc_call *call,
                           const Fly__V1__WorkRequest *q, struct owner_now now)
 {
-    const bool enabled = homes_enabled(w);
-    uint32_t slices[WORK_SLICES_MAX];
-
-    if (w->routes_used && !enabled) { /* an older edge may split any queue */
-        memset(w->routes, 0, WORK_ROUTES_MAX * sizeof *w->routes);
-    }
-    w->routes_used = enabled;
     const struct work_route *route = work_route_find(w, q->queue);
-    if (!enabled && q->kind == FLY__V1__WORK_KIND__WORK_KIND_LEASE) {
-        lease(w, call, q, now);
-    } else if (!enabled) {
-        go_to(w, call, work_home(q->queue, slices, work_slices(w, slices)), q, now);
-    } else if (route != NULL && route->parts == 1 && !needs_search(q) &&
-               now.boot_ms < route->until_ms && work_slice_live(w, route->slice) &&
-               !work_slice_forgotten(w, route->slice)) {
+
+    if (route != NULL && route->parts == 1 && !needs_search(q) && now.boot_ms < route->until_ms &&
+        work_slice_live(w, route->slice) && !work_slice_forgotten(w, route->slice)) {
         go_to(w, call, route->slice, q, now);
     } else {
         work_search(w, call, on_located);
@@ -375,8 +262,7 @@ static void take(struct front_work *w, const struct front_request *in, bool chan
         rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
                            "this method does not support the request kind",
                            (struct fly_bytes){.size = 0});
-    } else if (!front_hosts_agree(w->front, call, SOFTWARE_WORK) ||
-               work_schedules_delay(w->schedules, call, q, in->now.boot_ms)) {
+    } else if (work_schedules_delay(w->schedules, call, q, in->now.boot_ms)) {
         return;
     } else if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_QUEUES ||
                q->kind == FLY__V1__WORK_KIND__WORK_KIND_WORKERS ||

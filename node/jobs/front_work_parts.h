@@ -23,7 +23,6 @@ enum {
     WORK_LIST_MAX = 1000,
     WORK_LIST_DEFAULT = 100,
     WORK_WAIT_MAX_MS = 60000,
-    WORK_LOOKS = 256,
     WORK_ANSWER_MS = 5000, /* for another node, in addition to the request's wait */
     WORK_ROUTES_MAX = 4096,
     WORK_UNUSED_S = 3600, /* how old a file is that may go: its job may be on its way */
@@ -112,14 +111,12 @@ struct front_work {
     struct work_sweep sweep;
     struct home_claims *claims;
     struct work_route *routes;
-    bool routes_used;
     struct fly_list searches; /* paused until `searches_ms` */
     int64_t searches_ms;
     struct fly_list crons; /* jobs of apps that run now */
     uint32_t cron_count;
     struct work_schedules *schedules;
-    int64_t cron_ms;               /* when their queues are looked at again */
-    int64_t looked_ms[WORK_LOOKS]; /* by queue: when other slices were asked for jobs of it */
+    int64_t cron_ms; /* when their queues are looked at again */
 };
 
 /* Takes a reply, which is gone afterwards. */
@@ -153,8 +150,6 @@ bool work_slice_forgotten(const struct front_work *w, uint32_t slice);
 struct owner *work_writable(const struct front_work *w, uint32_t slice);
 /* Whether the slice has a leader that has neither died nor left. */
 bool work_slice_live(const struct front_work *w, uint32_t slice);
-/* The slice to which nodes older than SOFTWARE_QUEUE_HOMES send the queue's requests. */
-uint32_t work_home(const char *queue, const uint32_t *slices, uint32_t count);
 /* The next other node that may keep data of the slice, the best first; NULL: there is none.
  * `weight` is that of the last one, at first UINT64_MAX. */
 const struct gossip_member *work_keeper(const struct front_work *w, uint32_t slice,

@@ -11,7 +11,6 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/jobs/front_work_parts.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum { LIST_MS = 2000, LABEL_SIZE = 64 };
 
@@ -44,9 +43,8 @@ static bool can_be_asked(const struct front *f, uint64_t vm)
 {
     const struct gossip_member *host = directory_host(f->config.directory, vmid_tag(vm));
 
-    return vmid_tag(vm) == f->config.tag
-               ? f->config.logs != NULL
-               : host != NULL && directory_serves(host) && host->meta.software >= SOFTWARE_CRON;
+    return vmid_tag(vm) == f->config.tag ? f->config.logs != NULL
+                                         : host != NULL && directory_serves(host);
 }
 
 static bool is_running(const struct wanted *w, const struct named_vm *vm)

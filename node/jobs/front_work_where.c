@@ -2,7 +2,6 @@
  * front_work_where - the slices that may hold queues, and the nodes that keep large payloads.
  */
 #include "node/jobs/front_work_parts.h"
-#include "proto/model/software.h"
 
 uint32_t work_slices(const struct front_work *w, uint32_t out[static WORK_SLICES_MAX])
 {
@@ -60,18 +59,6 @@ uint32_t work_known_slices(const struct front_work *w, uint32_t out[static HOME_
     return count;
 }
 
-uint32_t work_home(const char *queue, const uint32_t *slices, uint32_t count)
-{
-    uint32_t home = 0;
-
-    for (uint32_t i = 0; i < count; i++) {
-        if (home == 0 || work_weight(queue, slices[i]) > work_weight(queue, home)) {
-            home = slices[i];
-        }
-    }
-    return home;
-}
-
 const struct gossip_member *work_keeper(const struct front_work *w, uint32_t slice,
                                         uint64_t *weight)
 {
@@ -83,8 +70,8 @@ const struct gossip_member *work_keeper(const struct front_work *w, uint32_t sli
         const struct gossip_member *m = &d->members[i];
         const uint64_t its = work_weight(m->credential.name, slice);
         if (!m->self && directory_serves(m) &&
-            (m->credential.roles & m->meta.roles & NODE_ROLE_PEER) != 0 &&
-            m->meta.software >= SOFTWARE_WORK && its < *weight && its >= most) {
+            (m->credential.roles & m->meta.roles & NODE_ROLE_PEER) != 0 && its < *weight &&
+            its >= most) {
             best = m;
             most = its;
         }

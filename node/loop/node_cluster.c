@@ -632,13 +632,11 @@ static void tell_refused(struct node *n, int64_t now_ms, bool last)
     }
 }
 
-/* Old nodes cannot read a log that says how much memory its slice may take. */
+/* Lets the slice's log use the commands that every member reads. */
 static void bound_slice(struct node *n)
 {
-    if (n->host != NULL && front_older_than(n->front, SOFTWARE_MEMORY) == NULL) {
+    if (n->host != NULL) {
         host_bound_memory(n->host);
-    }
-    if (n->host != NULL && front_older_than(n->front, SOFTWARE_SERIES) == NULL) {
         host_allow_series(n->host);
     }
     if (n->host != NULL && front_older_than(n->front, SOFTWARE_CLOCKS) == NULL) {

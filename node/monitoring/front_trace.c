@@ -17,7 +17,6 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum { NODE_MS = 1500, ALL_MAX = 1024, SILENT_MAX = 64 };
 
@@ -204,7 +203,7 @@ static void everywhere(struct front *f, struct rpc_call *call, const Fly__V1__Tr
     }
     for (uint32_t i = 0; f->config.links != NULL && i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        if (m->self || m->state != GOSSIP_ALIVE || m->meta.software < SOFTWARE_TRACE) {
+        if (m->self || m->state != GOSSIP_ALIVE) {
             continue;
         }
         const struct remote_call remote = {

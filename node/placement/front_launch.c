@@ -233,7 +233,7 @@ static bool take_labels(struct rpc_call *call, const char *from, char out[static
 bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                        struct launch_spec *spec)
 {
-    if (!front_launch_size(f, call, q, spec)) {
+    if (!front_launch_size(call, q, spec)) {
         return false;
     }
     if (q->name[0] != '\0' && !fly_name_ok(q->name)) {
@@ -265,11 +265,7 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
                        "shorten the name or the labels");
         return false;
     }
-    if (((q->labels[0] != '\0' || q->not_with[0] != '\0') &&
-         !front_hosts_agree(f, call, SOFTWARE_LABELS)) ||
-        (q->ttl_s != 0 && !front_hosts_agree(f, call, SOFTWARE_TTL)) ||
-        (q->packing != FLY__V1__PACKING__PACKING_NONE &&
-         !front_hosts_agree(f, call, SOFTWARE_PACKING))) {
+    if (!front_hosts_agree(f, call, SOFTWARE_OLDEST_MEMBER)) {
         return false;
     }
     spec->ttl_s = q->ttl_s;

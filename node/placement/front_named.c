@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "node/placement/launch.h"
-#include "proto/model/software.h"
 
 static bool refuse(struct rpc_call *call, const char *message)
 {
@@ -91,7 +90,7 @@ bool front_launch_places(struct front *f, struct rpc_call *call, const Fly__V1__
     if (q->n_candidates == 0) {
         return front_launch_regions(f, call, q->region, spec);
     }
-    return check_request(call, q) && front_hosts_agree(f, call, SOFTWARE_CANDIDATES) &&
+    return check_request(call, q) &&
            front_launch_regions(f, call, q->region[0] != '\0' ? q->region : "any", spec) &&
            take_candidates(f, call, q, spec);
 }

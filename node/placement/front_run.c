@@ -30,34 +30,9 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
     if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK &&
         app_volumes_check(workload, &error) == FLY_OK) {
         needs->scopes = TOKEN_SCOPE_RUN | (workload_is_demo(workload) ? TOKEN_SCOPE_LAUNCH : 0);
-        bool env = workload->env_commitment.len > 0 || workload->n_env > 0; /* of an old edge */
-        bool more = workload->image != NULL || workload->n_volumes > 0 || workload->n_links > 0 ||
-                    workload->open;
-        bool modes = false;
-        for (size_t i = 0; i < workload->n_volumes; i++) {
-            modes = modes || workload->volumes[i]->read_only || workload->volumes[i]->shared;
-        }
-        bool links = workload->n_links > WORKLOAD_OLD_LINKS_MAX;
-        for (size_t i = 0; i < workload->n_links; i++) {
-            links = links || workload->links[i]->port == 0;
-        }
-        bool stops = workload->stop_timeout_ms != 0 || workload->stop_signal != 0;
-        needs->software = workload->sleep_ms != 0            ? SOFTWARE_SLEEP
-                          : workload->check != NULL          ? SOFTWARE_HEALTH_SETTINGS
-                          : links                            ? SOFTWARE_PRIVATE_NETWORK
-                          : stops                            ? SOFTWARE_GRACEFUL_STOP
-                          : modes                            ? SOFTWARE_VOLUME_MODES
-                          : workload->release != NULL        ? SOFTWARE_RELEASES
-                          : more                             ? SOFTWARE_IMAGES
-                          : env || workload->disk_bytes != 0 ? SOFTWARE_DISKS
-                          : workload->folder.len > 0         ? SOFTWARE_FOLDERS
-                                                             : SOFTWARE_RUNS;
-        needs->software = workload->unpublished ? SOFTWARE_PORTS : needs->software;
-        needs->software = workload->container != NULL ? SOFTWARE_CONTAINERS : needs->software;
-        needs->software = mounts_are_new(workload) ? SOFTWARE_MOUNTS : needs->software;
         needs->software = workload->subnet != 0 || container_sets_dns(workload->container)
                               ? SOFTWARE_ADDRESSES
-                              : needs->software;
+                              : 0;
         needs->software = workload->builder ? SOFTWARE_DATA_SAFETY : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
@@ -134,20 +109,17 @@ static void *copy_spec(const struct launch_spec *spec)
 }
 
 /* False: refused here. */
-static bool failover_agrees(const struct front *f, struct rpc_call *call,
-                            const struct launch_spec *spec, const Fly__V1__Workload *workload)
+static bool failover_fits(struct rpc_call *call, const struct launch_spec *spec,
+                          const Fly__V1__Workload *workload)
 {
-    if (failover_seconds(spec->labels) == 0) {
-        return true;
-    }
-    if (workload->n_volumes > 0) {
+    if (failover_seconds(spec->labels) != 0 && workload->n_volumes > 0) {
         rpc_call_turn_away(
             call, FLY_INVALID_ARGUMENT,
             "an app with a volume has no failover, because a volume stays on its host",
             (struct fly_bytes){.size = 0});
         return false;
     }
-    return front_hosts_agree(f, call, SOFTWARE_FAILOVER);
+    return true;
 }
 
 /* False: refused here. */
@@ -175,11 +147,8 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
            (!needs->workload->builder ||
             front_scope(f, call, front_user(call), TOKEN_SCOPE_EXEC, now)) &&
            front_launch_read(f, call, q->launch != NULL ? q->launch : &nothing, spec) &&
-           failover_agrees(f, call, spec, needs->workload) &&
-           front_hosts_agree(f, call,
-                             spec->arch[0] != '\0' && needs->software < SOFTWARE_ARCH
-                                 ? SOFTWARE_ARCH
-                                 : needs->software);
+           failover_fits(call, spec, needs->workload) &&
+           front_hosts_agree(f, call, needs->software);
 }
 
 /* Who else has the name; NULL: the user may take it. An edge without a proxy must refuse the name

@@ -1,7 +1,5 @@
 #include "node/placement/front_size.h"
 
-#include "proto/model/software.h"
-
 static bool refuse(struct rpc_call *call, const char *message, const char *hint)
 {
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
@@ -9,8 +7,8 @@ static bool refuse(struct rpc_call *call, const char *message, const char *hint)
     return false;
 }
 
-bool front_launch_size(const struct front *f, struct rpc_call *call,
-                       const Fly__V1__LaunchRequest *q, struct launch_spec *spec)
+bool front_launch_size(struct rpc_call *call, const Fly__V1__LaunchRequest *q,
+                       struct launch_spec *spec)
 {
     spec->cores = q->cores;
     spec->memory_bytes = q->memory_bytes;
@@ -26,6 +24,5 @@ bool front_launch_size(const struct front *f, struct rpc_call *call,
                       "set reserved_memory_bytes to at most memory_bytes, and cores to "
                       "reserved_millicores (0, or at least 10) rounded up");
     }
-    return !reservation_is_partial(spec->reservation) ||
-           front_hosts_agree(f, call, SOFTWARE_RESERVATIONS);
+    return true;
 }

@@ -7,7 +7,7 @@
 #include "node/placement/launch.h"
 
 /* Copies them into `spec`. False: the call was refused. */
-bool front_launch_size(const struct front *f, struct rpc_call *call,
-                       const Fly__V1__LaunchRequest *q, struct launch_spec *spec);
+bool front_launch_size(struct rpc_call *call, const Fly__V1__LaunchRequest *q,
+                       struct launch_spec *spec);
 
 #endif

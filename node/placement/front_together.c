@@ -13,7 +13,6 @@
 #include "node/server/handler.h"
 #include "node/server/steps.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 struct together_run {
     struct together t;
@@ -47,6 +46,7 @@ static void begin(struct front *f, struct launch_slot *slot, struct launch_spec 
 {
     struct together_run *run = calloc(1, sizeof *run + spec->together * sizeof run->vms[0]);
 
+    (void)f;
     FLY_CHECK(run != NULL);
     if (spec->cancel) {
         together_init_cancel(&run->t);
@@ -54,8 +54,7 @@ static void begin(struct front *f, struct launch_slot *slot, struct launch_spec 
         together_init(&run->t, spec->together,
                       ((const Fly__V1__RunRequest *)rpc_call_request(slot->call))->partial != 0);
     }
-    run->in_one = spec->packing != PACKING_SPREAD && !workload_given(&spec->workload) &&
-                  front_older_than(f, SOFTWARE_TOGETHER) == NULL;
+    run->in_one = spec->packing != PACKING_SPREAD && !workload_given(&spec->workload);
     spec->count = run->in_one ? spec->together : 0;
     run->spec = *spec;
     run->replayed = true;

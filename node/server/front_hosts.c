@@ -9,6 +9,8 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/container/host_access.h"
+#include "proto/model/old_member.h"
+#include "proto/model/software.h"
 
 /* The slice that the i-th member runs programs for; 0: none. */
 static uint32_t tag_of(const struct front *f, uint32_t i)
@@ -381,13 +383,20 @@ const struct gossip_member *front_older_than(const struct front *f, uint32_t nee
 bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t needed)
 {
     const struct gossip_member *m = front_older_than(f, needed);
+    char version[16];
 
     if (m == NULL) {
         return true;
     }
-    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "this feature is available once all nodes are upgraded",
-                    "node %s runs Flylight %u.%u.%u: upgrade it first", m->credential.name,
-                    m->meta.software >> 16, m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
+    (void)snprintf(version, sizeof version, "%u.%u.%u", m->meta.software >> 16,
+                   m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
+    if (m->meta.software < SOFTWARE_OLDEST_MEMBER) {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        OLD_MEMBER_STEPS, OLD_MEMBER_FORMAT, m->credential.name, version);
+    } else {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "this feature is available once all nodes are upgraded",
+                        "node %s runs Flylight %s: upgrade it first", m->credential.name, version);
+    }
     return false;
 }

@@ -11,7 +11,6 @@
 #include "node/storage/storage.h"
 #include "proto/base/check.h"
 #include "proto/model/archive.h"
-#include "proto/model/software.h"
 
 enum { CHUNK_BYTES = 512 << 10, CALL_MS = 3000, FORWARD_MS = 30000 };
 
@@ -191,10 +190,7 @@ static void forward(struct front *f, const struct front_request *in)
                                        .request = in->message,
                                        .timeout_ms = FORWARD_MS};
 
-    if (host != NULL && host->meta.software < SOFTWARE_MOUNTS) {
-        refuse(in->call, FLY_UNIMPLEMENTED,
-               "the volume's host is older than 0.13.0: upgrade it to export or import volumes");
-    } else if (!front_forward(f, in->call, remote, front_relay)) {
+    if (!front_forward(f, in->call, remote, front_relay)) {
         refuse(in->call, FLY_UNAVAILABLE, "the volume's host is unreachable");
     }
 }

@@ -7,7 +7,6 @@
 #include "node/server/steps.h"
 #include "node/vms/vm.h"
 #include "proto/base/bytes.h"
-#include "proto/model/software.h"
 #include "proto/model/vmid.h"
 
 static void refuse_unreached(struct rpc_call *call)
@@ -54,21 +53,13 @@ static void destroy_found(struct front *f, const struct front_request *in, const
     }
 }
 
-/* No slice leader checks a token's region, and an old leader does not check ownership. */
-static bool edge_must_check(const struct front *f, const struct gate_peer *user, uint64_t vm)
-{
-    const struct gossip_member *leader = directory_owner(f->config.directory, vmid_tag(vm));
-
-    return user->region[0] != '\0' ||
-           (leader != NULL && leader->meta.software < SOFTWARE_OWNED_PROGRAMS);
-}
-
 static void front_destroy_vm(struct front *f, const struct front_request *in)
 {
     const Fly__V1__DestroyRequest *q = in->message;
     uint64_t id = 0;
 
-    if (vmid_parse(q->vm, &id) && !edge_must_check(f, in->user, id) &&
+    /* No slice leader checks a token's region. */
+    if (vmid_parse(q->vm, &id) && in->user->region[0] == '\0' &&
         streams_find(f->config.streams, vmid_tag(id)) != NULL) {
         front_destroy_begin(f, in->call, id, in->now);
     } else {

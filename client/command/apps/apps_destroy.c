@@ -118,7 +118,7 @@ static int destroy_releases(struct command *command, const char *name,
 
     list.app = drop.app = (char *)(uintptr_t)name;
     const bool stored =
-        !cluster_version_below(command, SOFTWARE_APPS) &&
+        !cluster_version_below(command, SOFTWARE_OLDEST_MEMBER) &&
         command_try(command, &rpc_edge_releases, &list.base, &reply, NULL) == FLY_OK &&
         ((const Fly__V1__ReleasesReply *)reply.message)->n_releases > 0;
     rpc_reply_fini(&reply);

@@ -137,7 +137,7 @@ COMMAND_MAIN(command_invite)
                       command.words[0]);
     }
     replace_expired_login(&command);
-    if (!command_need(&command, SOFTWARE_REMOTE_ADMIN >> 8, &code)) {
+    if (!command_need(&command, SOFTWARE_OLDEST_MEMBER >> 8, &code)) { /* connects */
         return command_end(&command, code);
     }
     token_scopes_format(input.scopes != 0 ? input.scopes : own_scopes(command.settings.token), ' ',

@@ -12,7 +12,6 @@
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 
 enum { KEY_SUBJECT = 1, KEY_KEY, ID_MIN = 4 };
 
@@ -36,9 +35,6 @@ int token_ask_edge(struct command *command, const char *subject, uint32_t scopes
     request.subject = (char *)(uintptr_t)subject;
     request.scope = scope;
     request.life_s = (uint32_t)(ttl_ms / 1000);
-    if (!command_need(command, SOFTWARE_REMOTE_ADMIN >> 8, &code)) {
-        return code;
-    }
     if (command_call_admitting(command, &rpc_edge_create_token, &request.base, &reply, &failure) !=
         FLY_OK) {
         command_explain_old(command, &failure);

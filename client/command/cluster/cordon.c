@@ -7,7 +7,6 @@
 #include "client/command/cluster/cordon.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 int cordon_ask(struct command *command, const char *name, bool cordon, json_t *machines)
 {
@@ -17,7 +16,7 @@ int cordon_ask(struct command *command, const char *name, bool cordon, json_t *m
 
     request.name = (char *)(uintptr_t)name;
     request.cordon = cordon;
-    while (more && command_need(command, SOFTWARE_REMOTE_ADMIN >> 8, &code)) {
+    while (more) {
         struct rpc_reply reply = {0};
         more = false;
         if (command_call(command, &rpc_edge_cordon, &request.base, true, &reply, &code) == FLY_OK) {

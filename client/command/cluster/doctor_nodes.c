@@ -7,6 +7,7 @@
 #include "client/lib/session/address.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/old_member.h"
 
 enum { CONNECT_MS = 2000, CLOCK_MS = 500, CA_WARNING_DAYS = 90 };
 
@@ -338,7 +339,10 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
     }
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
-        if (lives(m) && strcmp(m->version_text, newest) != 0) {
+        if (m->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT && old_member_version(m->version_text)) {
+            doctor_put(d, "versions", doctor_text(d, OLD_MEMBER_FORMAT, m->name, m->version_text),
+                       OLD_MEMBER_STEPS);
+        } else if (lives(m) && strcmp(m->version_text, newest) != 0) {
             (void)snprintf(fix, sizeof fix, "flyrpc machines upgrade, or on %s: ./deploy/install",
                            m->name);
             doctor_put(d, "versions",

@@ -11,7 +11,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 
 enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, CELL_SIZE = 80 };
 
@@ -101,8 +100,7 @@ static int list(int argc, char **argv)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &code) &&
-        command_call(&command, &rpc_edge_quotas, &request.base, false, &reply, &code) == FLY_OK) {
+    if (command_call(&command, &rpc_edge_quotas, &request.base, false, &reply, &code) == FLY_OK) {
         code = show(&command, (const Fly__V1__QuotasReply *)reply.message);
     }
     rpc_reply_fini(&reply);
@@ -191,7 +189,7 @@ static int change(int argc, char **argv, struct command_spec spec)
     quota.subject = (char *)(uintptr_t)command.words[0];
     quota.max = &max;
     request.quota = &quota;
-    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &code) && sets) {
+    if (sets) {
         code = keep_limits(&command, quota.subject, &max);
     }
     if (code == EXIT_DONE &&

@@ -9,7 +9,6 @@
 #include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 command_main command_regions;
 
@@ -115,9 +114,7 @@ static int add(int argc, char **argv)
     region.code = code;
     region.city = (char *)(uintptr_t)command.words[1];
     request.region = &region;
-    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &exit_code)) {
-        exit_code = keep_settings(&command, &region, &present);
-    }
+    exit_code = keep_settings(&command, &region, &present);
     if (exit_code == EXIT_DONE &&
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &exit_code) == FLY_OK) {
         command_did(&command, "region %s was added", code);

@@ -255,7 +255,7 @@ static void poll_all(struct top_feed *feed)
         take_members(feed, &reply, now);
         rpc_reply_fini(&reply);
     }
-    if (poll_end(&feed->queues, &reply)) { /* edges before 0.9.0 have none */
+    if (poll_end(&feed->queues, &reply)) {
         if (reply.status == FLY_OK) {
             lock(feed);
             top_model_put_queues(feed->model, (const Fly__V1__WorkReply *)reply.message, now);

@@ -12,7 +12,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 
 enum { KEY_COUNT = 900, KEY_PROGRAM, COUNT_MAX = 1000 };
 
@@ -114,9 +113,8 @@ COMMAND_MAIN(command_candidates)
     if (query.input.arch != NULL) {
         request.arch = (char *)query.input.arch;
     }
-    if (command_need(&command, SOFTWARE_CANDIDATES >> 8, &code) &&
-        command_call(&command, &rpc_edge_candidates, &request.base, false, &reply, &code) ==
-            FLY_OK) {
+    if (command_call(&command, &rpc_edge_candidates, &request.base, false, &reply, &code) ==
+        FLY_OK) {
         code = put_reply(&command, (const Fly__V1__CandidatesReply *)reply.message);
         machine_list_warn_of_fraction(&command, request.reserved_millicores);
     }

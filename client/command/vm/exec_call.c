@@ -5,12 +5,10 @@
 
 #include "client/apps/app_outage.h"
 #include "client/apps/app_service.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/vm_word.h"
 #include "client/command/vm/app_word.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum { PAUSE_MS = 200 };
 
@@ -63,12 +61,11 @@ int exec_target_choose(struct command *command, struct exec_target *target)
     (void)command_vm_word(command, 0, target->vm);
     target->replicas = command->copies != NULL ? command->copy_count : 1;
     /* A word that names nothing can pass for the beginning of a VM's id. */
-    if (target->process != NULL && strlen(target->vm) < VMID_DIGITS && !command->nameless &&
-        !cluster_version_below(command, SOFTWARE_APPS)) {
+    if (target->process != NULL && strlen(target->vm) < VMID_DIGITS && !command->nameless) {
         return app_fail_missing(command, command->words[0]);
     }
     if (target->process != NULL) {
-        command_usage("--process needs the name of an app, and nodes of 0.13.0 or later");
+        command_usage("--process needs the name of an app");
     }
     return EXIT_DONE;
 }

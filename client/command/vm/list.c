@@ -11,7 +11,6 @@
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum {
     KEY_REGION = 1,
@@ -99,13 +98,6 @@ static int fetch(struct command *command, const struct input *input, struct show
     request.name_prefix = (char *)(uintptr_t)input->name;
     request.subject = (char *)(uintptr_t)input->subject;
     request.label = (char *)(uintptr_t)input->label;
-    if (input->label[0] != '\0' && !command_need(command, SOFTWARE_LABELS >> 8, &code)) {
-        return code;
-    }
-    if ((input->machine[0] != '\0' || input->name[0] != '\0' || input->subject[0] != '\0') &&
-        !command_need(command, SOFTWARE_LIST_FILTERS >> 8, &code)) {
-        return code;
-    }
     request.state = (Fly__V1__VmState)input->state;
     request.limit = PAGE_SIZE;
     do {

@@ -66,7 +66,7 @@ static int fetch(struct ask *ask, const char *regions)
     bool any = false;
     int code = EXIT_DONE;
 
-    if (!command_need(&ask->command, SOFTWARE_HOST_FACTS >> 8, &code)) {
+    if (!command_need(&ask->command, SOFTWARE_OLDEST_MEMBER >> 8, &code)) { /* connects */
         return code;
     }
     for (const char *at = regions; code == EXIT_DONE && word_list_next(&at, region);) {

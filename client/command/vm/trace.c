@@ -12,7 +12,6 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 #include "proto/wire/trace.h"
 
 enum { ID_SIZE = 16, TRACES_MAX = 16 };
@@ -58,8 +57,7 @@ static size_t find_requests(struct command *command, struct request *out, int *c
     if (strlen(q.vm) != VMID_DIGITS) {
         command_usage("'%.80s' is not a trace id, VM name or full VM id", command->words[0]);
     }
-    if (command_need(command, SOFTWARE_TRACE_VMS >> 8, code) &&
-        command_call(command, &rpc_edge_trace, &q.base, false, &found.reply, code) == FLY_OK) {
+    if (command_call(command, &rpc_edge_trace, &q.base, false, &found.reply, code) == FLY_OK) {
         for (size_t i = 0; i < told(&found)->n_traces && count < TRACES_MAX; i++) {
             const ProtobufCBinaryData id = told(&found)->traces[i];
             bool fresh = id.len == ID_SIZE;

@@ -22,7 +22,6 @@
 #include "proto/model/workload.h"
 
 enum { KEY_MACHINE = 0x200, KEY_SUBJECT, KEY_IMAGE, KEY_SNAPSHOT, KEY_SIZE, KEY_YES };
-enum { MINOR_VERSION = 13 };
 
 struct job {
     struct command command;
@@ -102,9 +101,7 @@ static int locate(struct job *job)
 {
     int code = EXIT_DONE;
 
-    if (command_need(&job->command, MINOR_VERSION, &code)) {
-        code = volume_find(&job->command, &job->wish, &job->host);
-    }
+    code = volume_find(&job->command, &job->wish, &job->host);
     job->transfer.slice = job->host.slice;
     return code;
 }

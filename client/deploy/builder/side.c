@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "client/cli/again.h"
-#include "client/cli/cluster_version.h"
 #include "client/source/image/libarchive.h"
 #include "client/worker/unpack.h"
 #include "client/workload/launch_wait.h"
@@ -21,7 +20,6 @@
 #include "proto/base/text.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/run_label.h"
-#include "proto/model/software.h"
 
 enum { NOBODY = 65534 };
 enum { LIFE_S = 86400 }; /* of what nobody could end */
@@ -76,9 +74,6 @@ static int launch(struct command *command, const struct launch_input *like,
         workload->n_publish = 0;
     }
     input.count = 1;
-    if (cluster_version_below(command, SOFTWARE_RESERVATIONS)) {
-        input.reserved = (struct reservation){input.cores * MILLICORES, 0};
-    }
     if (strncmp(input.labels, RUN_LABEL, strlen(RUN_LABEL)) != 0) {
         input.labels[0] = '\0';
     }

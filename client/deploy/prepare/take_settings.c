@@ -14,7 +14,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/model/failover.h"
-#include "proto/model/software.h"
 #include "proto/model/word_list.h"
 
 typedef void take_function(struct deploy *d, const struct request_value *value);
@@ -129,6 +128,20 @@ static void take_isolated(struct deploy *d, const struct request_value *value)
 
 /* --- removals --- */
 
+/* Also takes a setting's key in files, and its field in the HTTP API. */
+static const struct app_setting *find_any_name(const char *word)
+{
+    char key[SETTING_KEY_SIZE];
+
+    for (size_t i = 0; i < app_setting_count; i++) {
+        if (strcmp(app_setting_key(&app_settings[i], key), word) == 0 ||
+            strcmp(app_setting_api_name(&app_settings[i], key), word) == 0) {
+            return &app_settings[i];
+        }
+    }
+    return app_setting_find(word);
+}
+
 static void take_unset(struct deploy *d, const struct request_value *value)
 {
     const char *rest = value->text;
@@ -137,7 +150,7 @@ static void take_unset(struct deploy *d, const struct request_value *value)
 
     (void)word_list_next(&rest, word);
     do {
-        const struct app_setting *setting = app_setting_find(word);
+        const struct app_setting *setting = find_any_name(word);
         if (setting == NULL) {
             command_usage("--unset: '%.40s' is not one of %s; see also --unmount and --unlink",
                           word, setting_option_unset_names());
@@ -146,7 +159,7 @@ static void take_unset(struct deploy *d, const struct request_value *value)
         if (reason != NULL) {
             command_usage("--unset %s: %s", word, reason);
         }
-        record_set(d->inherit.unset, word, NULL);
+        record_set(d->inherit.unset, setting->name, NULL);
     } while (word_list_next(&rest, word));
 }
 
@@ -372,13 +385,12 @@ void deploy_refuse_settings(const struct deploy *d, enum setting_entry entry, bo
     }
 }
 
-/* A node without app records gets its own refusal, so older gates need no check. */
 int deploy_require_software(const struct deploy *d)
 {
     const struct app_setting *setting = d->newest;
     struct failure failure = {.status = FLY_FAILED_PRECONDITION, .connected = true};
 
-    if (setting == NULL || setting->software <= SOFTWARE_APPS ||
+    if (setting == NULL || setting->software == 0 ||
         !cluster_version_below(d->command, setting->software)) {
         return EXIT_DONE;
     }

@@ -276,7 +276,8 @@ static int cancel(struct watch *w)
     request.number = w->number;
     const enum fly_status status = app_try_change(w->t->command, &request, &reply, &failure);
     if (status != FLY_OK && status != FLY_NOT_FOUND &&
-        (status != FLY_FAILED_PRECONDITION || app_needs_upgrade(w->t->command, &failure))) {
+        (status != FLY_FAILED_PRECONDITION ||
+         refusal_needs_upgrade(status, failure.message, failure.hint))) {
         code = app_fail(w->t->command, &failure);
     }
     rpc_reply_fini(&reply);

@@ -35,17 +35,6 @@ static bool read_member(const char *path, const char *key, char *out, size_t max
     return found;
 }
 
-/* Where nodes before 0.5.0 listen, by their settings: they do not say it in the lock. */
-static bool find_older(const char *folder, char out[static SETTINGS_ADDR_SIZE])
-{
-    char path[SETTINGS_PATH_SIZE + sizeof "/node.json"];
-    char addr[SETTINGS_ADDR_SIZE];
-
-    (void)snprintf(path, sizeof path, "%s/node.json", folder);
-    return read_member(path, "rpc", addr, sizeof addr) && address_is_here(addr) &&
-           fly_copy_string(out, SETTINGS_ADDR_SIZE, addr);
-}
-
 /* The node says in its lock where it listens. Whoever listens there when it does not hold the lock
  * is somebody else. */
 static bool find_node(const char *folder, char out[static SETTINGS_ADDR_SIZE])
@@ -63,11 +52,8 @@ static bool find_node(const char *folder, char out[static SETTINGS_ADDR_SIZE])
                  read(fd, text, sizeof text - 1) > 0;
     (void)close(fd);
     char *url = strchr(text, '\n');
-    if (!lives || url == NULL) {
+    if (!lives || url == NULL || url[1] == '\0') {
         return false;
-    }
-    if (url[1] == '\0') {
-        return find_older(folder, out);
     }
     url[1 + strcspn(url + 1, "\n")] = '\0';
     return fly_copy_string(out, SETTINGS_ADDR_SIZE, url + 1);

@@ -5,7 +5,6 @@
 #include "client/lib/output/exits.h"
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/deploys.h"
-#include "dash/api/apps/upgrade.h"
 #include "dash/http/upload.h"
 #include "fly/v1/deploys.rpc.h"
 
@@ -69,7 +68,7 @@ static void on_reply(struct task *task)
     struct http_call *call = http_find(task->api->server, task->call);
 
     if (call != NULL && task->status != FLY_OK) {
-        upgrade_refuse_failure(task->api, call, &task->failure, http_upload_complete(call));
+        api_refuse_failure(call, &task->failure, http_upload_complete(call), NULL, NULL);
     } else if (call != NULL) {
         proceed(call, (const Fly__V1__Deploy *)task->reply.message);
     }
@@ -96,7 +95,7 @@ void api_deploy_archive(struct api *api, struct http_call *call, const char *res
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
 
     if (input_app_name(call, rest) && changes_params(call) && deploys_admit(api, call) &&
-        upgrade_check(api, call) && begin(api, call)) {
+        begin(api, call)) {
         request.app = (char *)(uintptr_t)rest;
         request.archive_size = http_upload_size(call);
         api_submit(call, deploys_create_start(api, call, &request, on_reply));

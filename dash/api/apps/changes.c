@@ -5,7 +5,6 @@
 
 #include "dash/api/apps/edit.h"
 #include "dash/api/apps/progress.h"
-#include "dash/api/apps/upgrade.h"
 #include "dash/api/task.h"
 #include "fly/v1/deploys.rpc.h"
 #include "proto/base/check.h"
@@ -115,7 +114,7 @@ static struct task *create_get(struct api *api, const struct http_call *call, co
 static json_t *progress_in(const struct task *task, struct http_call *call)
 {
     if (task->status != FLY_OK) {
-        upgrade_refuse_failure(task->api, call, &task->failure, false);
+        api_refuse_failure(call, &task->failure, false, NULL, NULL);
         return NULL;
     }
     json_t *progress = progress_of_deploy((const Fly__V1__Deploy *)task->reply.message);
@@ -244,9 +243,6 @@ void changes_edit(struct api *api, struct http_call *call, const Fly__V1__Change
 {
     struct edit **place = find_place(api->changes);
 
-    if (!upgrade_check(api, call)) {
-        return;
-    }
     if (place == NULL) {
         api_refuse(call, &(struct api_refusal){.status = 503,
                                                .code = "OVERLOADED",

@@ -3,7 +3,6 @@
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/input.h"
 #include "dash/api/apps/named_settings.h"
-#include "dash/api/apps/upgrade.h"
 #include "fly/v1/deploys.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/reservation.h"
@@ -89,7 +88,7 @@ static void on_started(struct task *task)
     struct http_call *call = http_find(task->api->server, task->call);
 
     if (call != NULL && task->status != FLY_OK) {
-        upgrade_refuse_failure(task->api, call, &task->failure, true);
+        api_refuse_failure(call, &task->failure, true, NULL, NULL);
     } else if (call != NULL) {
         changes_started(task->api, call, ((const Fly__V1__Deploy *)task->reply.message)->id);
     }
@@ -99,9 +98,7 @@ static void on_started(struct task *task)
 void deploys_start(struct api *api, struct http_call *call,
                    const Fly__V1__StartDeployRequest *request)
 {
-    if (request->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN || upgrade_check(api, call)) {
-        api_submit(call, deploys_create_start(api, call, request, on_started));
-    }
+    api_submit(call, deploys_create_start(api, call, request, on_started));
 }
 
 static void start_deploy(struct api *api, struct http_call *call, const json_t *body,

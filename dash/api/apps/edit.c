@@ -13,7 +13,6 @@
 #include "client/lib/output/shape_summary.h"
 #include "dash/api/apps/edit_facts.h"
 #include "dash/api/apps/progress.h"
-#include "dash/api/apps/upgrade.h"
 #include "dash/api/task.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/deploys.rpc.h"
@@ -124,8 +123,8 @@ static void fail_call(struct edit *edit, const struct failure *failure)
                   "the cluster did not respond, and may have accepted the change: check the app");
     } else {
         fail(edit,
-             upgrade_required(failure) ||
-                     refusal_needs_upgrade(failure->status, failure->message, failure->hint)
+
+             refusal_needs_upgrade(failure->status, failure->message, failure->hint)
                  ? EXIT_TRY_AGAIN
                  : exit_code(failure->status, failure->reason),
              failure);
@@ -332,8 +331,7 @@ static void on_read(struct edit *edit, struct task *task)
         fail_text(edit, EXIT_INTERRUPTED, FLY_CANCELLED, "the change was cancelled");
     } else if (task->status != FLY_OK) {
         fail_call(edit, &task->failure);
-    } else if (status == NULL ||
-               (status->app->current == NULL && !rolling && !upgrade_pending(edit->api))) {
+    } else if (status == NULL || (status->app->current == NULL && !rolling)) {
         fail_text(edit, EXIT_ERROR, FLY_NOT_FOUND, "there is no app with this name");
     } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling && !may_change) {
         fail_text(edit, exit_code(FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING),

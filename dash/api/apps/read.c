@@ -2,12 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/lib/app_groups.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
 #include "dash/api/apps/input.h"
 #include "dash/api/apps/reading.h"
-#include "dash/api/apps/upgrade.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/id.h"
@@ -26,56 +24,6 @@ static void fail_incomplete(struct task *task, const char *kind, const char *nam
     task->status = failure_set(&task->failure, FLY_UNAVAILABLE, message);
 }
 
-/* Apps have no records while a node is too old, so they are derived from their VMs. */
-static bool group_vms(struct task *task, struct session *session, struct app_groups *groups)
-{
-    struct reading *reading = task->user;
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-
-    request.name_prefix = reading->name;
-    request.limit = API_PAGE_MAX;
-    while (reading_call(task, session, &rpc_edge_list, &request.base)) {
-        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)task->reply.message;
-        for (size_t i = 0; i < page->n_vms; i++) {
-            app_groups_add(groups, page->vms[i]);
-        }
-        if (page->n_unreachable > 0) {
-            fail_incomplete(task, "slice", page->unreachable[0]);
-        }
-        if (page->n_unreachable > 0 || page->next == 0) {
-            break;
-        }
-        request.after = page->next;
-    }
-    app_groups_finish(groups);
-    return task->status == FLY_OK;
-}
-
-static const char *text_in(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text != NULL ? text : "";
-}
-
-/* Keeps the order of the names, and skips an app that the list already has. */
-static void insert_app(json_t *apps, const Fly__V1__AppStatus *status)
-{
-    size_t at = 0;
-
-    for (; at < json_array_size(apps); at++) {
-        const json_t *other = json_array_get(apps, at);
-        const int order = strcmp(text_in(other, "name"), status->app->name);
-        if (order == 0 && strcmp(text_in(other, "owner"), status->app->owner) == 0) {
-            return;
-        }
-        if (order > 0) {
-            break;
-        }
-    }
-    (void)json_array_insert_new(apps, at, shape_app_summary(status));
-}
-
 static json_t *list_entry(const Fly__V1__AppStatus *status, uint32_t events)
 {
     json_t *entry = events > 0 ? shape_app_status(status) : shape_app_summary(status);
@@ -92,7 +40,6 @@ static void read_apps(struct task *task, struct session *session)
 {
     struct reading *reading = task->user;
     Fly__V1__ListAppsRequest request = FLY__V1__LIST_APPS_REQUEST__INIT;
-    struct app_groups groups = {0};
 
     reading->result = json_array();
     while (reading_call(task, session, &rpc_apps_list, &request.base)) {
@@ -105,43 +52,17 @@ static void read_apps(struct task *task, struct session *session)
         }
         request.after = page->next;
     }
-    const bool mixed =
-        task->status == FLY_OK ? upgrade_pending(task->api) : upgrade_required(&task->failure);
-    if (mixed && group_vms(task, session, &groups)) {
-        for (size_t i = 0; i < groups.count; i++) {
-            insert_app(reading->result, app_groups_at(&groups, i));
-        }
-    }
-    app_groups_fini(&groups);
 }
 
 static void read_app(struct task *task, struct session *session)
 {
     struct reading *reading = task->user;
-    Fly__V1__GetAppReply found = FLY__V1__GET_APP_REPLY__INIT;
-    struct app_groups groups = {0};
 
     if (reading_record(task, session) != NULL) {
         reading->result = shape_app(task->reply.message);
-        return;
-    }
-    const bool mixed =
-        task->status == FLY_OK ? upgrade_pending(task->api) : upgrade_required(&task->failure);
-    if (mixed && group_vms(task, session, &groups)) {
-        for (size_t i = 0; i < groups.count; i++) {
-            const Fly__V1__AppStatus *group = app_groups_at(&groups, i);
-            if (strcmp(group->app->name, reading->name) == 0 &&
-                (found.status == NULL || strcmp(group->app->owner, reading->subject) == 0)) {
-                found.status = (Fly__V1__AppStatus *)(uintptr_t)group;
-            }
-        }
-    }
-    if (found.status != NULL) {
-        reading->result = shape_app(&found.base);
     } else if (task->status == FLY_OK) {
         reading_fail_missing(task, "there is no app with this name");
     }
-    app_groups_fini(&groups);
 }
 
 static json_t *release_json(const Fly__V1__ReleasesReply *stored, const Fly__V1__Release *release)
@@ -169,7 +90,7 @@ static void read_releases(struct task *task, struct session *session)
     const Fly__V1__App *app = reading_record(task, session);
     struct rpc_reply record = {0};
 
-    if (task->status != FLY_OK && !upgrade_required(&task->failure)) {
+    if (task->status != FLY_OK) {
         return;
     }
     if (app != NULL && !((const Fly__V1__GetAppReply *)task->reply.message)->may_change) {

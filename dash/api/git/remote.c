@@ -5,7 +5,6 @@
 
 #include "dash/api/apps/deploys.h"
 #include "dash/api/apps/input.h"
-#include "dash/api/apps/upgrade.h"
 #include "dash/api/git/push.h"
 #include "dash/api/git/wire.h"
 #include "fly/v1/apps.rpc.h"
@@ -56,7 +55,7 @@ static void on_app(struct task *task)
     char message[RPC_TEXT_SIZE];
 
     if (call != NULL && task->status != FLY_OK) {
-        upgrade_refuse_failure(task->api, call, &task->failure, false);
+        api_refuse_failure(call, &task->failure, false, NULL, NULL);
     } else if (call != NULL && !reply->may_change && reply->status != NULL &&
                reply->status->app != NULL) {
         (void)snprintf(
@@ -82,7 +81,7 @@ void api_git_advertise(struct api *api, struct http_call *call, const char *repo
     if (strcmp(service, "git-receive-pack") != 0) {
         forbid(call, "this remote only deploys: it stores no repository to fetch or clone",
                "`git config remote.flylight.skipFetchAll true` excludes it from git fetch --all");
-    } else if (deploys_enabled(api, call) && upgrade_check(api, call)) {
+    } else if (deploys_enabled(api, call)) {
         request.name = app;
         api_submit(call, task_create(api, http_token(call), &rpc_apps_get, &request.base, on_app));
     }
@@ -103,7 +102,7 @@ void api_git_receive(struct api *api, struct http_call *call, const char *reposi
         http_error(call, 415, "INVALID_ARGUMENT",
                    "the body must be an application/x-git-receive-pack-request, plain or gzip", "",
                    false);
-    } else if (deploys_admit(api, call) && upgrade_check(api, call)) {
+    } else if (deploys_admit(api, call)) {
         push_begin(api, call, app, gzip);
     }
 }

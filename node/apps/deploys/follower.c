@@ -19,7 +19,6 @@
 #include "proto/base/timeline.h"
 #include "proto/model/edge_worker.h"
 #include "proto/model/git_source.h"
-#include "proto/model/software.h"
 
 enum {
     POLL_MS = 15000,
@@ -196,7 +195,7 @@ static void probe(struct front *f, int64_t now_ms)
             .to = m, .method = &rpc_slice_host, .request = &request.base, .timeout_ms = PROBE_MS};
         uint64_t context = 0;
         memcpy(&context, m->credential.id.bytes, sizeof context);
-        if (directory_serves(m) && m->meta.software >= SOFTWARE_APPS &&
+        if (directory_serves(m) &&
             (m->credential.roles & m->meta.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0 &&
             directory_precedes(m, own) && front_send(f, &remote, on_probed, f, context) && first) {
             follower->yield_ms = now_ms + PROBE_MS;

@@ -3,7 +3,6 @@
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum {
     LIST_MS = 10000,  /* when nothing is to be done */
@@ -192,7 +191,7 @@ void chair_decide(struct seating *s, int64_t now_ms)
     if (seats_era(s->config.directory) != 0 &&
         (s->listed_ms == INT64_MIN || now_ms - s->listed_ms >= LIST_MS)) {
         ask_list(s, now_ms);
-    } else if (s->config.all_know(s->config.user, SOFTWARE_SEATS)) {
+    } else {
         decide(s, now_ms);
     }
 }

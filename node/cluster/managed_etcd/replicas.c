@@ -11,7 +11,6 @@
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/peers/answer.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum { NAMES_SIZE = REPLICAS_NAMES_SIZE, APPS_MAX = REPLICAS_APPS_MAX };
 
@@ -27,7 +26,6 @@ struct replicas_message {
     size_t led;               /* of those */
     char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
     char without[NAMES_SIZE]; /* nodes that could have none */
-    char old[NAMES_SIZE];     /* nodes whose version has none */
     char refused[NAMES_SIZE]; /* nodes whose etcd is older than the members */
     char alone[NAMES_SIZE];   /* living nodes whose slices have no copy */
     char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
@@ -48,8 +46,7 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     const bool up = seats_lives(from) && !from->meta.member_fails && !from->meta.etcd_too_old;
 
     if (seats_count(from) && up && !from->meta.may_sit) {
-        replicas_add_name(from->meta.software < SOFTWARE_SEATS ? m->old : m->without,
-                          from->credential.name);
+        replicas_add_name(m->without, from->credential.name);
     }
     if (seats_lives(from) && from->meta.etcd_too_old) {
         replicas_add_name(m->refused, from->credential.name);
@@ -110,13 +107,12 @@ static void sum_up(struct replicas_message *m)
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices are not replicated: if a node dies, its VMs cannot be managed until "
                        "it is back.");
-        if (m->pb.n_slices >= COUNCIL_LEAST && (m->old[0] != '\0' || m->without[0] != '\0')) {
+        if (m->pb.n_slices >= COUNCIL_LEAST && m->without[0] != '\0') {
             const size_t used = strlen(m->summary);
-            const bool old = m->old[0] != '\0';
-            (void)snprintf(m->summary + used, sizeof m->summary - used,
-                           " Replication needs three nodes with etcd: %s on %s.",
-                           old ? "upgrade flynode" : "apt install etcd-server",
-                           old ? m->old : m->without);
+            (void)snprintf(
+                m->summary + used, sizeof m->summary - used,
+                " Replication needs three nodes with etcd: apt install etcd-server on %s.",
+                m->without);
         }
     } else if (all == 0 && m->led > 0) {
         (void)snprintf(m->summary, sizeof m->summary,

@@ -8,6 +8,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/old_member.h"
 #include "proto/wire/validate.h"
 
 enum { ARENA_SIZE = 64 * 1024 };
@@ -68,6 +69,10 @@ enum fly_status link_hello_check(void *user, const uint8_t client_nonce[static F
                           (struct fly_bytes){reply->credential.data, reply->credential.len},
                           (struct fly_bytes){reply->proof.data, reply->proof.len},
                           l->self->record.ca, fly_clock_wall_ms(), &theirs, error);
+    if (status == FLY_OK && old_member_version(reply->version)) {
+        status = fly_error_set(error, FLY_UNAUTHENTICATED, OLD_MEMBER_FORMAT "; " OLD_MEMBER_STEPS,
+                               theirs.name, reply->version);
+    }
     free(memory);
     return status;
 }

@@ -65,7 +65,7 @@ static void set(struct front *f, const struct front_request *in)
     struct notify *n = notify_of(f);
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
-    if (!may_set(f, in, "webhook", request->url, SOFTWARE_APPS)) {
+    if (!may_set(f, in, "webhook", request->url, SOFTWARE_OLDEST_MEMBER)) {
         return;
     }
     if (request->url[0] == '\0' || strcmp(request->url, n->url) != 0) {

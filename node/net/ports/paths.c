@@ -87,7 +87,7 @@ static void read_answer(struct path *p, const struct gossip_member *host, int64_
 static void begin(struct paths *all, struct path *p, const struct gossip_member *host,
                   int64_t now_ms)
 {
-    const struct rpc_call_options options = {.bulk = host->meta.software >= SOFTWARE_BULK_CALLS};
+    const struct rpc_call_options options = {.bulk = true};
 
     p->checking = true;
     p->began_ms = now_ms;

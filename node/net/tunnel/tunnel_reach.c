@@ -13,7 +13,6 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
-#include "proto/model/software.h"
 
 /* --- to a VM on this host --- */
 
@@ -129,8 +128,7 @@ static void reach_here(struct tunnel *t, const char *subject)
 static void reach_away(struct tunnel *t, const struct tunnel_target *target)
 {
     const struct tunnels_config *config = &t->all->config;
-    const struct rpc_call_options options = {.bulk = target->owner->meta.software >=
-                                                     SOFTWARE_BULK_CALLS};
+    const struct rpc_call_options options = {.bulk = true};
     Fly__V1__SliceDial first = FLY__V1__SLICE_DIAL__INIT;
 
     (void)fly_copy_string(t->node, sizeof t->node, target->owner->credential.name);
@@ -204,10 +202,6 @@ void tunnel_reach(struct tunnel *t, const struct tunnel_target *target)
     t->vm = target->vm;
     if (target->owner == NULL) {
         reach_here(t, target->subject);
-    } else if (t->udp && target->owner->meta.software < SOFTWARE_PRIVATE_NETWORK) {
-        tunnel_fail_with(t, FLY_FAILED_PRECONDITION,
-                         "node %s, which runs the VM, is too old to support UDP: upgrade the node",
-                         target->owner->credential.name);
     } else {
         reach_away(t, target);
     }

@@ -173,27 +173,6 @@ static void test_bad_input_reaches_no_edge(void **state)
     assert_int_equal(script.calls, 0);
 }
 
-static void test_old_nodes(void **state)
-{
-    static const struct dash_member old = {.name = "attic", .state = "alive", .version = "0.12.0"};
-    struct dash *dash = begin((struct script){0}, true);
-
-    (void)state;
-    (void)pthread_mutex_lock(&edge.lock);
-    (void)edge_add_vm(&edge, "SIN");
-    (void)fly_copy_string(edge_add_vm(&edge, "SIN")->labels, 64, "release=3-abcdef");
-    (void)pthread_mutex_unlock(&edge.lock);
-    expect(api_ask(dash, TOKEN, "POST /v1/apps", "", "{\"image\":\"a\"}"), 503, "0.13.0");
-    dash_set_members(dash, &old, 1);
-    expect(api_ask(dash, TOKEN, "GET /v1/apps", "", ""), 200,
-           "[{\"name\":\"vm-2\",\"owner\":\"tester\",\"release\":3");
-    expect(api_ask(dash, TOKEN, "GET /v1/apps/vm-2", "", ""), 200, "\"copies\":1");
-    expect(api_ask(dash, TOKEN, "GET /v1/apps/vm-1", "", ""), 404, "no app with this name");
-    expect(api_ask(dash, TOKEN, "DELETE /v1/apps/vm-2", "", ""), 503, "upgrade node attic");
-    expect(api_ask(dash, TOKEN, "POST /v1/apps", "", "{\"image\":\"a\"}"), 503, "node attic");
-    finish(dash);
-}
-
 /* Declares `declared` bytes, sends `sent` of them, and reads the response. */
 static struct answer upload(const struct dash *dash, const char *path, size_t declared, size_t sent)
 {
@@ -272,7 +251,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_input_reaches_no_edge),
-        cmocka_unit_test(test_old_nodes),
         cmocka_unit_test(test_uploads),
         cmocka_unit_test(test_waiting_reports_the_outcome),
         cmocka_unit_test(test_an_edit_waits_for_the_rollout_and_the_hosts),

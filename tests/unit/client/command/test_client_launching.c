@@ -193,7 +193,7 @@ static void test_stories(void **state)
     }
 }
 
-/* It would not look at the architecture: the launch must not get there. */
+/* It would ignore what it does not know: the launch must not get there. */
 static void test_old_edge(void **state)
 {
     static const struct act ok = {.kind = ACT_OK};
@@ -202,7 +202,6 @@ static void test_old_edge(void **state)
                                         .memory_bytes = UINT64_C(6000000000),
                                         .name = "",
                                         .arch = "arm64",
-                                        .minor = 4,
                                         .timeout_ms = ALL_THE_TIME};
     struct launching_result result;
     struct session session;
@@ -210,10 +209,11 @@ static void test_old_edge(void **state)
 
     (void)state;
     edge_start(&edge, &ok, 1);
+    edge.version = "0.12.0";
     session_init(&session, edge.url, "");
     launching_run(&session, &spec, &result);
     assert_int_equal(result.end, OUTCOME_NOT_DONE);
-    assert_int_equal(result.failure.status, FLY_UNIMPLEMENTED);
+    assert_int_equal(result.failure.status, FLY_FAILED_PRECONDITION);
     assert_int_equal(edge.at, 0);
     launching_result_fini(&result);
     session_fini(&session);

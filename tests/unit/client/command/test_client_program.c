@@ -138,7 +138,7 @@ static void start(struct edge *edge, const struct act *acts, size_t count)
     (void)pthread_mutex_lock(&edge->lock);
     world_init();
     edge->takes = takes;
-    edge->version = "0.5.0"; /* which knows links and volumes */
+    edge->version = "0.13.0";
 }
 
 static void stop(struct edge *edge)
@@ -419,9 +419,9 @@ static void test_old_edge(void **state)
     (void)state;
     start(&edge, good, 1);
     world.old = true;
-    edge.version = "0.4.0";
+    edge.version = "0.12.0";
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
-        expect(&edge, 75, commands[i], "runs Flylight 0.4.0, which does not support this request");
+        expect(&edge, 75, commands[i], "runs Flylight 0.12.0, but nodes work together only from");
     }
     stop(&edge);
 }

@@ -47,7 +47,8 @@ static void answer_list(struct rpc_call *call)
     vms[1].id = OTHER;
     for (size_t i = 0; i < 2; i++) {
         vms[i].name = (char *)(uintptr_t)edge.names[i];
-        if (strncmp(vms[i].id, request->id_prefix, strlen(request->id_prefix)) == 0) {
+        if (strncmp(vms[i].id, request->id_prefix, strlen(request->id_prefix)) == 0 &&
+            strncmp(vms[i].name, request->name_prefix, strlen(request->name_prefix)) == 0) {
             found[reply.n_vms++] = &vms[i];
         }
     }

@@ -232,7 +232,7 @@ static void write_folder(const char *dir)
 /* Nothing is dialled here. */
 static void test_own_node(void **state)
 {
-    static const char *const files[] = {"cluster.json", "issuer.key", "lock", "node.json",
+    static const char *const files[] = {"cluster.json", "issuer.key", "lock",
                                         "flylight/flynode.json"};
     const struct place *place = *state;
     const struct settings none = {.addr = ""};
@@ -269,15 +269,7 @@ static void test_own_node(void **state)
     assert_string_equal(out.addr, SETTINGS_ADDR_DEFAULT);
     assert_string_equal(out.token, "");
 
-    (void)snprintf(path, sizeof path, "%s/node.json", place->dir); /* or it is of 0.4.0 */
-    write_file(path, "{\"rpc\": \"192.0.2.1:7498\"}");
-    assert_int_equal(settings_resolve(&none, &out, &error), FLY_OK);
-    assert_string_equal(out.addr, SETTINGS_ADDR_DEFAULT); /* that one is not this machine's */
-    assert_string_equal(out.token, "");
-    write_file(path, "{\"rpc\": \"127.0.0.1:7498\"}");
-    assert_int_equal(settings_resolve(&none, &out, &error), FLY_OK);
-    assert_string_equal(out.addr, "127.0.0.1:7498");
-    assert_string_not_equal(out.token, "");
+    write_file(path, "17\ntcp://127.0.0.1:7498\n"); /* the node has ended since */
     assert_int_equal(close(fd), 0);
     assert_int_equal(settings_resolve(&none, &out, &error), FLY_OK);
     assert_string_equal(out.token, "");

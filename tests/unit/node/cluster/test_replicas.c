@@ -26,7 +26,7 @@ static int three_copies(void **state)
             .state = GOSSIP_ALIVE,
             .credential = {.slice_tag = i + 1, .roles = NODE_ROLE_PEER},
             .meta = {.roles = NODE_ROLE_PEER,
-                     .software = 9 << 8,
+                     .software = 13 << 8,
                      .may_sit = true,
                      .shares = true,
                      .slice_count = 1,
@@ -146,10 +146,6 @@ static void what_a_node_lacks_for_a_copy_is_named(void **state)
     expect_summary(
         "Slices are not replicated: if a node dies, its VMs cannot be managed until it is back. "
         "Replication needs three nodes with etcd: apt install etcd-server on n3.");
-    members[2].meta.software = 8 << 8;
-    expect_summary(
-        "Slices are not replicated: if a node dies, its VMs cannot be managed until it is back. "
-        "Replication needs three nodes with etcd: upgrade flynode on n3.");
 }
 
 int main(void)
