@@ -72,6 +72,8 @@ expect_exit 0 flyrpc deploy "$tmp/shop" --name trial --plan --json
 expect_json '.change_summary | all(.kind != "schedule")'
 expect_exit 0 flyrpc deploy "$tmp/shop" --name trial --plan --json --unset copy
 expect_json '.change_summary | any(.kind == "schedule")'
+expect_exit 64 flyrpc apps set trial --unset copy
+expect_text "$err" "only a deploy ends it"
 expect_exit 1 flyrpc backup restore --app shop --as trial --yes
 expect_text "$err" "flyrpc apps destroy trial"
 expect_exit 0 flyrpc apps destroy trial

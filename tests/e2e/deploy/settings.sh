@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 
-needs skopeo curl
+needs skopeo curl buildah
 export HOME=$tmp/home
 mkdir -p "$HOME"
 
@@ -52,6 +52,18 @@ expect_exit 0 flyrpc apps set nap --link other
 expect_exit 0 flyrpc apps set nap --unlink other
 expect_exit 0 fly_release nap
 expect_json '.processes | map([.record.count, .workload.links]) == [[1, null], [2, null]]'
+
+step "a deploy keeps the volume and the port that apps set has added to a service, until apps set removes them"
+expect_exit 0 flyrpc apps set nap/db --volume added:/srv --publish 18092:8080
+expect_exit 0 flyrpc deploy "$tmp/nap" --json
+expect_json '.started == 0'
+expect_text "$err" "keeping --volume added:/srv for db"
+expect_exit 0 fly_release nap
+expect_json '.processes[1].workload | [.volumes[].name, .publish[].port] == ["added", 18092]'
+expect_exit 0 flyrpc apps set nap/db --unmount added --unpublish 18092
+expect_exit 0 flyrpc deploy "$tmp/nap"
+expect_exit 0 fly_release nap
+expect_json '.processes[1].workload | .volumes == null and .publish == null'
 
 step "--private closes the ports of every process, and an error in a file is reported with its line"
 mkdir "$tmp/shop"

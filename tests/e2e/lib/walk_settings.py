@@ -2,13 +2,16 @@
 
 The options of `flyrpc deploy` are the reference. Each other entry point must give the same release, and the next deploy
 must keep it. An entry point that refuses a row must give the table's reason. Rows are set together, in a few groups,
-because each deploy starts a container.
+because each deploy starts a container. A row that shows only in a special source has a walk of its own.
 """
+import io
 import json
 import os
 import platform
+import shutil
 import subprocess
 import sys
+import tarfile
 import urllib.error
 import urllib.request
 from pathlib import Path
@@ -16,10 +19,9 @@ from pathlib import Path
 HOME, IMAGE, DASHBOARD = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
 ROWS = json.loads((HOME / "rows.json").read_text())
 # These contradict rows of the first group, which has all others.
-APART = [{"private", "http2", "volume"}, {"worker"}]
-# These need a repository, a Dockerfile, further files or three peers, and have tests of their own.
-ELSEWHERE = {"secret", "protect", "file", "env-file", "profile", "build-target", "runtime", "compose", "copy",
-             "subdirectory", "document-root"}
+APART = [{"private", "http2", "volume"}, {"worker", "protect"}]
+# These need a backup, a repository or PHP, and have tests of their own. Only their refusals are walked here.
+ELSEWHERE = {"copy", "subdirectory", "document-root"}
 
 
 def flyrpc(*words, code=0):
@@ -29,14 +31,18 @@ def flyrpc(*words, code=0):
 
 
 def http(path, body=None, status=200):
-    request = urllib.request.Request(DASHBOARD + path, json.dumps(body).encode() if body is not None else None, {
-        "Authorization": "Bearer " + os.environ["FLYRPC_TOKEN"], "Content-Type": "application/json"})
+    """Bytes are an upload."""
+    uploads = isinstance(body, bytes)
+    data = body if uploads or body is None else json.dumps(body).encode()
+    request = urllib.request.Request(DASHBOARD + path, data, method="PUT" if uploads else None, headers={
+        "Authorization": "Bearer " + os.environ["FLYRPC_TOKEN"],
+        "Content-Type": "application/x-tar" if uploads else "application/json"})
     try:
         answer = urllib.request.urlopen(request, timeout=300)
     except urllib.error.HTTPError as error:
         answer = error
     text = answer.read().decode()
-    assert answer.status == status, f"{path} {body}: {answer.status} {text}"
+    assert answer.status == status, f"{path} {str(body):.500}: {answer.status} {text}"
     return text
 
 
@@ -94,7 +100,9 @@ class Program:
             for part, names in {"record": "digest release slice probe_host", "workload": "release env_commitment"}.items():
                 for name in names.split():
                     process[part].pop(name, None)
-        return {"public": json.loads(http(f"/v1/apps/{self.kind}"))["public"],
+        app = json.loads(http(f"/v1/apps/{self.kind}"))
+        return {"public": app["public"], "protected": app["protection"] is not None,
+                "secrets": json.loads(flyrpc("secrets", "list", self.kind, "--json")),
                 **{key: release.get(key) for key in ("region", "failover", "processes")}}
 
 
@@ -195,8 +203,9 @@ def walk_refusals(app):
             said["unset"] = app.deploy("--unset", row["name"], code=64)
         if row["type"] != "state" and "deploy" in reasons:
             said["deploy"] = app.deploy("-f", "compose.yaml", *options([row]), code=64)
-        if row["type"] != "state" and row["scope"] != "deploy" and "set" in reasons:
-            said["set"] = flyrpc("apps", "set", app.kind, *options([row]), code=64)
+        if row["scope"] != "deploy" and "set" in reasons:
+            words = ["--unset", row["name"]] if row["type"] == "state" else options([row])
+            said["set"] = flyrpc("apps", "set", app.kind, *words, code=64)
         if app.kind == "program" and "api" in reasons:
             said["api"] = http("/v1/apps", {"name": app.kind, "image": IMAGE, row["api_name"]: True}, status=400)
         if "file" in reasons and row["type"] != "variables":
@@ -209,10 +218,106 @@ def walk_refusals(app):
     app.destroy()
 
 
+def make_directory(name, files):
+    directory = HOME / name
+    directory.mkdir()
+    for path, text in files.items():
+        (directory / path).write_text(text)
+    return directory
+
+
+def upload(route, directory, fields):
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        tar.add(directory, ".")
+    started = http(route, {"name": directory.name, "archive_size": len(archive.getvalue()), **fields}, status=202)
+    change = json.loads(http(f"/v1/changes/{json.loads(started)['change']}/archive?wait=4m", archive.getvalue()))
+    assert change["state"] == "succeeded", change
+    return change["result"]
+
+
+def plan(directory, *words):
+    return json.loads(flyrpc("deploy", str(directory), "--name", directory.name, "--plan", "--json", *words))
+
+
+def walk_build(directory, name, other, built, in_file, shown):
+    """The plan shows how the next deploy builds, so one build with the value `built` is enough."""
+    row = next(row for row in ROWS if row["name"] == name)
+    plain, expected = shown(plan(directory)), shown(plan(directory, f"--{name}={other}"))
+    assert expected != plain, f"--{name} has no effect"
+    expect_same(shown(upload("/v1/apps/plan", directory, {row["api_name"]: other})), expected, f"{name} in the API")
+    (directory / "flylight.toml").write_text(in_file)
+    expect_same(shown(plan(directory)), expected, f"{name} in flylight.toml")
+    (directory / "flylight.toml").unlink()
+    flyrpc("deploy", str(directory), "--name", directory.name, "--worker", "--stop-timeout=1s", f"--{name}={built}")
+    assert f"--{name} {built}" in plan(directory)["kept"], f"the next deploy does not keep --{name}"
+    settings = f"/v1/apps/{directory.name}/settings?wait=4m"
+    for change, wanted in ((lambda: flyrpc("apps", "set", directory.name, "--unset", name), plain),
+                           (lambda: http(settings, {row["api_name"]: other}), expected),
+                           (lambda: http(settings, {"unset": [row["api_name"]]}), plain),
+                           (lambda: flyrpc("apps", "set", directory.name, f"--{name}={other}"), expected)):
+        change()
+        expect_same(shown(plan(directory)), wanted, f"{name} without the source")
+    flyrpc("apps", "destroy", directory.name, "--yes")
+
+
+def walk_build_target():
+    directory = make_directory("stages", {
+        "Dockerfile": 'FROM scratch AS first\nCOPY app /app\nCMD ["/app"]\nFROM first\nENV STAGE=last\n'})
+    shutil.copy(shutil.which("fly_responder"), directory / "app")
+    walk_build(directory, "build-target", "first", "first", '[build]\nbuild-target = "first"\n',
+               lambda found: found["build_target"])
+
+
+def walk_runtime():
+    """No registry has the official image, so only plans use it."""
+    directory = make_directory("python", {"main.py": "import time\ntime.sleep(1000)\n"})
+    walk_build(directory, "runtime", "image", "host", 'runtime = "image"\n',
+               lambda found: (found["runtime"] or {}).get("kind") == "image")
+
+
+def walk_project_files():
+    """--file, --profile and --env-file choose what a deploy reads, and --unset compose ends the project."""
+    def project(word, profile):
+        return json.dumps({"services": {"web": {"image": IMAGE, "environment": {"WORD": f"${{WORD:-{word}}}"}},
+                                        "extra": {"image": IMAGE, "profiles": [profile]}}})
+
+    directory = make_directory("chosen", {"one.yaml": project("one", "first"), "two.yaml": project("two", "second"),
+                                          "words": "WORD=given\n"})
+
+    def deploy(*words):
+        return json.loads(flyrpc("deploy", str(directory), "--name", "chosen", "--json", *words))
+
+    def state():
+        release = json.loads(subprocess.run(["fly_release", "chosen"], capture_output=True, check=True).stdout)
+        return {process["record"]["name"]: process["variables"].get("WORD") for process in release["processes"]}
+
+    deploy("--file", str(directory / "one.yaml"), "--profile", "first", "--env-file", str(directory / "words"))
+    assert deploy()["started"] == 0, "the next deploy does not keep --file, --profile and --env-file"
+    expect_same(state(), {"web": "given", "extra": None}, "--file, --profile and --env-file")
+    upload("/v1/apps", directory, {"compose_files": ["two.yaml"], "profiles": ["second"], "unset": ["env_file"]})
+    assert deploy()["started"] == 0, "the next deploy does not keep compose_files and profiles"
+    expect_same(state(), {"web": "two", "extra": None}, "compose_files, profiles and unset in the API")
+    deploy("--unset", "profile")
+    expect_same(state(), {"web": "two"}, "--unset profile")
+    flyrpc("deploy", IMAGE, "--name", "chosen", "--worker", code=64)
+    flyrpc("deploy", IMAGE, "--name", "chosen", "--worker", "--unset", "compose")
+    flyrpc("deploy", IMAGE, "--name", "chosen")
+    expect_same(state(), {"worker": None}, "--unset compose")
+    flyrpc("apps", "destroy", "chosen", "--yes")
+
+
+OWN_WALKS = {"build-target": walk_build_target, "runtime": walk_runtime, "file": walk_project_files,
+             "profile": walk_project_files, "env-file": walk_project_files, "compose": walk_project_files}
+
+
 def main():
-    kept = [row for row in ROWS if row["kept"] and row["name"] not in ELSEWHERE]
+    for walk in dict.fromkeys(OWN_WALKS.values()):
+        print(walk.__name__, flush=True)
+        walk()
+    kept = [row for row in ROWS if row["kept"] and row["name"] not in {*OWN_WALKS, *ELSEWHERE}]
     for row in kept:
-        assert row["example"] or row["type"] == "flag", f"the row {row['name']} needs an example"
+        assert row["example"] or row["type"] in ("flag", "variables"), f"the row {row['name']} needs an example"
     groups = [[row for row in kept if not any(row["name"] in names for names in APART)]]
     groups += [[row for row in kept if row["name"] in names] for names in APART]
     for app in (Program(), Project()):

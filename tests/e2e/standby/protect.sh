@@ -52,3 +52,10 @@ ci=$(flyrpc token create --state "$tmp/one/state" --subject ci --scope "$scopes"
 FLYRPC_TOKEN=$ci expect_exit 77 flyrpc protect shop --off
 expect_exit 0 flyrpc protect shop --off --json
 expect_json '.protection == null and .host_loss.cause == "volume data has no standby"'
+
+step "deploy --protect protects the app again, also if the release is unchanged"
+expect_exit 0 deploy --protect
+expect_text "$err" "no other host can keep a standby of volume data"
+expect_app '.protection.failover_s == 15'
+expect_exit 64 deploy --unset protect
+expect_text "$err" "flyrpc protect APP --off"
