@@ -1,10 +1,23 @@
 #include "client/deploy/kept/service_additions.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "client/deploy/deploy_calls.h"
+#include "proto/base/check.h"
 #include "proto/model/ports/published.h"
+
+/* Workloads borrow these lists of pointers, which stay reachable. */
+static void *allocate_list(size_t count)
+{
+    static void **last;
+    void **block = (void **)calloc(count + 2, sizeof *block);
+
+    FLY_CHECK(block != NULL);
+    block[0] = (void *)last;
+    last = block;
+    return (void *)(block + 1);
+}
 
 static void name_port(const Fly__V1__PublishedPort *port, char out[static PUBLISHED_TEXT_SIZE])
 {
@@ -75,8 +88,7 @@ json_t *service_additions_update(const json_t *entry, const Fly__V1__Workload *b
 static void keep_volumes(const json_t *entry, const Fly__V1__Workload *live, Fly__V1__Workload *w,
                          json_t *kept)
 {
-    Fly__V1__Volume **list =
-        (Fly__V1__Volume **)deploy_allocate((w->n_volumes + live->n_volumes + 1) * sizeof(void *));
+    Fly__V1__Volume **list = (Fly__V1__Volume **)allocate_list(w->n_volumes + live->n_volumes);
 
     for (size_t i = 0; i < w->n_volumes; i++) {
         list[i] = w->volumes[i];
@@ -95,8 +107,8 @@ static void keep_volumes(const json_t *entry, const Fly__V1__Workload *live, Fly
 static void keep_ports(const json_t *entry, const Fly__V1__Workload *live, Fly__V1__Workload *w,
                        json_t *kept)
 {
-    Fly__V1__PublishedPort **list = (Fly__V1__PublishedPort **)deploy_allocate(
-        (w->n_publish + live->n_publish + 1) * sizeof(void *));
+    Fly__V1__PublishedPort **list =
+        (Fly__V1__PublishedPort **)allocate_list(w->n_publish + live->n_publish);
     char text[PUBLISHED_TEXT_SIZE];
 
     for (size_t i = 0; i < w->n_publish; i++) {

@@ -275,9 +275,8 @@ static int cancel(struct watch *w)
     request.any_revision = true;
     request.number = w->number;
     const enum fly_status status = app_try_change(w->t->command, &request, &reply, &failure);
-    if (status != FLY_OK && status != FLY_NOT_FOUND &&
-        (status != FLY_FAILED_PRECONDITION ||
-         refusal_needs_upgrade(status, failure.message, failure.hint))) {
+    if (refusal_needs_upgrade(status, failure.message, failure.hint) ||
+        (status != FLY_OK && status != FLY_NOT_FOUND && status != FLY_FAILED_PRECONDITION)) {
         code = app_fail(w->t->command, &failure);
     }
     rpc_reply_fini(&reply);

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -15,7 +14,6 @@
 #include "client/lib/session/session_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/old_member.h"
 
 enum {
     PAUSE_FIRST_MS = 50,
@@ -237,12 +235,8 @@ static enum fly_status take_hello(struct session *session, struct failure *failu
         disconnect(session);
         return fail(failure, FLY_INTERNAL, "the edge's HELLO is not a HelloReply");
     }
-    if (old_member_version(hello->version)) {
+    if (session_refuses_edge(hello, failure)) {
         disconnect(session);
-        *failure = (struct failure){.status = FLY_FAILED_PRECONDITION, .connected = true};
-        (void)snprintf(failure->message, sizeof failure->message, OLD_MEMBER_FORMAT, hello->node,
-                       hello->version);
-        (void)snprintf(failure->hint, sizeof failure->hint, OLD_MEMBER_STEPS);
         fly__v1__hello_reply__free_unpacked(hello, NULL);
         return failure->status;
     }
