@@ -34,11 +34,19 @@ static json_t *example_of(const struct app_setting *setting)
     return json_pack(setting->type == SETTING_LIST ? "[s]" : "s", setting->example);
 }
 
-/* Ports have their own rules: client/deploy/kept/publishing.h. */
+/* Ports have their own rules (client/deploy/kept/publishing.h), and so does what a program runs
+ * (client/command/apps/set_program.h). */
 static bool changes_stored_workloads(const struct app_setting *setting)
 {
+    static const char *const others[] = {"publish", "command", "entrypoint", "worker"};
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (strcmp(setting->name, others[i]) == 0) {
+            return false;
+        }
+    }
     return setting->kept == SETTING_KEPT_AS_OPTION && app_setting_is_of_process(setting) &&
-           !setting->needs_source && strcmp(setting->name, "publish") != 0;
+           !setting->needs_source;
 }
 
 static void test_each_option_changes_a_workload_until_it_is_unset(void **state)
