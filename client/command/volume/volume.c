@@ -17,6 +17,7 @@
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/lib/volume/thin.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -364,6 +365,11 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
             q->name);
         return EXIT_ERROR;
     }
+    if (code == EXIT_DONE && *v != NULL && (*v)->thin && q->size_bytes != 0) {
+        char size[FLY_TIME_TEXT_SIZE];
+        fly_size_format((*v)->size_bytes, size);
+        command_say(command, THIN_VOLUME_NOTE, q->name, size);
+    }
     if (code == EXIT_DONE && (!goes || *v == NULL)) {
         deletion_report_volume(command, deletion, q->name);
     }
@@ -436,7 +442,8 @@ static int run(int argc, char **argv, size_t which)
         } else if (grows) {
             char size[FLY_TIME_TEXT_SIZE];
             fly_size_format(q.size_bytes, size);
-            (void)snprintf(text, sizeof text, " to %.20s", size);
+            (void)snprintf(text, sizeof text, " to %s%.12s",
+                           v != NULL && v->thin ? "at least " : "", size);
         }
         (void)printf("%-9s  volume %s%s\n", changes[which].did, command.words[0], text);
     }

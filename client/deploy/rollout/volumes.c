@@ -1,18 +1,14 @@
 #include "client/deploy/rollout/volumes.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "client/apps/trash/deletion.h"
-#include "client/cli/cluster_version.h"
+#include "client/deploy/rollout/missing_volume.h"
 #include "client/deploy/rollout/spec.h"
 #include "client/lib/app_scale.h"
-#include "fly/v1/admin.rpc.h"
-#include "fly/v1/backups.rpc.h"
+#include "client/lib/volume/thin.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 
 #define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
 
@@ -50,7 +46,11 @@ static int check_volume(const struct deploy_target *t, const struct deploy_proce
             has->machine, has->region, t->of.region);
     }
     fly_size_format(has->size_bytes, size);
-    if (wanted->size_bytes != 0 && wanted->size_bytes < has->size_bytes) {
+    if (wanted->size_bytes != 0 && has->thin) {
+        if (is_new_size(t, wanted)) {
+            command_say(t->command, THIN_VOLUME_NOTE, has->name, size);
+        }
+    } else if (wanted->size_bytes != 0 && wanted->size_bytes < has->size_bytes) {
         if (is_new_size(t, wanted)) {
             return deploy_refuse(
                 t->command, INVALID,
@@ -97,74 +97,6 @@ static const Fly__V1__HostVolume *choose(const struct deploy_target *t,
     return chosen;
 }
 
-/* The live process that has mounted the volume; NULL: none. */
-static const Fly__V1__AppProcess *find_user(const struct deploy_target *t, const char *volume)
-{
-    for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
-        const Fly__V1__AppProcess *live = t->live->processes[i];
-        for (size_t k = 0; live->slice != 0 && k < live->n_volumes; k++) {
-            if (strcmp(live->volumes[k], volume) == 0) {
-                return live;
-            }
-        }
-    }
-    return NULL;
-}
-
-/* The cluster places a volume anew only if the slice of its host was forgotten. `otherwise` is the
- * answer if the edge does not tell. */
-static bool is_forgotten(struct command *command, uint32_t slice, bool otherwise)
-{
-    const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    bool forgotten = otherwise;
-
-    if (command_try(command, &rpc_admin_slices, &request.base, &reply, NULL) == FLY_OK) {
-        const Fly__V1__SlicesReply *list = (const Fly__V1__SlicesReply *)reply.message;
-        forgotten = false;
-        for (size_t i = 0; i < list->n_slices && !forgotten; i++) {
-            forgotten = strtoul(list->slices[i]->slice, NULL, 16) == slice &&
-                        strcmp(list->slices[i]->state, "forgotten") == 0;
-        }
-    }
-    rpc_reply_fini(&reply);
-    return forgotten;
-}
-
-/* A key holder that does not answer may have backups. */
-static bool may_have_backups(struct command *command)
-{
-    const Fly__V1__BackupStatusRequest request = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    const enum fly_status status =
-        command_try(command, &rpc_backups_status, &request.base, &reply, NULL);
-    const bool may = status == FLY_OK ? ((const Fly__V1__BackupStatus *)reply.message)->enabled
-                                      : status != FLY_UNIMPLEMENTED;
-
-    rpc_reply_fini(&reply);
-    return may;
-}
-
-/* Nodes refuse to replace a lost volume (node/apps/core/volume_guard.h), but not before 0.14.0. */
-static int check_missing(const struct deploy_target *t, const Fly__V1__AppProcess *user,
-                         const char *volume)
-{
-    if (!cluster_version_reaches(t->command, SOFTWARE_DATA_SAFETY) &&
-        is_forgotten(t->command, user->slice, true) && may_have_backups(t->command)) {
-        return deploy_refuse(t->command, INVALID,
-                             "volume '%s' was lost with its host: run `flyrpc backup restore --app "
-                             "%s --skip-existing`, or start empty with `tar -c -T /dev/null | "
-                             "flyrpc volume import %s`",
-                             volume, t->name, volume);
-    }
-    command_say(
-        t->command,
-        "warning: no running host has the app's volume '%s': if it was lost with its host, a "
-        "successful deploy starts it empty",
-        volume);
-    return EXIT_DONE;
-}
-
 /* Nodes allow this between programs that are not services, because only one can run at a time. */
 static void warn_about_sharing(const struct deploy_target *t, const Fly__V1__Volume *wanted,
                                const Fly__V1__HostVolume *has)
@@ -176,6 +108,19 @@ static void warn_about_sharing(const struct deploy_target *t, const Fly__V1__Vol
                         "can have a replica",
                         has->apps[i], has->name);
         }
+    }
+}
+
+/* Nothing in the command names such a volume, so the user may expect a new app to start empty. */
+static void say_inherited(const struct deploy_target *t, const struct deploy_process *p,
+                          const Fly__V1__Volume *wanted)
+{
+    if (t->live == NULL && p->destroyed == NULL && image_volume_is(&p->program->workload, wanted)) {
+        command_say(t->command,
+                    "volume '%s' already exists, so %s starts with the earlier data in %s: to "
+                    "start empty, run `flyrpc volume remove %s` between destroying the app and "
+                    "deploying it",
+                    wanted->name, t->name, wanted->path, wanted->name);
     }
 }
 
@@ -191,10 +136,10 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
         FLY_OK) {
         const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
         const Fly__V1__HostVolume *has = choose(t, p, found);
-        const Fly__V1__AppProcess *user = find_user(t, wanted->name);
         if (has != NULL) {
             code = check_volume(t, p, wanted, has);
             warn_about_sharing(t, wanted, has);
+            say_inherited(t, p, wanted);
             p->slice = has->slice;
             p->volumes_held = p->volumes_held || is_held_by_app(t, has);
         } else if (found->n_unreachable > 0 || t->unlisted_host[0] != '\0') {
@@ -203,12 +148,8 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
                 "host %s is unreachable and may have volume '%s': try again when the host is "
                 "back, or use `flyrpc slice forget` if the host is lost",
                 found->n_unreachable > 0 ? found->unreachable[0] : t->unlisted_host, wanted->name);
-        } else if (user != NULL) {
-            code = check_missing(t, user, wanted->name);
-        } else if (t->current != NULL) {
-            command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
-                        wanted->concurrent || wanted->fill ? "is created" : "starts empty");
-            deletion_recall_volume(t->command, t->owner, wanted->name);
+        } else {
+            code = missing_volume_check(t, p, wanted);
         }
     }
     rpc_reply_fini(&reply);
@@ -242,7 +183,7 @@ bool deploy_volumes_need_release(const struct deploy_target *t)
     for (size_t i = 0; i < t->live->n_processes && !needed; i++) {
         const Fly__V1__AppProcess *live = t->live->processes[i];
         needed = live->n_volumes > 0 && live->slice != 0 &&
-                 is_forgotten(t->command, live->slice, !is_well);
+                 missing_volume_host_is_forgotten(t->command, live->slice, !is_well);
     }
     return needed;
 }

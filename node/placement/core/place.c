@@ -36,7 +36,8 @@ static enum fly_status check(const Fly__V1__Workload *w, const Fly__V1__Volume *
                              has->name, has->machine, has->region);
     }
     /* a release from before the volume grew must still run; `flyrpc deploy` checks new ones */
-    if (w->release == NULL && wanted->size_bytes != 0 && wanted->size_bytes < has->size_bytes) {
+    if (w->release == NULL && !has->thin && wanted->size_bytes != 0 &&
+        wanted->size_bytes < has->size_bytes) {
         fly_size_format(has->size_bytes, size);
         return fly_error_set(
             error, FLY_FAILED_PRECONDITION,

@@ -83,6 +83,14 @@ refuse_text "$err" temporary
 says many 'echo own >/data/file; cat /data/file' own
 expect_exit 0 flyrpc volume list --json
 [ ! -w /sys/dev/block ] || expect_json 'length == 2 and all(.thin)'
+deploy many --volume own:/data:2GB
+[ ! -w /sys/dev/block ] || expect_text "$err" "stays thin"
+says many 'cat /data/file' own
+
+step "an app that is deployed again is told that it has the earlier data"
+expect_exit 0 flyrpc apps destroy store
+deploy store
+expect_text "$err" "starts with the earlier data in /data"
 for app in store many; do expect_exit 0 flyrpc apps destroy "$app"; done
 wait_for 60 "all VMs to end" nothing_left one
 stop_node one

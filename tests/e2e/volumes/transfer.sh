@@ -133,6 +133,8 @@ expect_exit 0 e2fsck -fn "$(directory shop_fixed)/snapshot-1"
 step "a volume grows, online if the kernel lets the host, and never shrinks"
 expect_exit 1 flyrpc volume grow shop_fixed 20MB
 expect_text "$err" "cannot shrink"
+expect_exit 0 flyrpc volume grow shop_db.data 20MB
+expect_text "$err" "stays thin"
 run flyrpc volume extend shop_fixed 60MB
 if [ $((0x$(sed -n 's/^CapEff:\s*//p' /proc/self/status) >> 24 & 1)) = 1 ]; then
     expect_equal "$code" 0 "the exit code of online growth"

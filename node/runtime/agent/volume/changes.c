@@ -80,6 +80,9 @@ static bool may_grow(struct agent *a, struct volume *v, uint64_t size)
     struct fly_error error;
 
     fly_size_format(v->pb.size_bytes, text);
+    if (size < v->pb.size_bytes && v->pb.thin) {
+        return false; /* without a failure, because it can hold that much already */
+    }
     if (size < v->pb.size_bytes) {
         return refuse(v,
                       "its size is %s, and a volume cannot shrink: export it, and import it with "

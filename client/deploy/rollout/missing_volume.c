@@ -1,0 +1,146 @@
+#include "client/deploy/rollout/missing_volume.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/apps/trash/deletion.h"
+#include "client/cli/cluster_version.h"
+#include "fly/v1/admin.rpc.h"
+#include "fly/v1/backups.rpc.h"
+#include "proto/model/software.h"
+
+#define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
+
+/* The live process that has mounted the volume; NULL: none. */
+static const Fly__V1__AppProcess *find_user(const struct deploy_target *t, const char *volume)
+{
+    for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
+        const Fly__V1__AppProcess *live = t->live->processes[i];
+        for (size_t k = 0; live->slice != 0 && k < live->n_volumes; k++) {
+            if (strcmp(live->volumes[k], volume) == 0) {
+                return live;
+            }
+        }
+    }
+    return NULL;
+}
+
+bool missing_volume_host_is_forgotten(struct command *command, uint32_t slice, bool otherwise)
+{
+    const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    bool forgotten = otherwise;
+
+    if (command_try(command, &rpc_admin_slices, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__SlicesReply *list = (const Fly__V1__SlicesReply *)reply.message;
+        forgotten = false;
+        for (size_t i = 0; i < list->n_slices && !forgotten; i++) {
+            forgotten = strtoul(list->slices[i]->slice, NULL, 16) == slice &&
+                        strcmp(list->slices[i]->state, "forgotten") == 0;
+        }
+    }
+    rpc_reply_fini(&reply);
+    return forgotten;
+}
+
+/* A key holder that does not answer may have backups. */
+static bool may_have_backups(struct command *command)
+{
+    const Fly__V1__BackupStatusRequest request = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    const enum fly_status status =
+        command_try(command, &rpc_backups_status, &request.base, &reply, NULL);
+    const bool may = status == FLY_OK ? ((const Fly__V1__BackupStatus *)reply.message)->enabled
+                                      : status != FLY_UNIMPLEMENTED;
+
+    rpc_reply_fini(&reply);
+    return may;
+}
+
+/* Nodes refuse to replace a lost volume (node/apps/core/volume_guard.h), but not before 0.14.0. */
+static int check_lost(const struct deploy_target *t, const Fly__V1__AppProcess *user,
+                      const char *volume)
+{
+    if (!cluster_version_reaches(t->command, SOFTWARE_DATA_SAFETY) &&
+        missing_volume_host_is_forgotten(t->command, user->slice, true) &&
+        may_have_backups(t->command)) {
+        return deploy_refuse(t->command, INVALID,
+                             "volume '%s' was lost with its host: run `flyrpc backup restore --app "
+                             "%s --skip-existing`, or start empty with `tar -c -T /dev/null | "
+                             "flyrpc volume import %s`",
+                             volume, t->name, volume);
+    }
+    command_say(
+        t->command,
+        "warning: no running host has the app's volume '%s': if it was lost with its host, a "
+        "successful deploy starts it empty",
+        volume);
+    return EXIT_DONE;
+}
+
+size_t missing_volume_stem(const char *name)
+{
+    const char *hyphen = strrchr(name, '-');
+    const size_t infix = strlen(UPGRADED_VOLUME_INFIX);
+
+    if (hyphen != NULL && strncmp(hyphen, UPGRADED_VOLUME_INFIX, infix) == 0 &&
+        hyphen[infix] != '\0' && hyphen[infix + strspn(hyphen + infix, "0123456789")] == '\0') {
+        return (size_t)(hyphen - name);
+    }
+    return strlen(name);
+}
+
+static unsigned long version_of(const char *name)
+{
+    const char *rest = name + missing_volume_stem(name);
+
+    return rest[0] != '\0' ? strtoul(rest + strlen(UPGRADED_VOLUME_INFIX), NULL, 10) : 0;
+}
+
+bool missing_volume_precedes(const char *a, const char *b)
+{
+    const size_t stem = missing_volume_stem(a);
+
+    return missing_volume_stem(b) == stem && strncmp(a, b, stem) == 0 &&
+           version_of(a) < version_of(b);
+}
+
+/* The live volume to which a major upgrade has moved the data of `wanted`; NULL: there is none. */
+static const char *find_upgraded(const struct deploy_target *t, const struct deploy_process *p,
+                                 const char *wanted)
+{
+    const Fly__V1__AppProcess *live =
+        strcmp(p->name, "postgres") == 0 ? deploy_target_live(t, p->name) : NULL;
+
+    for (size_t i = 0; live != NULL && i < live->n_volumes; i++) {
+        if (missing_volume_precedes(wanted, live->volumes[i])) {
+            return live->volumes[i];
+        }
+    }
+    return NULL;
+}
+
+int missing_volume_check(const struct deploy_target *t, const struct deploy_process *p,
+                         const Fly__V1__Volume *wanted)
+{
+    const Fly__V1__AppProcess *user = find_user(t, wanted->name);
+    const char *upgraded = find_upgraded(t, p, wanted->name);
+
+    if (user != NULL) {
+        return check_lost(t, user, wanted->name);
+    }
+    if (upgraded != NULL) {
+        return deploy_refuse(t->command, INVALID,
+                             "%s would start empty, because a major upgrade has moved its data "
+                             "from volume '%s' to '%s': deploy the file of `flyrpc add postgres "
+                             "--print-compose --name %s`, or first restore the old volume from the "
+                             "trash",
+                             t->name, wanted->name, upgraded, t->name);
+    }
+    if (t->current != NULL) {
+        command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
+                    wanted->concurrent || wanted->fill ? "is created" : "starts empty");
+        deletion_recall_volume(t->command, t->owner, wanted->name);
+    }
+    return EXIT_DONE;
+}
