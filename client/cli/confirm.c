@@ -1,43 +1,172 @@
 #include "client/cli/confirm.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
 #include "client/lib/output/text.h"
 #include "proto/base/clock.h"
 
-enum { QUESTION_SIZE = 512, ANSWER_SIZE = 16 };
+enum { QUESTION_SIZE = 512, ANSWER_SIZE = 16, WORDS_SIZE = 512, PATIENCE_S = 15, LOOK_MS = 50 };
+
+enum origin { ORIGIN_SCRIPT, ORIGIN_UNCLEAR, ORIGIN_PROMPT };
+
+/* --- who started the command --- */
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+/* The parent's arguments, each with its NUL. Returns their size, or 0. */
+static size_t read_parent(char words[static WORDS_SIZE])
+{
+    (void)snprintf(words, WORDS_SIZE, "/proc/%d/cmdline", (int)getppid());
+    const int fd = open(words, O_RDONLY | O_CLOEXEC);
+    const ssize_t got = fd >= 0 ? read(fd, words, WORDS_SIZE - 1) : 0;
+    const size_t size = got > 0 ? (size_t)got : 0;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    words[size] = '\0';
+    return size;
+}
+
+/* Whether a shell with these arguments runs a file or the text of -c. */
+static bool runs_script(const char *words, size_t size)
+{
+    for (const char *at = words + strlen(words) + 1; at < words + size; at += strlen(at) + 1) {
+        if (at[0] != '-') {
+            return true;
+        }
+        if (at[1] == '-' ? strstr(at, "file") != NULL : strpbrk(at, "is") != NULL) {
+            return false; /* --rcfile, --init-file, -i or -s */
+        }
+    }
+    return false;
+}
+
+static enum origin find_origin(void)
+{
+    char words[WORDS_SIZE];
+    char name[WORDS_SIZE + 2];
+
+    /* A shell gives a typed command a process group of its own, which a script's commands usually
+     * share with the script. Reading the terminal would suspend a background job. */
+    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1 ||
+        tcgetpgrp(STDIN_FILENO) != getpid()) {
+        return ORIGIN_SCRIPT;
+    }
+    const size_t size = read_parent(words);
+    (void)snprintf(name, sizeof name, " %s ", base_name(words[0] == '-' ? words + 1 : words));
+    if (getsid(0) == getpid() || strstr(" sh ash dash bash ksh zsh fish csh tcsh ", name) == NULL) {
+        return ORIGIN_UNCLEAR;
+    }
+    if (runs_script(words, size)) {
+        return ORIGIN_SCRIPT; /* with `set -m` */
+    }
+    /* These shells name the program that they start, which may be a script that ends with `exec`.
+     */
+    const char *started = getenv("_");
+    const bool replaced_script =
+        strstr(" bash zsh ", name) != NULL &&
+        (started == NULL || strcmp(base_name(started), program_invocation_short_name) != 0);
+    return replaced_script ? ORIGIN_UNCLEAR : ORIGIN_PROMPT;
+}
+
+bool command_is_typed(void)
+{
+    return find_origin() != ORIGIN_SCRIPT;
+}
 
 bool command_asks(const struct command *command)
 {
-    /* A shell gives a typed command a process group of its own, which a script's commands share
-     * with the script. Reading the terminal would suspend a background job. */
-    return !command->json && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 &&
-           tcgetpgrp(STDIN_FILENO) == getpid();
+    return !command->json && command_is_typed();
 }
 
-bool command_confirm(struct command *command, const char *format, ...)
+/* --- the question --- */
+
+static bool is_yes(const char *answer)
+{
+    return strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0;
+}
+
+static bool read_answer(void)
+{
+    char answer[ANSWER_SIZE] = "";
+
+    return fgets(answer, sizeof answer, stdin) != NULL && is_yes(answer);
+}
+
+/* The end of the input is no answer, because a script's terminal may have no input. */
+static bool read_answer_or_continue(void)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + (int64_t)PATIENCE_S * 1000;
+    char answer[ANSWER_SIZE] = "";
+
+    while (fly_clock_boot_ms() < until_ms) {
+        struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+        if (poll(&input, 1, 0) > 0 && read(STDIN_FILENO, answer, sizeof answer - 1) > 0) {
+            return is_yes(answer);
+        }
+        if (!session_pause(LOOK_MS)) {
+            return false;
+        }
+    }
+    (void)fputc('\n', stderr);
+    return true;
+}
+
+__attribute__((format(printf, 3, 0))) static bool ask(struct command *command, bool continues,
+                                                      const char *format, va_list arguments)
 {
     const int64_t since_ms = fly_clock_boot_ms();
     char question[QUESTION_SIZE];
     char clean[QUESTION_SIZE];
-    char answer[ANSWER_SIZE] = "";
-    va_list arguments;
 
     if (!command_asks(command)) {
         return true;
     }
-    va_start(arguments, format);
     (void)vsnprintf(question, sizeof question, format, arguments);
-    va_end(arguments);
     text_clean(question, clean, sizeof clean);
-    (void)fprintf(stderr, "%s [y/N] ", clean);
-    const bool confirmed = fgets(answer, sizeof answer, stdin) != NULL &&
-                           (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
+    if (continues) {
+        (void)fprintf(stderr, "%s Without an answer, this continues in %d s. [y/N] ", clean,
+                      PATIENCE_S);
+    } else {
+        (void)fprintf(stderr, "%s [y/N] ", clean);
+    }
+    const bool confirmed = continues ? read_answer_or_continue() : read_answer();
     command->session.limits.until_ms += fly_clock_boot_ms() - since_ms;
     if (!confirmed) {
         command_say(command, "nothing was changed");
     }
+    return confirmed;
+}
+
+bool command_confirm(struct command *command, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    const bool confirmed = ask(command, false, format, arguments);
+    va_end(arguments);
+    return confirmed;
+}
+
+bool command_confirm_recoverable(struct command *command, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    const bool confirmed = ask(command, find_origin() == ORIGIN_UNCLEAR, format, arguments);
+    va_end(arguments);
     return confirmed;
 }

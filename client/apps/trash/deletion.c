@@ -34,7 +34,8 @@ static bool confirm(struct command *command, const struct deletion *d, const cha
                                "%s %s permanently? There is no trash: %s is older than 0.14.0.",
                                action, name, d->outdated);
     }
-    return command_confirm(command, "%s %s? The trash keeps it for up to 7 days.", action, name);
+    return command_confirm_recoverable(command, "%s %s? The trash keeps it for up to 7 days.",
+                                       action, name);
 }
 
 static void say_entry(const struct command *command, struct deletion *d, const char *what,
@@ -49,6 +50,7 @@ static void say_entry(const struct command *command, struct deletion *d, const c
     (void)fly_copy_string(d->id, sizeof d->id, entry->id);
     command_say(command, "the %s is in the trash for up to 7 days: flyrpc trash restore %s", what,
                 entry->id);
+    command_say(command, "to erase it now, run: flyrpc trash empty %s", entry->id);
 }
 
 static void say_unknown(const struct command *command, const char *what, enum fly_status status)

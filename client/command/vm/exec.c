@@ -13,12 +13,14 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "client/apps/app_argument.h"
 #include "client/apps/app_service.h"
 #include "client/cli/command.h"
+#include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/vm_word.h"
 #include "client/command/vm/exec_call.h"
@@ -347,11 +349,30 @@ static void take_option(int key, const char *value, void *user)
     }
 }
 
+/* For -t with redirected output. A script may need the terminal for its program, whereas a person
+ * at a terminal who redirects the output to a file wants the program's bytes. */
+static bool keeps_terminal(const struct talk *t)
+{
+    struct stat output;
+
+    if (command_is_typed() && fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode)) {
+        command_say(&t->command, "the output goes to a file, so the program gets no terminal");
+        return false;
+    }
+    command_say(&t->command,
+                "warning: the output is redirected, and the terminal of -t adds carriage returns "
+                "and error messages to it: omit -t for dumps and archives");
+    return true;
+}
+
 /* A terminal cannot pass on the end of a file or a pipe, so the program would wait for ever. */
 static bool wants_terminal(const struct talk *t)
 {
     if (t->terminal_option == 't' && t->interactive && isatty(STDIN_FILENO) != 1) {
         command_usage("the input is not a terminal: omit -t");
+    }
+    if (t->terminal_option == 't' && isatty(STDOUT_FILENO) != 1) {
+        return keeps_terminal(t);
     }
     return t->terminal_option != 0 ? t->terminal_option == 't'
                                    : isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;

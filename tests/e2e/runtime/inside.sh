@@ -84,6 +84,9 @@ run flyrpc exec -u nobody api -- id
 [ "$code" -ne 0 ] || fail "a command ran as an unknown user"
 expect_text "$err" "no user 'nobody'"
 inside -t api -- perl -e 'exit !-t STDOUT'
+expect_text "$err" "omit -t for dumps"
+expect_exit 0 script -qec "exec flyrpc exec -it api -- perl -e 'print qq(a\\n)' >$tmp/dump" /dev/null
+cmp "$tmp/dump" <(echo a) || fail "a terminal has changed the redirected output"
 expect_exit 64 flyrpc exec -it api -- id
 expect_exit 0 script -qec "flyrpc exec -it api -- perl -e 'exit !-t STDIN'" /dev/null
 expect_exit 1 script -qec "flyrpc exec -T api -- perl -e 'exit !-t STDIN'" /dev/null

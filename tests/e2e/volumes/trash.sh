@@ -54,9 +54,16 @@ expect_exit 1 answering n "flyrpc volume restore data 99"
 expect_text "$out" "[y/N]"
 expect_exit 0 answering n "sh -c 'flyrpc volume restore data 99; echo the script went on'"
 refuse_text "$out" "[y/N]"
+expect_exit 0 answering n "bash -c 'set -m; flyrpc volume restore data 99; echo the script went on'"
+refuse_text "$out" "[y/N]"
+expect_exit 1 script -qec "exec flyrpc volume restore data 99" /dev/null # as under `ssh -t`, and nobody answers
+expect_text "$out" "no snapshot 99 exists"
+expect_exit 0 answering $'flyrpc volume restore data 99\nn\nexit 0' "bash --norc --noediting -i"
+expect_text "$out" "7 days. [y/N]"
 expect_exit 0 flyrpc apps destroy shop --json
 app=$(json_get .trash_id)
 expect_text "$err" "flyrpc trash restore $app"
+expect_text "$err" "flyrpc trash empty $app"
 expect_exit 0 answering y "flyrpc volume remove data"
 expect_trash 'map([.kind, .name, .detail]) == [["volume", "data", "with 1 snapshot"], ["app", "shop", "release 1"]]'
 ! grep -rqa hunter2 "$state"/{workloads,volumes/.trash/"$app"} || fail "the secret is stored in the clear"
