@@ -6,12 +6,15 @@
  * the path of the seed itself is empty.
  *
  * A record "data PATH" marks a file that other checkouts of the project lack. No merge removes it.
+ *
+ * A seed without files leaves its volume alone, unless it has the record "emptied".
  */
 #ifndef FLY_PROTO_MODEL_SEED_ATTRIBUTES_H
 #define FLY_PROTO_MODEL_SEED_ATTRIBUTES_H
 
 #define SEED_ATTRIBUTES_FILE ".flylight-attributes"
 #define SEED_ATTRIBUTES_DATA "data "
+#define SEED_ATTRIBUTES_EMPTIED "emptied"
 
 enum { SEED_ATTRIBUTES_ID_MAX = 65535 };
 

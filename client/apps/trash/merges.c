@@ -286,6 +286,21 @@ void merges_report(const struct merges_target *t, json_t *before, bool detached,
     json_decref(unknown);
 }
 
+enum merges_files merges_find_files(const struct merges_target *t, const char *volume)
+{
+    enum merges_files files = MERGES_NO_FILES;
+    struct look look;
+
+    look_at(t, volume, &look);
+    if (look.merge != NULL && look.merge->followed_count > 0) {
+        files = MERGES_HAS_FILES;
+    } else if (look.merge != NULL && look.merge->removed_count > 0) {
+        files = MERGES_LOST_FILES;
+    }
+    look_fini(&look);
+    return files;
+}
+
 /* --- plans --- */
 
 static bool is_missing(const char *directory, const char *path)
@@ -293,6 +308,9 @@ static bool is_missing(const char *directory, const char *path)
     char whole[2 * PATH_MAX];
     struct stat info;
 
+    if (directory[0] == '\0') {
+        return true;
+    }
     (void)snprintf(whole, sizeof whole, "%s/%s", directory, path);
     return lstat(whole, &info) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }

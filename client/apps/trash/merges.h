@@ -29,8 +29,15 @@ json_t *merges_before(const struct merges_target *t);
 /* After it, also after a failure: shows the new reports, and adds them to the summary
  * (client/lib/output/shape_summary.h). `detached`: the rollout still runs. */
 void merges_report(const struct merges_target *t, json_t *before, bool detached, json_t *summary);
+enum merges_files {
+    MERGES_NO_FILES, /* or its host does not tell */
+    MERGES_HAS_FILES,
+    MERGES_LOST_FILES, /* the last merge removed the last of them */
+};
+/* Whether the volume has files that follow the project. */
+enum merges_files merges_find_files(const struct merges_target *t, const char *volume);
 /* For a plan: adds the files that the volume has from the project, and that the local `directory`
- * lacks. `directory` NULL: the project has a single file there. */
+ * lacks. `directory` NULL: the project has a single file there; "": it has no such directory. */
 void merges_foresee(const struct merges_target *t, const char *volume, const char *directory,
                     json_t *summary);
 

@@ -19,6 +19,7 @@ static int list_volumes(struct stack *stack, struct deploy_target *t)
 
     json_decref(stack->volumes);
     stack->volumes = json_object();
+    stack->target = t;
     request.subject = (char *)(uintptr_t)t->owner;
     if (command_call(t->command, &rpc_edge_volumes, &request.base, false, &reply, &code) ==
         FLY_OK) {

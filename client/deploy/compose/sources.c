@@ -10,20 +10,25 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/cli/cluster_version.h"
 #include "client/deploy/compose/attributes.h"
 #include "client/deploy/compose/seal.h"
 #include "client/deploy/compose/values.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/source/files/context.h"
+#include "client/source/files/tool.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
+#include "proto/model/seed_attributes.h"
+#include "proto/model/software.h"
 
 #define DATABASE_FILES "PG_VERSION ibdata1 aria_log_control WiredTiger appendonlydir"
 #define DATABASE_SUFFIXES ".db .sqlite .sqlite3 .duckdb .rdb .db-wal .sqlite-wal .sqlite3-wal"
 #define PLACEHOLDERS ".gitkeep .keep .gitignore .DS_Store"
 
-enum use { FOLLOW, ONCE, OMIT };
+/* EMPTIED is FOLLOW for a directory whose last file was deleted. */
+enum use { FOLLOW, EMPTIED, ONCE, OMIT };
 
 struct survey {
     uint64_t bytes;
@@ -129,6 +134,14 @@ static void note_ignored(const struct stack *stack, const struct stack_source *s
     json_decref(noted);
 }
 
+static void omit(const struct stack *stack, const struct stack_source *source, const char *why)
+{
+    report(stack->notes, source,
+           stack_format("is not uploaded (%s), and volume %s keeps its own files", why,
+                        source->volume));
+    note_ignored(stack, source, why);
+}
+
 /* A failed deploy leaves its volumes. If the project ran under Docker since then, the host would
  * keep the older database. */
 static void check_left_over(const struct stack *stack, const struct stack_source *source,
@@ -143,6 +156,45 @@ static void check_left_over(const struct stack *stack, const struct stack_source
                      "deploy%s",
                      newer ? " that has changed since the last deploy" : "", source->volume,
                      source->volume, newer ? "; otherwise move the local one away" : ""));
+}
+
+/* git has no empty directories, so a directory disappears with its last file. A plain archive or a
+ * copy of the Compose file may lack a directory for other reasons. */
+static bool is_from_git(const struct stack *stack)
+{
+    const char *const argv[] = {"git", "-C", stack->directory, "ls-files", "--", ".", NULL};
+    char first[PATH_MAX] = "";
+
+    if (stack->root != NULL) {
+        return stack->is_clone;
+    }
+    tool_ask_line(argv, first, sizeof first);
+    return first[0] != '\0';
+}
+
+/* For a directory without files, whose volume exists. */
+static enum use choose_for_empty(const struct stack *stack, const struct stack_source *source)
+{
+    if (stack->target == NULL || source->is_file) {
+        return OMIT;
+    }
+    const struct merges_target asker = {.command = stack->target->command,
+                                        .owner = stack->target->owner};
+    const enum merges_files files = merges_find_files(&asker, source->volume);
+    const char *obstacle = NULL;
+
+    if (files == MERGES_NO_FILES) {
+        return OMIT;
+    }
+    if (source->part.path == NULL && !(source->is_deleted && is_from_git(stack))) {
+        obstacle = "it does not exist; an empty directory would delete the project's files";
+    } else if (cluster_version_below(asker.command, SOFTWARE_WRITTEN_FILES)) {
+        obstacle = "it is empty, and a node is older than 0.15.0";
+    }
+    if (obstacle != NULL && files == MERGES_HAS_FILES) {
+        omit(stack, source, obstacle);
+    }
+    return obstacle != NULL ? OMIT : EMPTIED;
 }
 
 static enum use choose_use(const struct stack *stack, const struct stack_source *source,
@@ -161,10 +213,7 @@ static enum use choose_use(const struct stack *stack, const struct stack_source 
             (s.entries == 2 && access(stack_format("%s/dump.rdb", context.root), F_OK) == 0);
     }
     if (exists && (s.problem != NULL || (s.is_database && is_deployed(live, volume)))) {
-        report(stack->notes, source,
-               stack_format("is not uploaded (%s), and volume %s keeps its own files",
-                            s.problem != NULL ? s.problem : "it is a database", volume));
-        note_ignored(stack, source, s.problem != NULL ? s.problem : "it is a database");
+        omit(stack, source, s.problem != NULL ? s.problem : "it is a database");
         return OMIT;
     }
     if (s.problem != NULL) {
@@ -192,7 +241,10 @@ static enum use choose_use(const struct stack *stack, const struct stack_source 
                             volume));
         return ONCE;
     }
-    return volume == NULL || s.has_files ? FOLLOW : exists ? OMIT : ONCE;
+    if (volume == NULL || s.has_files) {
+        return FOLLOW;
+    }
+    return exists ? choose_for_empty(stack, source) : ONCE;
 }
 
 static void remove_seed(const Fly__V1__Workload *w, const char *volume)
@@ -242,8 +294,13 @@ void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live
     }
     for (size_t i = 0; i < service->source_count; i++) {
         uses[i] = choose_use(service->stack, &service->sources[i], live);
-        service->sources[i].follows = uses[i] == FOLLOW;
-        if (uses[i] == FOLLOW) {
+        service->sources[i].follows = uses[i] == FOLLOW || uses[i] == EMPTIED;
+        if (uses[i] == EMPTIED) {
+            service->sources[i].part.extra_name = SEED_ATTRIBUTES_FILE;
+            service->sources[i].part.extra = (struct fly_bytes){
+                (const uint8_t *)SEED_ATTRIBUTES_EMPTIED, sizeof SEED_ATTRIBUTES_EMPTIED};
+        }
+        if (service->sources[i].follows) {
             parts[count++] = service->sources[i].part;
         } else if (uses[i] == OMIT) {
             remove_seed(&program->workload, service->sources[i].volume);
@@ -261,7 +318,8 @@ void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live
     for (size_t i = 0; i < service->source_count; i++) {
         struct stack_source source = service->sources[i];
         if (uses[i] != OMIT) {
-            const bool first = source.volume != NULL && !is_deployed(live, source.volume);
+            const bool first =
+                source.volume != NULL && uses[i] != EMPTIED && !is_deployed(live, source.volume);
             has_more =
                 (first && attributes_add(service->stack, &source)) || uses[i] == ONCE || has_more;
             parts[count++] = source.part;

@@ -19,6 +19,8 @@ struct stack_source {
     const char *volume; /* the volume that it seeds; NULL: it is mounted read-only */
     bool is_secret;     /* a Compose secret, or a config without a file, which a secret may fill */
     bool is_mount;      /* from `volumes`, so `shown` is its path */
+    bool is_file;       /* its volume holds a single file */
+    bool is_deleted;    /* it is inside the project's directory, and certainly does not exist */
     bool follows;       /* each deploy uploads it; sources_pack sets this */
 };
 
@@ -46,16 +48,18 @@ struct stack {
     const char *app;
     const char *directory;  /* of the project, as a real path */
     const char *root;       /* no file outside this real path is read; NULL: any file may be */
+    bool is_clone;          /* `root` has the files of a commit */
     bool isolated;          /* a stranger wrote the project */
     bool may_publish_https; /* the edges leave TCP port 443 to apps */
     bool seals;             /* all hosts can mount encrypted files */
     json_t *volumes;        /* object: the owner's volumes, true if the app mounts one; or NULL */
-    json_t *secret_names;   /* object: its keys are the secrets of any service; may be NULL */
-    json_t *private_files;  /* see struct redeploy; may be NULL */
-    json_t *originals;      /* from isolation_originals; NULL: the app is no copy */
-    bool any_secret;        /* see compose_request */
-    int64_t last_event_ms;  /* of the app, such as a failed deploy; 0: it has none */
-    char web_service[64];   /* that has the address in the live release; "": none */
+    const struct deploy_target *target; /* is set with `volumes` */
+    json_t *secret_names;  /* object: its keys are the secrets of any service; may be NULL */
+    json_t *private_files; /* see struct redeploy; may be NULL */
+    json_t *originals;     /* from isolation_originals; NULL: the app is no copy */
+    bool any_secret;       /* see compose_request */
+    int64_t last_event_ms; /* of the app, such as a failed deploy; 0: it has none */
+    char web_service[64];  /* that has the address in the live release; "": none */
     uint32_t web_port;
     json_t *kept_options;         /* of each service, by its name; may be NULL */
     struct record_change request; /* the request's options; all zero: it has none */

@@ -71,8 +71,9 @@ static void foresee_merges(const struct stack *stack, const struct deploy_target
                 json_object_get(stack->volumes, source->volume) != NULL &&
                 json_object_get(seen, source->volume) == NULL) {
                 (void)json_object_set_new(seen, source->volume, json_true());
+                const char *directory = source->part.path != NULL ? source->part.path : "";
                 merges_foresee(&target, source->volume,
-                               source->part.inner == NULL ? source->part.path : NULL, summary);
+                               source->part.inner == NULL ? directory : NULL, summary);
             }
         }
     }

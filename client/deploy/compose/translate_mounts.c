@@ -157,6 +157,9 @@ static void mount_from_volume(struct stack_service *service, const char *path, c
                             .origin = stack_origin(SERVICE_KEY(service, "volumes")),
                             .shown = shown_path(root),
                             .volume = name,
+                            .is_file = is_file,
+                            .is_deleted = local.real == NULL && local.problem == 0 &&
+                                          root[0] != '~' && mount_path_below(root, ".") != NULL,
                             .is_mount = true});
 }
 

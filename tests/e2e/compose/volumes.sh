@@ -177,3 +177,21 @@ stack_deploy "$tmp/copy"
 expect_exit 0 fly apps destroy copy
 expect_exit 0 fly trash restore copy
 expect_exit 0 fly exec copy -- cat /site/assets/new
+
+step "the last file of a directory is deleted like any other"
+mkdir -p "$tmp/gate/guests"
+echo 'services: {door: {image: "tools:1", init: true, volumes: ["./guests:/guests"]}}' >"$tmp/gate/compose.yaml"
+guests_are() { expect_exit 0 fly exec gate -- ls /guests && expect_equal "$(cat "$out")" "$1" "the guests"; }
+echo key >"$tmp/gate/guests/bob"
+stack_deploy "$tmp/gate"
+rm -r "$tmp/gate/guests"
+stack_deploy "$tmp/gate"
+expect_text "$err" "./guests is not uploaded"
+guests_are bob
+git -C "$tmp/gate" init -q && git -C "$tmp/gate" add . # git cannot have the empty directory
+stack_deploy "$tmp/gate"
+expect_text "$err" "removed 1 file from volume"
+guests_are ""
+mkdir "$tmp/gate/guests"
+stack_deploy "$tmp/gate" --json
+expect_json '.started == 0'

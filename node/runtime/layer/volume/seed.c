@@ -350,6 +350,19 @@ static bool has_files(const struct manifest *m)
     return false;
 }
 
+static bool is_emptied(void)
+{
+    char record[sizeof SEED_ATTRIBUTES_EMPTIED];
+    const int fd = beneath_open(PROJECT, SEED_ATTRIBUTES_FILE, O_RDONLY | O_NONBLOCK);
+
+    if (fd < 0) {
+        return false;
+    }
+    const ssize_t size = read(fd, record, sizeof record);
+    (void)close(fd);
+    return size == sizeof record && memcmp(record, SEED_ATTRIBUTES_EMPTIED, sizeof record) == 0;
+}
+
 void volume_seed(char **arguments)
 {
     struct seed s = {.data = beneath_open_directory("data")};
@@ -358,8 +371,8 @@ void volume_seed(char **arguments)
     apply(&s);
     (void)manifest_load(&s.base, MANIFEST);
     manifest_scan(&s.project, PROJECT);
-    /* A rollback to a release whose directory was empty leaves the files, as a deploy does. */
-    if (!has_files(&s.project) && has_files(&s.base)) {
+    /* A rollback to a release whose directory began empty leaves the files. */
+    if (!has_files(&s.project) && has_files(&s.base) && !is_emptied()) {
         manifest_fini(&s.project);
         (void)manifest_load(&s.project, MANIFEST);
     }
