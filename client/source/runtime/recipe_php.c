@@ -23,8 +23,6 @@ static const struct {
                   {"intl", " libicu-dev", "NumberFormatter|IntlDateFormatter"},
                   {"ldap", " libldap2-dev", NULL},
                   {"pcntl", "", NULL},
-                  {"pdo_pgsql", " libpq-dev", "pgsql:host="},
-                  {"pgsql", " libpq-dev", "pg_connect("},
                   {"soap", " libxml2-dev", "SoapClient("},
                   {"sockets", "", NULL},
                   {"xsl", " libxslt1-dev", "XSLTProcessor("},
@@ -85,7 +83,7 @@ static void put_extensions(const struct recipe *r, FILE *out)
 {
     json_t *required = list_required(r);
     char names[APP_WORD_SIZE] = "";
-    char packages[APP_WORD_SIZE] = "";
+    char packages[APP_WORD_SIZE] = " libpq-dev";
     bool used[FLY_ARRAY_COUNT(extensions)] = {false};
     char key[32];
 
@@ -104,7 +102,9 @@ static void put_extensions(const struct recipe *r, FILE *out)
     if (detect_has_word(names, "gd")) {
         recipe_run(out, "docker-php-ext-configure gd --with-freetype --with-jpeg --with-webp");
     }
-    (void)fprintf(out, "RUN docker-php-ext-install mysqli pdo_mysql%s\n", names);
+    /* Frameworks do not declare the drivers for the databases of `flyrpc add`. */
+    (void)fprintf(out, "RUN docker-php-ext-install pgsql pdo_pgsql mysqli pdo_mysql%s\n", names);
+    recipe_run(out, "pecl install redis </dev/null && docker-php-ext-enable redis");
     if (json_object_get(required, "ext-zend-opcache") != NULL) { /* newer images include it */
         recipe_run(out, "php -m | grep OPcache || docker-php-ext-install opcache");
     }

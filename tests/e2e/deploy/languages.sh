@@ -81,7 +81,7 @@ export APACHE_RUN_USER=www-data APACHE_RUN_GROUP=www-data APACHE_RUN_DIR=/var/ru
     APACHE_PID_FILE=/var/run/apache2/pid APACHE_LOG_DIR=/var/log/apache2
 exec apache2 -DFOREGROUND
 SH
-    echo '#!/bin/sh' | tee "$tree/usr/local/bin/unzip" >"$tree/usr/local/bin/docker-php-ext-install"
+    echo '#!/bin/sh' | tee "$tree"/usr/local/bin/{unzip,apt-get,pecl,docker-php-ext-{install,enable}} >/dev/null
     chmod +x "$tree"/usr/local/bin/* "$tree/usr/sbin/a2enmod"
     ROOT=$tree "$tree/usr/sbin/a2enmod" mpm_prefork alias authz_core dir mime setenvif 'php*'
     echo 'DirectoryIndex index.php' >"$tree/etc/apache2/conf-enabled/docker-php.conf"

@@ -266,6 +266,8 @@ static void test_dockerfiles(void **state)
          "pdo_mysql intl\n"},
         {{{"index.php", ""}, {"lib/a.php", "new ZipArchive"}}, "pdo_mysql zip\n"},
         {{{"index.php", ""}, {"vendor/a.php", "new ZipArchive"}}, "pdo_mysql\n"},
+        {{{"index.php", ""}}, " libpq-dev\nRUN docker-php-ext-install pgsql pdo_pgsql "},
+        {{{"index.php", ""}}, "docker-php-ext-enable redis"},
         {{{"index.php", "imagecreatefrompng($a)"}}, "docker-php-ext-configure gd"},
         {{{"index.php", ""}, {"composer.json", "{\"require\": {\"ext-zend-opcache\": \"*\"}}"}},
          "docker-php-ext-install opcache"},
