@@ -59,6 +59,7 @@ struct deploy_target {
     bool detaches;          /* the command returns once the cluster has accepted the change */
     bool allow_single_host; /* waives the rule that two hosts store changed secrets */
     bool allow_downtime;    /* see AppRollout */
+    bool requires_snapshot; /* before a new image, whatever the data's size */
     bool only_new;          /* the command refuses an app that exists */
     bool hides_result;      /* a success prints nothing on stdout */
 
@@ -96,6 +97,9 @@ struct deploy_target {
     /* Completes the files of a new release, and returns the exit code. May be NULL. */
     int (*build)(void *user);
     void *user;
+    /* May refuse the complete release, and returns the exit code. May be NULL. */
+    int (*approve)(const struct deploy_target *t, void *approver);
+    void *approver;
     /* Not 0: the main process may be a worker. If it runs so long without opening its port, the
      * rollout sets `is_worker` and shows no failure. */
     int64_t worker_after_ms;

@@ -324,6 +324,10 @@ DEPLOY_SETTING(take_single_host, .name = "allow-single-host",
 DEPLOY_SETTING(take_downtime, .name = "allow-downtime",
                .help = "On a full cluster, stop the last old replica before a new one starts",
                .type = SETTING_FLAG, .has_field = true)
+DEPLOY_SETTING(take_required_snapshot, .name = "require-snapshot",
+               .help = "Start a new image only after a snapshot of its volumes, however large",
+               .type = SETTING_FLAG, .software = SOFTWARE_SNAPSHOT_RULES,
+               .not_in_apps_set = "the command changes no image")
 DEPLOY_SETTING(take_detach, .name = "detach",
                .help = "Return as soon as the cluster has accepted the change",
                .type = SETTING_FLAG, .not_in_api = "a request without `wait` returns at once")

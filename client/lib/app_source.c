@@ -303,6 +303,10 @@ enum fly_status app_source_edit(json_t *record, const char *path, const char *te
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "'%.200s' is not the relative path of a file", path);
     }
+    if (text == NULL) {
+        (void)json_object_del(files, path);
+        return FLY_OK;
+    }
     if (is_variables_file(path)) {
         release_variables(json_object_get(record, "variables"), text_in(file, "text"), text);
     }

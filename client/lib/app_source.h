@@ -43,8 +43,9 @@ json_t *app_source_used_variables(const char *text, json_t *texts);
 
 /* Whether the path is relative, and has no empty, "." or ".." component. */
 bool app_source_path_ok(const char *path);
-/* Replaces or adds a file of the record. A variable from the shell would override the file, so the
- * record loses each variable whose definition the edit changes. Else INVALID_ARGUMENT. */
+/* Replaces or adds a file of the record, or removes it if `text` is NULL. A variable from the shell
+ * would override the file, so the record loses each variable whose definition the edit changes.
+ * Else INVALID_ARGUMENT. */
 enum fly_status app_source_edit(json_t *record, const char *path, const char *text,
                                 struct fly_error *error);
 

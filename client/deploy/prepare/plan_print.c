@@ -4,6 +4,7 @@
 #include "client/cli/advice.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
+#include "client/deploy/rollout/snapshots.h"
 #include "client/lib/output/shape_summary.h"
 
 void plan_print_lines(const char *label, const json_t *lines)
@@ -22,7 +23,19 @@ static void put_json(const struct deploy *d, const struct plan_report *report)
     (void)json_object_update_new(all, report->describe(report));
     (void)json_object_set(all, "alternative",
                           d->alternative != NULL ? d->alternative : json_null());
+    (void)json_object_set_new(all, "snapshots", deploy_snapshots_describe(&d->target));
     command_put_json(shape_summary_into(all, report->summary));
+}
+
+static void put_snapshots(const struct deploy *d)
+{
+    json_t *decisions = deploy_snapshots_describe(&d->target);
+
+    for (size_t i = 0; i < json_array_size(decisions); i++) {
+        command_put_line("snapshot",
+                         json_string_value(json_object_get(json_array_get(decisions, i), "text")));
+    }
+    json_decref(decisions);
 }
 
 static void put_text(const struct deploy *d, const struct plan_report *report)
@@ -30,6 +43,7 @@ static void put_text(const struct deploy *d, const struct plan_report *report)
     command_put_line("name", report->name);
     command_put_line("found", report->found);
     report->put_details(report);
+    put_snapshots(d);
     app_put_audiences(json_object_get(report->summary, "audiences"));
     if (d->target.live != NULL) {
         summary_put(report->summary);

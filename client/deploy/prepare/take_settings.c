@@ -212,6 +212,12 @@ static void take_downtime(struct deploy *d, const struct request_value *value)
     d->target.allow_downtime = true;
 }
 
+static void take_required_snapshot(struct deploy *d, const struct request_value *value)
+{
+    (void)value;
+    d->target.requires_snapshot = true;
+}
+
 static void take_detach(struct deploy *d, const struct request_value *value)
 {
     (void)value;
@@ -291,6 +297,9 @@ static void refuse_conflicts(const struct deploy *d)
     if (d->follows && d->target.allow_downtime) {
         command_usage("--follow cannot be combined with --allow-downtime");
     }
+    if (d->follows && d->target.requires_snapshot) {
+        command_usage("--follow cannot be combined with --require-snapshot");
+    }
     if (d->plan.runtime.writes && (d->follows || json_object_get(given, "runtime") != NULL)) {
         command_usage("--write-dockerfile cannot be combined with --follow or --runtime");
     }
@@ -338,6 +347,8 @@ struct deploy *deploy_create(struct command *command, const struct deploy_reques
     d->redeploy = (struct redeploy){.version = request->source_version, .edits = request->edits};
     d->target.only_new = request->only_new;
     d->target.hides_result = request->hides_result;
+    d->target.approve = request->approve;
+    d->target.approver = request->approver;
     d->target.since_ms = fly_clock_boot_ms();
     program_init(&d->plan.input.program);
     for (size_t i = 0; i < request->value_count; i++) {

@@ -10,6 +10,8 @@
 
 #include "client/lib/app_settings.h"
 
+struct deploy_target;
+
 struct request_value {
     const struct app_setting *setting;
     const char *text; /* "" for a flag */
@@ -32,12 +34,15 @@ struct deploy_request {
     size_t command_count;
 
     const char *source_version; /* makes it a redeploy: client/deploy/prepare/redeploy.h */
-    json_t *edits;              /* in a redeploy: texts by path; NULL: none */
+    json_t *edits;              /* in a redeploy: texts by path, or null to remove; may be NULL */
 
     /* For a deploy that is one step of another command. */
     bool only_new;         /* an app that exists is refused */
     bool without_replicas; /* the services of a project get none */
     bool hides_result;     /* a success prints nothing on stdout */
+    /* As in struct deploy_target. */
+    int (*approve)(const struct deploy_target *t, void *approver);
+    void *approver;
 };
 
 /* `text` is NULL or "" for a flag. */

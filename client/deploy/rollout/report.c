@@ -347,6 +347,9 @@ void deploy_report_detached(struct deploy_target *t, uint32_t number)
 {
     char text[64];
 
+    if (t->hides_result) {
+        return;
+    }
     deploy_report_files(t);
     if (t->command->json) {
         put_json(t, NULL, number, "", 0, 0);

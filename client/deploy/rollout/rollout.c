@@ -11,6 +11,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/report.h"
+#include "client/deploy/rollout/snapshots.h"
 #include "client/deploy/rollout/spec.h"
 #include "client/deploy/rollout/stage.h"
 #include "client/deploy/rollout/volumes.h"
@@ -273,9 +274,11 @@ static int deploy(struct deploy_target *t)
 
     code = code == EXIT_DONE ? deploy_volumes_locate(t) : code;
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
+    code = code == EXIT_DONE && t->approve != NULL ? t->approve(t, t->approver) : code;
     if (code == EXIT_DONE) {
         const struct merges_target merges = deploy_target_merges(t);
         request.rollout = deploy_spec_rollout(t);
+        deploy_snapshots_decide(t, request.rollout);
         request.recreate = t->recreates;
         leave_out_resting(t, &request);
         summarise(t, &request);

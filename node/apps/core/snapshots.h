@@ -10,6 +10,7 @@
 
 #define SNAPSHOT_STATE(name) FLY__V1__APP_SNAPSHOT_STATE__APP_SNAPSHOT_##name
 #define SNAPSHOT_RESULT(name) FLY__V1__APP_SNAPSHOT_RESULT__APP_SNAPSHOT_RESULT_##name
+#define SNAPSHOT_RULE(name) FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_##name
 
 /* Whether the process can write to the volume. */
 bool snapshots_is_writer(const Fly__V1__AppProcess *p, const char *volume);

@@ -146,6 +146,8 @@ struct volumes {
     struct fly_list transfers;
     struct fly_list upgrades;
     struct child_run cleans;
+    bool knows_reflinks;
+    bool reflinks; /* of the file system of `dir` */
 };
 
 struct agent {

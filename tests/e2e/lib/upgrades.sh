@@ -6,7 +6,7 @@
 #   served     accepts one connection, stores an order, and exits
 #   pulls      stores what it fetches from the address in the file /data/source, and then exits
 #
-# The files $tmp/hold-COMMAND stop the hosts' scripts at that command, and $tmp/slow-disk makes a copy take too long.
+# The files $tmp/hold-COMMAND stop the hosts' scripts at that command.
 # shellcheck shell=bash disable=SC2154,SC2016
 . "$root/tests/e2e/lib/database_images.sh"
 
@@ -21,9 +21,7 @@ shim() {
     chmod +x "$tmp/shims/$1"
 }
 hold() { echo "while [ -e $tmp/hold-$1 ]; do echo \$\$ >$tmp/held; sleep 0.1; done"; }
-# The clock of a snapshot stands still, because a busy machine would skip it.
-shim date '+%s%3N' 'echo 0; exit'
-shim timeout '*e-3\ *' "$(hold timeout); [ ! -e $tmp/slow-disk ] || exit 124; shift; exec \"\$@\""
+shim cp '--reflink=always\ *' "[ ! -e unserved ] || $(hold cp)" # a snapshot's copy
 shim mv 'restoring/id\ *' "$(hold mv)"
 PATH=$tmp/shims:$PATH
 

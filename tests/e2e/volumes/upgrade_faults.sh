@@ -35,11 +35,11 @@ expect_exit 0 flyrpc deploy "$shop"
 write first
 
 step "the node is killed during the snapshot, and again between the restores of the two volumes"
-touch "$tmp/hold-timeout"
+touch "$tmp/hold-cp"
 project crash
 expect_exit 0 flyrpc deploy "$shop" --detach
 touch "$tmp/hold-mv"
-interrupt timeout
+interrupt cp
 interrupt mv
 await_rollout
 expect_warning "the cluster restored volumes shop_data, shop_wal"

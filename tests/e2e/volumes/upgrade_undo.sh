@@ -48,10 +48,16 @@ expect_text "$err" "took a snapshot of volumes shop_data, shop_wal"
 write second
 expect_exit 0 flyrpc volume list --json
 expect_json 'all(.[]; .snapshots == [])'
-touch "$tmp/slow-disk"
+expect_exit 0 flyrpc exec shop/db -- busybox fallocate -l 510000000 /data/large
+is_large() { flyrpc volume list --json | jq -e '.[] | select(.name == "shop_data") | .used_bytes > 5e8' >/dev/null; }
+wait_for 120 "the size of the data" is_large
+expect_exit 0 flyrpc deploy "$shop" --plan --json
+expect_json '.snapshots | map([.process, .snapshot]) == [["db", false]]'
+expect_exit 0 flyrpc deploy "$shop" --plan --require-snapshot
+expect_text "$out" "a new image of db starts after a snapshot"
 expect_exit 0 flyrpc rollback shop
 expect_text "$err" "flyrpc rollback shop 4 --with-data"
-expect_text "$err" "more than two seconds of downtime"
+expect_text "$err" "too large to copy"
 expect_logs "1 first 1 1 2 second 1" "1 1 1 2 1"
 dash POST /v1/apps/shop/rollback -H 'Content-Type: application/json' -d '{"release":4,"with_data":true}'
 http_is 202

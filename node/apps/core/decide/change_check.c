@@ -166,6 +166,10 @@ static bool check_deploy(const Fly__V1__ChangeAppRequest *q, struct app_refusal 
                        "command or a backup, and only the cluster sets `snapshots`",
                        APP_SNAPSHOTS_MAX);
     }
+    if ((unsigned)q->rollout->snapshot_rule >
+        FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_REQUIRED) {
+        return INVALID(refusal, "unknown snapshot rule");
+    }
     if (q->any_revision && !q->dry_run) {
         return INVALID(refusal, "a deploy needs the revision that it is based on");
     }

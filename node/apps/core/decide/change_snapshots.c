@@ -20,6 +20,7 @@ static Fly__V1__AppSnapshot *add_snapshot(const struct change *c, uint32_t slice
     snapshot->id = c->v->step_id + index * SNAPSHOT_ID_STEP;
     snapshot->volumes = d->snapshot_volumes[index];
     snapshot->slice = slice;
+    snapshot->rule = d->rollout.snapshot_rule;
     snapshot->release = d->current.pb.number;
     snapshot->next = d->next.pb.number;
     if (old != NULL) {
@@ -155,6 +156,13 @@ static bool add_volumes(struct app_draft *d, Fly__V1__AppSnapshot *snapshot,
             snapshot->cause = (char *)(uintptr_t) "too many volumes belong together";
             break;
         }
+        if (snapshot->rule == SNAPSHOT_RULE(DECIDED) &&
+            app_names_include(d->rollout.large_volumes, d->rollout.n_large_volumes,
+                              p->volumes[i])) {
+            snapshot->state = SNAPSHOT_STATE(SKIPPED);
+            snapshot->cause = (char *)(uintptr_t) "the data is too large to copy while the service "
+                                                  "is down, unless --require-snapshot is given";
+        }
         snapshot->volumes[snapshot->n_volumes++] = p->volumes[i];
     }
     return snapshot->n_volumes > before;
@@ -192,5 +200,6 @@ bool change_plan_snapshots(const struct change *c)
             plan_upgrade(c, p, old);
         }
     }
+    d->rollout.n_large_volumes = 0; /* the snapshots have the result */
     return true;
 }

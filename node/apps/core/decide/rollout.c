@@ -477,6 +477,11 @@ void rollout_step(struct app_draft *d, const struct app_view *v, struct app_time
     const int64_t gap_ms = v->boot_ms - timers->looked_ms;
     const int64_t passed_ms = gap_ms < LOOK_GAP_MAX_MS ? gap_ms : LOOK_GAP_MAX_MS;
     const bool copies = undo_take_reports(d, v);
+    char cause[APP_TEXT_SIZE];
+    if (!app_rollout_has_failed(&d->app) && undo_explain_missing(&d->app, cause, sizeof cause)) {
+        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_HOST, "", cause);
+        return;
+    }
     const struct delay delay = app_rollout_has_failed(&d->app) ? step_failed(d, v, timers)
                                : fresh.phase == PREPARE        ? step_prepare(d, v, timers)
                                : fresh.phase == COMMAND        ? step_command(d, v, timers)

@@ -137,6 +137,20 @@ bool undo_explain_refusal(const Fly__V1__App *app, const struct app_view *v, cha
     return false;
 }
 
+bool undo_explain_missing(const Fly__V1__App *app, char *cause, size_t size)
+{
+    for (size_t i = 0; i < app->rollout->n_snapshots; i++) {
+        const Fly__V1__AppSnapshot *snapshot = app->rollout->snapshots[i];
+        if (snapshot->source == 0 && snapshot->rule == SNAPSHOT_RULE(REQUIRED) &&
+            snapshot->state == SNAPSHOT_STATE(SKIPPED)) {
+            (void)snprintf(cause, size, "the required snapshot of volume %.63s has failed: %.160s",
+                           snapshot->volumes[0], snapshot->cause);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- a failure --- */
 
 /* Why no host can tell that a restore loses nothing; NULL: the snapshot's host may know. */

@@ -22,6 +22,8 @@ bool undo_is_unfinished(const Fly__V1__App *app);
 /* Whether the rollout must fail because a host cannot restore the data that it asks for. */
 bool undo_explain_refusal(const Fly__V1__App *app, const struct app_view *v, char *cause,
                           size_t size);
+/* Whether a snapshot that the rollout requires was skipped, which fails the rollout. */
+bool undo_explain_missing(const Fly__V1__App *app, char *cause, size_t size);
 /* Decides what becomes of each snapshot of a rollout that has failed. True: the rollout has
  * recorded the failure, and waits for hosts. */
 bool undo_defer_failure(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,

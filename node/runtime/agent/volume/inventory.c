@@ -1,10 +1,12 @@
 /* inventory - what a host reports about its volumes. */
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "node/runtime/agent/volume/volume.h"
@@ -112,6 +114,26 @@ static void read_image(struct volume *v, int directory)
     }
 }
 
+/* A clone of an empty file copies nothing, and fails on a file system without reflinks. */
+static bool has_reflinks(struct agent *a)
+{
+    struct volumes *volumes = &a->volumes;
+
+    if (!volumes->knows_reflinks) {
+        const int from = openat(volumes->dir.fd, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+        const int to = openat(volumes->dir.fd, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+        volumes->knows_reflinks = from >= 0 && to >= 0;
+        volumes->reflinks = volumes->knows_reflinks && ioctl(to, FICLONE, from) == 0;
+        if (from >= 0) {
+            (void)close(from);
+        }
+        if (to >= 0) {
+            (void)close(to);
+        }
+    }
+    return volumes->reflinks;
+}
+
 static bool see_user(void *user, const struct volume_holder *holder)
 {
     struct volume *v = user;
@@ -152,6 +174,8 @@ bool volume_read(struct agent *a, const char *owner, const char *name, struct vo
     out->pb.busy = is_busy(a, out, dirfd(list)); /* first: if not, the files show the result */
     read_files(out, list);
     read_image(out, dirfd(list));
+    /* With a standby, `disk` is a FUSE mount. */
+    out->pb.reflinks = has_reflinks(a) && faccessat(dirfd(list), "standby", F_OK, 0) != 0;
     if (out->pb.busy == 0 && read_text(dirfd(list), "words", words)) {
         volume_script_error(words, out->failed);
     }

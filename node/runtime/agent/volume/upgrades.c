@@ -19,6 +19,7 @@
 #include "proto/model/snapshot.h"
 
 #define RESULT(name) FLY__V1__APP_SNAPSHOT_RESULT__APP_SNAPSHOT_RESULT_##name
+#define RULE(name) FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_##name
 #define COPIED "copied\n"
 
 enum {
@@ -111,6 +112,20 @@ static void list_volumes(const Fly__V1__AppSnapshot *s, bool undo, char out[stat
     }
 }
 
+/* For a rollout whose client has not decided. */
+static bool is_too_large(struct agent *a, const Fly__V1__TrashQuestion *q)
+{
+    uint64_t bytes = 0;
+    struct volume v;
+
+    for (size_t i = 0; i < q->snapshot->n_volumes; i++) {
+        if (volume_read(a, q->subject, q->snapshot->volumes[i], &v) && !v.pb.reflinks) {
+            bytes += v.pb.used_bytes;
+        }
+    }
+    return bytes > SNAPSHOT_COPY_BYTES_MAX;
+}
+
 /* False: errno. */
 static bool start_script(struct upgrade *u, const Fly__V1__TrashQuestion *q, bool shared)
 {
@@ -128,8 +143,10 @@ static bool start_script(struct upgrade *u, const Fly__V1__TrashQuestion *q, boo
     }
     list_volumes(s, u->report.undo, list);
     (void)snprintf(stamp, sizeof stamp, "%016" PRIx64 " %s %u", s->id, q->name, s->next);
-    (void)snprintf(flags, sizeof flags, "%s%s%s", q->late ? "late " : "", shared ? "shared " : "",
-                   s->source != 0 ? "rollback " : "");
+    (void)snprintf(flags, sizeof flags, "%s%s%s%s%s", q->late ? "late " : "",
+                   shared ? "shared " : "", s->source != 0 ? "rollback " : "",
+                   s->rule == RULE(REQUIRED) ? "required " : "",
+                   s->rule == RULE(HOST) && is_too_large(u->agent, q) ? "large " : "");
     (void)snprintf(words, sizeof words, "/proc/self/fd/%d", u->words);
     return volume_script_run(u->agent, &u->child, verb, q->subject, more, words, -1);
 }

@@ -8,11 +8,6 @@
 # release leaves `served-ID`, unless its program has ended without traffic.
 # shellcheck shell=sh disable=SC2154
 
-downtime_ms=1800        # leaves 200 ms of two seconds for the node's questions
-copyable=4000000000     # no disk copies more bytes in that time
-too_slow="a copy would add more than two seconds of downtime"
-
-now_ms() { date +%s%3N; }
 has_flag() { case $flags in *"$1 "*) ;; *) false ;; esac }
 has_entry() { [ -e "$trash/$1/data/disk" ]; }
 
@@ -48,15 +43,16 @@ holding() {
 # --- a snapshot ---
 
 lock_briefly() {
-    enter . "$(has_flag late && echo 600 || echo 1)"
+    patience=1
+    if has_flag late || has_flag required; then patience=600; fi
+    enter . "$patience"
     trap 'rm -f new sums' EXIT
 }
 
-check_size() {
+check_room() {
     can_reflink && return
     bytes=$("$tool" volume data-bytes disk) || exit 1
-    [ $((total += bytes)) -le "$copyable" ] || fail "$too_slow"
-    "$tool" volume make-room "$total"
+    "$tool" volume make-room $((total += bytes))
 }
 
 # pause_writes - of the VMs that still have the volume mounted
@@ -72,24 +68,20 @@ pause_writes() {
     mounted fsfreeze -f mount 2>/dev/null || flock -n 8 || fail "cannot freeze the file system"
 }
 
-copy_in_time() {
-    if can_reflink; then set -- cp --reflink=always disk new; else set -- "$tool" volume mirror disk new sums; fi
-    left=$((deadline - $(now_ms)))
-    [ "$left" -gt 0 ] || fail "$too_slow"
-    timeout "${left}e-3" "$@" && return
-    [ $? = 124 ] && fail "$too_slow"
-    exit 1
+copy_disk() {
+    if can_reflink; then cp --reflink=always disk new; else "$tool" volume mirror disk new sums; fi || exit 1
 }
 
-copy_all() { each copy_in_time; }
+copy_all() { each copy_disk; }
 is_saved() { has_entry "$entry"; }
 save_copy() { "$tool" volume trash new upgrade "before release $release of $app" "$entry"; }
 
 take_snapshots() {
     (each is_saved) && return
     ! has_flag late || fail "the host was interrupted"
+    ! has_flag large || fail "the data is too large to copy while the service is down"
     total=0
-    each check_size
+    each check_room
     # shellcheck disable=SC2086
     holding pause_writes copy_all $volumes || exit 1
     echo copied >&2 # the new replicas need not wait until the copies are durable
@@ -193,7 +185,7 @@ restore_snapshots() {
 change_data() {
     owner=$2 trash=${2%/*}/.trash volumes=$3 stamp=$4 flags=$5
     set -- "$1" $stamp
-    id=$2 app=$3 release=$4 deadline=$(($(now_ms) + downtime_ms))
+    id=$2 app=$3 release=$4
     case $1 in
     upgrade)
         holding lock_briefly take_snapshots $volumes

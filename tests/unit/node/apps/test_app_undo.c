@@ -232,6 +232,31 @@ static void test_rollback_with_data(void **state)
     assert_int_equal(x.app->current->number, 2);
 }
 
+static void test_rules(void **state)
+{
+    (void)state;
+    prepare_upgrade(false);
+    x.rollout.snapshot_rule = SNAPSHOT_RULE(DECIDED);
+    x.rollout.large_volumes = both_volumes + 1;
+    x.rollout.n_large_volumes = 1;
+    start_rollout();
+    pass_seconds(10);
+    expect_warning("a large volume", "no snapshot of volumes data, wal was taken");
+    expect_warning("a large volume", "--require-snapshot");
+
+    for (int required = 0; required <= 1; required++) {
+        prepare_upgrade(false);
+        x.rollout.snapshot_rule = required ? SNAPSHOT_RULE(REQUIRED) : SNAPSHOT_RULE(DECIDED);
+        start_rollout();
+        report(SNAPSHOT_RESULT(FAILED), "no space");
+        pass_seconds(WRITERS_FIRST_MS / 1000 + 2);
+        assert_null(x.app->rollout);
+        assert_int_equal(x.app->current->number, required ? 1 : 2);
+    }
+    assert_non_null(
+        strstr(x.app->history[0]->text, "snapshot of volume data has failed: no space"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +265,7 @@ int main(void)
         cmocka_unit_test(test_outcomes_of_a_failure),
         cmocka_unit_test(test_an_undo_waits_for_its_host_but_not_for_ever),
         cmocka_unit_test(test_rollback_with_data),
+        cmocka_unit_test(test_rules),
     };
 
     return cmocka_run_group_tests(tests, NULL, free_fixture);
