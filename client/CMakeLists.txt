@@ -1,8 +1,8 @@
 # client/: libflyrpc (connect, call, mint, watch), the subcommands in rooms of their own, the program.
 
-# The Compose files of `flyrpc add` are embedded.
+# The Compose files of `flyrpc add`, and the script of a major upgrade, are embedded.
 set(templates ${CMAKE_CURRENT_SOURCE_DIR}/command/database/templates)
-file(GLOB template_files ${templates}/*.yaml)
+file(GLOB template_files ${templates}/*)
 set_property(SOURCE command/database/kinds.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_TEMPLATES_DIR="${templates}")
 embeds(command/database/kinds.c ${template_files})
 

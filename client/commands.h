@@ -43,6 +43,7 @@ COMMAND("follow", command_follow, "Show or stop the git branch that an app follo
 
 HEADING("Data:")
 COMMAND("volume", command_volume, "Manage persistent volumes and their snapshots", NULL)
+COMMAND("database", command_database, "Update or upgrade a database, or change its password", NULL)
 COMMAND("trash", command_trash, "Restore deleted volumes, apps and files", NULL)
 COMMAND("images", command_images, "List cached images, or remove unused images", NULL)
 COMMAND("work", command_work, "Manage job queues and run workers", NULL)

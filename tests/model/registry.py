@@ -43,12 +43,13 @@ def make_marker(text):
 
 
 def make_database_layer():
-    """The health check of `flyrpc add postgres`."""
+    """The health check of `flyrpc add postgres`, and the shell of `flyrpc database password`. Both only succeed."""
     layer, script = io.BytesIO(), b"#!/usr/bin/perl\n"
-    info = tarfile.TarInfo("usr/bin/pg_isready")
-    info.size, info.mode = len(script), 0o755
     with tarfile.open(fileobj=layer, mode="w") as archive:
-        archive.addfile(info, io.BytesIO(script))
+        for name in "pg_isready", "sh":
+            info = tarfile.TarInfo(f"usr/bin/{name}")
+            info.size, info.mode = len(script), 0o755
+            archive.addfile(info, io.BytesIO(script))
     return layer.getvalue()
 
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/apps/app_argument.h"
+#include "client/apps/database_secrets.h"
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
@@ -163,6 +164,7 @@ static int apply_set(struct deploy_target *t, void *user)
     for (size_t i = 0; i < given.count; i++) {
         refuse_secret(t, given.list[i]->name);
         say_if_built_with(t, given.list[i]->name, given.list[i]);
+        database_secrets_warn(t->command, t->view.app, given.list[i]->name);
     }
     clear_filled(t);
     for (size_t i = 0; i < given.count; i++) {

@@ -9,7 +9,7 @@
 #include "client/cli/print.h"
 #include "client/command/apps/orders.h"
 #include "client/command/apps/secret_references.h"
-#include "client/command/database/database.h"
+#include "client/command/database/files.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/filled.h"
@@ -47,11 +47,19 @@ struct addition {
 
 /* --- the app that gets the database --- */
 
+/* A URL may have any query, because users add their drivers' options. */
+static bool is_own_url(const struct addition *a, const char *value)
+{
+    const char *url = a->database.url;
+
+    return url != NULL && strcspn(value, "?") == strlen(url) &&
+           strncmp(value, url, strlen(url)) == 0;
+}
+
 /* `value` may be NULL. */
 static bool is_other_value(const struct addition *a, const char *value)
 {
-    return value != NULL && value[0] != '\0' &&
-           (a->database.url == NULL || strcmp(value, a->database.url) != 0);
+    return value != NULL && value[0] != '\0' && !is_own_url(a, value);
 }
 
 static const char *value_in(const json_t *variables, const char *name)
@@ -147,13 +155,26 @@ static int check_app(struct addition *a)
     return code == EXIT_DONE ? load_app(a) : code;
 }
 
+/* A URL that the app has already stays as it is. */
+static char *choose_url(const struct addition *a)
+{
+    for (size_t i = 0; i < a->app.process_count; i++) {
+        const struct deploy_process *p = &a->app.processes[i];
+        const Fly__V1__Variable *old = variables_get(&p->program->variables, a->variable);
+        if (old != NULL && is_own_url(a, old->value) && deploy_target_includes(&a->app, p)) {
+            return stack_format("%s", old->value);
+        }
+    }
+    return stack_format("%s%s", a->database.url, a->database.kind->query);
+}
+
 static void give_secret(struct addition *a)
 {
     struct deploy_target *t = &a->app;
     Fly__V1__Variable url = FLY__V1__VARIABLE__INIT;
 
     url.name = (char *)(uintptr_t)a->variable;
-    url.value = a->database.url;
+    url.value = choose_url(a);
     url.secret = true;
     if (t->service != NULL) {
         a->secrets.may_keep = true;
@@ -234,12 +255,34 @@ static int print_url(struct addition *a)
     int code = database_read(&a->database);
 
     code = code == EXIT_DONE ? database_provide(&a->database) : code;
-    if (code == EXIT_DONE && a->command.json) {
-        command_put_json(json_pack("{s:s,s:s}", "database", a->name, "url", a->database.url));
-    } else if (code == EXIT_DONE) {
-        (void)puts(a->database.url);
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    /* A script may repeat the command, and must get the same URL. */
+    const char *url =
+        stack_format("%s%s", a->database.url, a->database.has_query ? a->database.kind->query : "");
+    if (a->command.json) {
+        command_put_json(json_pack("{s:s,s:s}", "database", a->name, "url", url));
+    } else {
+        (void)puts(url);
     }
     return code;
+}
+
+static int print_compose(struct addition *a)
+{
+    const struct database_kind *kind = a->database.kind;
+
+    if (a->to != NULL || a->variable != NULL || a->database.image != NULL || a->prints_url ||
+        a->command.json) {
+        command_usage("--print-compose can be combined only with --name");
+    }
+    if (a->name != NULL) {
+        return database_file_print(&a->command, kind, a->name);
+    }
+    command_say(&a->command, "this is the file of a new database: for an existing one, add --name");
+    (void)fputs(kind->template, stdout);
+    return EXIT_DONE;
 }
 
 static void take(int key, const char *value, void *user)
@@ -274,11 +317,11 @@ static const char *find_app(struct command *command, const struct command_spec *
                                                 : app_argument.find(command, spec);
 }
 
-static bool consists_of(const char *text, const char *others)
+static bool is_variable_name(const char *text)
 {
     static const char usual[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
 
-    return text[0] != '\0' && strspn(text, stack_format("%s%s", usual, others)) == strlen(text);
+    return text[0] != '\0' && strspn(text, usual) == strlen(text);
 }
 
 static void check_options(struct addition *a)
@@ -301,13 +344,13 @@ static void check_options(struct addition *a)
                       a->name, VOLUME_NAME_SIZE - sizeof DATABASE_VOLUME_SUFFIX);
     }
     a->variable = a->variable != NULL ? a->variable : a->database.kind->variable;
-    if (!consists_of(a->variable, "") || strspn(a->variable, "0123456789") > 0 ||
+    if (!is_variable_name(a->variable) || strspn(a->variable, "0123456789") > 0 ||
         persistent_is_internal(a->variable) || strncmp(a->variable, "FLY_", strlen("FLY_")) == 0) {
         command_usage("--variable needs a name such as CACHE_URL; names that begin with FLY_ or "
                       "FLYLIGHT_ are reserved");
     }
-    if (image != NULL && !consists_of(image, "-./:@")) {
-        command_usage("--image needs the name of an image in a registry, such as postgres:16");
+    if (image != NULL) {
+        database_check_image(image);
     }
 }
 
@@ -328,7 +371,8 @@ COMMAND_MAIN(command_add)
         {"image", KEY_IMAGE, "IMAGE", 0, "Use another version or variant of the official image", 0},
         {"print-url", KEY_PRINT_URL, NULL, 0,
          "Print the URL with its password, instead of changing an app", 0},
-        {"print-compose", KEY_PRINT_COMPOSE, NULL, 0, "Only print the database's Compose file", 0},
+        {"print-compose", KEY_PRINT_COMPOSE, NULL, 0,
+         "Only print the Compose file of the database --name, or of a new one", 0},
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         {0}};
@@ -356,12 +400,7 @@ COMMAND_MAIN(command_add)
     a.to = a.command.words[0][0] != '\0' ? a.command.words[0] : NULL;
     a.database.kind = database_kind_find(a.command.words[1]);
     if (a.prints_compose) {
-        if (a.to != NULL || a.name != NULL || a.variable != NULL || a.database.image != NULL ||
-            a.prints_url || a.command.json) {
-            command_usage("--print-compose cannot be combined with other options");
-        }
-        (void)fputs(a.database.kind->template, stdout);
-        return command_end(&a.command, EXIT_DONE);
+        return command_end(&a.command, print_compose(&a));
     }
     return run(&a);
 }

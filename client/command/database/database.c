@@ -1,5 +1,6 @@
 #include "client/command/database/database.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <signal.h>
 #include <sodium.h>
@@ -13,6 +14,7 @@
 #include "client/cli/print.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/driver/driver.h"
+#include "client/deploy/rollout/missing_volume.h"
 #include "client/lib/scratch.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -20,9 +22,7 @@
 #include "proto/base/process.h"
 #include "proto/model/software.h"
 
-enum { PASSWORD_BYTES = 20, ARGUMENTS_MAX = 16, LOOK_MS = 20 };
-
-#define REFUSED FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE
+enum { PASSWORD_BYTES = 20, LOOK_MS = 20 };
 
 /* --- what exists --- */
 
@@ -39,10 +39,14 @@ static int refuse_old_data(struct database *d)
     if (command_call(command, &rpc_edge_volumes, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__VolumesReply *list = (const Fly__V1__VolumesReply *)reply.message;
         for (size_t i = 0; i < list->n_volumes; i++) {
-            exists = exists || strcmp(list->volumes[i]->name, name) == 0;
+            const char *other = list->volumes[i]->name;
+            if (strcmp(other, name) == 0 || missing_volume_precedes(name, other)) {
+                name = stack_format("%s", other);
+                exists = true;
+            }
         }
         if (exists) {
-            code = deploy_refuse(command, REFUSED,
+            code = deploy_refuse(command, DATABASE_REFUSED,
                                  "the volume %s remains of an earlier database, whose password is "
                                  "unknown: bring that app back with `flyrpc trash restore`, choose "
                                  "another --name, or run `flyrpc volume remove %s`",
@@ -58,11 +62,13 @@ static int refuse_old_data(struct database *d)
     return code;
 }
 
-static bool offers_port(const Fly__V1__Service *service, uint32_t port)
+static bool is_of_kind(const Fly__V1__AppRelease *live, const struct database_kind *kind)
 {
+    const Fly__V1__Service *service = live->processes[0]->service;
+
     for (size_t i = 0; service != NULL && i < service->n_link_ports; i++) {
-        if (service->link_ports[i] == port) {
-            return true;
+        if (service->link_ports[i] == kind->port) {
+            return strcmp(live->processes[0]->name, kind->name) == 0;
         }
     }
     return false;
@@ -71,9 +77,7 @@ static bool offers_port(const Fly__V1__Service *service, uint32_t port)
 static int read_url(struct database *d)
 {
     struct deploy_target *t = &d->app;
-    const Fly__V1__AppProcess *server = t->live->processes[0];
-    const bool fits =
-        strcmp(server->name, d->kind->name) == 0 && offers_port(server->service, d->kind->port);
+    const bool fits = is_of_kind(t->live, d->kind);
     const int code = fits ? deploy_target_load(t) : EXIT_DONE;
 
     if (code != EXIT_DONE) {
@@ -82,19 +86,21 @@ static int read_url(struct database *d)
     const Fly__V1__Variable *password =
         fits ? variables_get(&t->previous->variables, d->kind->secrets[0]) : NULL;
     if (password == NULL) {
-        return deploy_refuse(t->command, REFUSED,
+        return deploy_refuse(t->command, DATABASE_REFUSED,
                              "the app %s exists, and is not a database of `flyrpc add %s`: choose "
                              "another --name",
                              t->name, d->kind->name);
     }
     const Fly__V1__Image *image = t->previous->workload.image;
     if (d->image != NULL && image != NULL && strcmp(image->name, d->image) != 0) {
-        return deploy_refuse(t->command, REFUSED,
+        return deploy_refuse(t->command, DATABASE_REFUSED,
                              "%s already runs %s, and --image applies only to a new database: omit "
-                             "the option, or choose another --name",
+                             "the option, choose another --name, or see `flyrpc database --help`",
                              t->name, image->name);
     }
     d->url = database_kind_url(d->kind, t->name, password->value);
+    d->has_query = d->kind->query_variable != NULL &&
+                   variables_get(&t->previous->variables, d->kind->query_variable) != NULL;
     return EXIT_DONE;
 }
 
@@ -108,10 +114,10 @@ int database_read(struct database *d)
         return code;
     }
     if (deploy_target_name_taken(t, why)) {
-        return deploy_refuse(t->command, REFUSED, "%s: choose another --name", why);
+        return deploy_refuse(t->command, DATABASE_REFUSED, "%s: choose another --name", why);
     }
     if (strcmp(t->owner, deploy_claims(t->command).subject) != 0) {
-        return deploy_refuse(t->command, REFUSED,
+        return deploy_refuse(t->command, DATABASE_REFUSED,
                              "the name %s belongs to an app of the user %s: choose another --name",
                              t->name, t->owner);
     }
@@ -124,6 +130,103 @@ int database_read(struct database *d)
                              "(see 'flyrpc members')");
     }
     return refuse_old_data(d);
+}
+
+int database_open(struct database *d, struct command *command, const char *name,
+                  enum deploy_purpose purpose)
+{
+    struct deploy_target *t = &d->app;
+
+    deploy_target_init(t, command, name);
+    int code = deploy_target_read(t, purpose);
+    code = code == EXIT_DONE ? deploy_target_require(t) : code;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    d->kind = t->live != NULL ? database_kind_named(t->live->processes[0]->name) : NULL;
+    const bool fits = d->kind != NULL && is_of_kind(t->live, d->kind);
+    code = fits ? deploy_target_load(t) : EXIT_DONE;
+    if (code == EXIT_DONE && (!fits || t->previous->workload.image == NULL)) {
+        return deploy_refuse(command, DATABASE_REFUSED,
+                             "%s is not a database of `flyrpc add`: see `flyrpc apps`", name);
+    }
+    return code;
+}
+
+const char *database_image(const struct database *d)
+{
+    return d->app.previous->workload.image->name;
+}
+
+bool database_release_is_upgrade(const Fly__V1__AppRelease *release)
+{
+    return release->n_processes == 2 &&
+           strcmp(release->processes[1]->name, DATABASE_UPGRADE_SERVICE) == 0 &&
+           deploy_has_name(release->processes[0]->read_only_volumes,
+                           release->processes[0]->n_read_only_volumes,
+                           release->processes[1]->n_read_only_volumes > 0
+                               ? release->processes[1]->read_only_volumes[0]
+                               : "");
+}
+
+bool database_is_upgrading(const struct database *d)
+{
+    return database_release_is_upgrade(d->app.live);
+}
+
+int database_refuse_upgrading(const struct database *d)
+{
+    if (!database_is_upgrading(d)) {
+        return EXIT_DONE;
+    }
+    const Fly__V1__Variable *version = variables_get(&d->app.previous->variables, "NEW_VERSION");
+    return deploy_refuse(d->app.command, DATABASE_REFUSED,
+                         "an upgrade of %s is unfinished: run `flyrpc database upgrade %s --to %s`",
+                         d->app.name, d->app.name, version != NULL ? version->value : "VERSION");
+}
+
+int database_require_owner(const struct database *d)
+{
+    const struct token_claims claims = deploy_claims(d->app.command);
+
+    if (strcmp(claims.subject, d->app.owner) == 0 || (claims.scopes & TOKEN_SCOPE_ADMIN) != 0) {
+        return EXIT_DONE;
+    }
+    return deploy_refuse(
+        d->app.command, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+        "only %s, who owns %s, or an admin can do this", d->app.owner, d->app.name);
+}
+
+int database_require_running(const struct database *d)
+{
+    const Fly__V1__AppStatus *status = d->app.view.status;
+
+    if (status->healthy > 0) {
+        return EXIT_DONE;
+    }
+    return deploy_refuse(d->app.command, DATABASE_REFUSED,
+                         "%s must be running, and is %s: see `flyrpc status %s`", d->app.name,
+                         status->state, d->app.name);
+}
+
+void database_check_image(const char *image)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@";
+
+    if (!isalnum((unsigned char)image[0]) || image[strspn(image, allowed)] != '\0') {
+        command_usage("--image needs the name of an image in a registry, such as postgres:16");
+    }
+}
+
+const char *database_new_password(void)
+{
+    uint8_t random[PASSWORD_BYTES];
+    char *password = deploy_allocate(2 * PASSWORD_BYTES + 1);
+
+    randombytes_buf(random, sizeof random);
+    fly_hex_encode(random, sizeof random, password);
+    return password;
 }
 
 /* --- other commands as steps --- */
@@ -146,10 +249,9 @@ static int wait_for_child(pid_t child)
     return ended == child && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_ERROR;
 }
 
-/* `argv` has room for the shared options. Only the result of a step that fails is shown. */
-static int run_step(const struct command *command, const char *argv[static ARGUMENTS_MAX])
+static void add_shared_options(const struct command *command,
+                               const char *argv[static DATABASE_ARGUMENTS_MAX])
 {
-    const int output = scratch_file();
     size_t count = 0;
 
     while (argv[count] != NULL) {
@@ -159,6 +261,34 @@ static int run_step(const struct command *command, const char *argv[static ARGUM
         argv[count++] = stack_format("--timeout=%lldms", (long long)command->timeout_given_ms);
     }
     argv[count] = command->json ? "--json" : NULL;
+}
+
+int database_run_quietly(const struct command *command, const char *const *argv)
+{
+    const int output = scratch_file();
+    const pid_t child = output >= 0 ? command_again(command, argv, output) : -1;
+
+    if (output >= 0) {
+        (void)close(output);
+    }
+    return child > 0 ? wait_for_child(child) : EXIT_ERROR;
+}
+
+int database_run_instead(const struct command *command,
+                         const char *argv[static DATABASE_ARGUMENTS_MAX])
+{
+    add_shared_options(command, argv);
+    const pid_t child = command_again(command, argv, -1);
+    return child > 0 ? wait_for_child(child)
+                     : command_fail_text(command, "cannot start another flyrpc process");
+}
+
+/* Only the result of a step that fails is shown. */
+static int run_step(const struct command *command, const char *argv[static DATABASE_ARGUMENTS_MAX])
+{
+    const int output = scratch_file();
+
+    add_shared_options(command, argv);
     const pid_t child = output >= 0 ? command_again(command, argv, output) : -1;
     const int code = child > 0 ? wait_for_child(child)
                                : command_fail_text(command, "cannot start another flyrpc process");
@@ -177,16 +307,11 @@ static int run_step(const struct command *command, const char *argv[static ARGUM
 
 static bool write_project(const struct database *d, const char *path)
 {
-    json_t *override = json_pack("{s:{s:{s:s*}}}", "services", d->kind->name, "image", d->image);
     FILE *file = fopen(stack_format("%s/compose.yaml", path), "we");
-    bool ok = file != NULL && fputs(d->kind->template, file) >= 0;
+    const bool ok =
+        file != NULL && fputs(database_kind_file(d->kind->template, d->image), file) >= 0;
 
-    ok = (file == NULL || fclose(file) == 0) && ok;
-    ok = ok && (d->image == NULL ||
-                json_dump_file(override, stack_format("%s/compose.override.yaml", path),
-                               JSON_INDENT(2)) == 0);
-    json_decref(override);
-    return ok;
+    return (file == NULL || fclose(file) == 0) && ok;
 }
 
 static char directory[SCRATCH_PATH_SIZE];
@@ -212,12 +337,8 @@ static int create(const struct database *d)
     FLY_CHECK(atexit(remove_directory) == 0);
     request_add(&request, app_setting_named("name"), stack_format("%s", d->app.name));
     for (size_t i = 0; i < DATABASE_SECRETS_MAX && d->kind->secrets[i] != NULL; i++) {
-        uint8_t random[PASSWORD_BYTES];
-        char password[2 * PASSWORD_BYTES + 1];
-        randombytes_buf(random, sizeof random);
-        fly_hex_encode(random, sizeof random, password);
         request_add(&request, app_setting_named("secret"),
-                    stack_format("%s=%s", d->kind->secrets[i], password));
+                    stack_format("%s=%s", d->kind->secrets[i], database_new_password()));
     }
     if (d->region != NULL && d->region[0] != '\0') {
         request_add(&request, app_setting_named("region"), stack_format("%s", d->region));
@@ -233,7 +354,7 @@ static int create(const struct database *d)
 
 static int start(const struct database *d)
 {
-    const char *argv[ARGUMENTS_MAX] = {"flyrpc", "scale", d->app.name, "1"};
+    const char *argv[DATABASE_ARGUMENTS_MAX] = {"flyrpc", "scale", d->app.name, "1"};
     const Fly__V1__AppStatus *status = d->app.view.status;
 
     if (status->healthy > 0 && strcmp(status->state, "running") == 0) {

@@ -13,18 +13,47 @@
 #include "client/command/database/kinds.h"
 #include "client/deploy/deploy_target.h"
 
+#define DATABASE_REFUSED FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE
+#define DATABASE_UPGRADE_SERVICE "upgrade" /* only in the first release of a major upgrade */
+
+enum { DATABASE_ARGUMENTS_MAX = 16 };
+
 struct database {
     const struct database_kind *kind;
     const char *image;  /* NULL: the template's */
     const char *region; /* NULL: any */
     bool allow_single_host;
     struct deploy_target app; /* the caller initializes it */
-    char *url;                /* database_read sets it; NULL: the app does not exist */
+    /* database_read sets these. */
+    char *url;      /* without a query; NULL: the app does not exist */
+    bool has_query; /* the database was created with the query of its kind */
 };
 
 /* Refuses a name that is in other use, and data whose password is unknown. Changes nothing. */
 int database_read(struct database *d);
 /* After database_read: creates the app unless it exists, and waits until the server is healthy. */
 int database_provide(struct database *d);
+
+/* Reads an existing database of any kind, with its programs. */
+int database_open(struct database *d, struct command *command, const char *name,
+                  enum deploy_purpose purpose);
+/* These need a database that exists. */
+const char *database_image(const struct database *d);
+bool database_is_upgrading(const struct database *d);
+int database_refuse_upgrading(const struct database *d);
+int database_require_owner(const struct database *d); /* or an admin */
+int database_require_running(const struct database *d);
+
+bool database_release_is_upgrade(const Fly__V1__AppRelease *release);
+/* Calls command_usage unless it is a name that needs no quoting. */
+void database_check_image(const char *image);
+/* The text lasts until the process ends. */
+const char *database_new_password(void);
+
+/* Both run flyrpc and return its exit code. The first drops its output. The second adds the shared
+ * options to `argv`, and leaves the result to it. */
+int database_run_quietly(const struct command *command, const char *const *argv);
+int database_run_instead(const struct command *command,
+                         const char *argv[static DATABASE_ARGUMENTS_MAX]);
 
 #endif

@@ -6,14 +6,21 @@
 #include "client/deploy/compose/stack.h"
 #include "proto/base/check.h"
 
-#define TEMPLATE(name)                                                                             \
-    __asm__(".section .rodata\nfly_template_" #name ":\n.incbin \"" FLY_TEMPLATES_DIR "/" #name    \
-            ".yaml\"\n.byte 0\n.previous");                                                        \
+#define TEMPLATE(name, suffix)                                                                     \
+    __asm__(".section .rodata\nfly_template_" #name ":\n.incbin \"" FLY_TEMPLATES_DIR              \
+            "/" #name suffix "\"\n.byte 0\n.previous");                                            \
     extern const char fly_template_##name[]
 
-TEMPLATE(postgres);
-TEMPLATE(mariadb);
-TEMPLATE(redis);
+TEMPLATE(postgres, ".yaml");
+TEMPLATE(mariadb, ".yaml");
+TEMPLATE(redis, ".yaml");
+TEMPLATE(upgrade, ".sh");
+
+#define IMAGE_LINE "\n    image: "
+
+/* Both take their statements from stdin. A generated password needs no quoting. */
+#define PSQL "psql -Xqw -v ON_ERROR_STOP=1 -U \"$POSTGRES_USER\" -d postgres"
+#define MARIADB "MYSQL_PWD=$MARIADB_ROOT_PASSWORD mariadb -u root"
 
 static const struct database_kind kinds[] = {
     {.name = "postgres",
@@ -23,7 +30,16 @@ static const struct database_kind kinds[] = {
      .scheme = "postgresql",
      .user = "app",
      .port = 5432,
-     .path = "/app"},
+     .path = "/app",
+     .query = "?sslmode=disable", /* Go's lib/pq would demand TLS, which the image lacks */
+     .query_variable = "PGSSLMODE",
+     .version_variable = "PG_VERSION",
+     .needs_dump = true,
+     .login_script = "echo 'select 1' | " PSQL,
+     .password_script = "echo \"set log_statement = none; set log_min_duration_statement = -1;"
+                        "alter role current_user password '$POSTGRES_PASSWORD';"
+                        "select pg_terminate_backend(pid) from pg_stat_activity where usename = "
+                        "current_user and client_addr is not null;\" | " PSQL},
     {.name = "mariadb",
      .template = fly_template_mariadb,
      .secrets = {"MARIADB_PASSWORD", "MARIADB_ROOT_PASSWORD"},
@@ -31,7 +47,12 @@ static const struct database_kind kinds[] = {
      .scheme = "mysql",
      .user = "app",
      .port = 3306,
-     .path = "/app"},
+     .path = "/app",
+     .query = "",
+     .version_variable = "MARIADB_VERSION",
+     .login_script = "echo 'select 1' | " MARIADB,
+     .password_script = "echo \"alter user '$MARIADB_USER'@'%' identified by '$MARIADB_PASSWORD';"
+                        "kill user '$MARIADB_USER';\" | " MARIADB},
     {.name = "redis",
      .template = fly_template_redis,
      .secrets = {"REDIS_PASSWORD"},
@@ -39,17 +60,46 @@ static const struct database_kind kinds[] = {
      .scheme = "redis",
      .user = "default",
      .port = 6379,
-     .path = ""},
+     .path = "",
+     .query = "",
+     .version_variable = "REDIS_VERSION"},
 };
 
-const struct database_kind *database_kind_find(const char *name)
+const struct database_kind *database_kind_named(const char *name)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(kinds); i++) {
         if (strcmp(kinds[i].name, name) == 0) {
             return &kinds[i];
         }
     }
-    command_usage("'%.40s' is not one of postgres, mariadb, redis", name);
+    return NULL;
+}
+
+const struct database_kind *database_kind_find(const char *name)
+{
+    const struct database_kind *kind = database_kind_named(name);
+
+    if (kind == NULL) {
+        command_usage("'%.40s' is not one of postgres, mariadb, redis", name);
+    }
+    return kind;
+}
+
+const char *database_kind_file(const char *template, const char *image)
+{
+    const char *line = strstr(template, IMAGE_LINE);
+
+    if (image == NULL || line == NULL) {
+        return line != NULL ? template : NULL;
+    }
+    const char *old = line + strlen(IMAGE_LINE);
+    return stack_format("%.*s%s%s", (int)(old - template), template, image,
+                        old + strcspn(old, "\n"));
+}
+
+const char *database_upgrade_script(void)
+{
+    return fly_template_upgrade;
 }
 
 char *database_kind_url(const struct database_kind *kind, const char *app, const char *password)

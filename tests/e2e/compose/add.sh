@@ -4,43 +4,15 @@
 # Labels: long
 # shellcheck disable=SC2154
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
-. "$root/tests/e2e/lib/compose/stack.sh"
-find_postgres
+. "$root/tests/e2e/lib/compose/servers.sh"
 needs "$postgres_bin/psql" redis-check-rdb redis-cli
-
-# image_entrypoint USER DIRECTORY - stdin runs as that user, who gets the directory
-image_entrypoint() {
-    image_user "$1" 999
-    mkdir -p "$tree$2"
-    install -d -m 1777 "$tree"/run/{postgresql,mysqld}
-    {
-        printf '#!/bin/sh -e\nif [ "$(id -u)" = 0 ]; then\n    chown %s %s\n    chmod 700 %s\n' "$1" "$2" "$2"
-        printf '    exec setpriv --reuid 999 --regid 999 --clear-groups "$0" "$@"\nfi\n'
-        cat
-    } >"$tree/usr/local/bin/entrypoint"
-    chmod +x "$tree/usr/local/bin/entrypoint"
-}
 
 # image_name KIND - as the template has it
 image_name() { flyrpc add "$1" --print-compose | sed -n 's/^ *image: //p'; }
 
 push_postgres() {
-    image_begin postgres postgresql-15
-    rm -rf "$tree/usr/lib/postgresql/$postgres_version"/lib/{bitcode,llvmjit*}
-    image_add "$postgres_bin"/{pg_isready,psql}
-    mkdir -p "$tree/usr/share/zoneinfo"
-    image_entrypoint postgres /var/lib/postgresql/data <<'SH'
-if [ ! -e "$PGDATA/PG_VERSION" ]; then
-    echo "$POSTGRES_PASSWORD" >/tmp/password
-    initdb --username "$POSTGRES_USER" --pwfile /tmp/password --auth trust --no-sync
-    echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
-    echo "create database $POSTGRES_DB" | postgres --single postgres
-fi
-exec "$@" -h '*'
-SH
-    image_push "$(image_name postgres)" --config.env "PATH=/usr/local/bin:/usr/bin:$postgres_bin" \
-        --config.entrypoint entrypoint --config.cmd postgres --config.volume /var/lib/postgresql/data \
-        --config.exposedports 5432/tcp --config.stopsignal SIGINT
+    postgres_tree_from_debian
+    push_postgres_tree "$(image_name postgres)" "$postgres_bin"
 }
 
 push_mariadb() {
@@ -51,11 +23,13 @@ push_mariadb() {
 if [ ! -d /var/lib/mysql/mysql ]; then
     mariadb-install-db --datadir=/var/lib/mysql --force --skip-name-resolve --skip-test-db
     echo "create database $MARIADB_DATABASE;
-grant all on $MARIADB_DATABASE.* to '$MARIADB_USER'@'%' identified by '$MARIADB_PASSWORD';" >/tmp/init.sql
+grant all on $MARIADB_DATABASE.* to '$MARIADB_USER'@'%' identified by '$MARIADB_PASSWORD';
+create user healthcheck@localhost;
+alter user root@localhost identified by '$MARIADB_ROOT_PASSWORD';" >/tmp/init.sql
 fi
 exec "$@" --datadir=/var/lib/mysql --init-file=/tmp/init.sql --skip-name-resolve
 SH
-    printf '#!/bin/sh\nexec mariadb -e "select 1"\n' >"$tree/usr/local/bin/healthcheck.sh"
+    printf '#!/bin/sh\nexec mariadb -u healthcheck -e "select 1"\n' >"$tree/usr/local/bin/healthcheck.sh"
     chmod +x "$tree/usr/local/bin/healthcheck.sh"
     image_push "$(image_name mariadb)" --config.entrypoint entrypoint --config.cmd mariadbd \
         --config.volume /var/lib/mysql --config.exposedports 3306/tcp
@@ -79,12 +53,6 @@ has_key() { expect_answer 7 "$1" 'redis-cli -u "$REDIS_URL" get key'; }
 refuses() {
     expect_exit 1 fly add "${@:2}"
     expect_text "$err" "$1"
-}
-# in_background LOG ARGUMENT... - runs flyrpc on the laptop, as the process group $client
-in_background() {
-    env -i PATH="$PATH" HOME="$tmp/home$laptop" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
-        nsenter --net="/run/netns/$(space "$laptop")" setsid flyrpc "${@:2}" >"$1" 2>&1 </dev/null &
-    client=$!
 }
 has_no_app() { stack_is "$1" '.state == "destroyed"' || fail "the app $1 was created"; }
 
@@ -124,7 +92,7 @@ stack_is api-postgres '.app.current.processes[0] | .unpublished and .checked and
     fail "the database is not private"
 expect_exit 0 fly add postgres --name api-postgres --print-url
 url=$(cat "$out")
-password=$(sed -E 's,^postgresql://app:([0-9a-f]{40})@api-postgres.internal:5432/app$,\1,' "$out")
+password=$(sed -E 's,^postgresql://app:([0-9a-f]{40})@api-postgres.internal:5432/app\?sslmode=disable$,\1,' "$out")
 expect_equal "${#password}" 40 "the length of the password"
 refuse_text "$tmp/first" "$password"
 
@@ -201,6 +169,28 @@ has_key shop/web
 
 step "the printed Compose file redeploys the database"
 mkdir "$tmp/cache"
-fly add redis --print-compose >"$tmp/cache/compose.yaml"
+fly add redis --print-compose --name shop-redis >"$tmp/cache/compose.yaml"
 stack_deploy "$tmp/cache" --name shop-redis
+has_key shop/web
+
+step "each server gets a new password, and so does each app that uses it"
+expect_exit 0 fly secrets set api "PGPASSWORD=$(sed -E 's,.*:(\w+)@.*,\1,' <<<"$url")"
+expect_exit 0 fly database password api-postgres --json
+expect_json '.apps == ["api"]'
+has_order api
+expect_answer 42 api "$postgres_bin/psql -h api-postgres.internal -U app -tAc 'select * from orders'"
+expect_exit 2 fly exec api -- "$postgres_bin/psql" "$url" -c 'select 1'
+expect_text "$err" "password authentication failed"
+# signs_in CODE PASSWORD - to MariaDB
+signs_in() {
+    expect_exit "$1" fly launch --region SIN --cores 1 --memory 200MB --link api-mariadb --image "$(image_name mariadb)" \
+        --entrypoint mariadb --rm -- -u"$user" -p"$2" -h"$host" -P"$port" "$name" -e 'select * from t'
+}
+expect_exit 0 fly database password api-mariadb
+signs_in 1 "$password"
+expect_exit 0 fly exec api -- printenv SECOND_URL
+signs_in 0 "$(sed -E 's,.*:(\w+)@.*,\1,' "$out")"
+expect_exit 0 fly database password shop-redis --json
+expect_json '.apps == ["api", "shop"]'
+has_key api
 has_key shop/web

@@ -1,0 +1,20 @@
+/* flyrpc database - maintains a database of `flyrpc add`. */
+#include "client/command/database/commands.h"
+
+#include "client/cli/dispatch.h"
+#include "proto/base/check.h"
+
+COMMAND_MAIN(command_database)
+{
+    static const struct command_entry commands[] = {
+        {"update", database_update_command, "Update a database's image, and keep its variant",
+         "shop-postgres"},
+        {"upgrade", database_upgrade_command, "Upgrade PostgreSQL to a new major version",
+         "shop-postgres --to 18"},
+        {"password", database_password_command,
+         "Change the password in a database and in the apps that use it", "shop-postgres"},
+    };
+
+    return command_dispatch("flyrpc database", "Maintains the databases that 'flyrpc add' creates.",
+                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+}

@@ -1,0 +1,340 @@
+/*
+ * flyrpc database password - gives a database and the apps that use it a new password.
+ *
+ * The database's secret changes first, then the server, and then each app. No step needs the old
+ * password, and the database remembers the earlier ones, by which it finds the apps' variables. So
+ * a later run repairs any interrupted one.
+ */
+#include <string.h>
+
+#include "client/apps/database_secrets.h"
+#include "client/cli/print.h"
+#include "client/command/database/commands.h"
+#include "client/command/database/database.h"
+#include "client/command/database/password_text.h"
+#include "client/deploy/compose/stack.h"
+#include "client/deploy/kept/filled.h"
+#include "client/deploy/kept/persistent.h"
+#include "client/deploy/rollout/rollout.h"
+
+#define EARLIER_SECRET "EARLIER_PASSWORDS" /* a JSON array, the newest first */
+
+enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, EARLIER_MAX = 16, UNCHANGED = -2 };
+
+struct rotation {
+    struct command command;
+    struct database database;
+    bool allow_single_host;
+    bool allow_downtime;
+    struct password_change change;
+    const char *earlier[EARLIER_MAX];
+    struct secrets_process processes[DEPLOY_PROCESSES_MAX];
+    struct service_secrets secrets;
+};
+
+/* --- editing the secrets of a release --- */
+
+static int begin_edit(struct rotation *r, struct deploy_target *t)
+{
+    const int code = deploy_target_load(t);
+
+    for (size_t i = 0; code == EXIT_DONE && i < t->process_count; i++) {
+        struct deploy_process *p = &t->processes[i];
+        r->processes[i] = (struct secrets_process){.name = p->name, .program = p->program};
+    }
+    if (code == EXIT_DONE) {
+        service_secrets_read(&r->secrets, t->name, r->processes, t->process_count);
+    }
+    for (size_t i = 0; code == EXIT_DONE && i < t->process_count; i++) {
+        filled_clear(t->processes[i].program);
+    }
+    return code;
+}
+
+static void end_edit(struct rotation *r, struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        (void)filled_apply(t->processes[i].program, t->command);
+    }
+    t->record_changes = service_secrets_write(&r->secrets, r->processes, t->process_count);
+}
+
+static void set_secret(struct program *program, const char *name, const char *value)
+{
+    Fly__V1__Variable secret = FLY__V1__VARIABLE__INIT;
+
+    secret.name = (char *)(uintptr_t)name;
+    secret.value = (char *)(uintptr_t)value;
+    secret.secret = true;
+    persistent_set(&program->variables, &secret);
+}
+
+static int roll_out(struct rotation *r, const char *name,
+                    int (*apply)(struct deploy_target *t, void *user))
+{
+    struct deploy_target *t = deploy_allocate(sizeof *t);
+
+    deploy_target_init(t, &r->command, name);
+    t->secrets_change = t->hides_result = true;
+    t->allow_single_host = r->allow_single_host;
+    t->allow_downtime = r->allow_downtime;
+    (void)snprintf(t->what, sizeof t->what, "database password changed");
+    return deploy_rollout_change(t, apply, r);
+}
+
+/* --- the database --- */
+
+/* Returns the value of EARLIER_SECRET. */
+static const char *remember_password(struct rotation *r, const struct variables *v)
+{
+    const Fly__V1__Variable *live = variables_get(v, r->database.kind->secrets[0]);
+    const Fly__V1__Variable *stored = variables_get(v, EARLIER_SECRET);
+    json_t *list = persistent_hold(json_array());
+    json_t *before = stored != NULL ? json_loads(stored->value, 0, NULL) : NULL;
+
+    (void)json_array_append_new(list, live != NULL ? json_string(live->value) : NULL);
+    for (size_t i = 0; json_is_string(json_array_get(before, i)) && i + 1 < EARLIER_MAX; i++) {
+        (void)json_array_append(list, json_array_get(before, i));
+    }
+    json_decref(before);
+    r->change.earlier = r->earlier;
+    r->change.earlier_count = json_array_size(list);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        r->earlier[i] = json_string_value(json_array_get(list, i));
+    }
+    const size_t size = json_dumpb(list, NULL, 0, JSON_COMPACT);
+    char *text = deploy_allocate(size + 1);
+    (void)json_dumpb(list, text, size, JSON_COMPACT);
+    return text;
+}
+
+static int change_database(struct deploy_target *t, void *user)
+{
+    struct rotation *r = user;
+    const char *secret = r->database.kind->secrets[0];
+    const int code = begin_edit(r, t);
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    const char *earlier = remember_password(r, &t->processes[0].program->variables);
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (variables_get(&t->processes[i].program->variables, secret) != NULL) {
+            set_secret(t->processes[i].program, secret, r->change.password);
+            set_secret(t->processes[i].program, EARLIER_SECRET, earlier);
+        }
+    }
+    end_edit(r, t);
+    return EXIT_DONE;
+}
+
+/* The script gets the password from its container, so no command line has it. */
+static int run_in_server(const struct rotation *r, const char *script)
+{
+    const struct database *d = &r->database;
+    const char *argv[DATABASE_ARGUMENTS_MAX] = {
+        "flyrpc", "exec", stack_format("%s/%s", d->app.name, d->kind->name), "--", "sh",
+        "-c",     script};
+
+    return script != NULL ? database_run_quietly(&r->command, argv) : EXIT_DONE;
+}
+
+/* --- the apps --- */
+
+/* Those that a project keeps for removed and new services. Returns whether one has changed. */
+static bool change_kept(const struct rotation *r, json_t *variables)
+{
+    const char *name = NULL;
+    json_t *pair = NULL;
+    bool changed = false;
+
+    json_object_foreach(variables, name, pair)
+    {
+        const char *old = json_string_value(json_array_get(pair, 0));
+        char *value = old != NULL ? password_replace(&r->change, name, old) : NULL;
+        if (value != NULL) {
+            changed = json_array_set_new(pair, 0, json_string(value)) == 0 || changed;
+        }
+    }
+    return changed;
+}
+
+static bool change_process(const struct rotation *r, const struct deploy_target *t,
+                           const struct deploy_process *p)
+{
+    struct variables *v = &p->program->variables;
+    json_t *values = persistent_hold(json_object());
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    for (size_t i = 0; i < v->count; i++) {
+        const Fly__V1__Variable *old = v->list[i];
+        const char *changed = persistent_is_internal(old->name)
+                                  ? NULL
+                                  : password_replace(&r->change, old->name, old->value);
+        if (changed != NULL && !old->secret && !persistent_has(v, old->name)) {
+            command_say(t->command,
+                        "warning: %s of %s becomes a secret: remove the old password from the "
+                        "app's files",
+                        old->name, t->name);
+        }
+        if (changed != NULL) {
+            (void)json_object_set_new(values, old->name, json_string_nocheck(changed));
+        }
+    }
+    json_object_foreach(values, name, value)
+    {
+        set_secret(p->program, name, json_string_value(value));
+    }
+    return json_object_size(values) > 0;
+}
+
+static int change_app(struct deploy_target *t, void *user)
+{
+    struct rotation *r = user;
+    const int code = begin_edit(r, t);
+    const char *service = NULL;
+    const json_t *entry = NULL;
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    bool changed = change_kept(r, r->secrets.defaults);
+    json_object_foreach(r->secrets.removed, service, entry)
+    {
+        changed = change_kept(r, service_secrets_of_removed(&r->secrets, service)) || changed;
+    }
+    for (size_t i = 0; i < t->process_count; i++) {
+        changed = change_process(r, t, &t->processes[i]) || changed;
+    }
+    end_edit(r, t);
+    return changed ? EXIT_DONE : UNCHANGED;
+}
+
+static int list_users(struct rotation *r, json_t *names)
+{
+    struct failure failure = {0};
+    const enum fly_status status =
+        database_secrets_list_users(&r->command, r->database.app.view.app, names, &failure);
+    const int code = status == FLY_OK ? EXIT_DONE : app_fail(&r->command, &failure);
+
+    failure_fini(&failure);
+    return code;
+}
+
+/* An app that fails does not keep the others from getting the password. */
+static int change_apps(struct rotation *r, const json_t *users, json_t *changed)
+{
+    int result = EXIT_DONE;
+
+    for (size_t i = 0; i < json_array_size(users) && !session_interrupted(); i++) {
+        const char *name = json_string_value(json_array_get(users, i));
+        const bool json = r->command.json;
+        command_say(&r->command, "giving %s the new password", name);
+        r->command.json = json && result == EXIT_DONE; /* stdout gets only the first failure */
+        const int code = roll_out(r, name, change_app);
+        r->command.json = json;
+        if (code == UNCHANGED) {
+            command_say(&r->command,
+                        "warning: %s links to the database, but none of its variables has the "
+                        "password: `flyrpc add %s --name %s --print-url` prints the new one",
+                        name, r->database.kind->name, r->database.app.name);
+        } else if (code == EXIT_DONE) {
+            (void)json_array_append_new(changed, json_string(name));
+        } else {
+            command_say(&r->command, "%s may still have the old password", name);
+            result = result == EXIT_DONE ? code : result;
+        }
+    }
+    return session_interrupted() ? EXIT_INTERRUPTED : result;
+}
+
+/* --- the command --- */
+
+static int check(struct rotation *r)
+{
+    const struct database *d = &r->database;
+    int code = database_refuse_upgrading(d);
+
+    code = code == EXIT_DONE ? database_require_owner(d) : code;
+    code = code == EXIT_DONE ? database_require_running(d) : code;
+    if (code == EXIT_DONE && run_in_server(r, d->kind->login_script) != EXIT_DONE) {
+        return deploy_refuse(&r->command, DATABASE_REFUSED,
+                             "cannot sign in to the server of %s as its administrator, so nothing "
+                             "was changed",
+                             d->app.name);
+    }
+    return code;
+}
+
+static void put_result(const struct rotation *r, json_t *apps)
+{
+    if (r->command.json) {
+        command_put_json(json_pack("{s:s,s:O}", "database", r->database.app.name, "apps", apps));
+        return;
+    }
+    command_put_line("database", stack_format("%s has a new password", r->database.app.name));
+    for (size_t i = 0; i < json_array_size(apps); i++) {
+        command_put_line("app", json_string_value(json_array_get(apps, i)));
+    }
+}
+
+static int rotate(struct rotation *r)
+{
+    const struct database *d = &r->database;
+    json_t *users = persistent_hold(json_array());
+    json_t *changed = persistent_hold(json_array());
+    int code = check(r);
+
+    code = code == EXIT_DONE ? list_users(r, users) : code;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    r->change.database = d->app.name;
+    r->change.user = d->kind->user;
+    r->change.password = database_new_password();
+    command_say(&r->command, "giving %s a new password", d->app.name);
+    code = roll_out(r, d->app.name, change_database);
+    if (code == EXIT_DONE && run_in_server(r, d->kind->password_script) != EXIT_DONE) {
+        code = command_fail_text(&r->command, "the server may still have the old password");
+    }
+    code = code == EXIT_DONE ? change_apps(r, users, changed) : code;
+    if (code == EXIT_DONE) {
+        put_result(r, changed);
+    } else {
+        command_say(&r->command, "the change is unfinished: repeat `flyrpc database password %s`",
+                    d->app.name);
+    }
+    return code;
+}
+
+static void take(int key, const char *value, void *user)
+{
+    struct rotation *r = user;
+
+    (void)value;
+    *(key == KEY_SINGLE_HOST ? &r->allow_single_host : &r->allow_downtime) = true;
+}
+
+int database_password_command(int argc, char **argv)
+{
+    static struct rotation r;
+    static const struct argp_option options[] = {
+        DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST), DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME), {0}};
+    const struct command_spec spec = {
+        .name = "flyrpc database password",
+        .args_doc = "DATABASE",
+        .doc = "Gives a database a new generated password, and updates every app that uses it.\v"
+               "The database and those apps restart, and connections with the old password end. "
+               "After an interruption, repeat the command.",
+        .words_min = 1,
+        .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = &r,
+    };
+
+    command_begin(&r.command, &spec, argc, argv);
+    const int code = database_open(&r.database, &r.command, r.command.words[0], DEPLOY_TO_CHANGE);
+    return command_end(&r.command, code == EXIT_DONE ? rotate(&r) : code);
+}

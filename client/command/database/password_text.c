@@ -1,0 +1,72 @@
+#include "client/command/database/password_text.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "client/deploy/compose/stack.h"
+
+/* A shorter password may be an ordinary word in another value. */
+enum { UNIQUE_SIZE_MIN = 20 };
+
+static bool is_database_host(const struct password_change *change, const char *host)
+{
+    const size_t size = strcspn(host, ":/?,; \"'");
+    const size_t name = strlen(change->database);
+
+    return strncmp(host, change->database, name) == 0 &&
+           (size == name || (size == name + strlen(".internal") &&
+                             strncmp(host + name, ".internal", size - name) == 0));
+}
+
+/* Redis takes an empty user for its default one. */
+static bool is_user(const struct password_change *change, const char *user, size_t size)
+{
+    return size == 0 || (size == strlen(change->user) && strncmp(user, change->user, size) == 0);
+}
+
+static const char *splice_password(const struct password_change *change, const char *value,
+                                   size_t start, size_t size)
+{
+    return stack_format("%.*s%s%s", (int)start, value, change->password, value + start + size);
+}
+
+static const char *replace_in_urls(const struct password_change *change, const char *value)
+{
+    for (size_t from = 0; strstr(value + from, "://") != NULL;) {
+        const char *user = strstr(value + from, "://") + strlen("://");
+        const char *colon = user + strcspn(user, ":@/ ");
+        const char *at = colon + strcspn(colon, "@/ ");
+        from = (size_t)(user - value);
+        if (*colon == ':' && *at == '@' && is_user(change, user, (size_t)(colon - user)) &&
+            is_database_host(change, at + 1)) {
+            value = splice_password(change, value, (size_t)(colon + 1 - value),
+                                    (size_t)(at - colon - 1));
+        }
+    }
+    return value;
+}
+
+static const char *replace_earlier(const struct password_change *change, const char *name,
+                                   const char *value, const char *old)
+{
+    if (strlen(old) < UNIQUE_SIZE_MIN) {
+        const bool is_password =
+            strcasestr(name, "PASS") != NULL || strcasestr(name, "PWD") != NULL;
+        return is_password && old[0] != '\0' && strcmp(value, old) == 0 ? change->password : value;
+    }
+    for (size_t from = 0; strstr(value + from, old) != NULL; from += strlen(change->password)) {
+        from = (size_t)(strstr(value + from, old) - value);
+        value = splice_password(change, value, from, strlen(old));
+    }
+    return value;
+}
+
+char *password_replace(const struct password_change *change, const char *name, const char *value)
+{
+    const char *changed = replace_in_urls(change, value);
+
+    for (size_t i = 0; i < change->earlier_count; i++) {
+        changed = replace_earlier(change, name, changed, change->earlier[i]);
+    }
+    return strcmp(changed, value) != 0 ? stack_format("%s", changed) : NULL;
+}

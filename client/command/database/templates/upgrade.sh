@@ -1,0 +1,239 @@
+# upgrade.sh - copies a database to a new major version of PostgreSQL, for `flyrpc database upgrade`.
+#
+#   source               in the old image: dumps a copy of the old data
+#   target COMMAND...    in the new image: restores the dump. COMMAND starts the server.
+#   follow               for flyrpc: shows the progress, and proves that flyrpc is still there. It
+#                        exits 0 when the copy is complete, 3 when it has failed, and soon 4 otherwise.
+#   abandon              for flyrpc: ends the copy
+#
+# Nothing writes to the old data in /old, and no client reaches either server. So the old version can
+# take over again at any moment. The three parts talk through files in /work, which starts empty.
+# shellcheck shell=sh disable=SC2015,SC2016,SC2154
+set -u
+patience_s=60
+
+say() { echo "$*" && echo "$*" >>/work/log; }
+
+fail() {
+    [ -e /work/failed ] || say "$*"
+    : >/work/failed
+    give_up
+}
+
+# The containers end with the rollout, so flyrpc gets some time to show the cause.
+give_up() {
+    for _ in 1 2 3 4 5 6 7 8 9 10; do
+        [ -e /work/shown-failure ] || sleep 1
+    done
+    sleep 1
+    exit 1
+}
+
+# as_owner COMMAND... - PostgreSQL refuses to run as root
+as_owner() {
+    if [ "$(id -u)" != 0 ]; then
+        "$@"
+    elif command -v gosu >/dev/null; then
+        gosu "$owner" "$@"
+    elif command -v su-exec >/dev/null; then
+        su-exec "$owner" "$@"
+    else
+        setpriv --reuid "${owner%:*}" --regid "${owner#*:}" --clear-groups "$@"
+    fi
+}
+
+# await COMMAND... - until it succeeds, or another part fails. Only flyrpc opens the new version to
+# clients, so without flyrpc the old version must return.
+await() {
+    beat='' silent=0
+    until "$@"; do
+        [ ! -e /work/failed ] || give_up
+        last=$beat beat=$(cat /work/beat 2>/dev/null)
+        if [ "$beat" = "$last" ]; then silent=$((silent + 1)); else silent=0; fi
+        [ "$silent" -lt "$patience_s" ] || fail "flyrpc was interrupted"
+        sleep 1
+    done
+}
+
+# in_background FUNCTION RESULT ARGUMENT... - runs the function, which creates the file RESULT, and
+# waits until flyrpc has confirmed the whole copy
+in_background() {
+    work=$1 result=$2
+    shift 2
+    "$work" "$@" &
+    worker=$!
+    await is_confirmed
+}
+
+is_confirmed() {
+    kill -0 "$worker" 2>/dev/null || [ -e "$result" ] || fail "the copy was interrupted"
+    [ -e /work/confirmed ]
+}
+
+sql() { psql -XqAt -v ON_ERROR_STOP=1 "$@"; }
+
+# is_up PID LOG
+is_up() {
+    kill -0 "$1" 2>/dev/null || fail "the server does not start: $(tail -n 5 "$2")"
+    pg_isready -q -d postgres
+}
+
+# count_rows - of each table in each database
+count_rows() {
+    sql -d postgres -c "select datname from pg_database where datallowconn order by datname collate \"C\"" \
+        >/work/databases || return
+    while IFS= read -r PGDATABASE; do
+        export PGDATABASE
+        sql <<'SQL' || return
+select format('select %L, %L, count(*) from only %I.%I', current_database(), nspname || '.' || relname, nspname, relname)
+from pg_class c join pg_namespace n on n.oid = relnamespace
+where relkind = 'r' and relpersistence <> 't' and nspname not in ('pg_catalog', 'information_schema')
+  and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')
+order by nspname collate "C", relname collate "C" \gexec
+select current_database(), 'large objects', count(*) from pg_largeobject_metadata;
+SQL
+    done </work/databases
+}
+
+# stop_server DIRECTORY PID
+stop_server() {
+    read -r postmaster <"$1/postmaster.pid" && as_owner sh -c 'kill -INT "$0"' "$postmaster" && wait "$2"
+}
+
+# --- the old version ---
+
+old_has_stopped() {
+    [ -e /old/postmaster.pid ] || return 0
+    [ $((waited += 1)) -lt $((2 * patience_s)) ] || fail "the old server has not shut down cleanly"
+    return 1
+}
+
+# Only the old image's pg_dump is certain to know all that its server stores.
+dump_data() {
+    waited=0
+    await test -e /work/started
+    await old_has_stopped
+    say "copying the files of PostgreSQL $(cat /old/PG_VERSION)"
+    mkdir /work/data || fail "the upgrade was interrupted"
+    chown "$owner" /work/data
+    cksum </old/global/pg_control >/work/control &&
+        as_owner cp -a /old/. /work/data 2>/work/source.log && as_owner chmod 700 /work/data ||
+        fail "cannot copy the data: $(tail -n 1 /work/source.log)"
+    echo 'local all all trust' >/work/hba.conf
+    as_owner postgres -D /work/data -c listen_addresses= -c unix_socket_directories=/tmp -p "$PGPORT" \
+        -c hba_file=/work/hba.conf -c archive_mode=off -c autovacuum=off >/work/source.log 2>&1 &
+    server=$!
+    await is_up "$server" /work/source.log
+    say "dumping the databases"
+    pg_dumpall >/work/dump.sql 2>/work/dump.log || fail "the dump has failed: $(tail -n 3 /work/dump.log)"
+    (count_rows) >/work/rows 2>&1 || fail "cannot count the old rows: $(tail -n 1 /work/rows)"
+    sql -d postgres -c "select '--encoding=' || pg_encoding_to_char(encoding) || ' --lc-collate=' || datcollate ||
+        ' --lc-ctype=' || datctype from pg_database where datname = 'template1'" >/work/locale ||
+        fail "cannot read the locale"
+    stop_server /work/data "$server"
+    rm -rf /work/data
+    : >/work/dumped
+}
+
+run_source() {
+    export PGHOST=/tmp
+    in_background dump_data /work/dumped
+    sleep 2 # flyrpc's `follow` runs in this container
+}
+
+# --- the new version ---
+
+# Until the end, only this container may connect, because the new pg_hba.conf has no other address.
+create_target() {
+    [ -z "$(ls -A "$PGDATA")" ] || fail "the new volume is not empty"
+    chown "$owner" "$PGDATA" && as_owner chmod 700 "$PGDATA" || fail "cannot write to the new volume"
+    # shellcheck disable=SC2046,SC2086
+    as_owner initdb -U "$PGUSER" ${POSTGRES_INITDB_ARGS:-} --auth trust $(cat /work/locale) \
+        >/work/target.log 2>&1 || fail "initdb has failed: $(tail -n 3 /work/target.log)"
+    read -r version <"$PGDATA/PG_VERSION"
+    [ "$version" = "$NEW_VERSION" ] || fail "the image has PostgreSQL $version, not $NEW_VERSION"
+    as_owner cp /old/postgresql.conf /old/postgresql.auto.conf /old/pg_ident.conf "$PGDATA" ||
+        fail "cannot copy the settings"
+}
+
+# The superuser exists already. Its statement comes before the first database.
+restore_dump() {
+    LC_ALL=C sed "1,/^\\\\connect /{/^CREATE ROLE \"\\{0,1\\}$PGUSER\"\\{0,1\\};\$/d;}" /work/dump.sql \
+        2>/work/read.log | sql -d postgres >/dev/null 2>/work/restore.log && [ ! -s /work/read.log ] ||
+        fail "the restore has failed: $(cat /work/read.log /work/restore.log | tail -n 3)"
+}
+
+restore_data() {
+    await test -e /work/dumped
+    create_target
+    "$@" >/work/target.log 2>&1 &
+    server=$!
+    await is_up "$server" /work/target.log
+    say "restoring the dump in PostgreSQL $version"
+    restore_dump
+    say "comparing the numbers of rows"
+    rows=$(count_rows 2>&1) || fail "cannot count the new rows: $rows"
+    [ "$rows" = "$(cat /work/rows)" ] || fail "the new database has other numbers of rows than the old one"
+    vacuumdb -q --all --analyze-only || say "warning: cannot collect the planner's statistics"
+    as_owner cp /old/pg_hba.conf "$PGDATA" || fail "cannot copy pg_hba.conf"
+    errors=$(sql -d postgres -c 'select error from pg_hba_file_rules where error is not null' 2>&1)
+    [ -z "$errors" ] || fail "the new version cannot read pg_hba.conf: $errors"
+    stop_server "$PGDATA" "$server" || fail "the new server has not shut down cleanly"
+    [ ! -e /old/postmaster.pid ] && [ "$(cksum </old/global/pg_control)" = "$(cat /work/control)" ] ||
+        fail "the old server has run during the copy"
+    : >/work/restored
+}
+
+run_target() {
+    export PGHOST=127.0.0.1
+    if [ ! -e /work/confirmed ]; then
+        [ ! -e /work/started ] || fail "the upgrade was interrupted"
+        : >/work/started
+        in_background restore_data /work/restored "$@"
+    fi
+    : >/work/ready
+    sleep $((2 * patience_s)) &
+    wait $!
+    rm /work/ready # the health check now tells that nobody is served
+    echo "the upgrade is unfinished: repeat flyrpc database upgrade"
+    while :; do
+        sleep 3600 &
+        wait $!
+    done
+}
+
+abandon() {
+    : >/work/shown-failure
+    fail "the upgrade was interrupted"
+}
+
+follow() {
+    trap abandon INT
+    for beat in 1 2 3 4 5; do
+        state=working
+        [ ! -e /work/restored ] || state=restored
+        [ ! -e /work/failed ] || state=failed
+        shown=$(cat /work/shown 2>/dev/null) lines=$(sed -n '$=' /work/log 2>/dev/null)
+        [ "${lines:-0}" -le "${shown:=0}" ] || sed -n "$((shown + 1)),${lines}s/^/  /p" /work/log >&2
+        echo "${lines:-0}" >/work/shown
+        case $state in
+        failed) : >/work/shown-failure && exit 3 ;;
+        restored) : >/work/confirmed && exit ;;
+        esac
+        echo "$$ $beat" >/work/beat
+        sleep 1
+    done
+    exit 4
+}
+
+part=$1
+shift
+owner=$(stat -c %u:%g /old/PG_VERSION) || fail "the old volume has no database"
+export PGUSER="${POSTGRES_USER:-postgres}" PGPORT=5432
+trap 'exit 1' INT TERM
+case $part in
+source) run_source ;;
+target) run_target "$@" ;;
+follow) follow ;;
+abandon) abandon ;;
+esac
