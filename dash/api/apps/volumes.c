@@ -151,12 +151,13 @@ static json_t *group_json(const Fly__V1__VolumeGroup *g)
 {
     const bool complete = g->standby != NULL && g->standby->time_ms != 0;
 
-    return json_pack("{s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:o,s:o}", "state", shape_text(g->state),
+    return json_pack("{s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:b,s:o,s:o}", "state", shape_text(g->state),
                      "cause", text_or_null(g->cause[0] != '\0' ? g->cause : g->move_failure),
                      "primary", text_or_null(g->machine), "primary_reachable", g->reachable,
                      "machine", text_or_null(g->standby_machine), "time_ms",
                      complete ? json_integer(g->standby->time_ms) : json_null(), "age_ms",
-                     complete ? json_integer(g->standby->age_ms) : json_null(), "percent",
+                     complete ? json_integer(g->standby->age_ms) : json_null(), "age_estimated",
+                     complete && g->standby->age_estimated, "percent",
                      api_number(g->standby != NULL ? g->standby->percent : 0), "failover_s",
                      api_number(g->failover_s));
 }

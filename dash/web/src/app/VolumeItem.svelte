@@ -154,7 +154,7 @@
   <Question bind:this={promoting} title="Promote the standby of {name}?" verb="Promote the standby" danger submit={() => send('standby', { action: 'promote', accept_time_ms: shown?.time_ms })}>
     <p>
       {shown?.primary ?? 'The primary'} is unreachable. The app restarts on {shown?.machine} with the data of {dayClock(shown?.time_ms ?? 0)}, and loses up to
-      {age(shown?.age_ms ?? 0)} of writes.
+      {age(shown?.age_ms ?? 0)} of writes{shown?.age_estimated === true ? ", or more if the cluster's clocks are behind" : ''}.
     </p>
   </Question>
   <Question

@@ -151,6 +151,7 @@ export interface Volume {
     readonly machine: string | null
     readonly time_ms: number | null
     readonly age_ms: number | null
+    readonly age_estimated: boolean
     readonly percent: number
     readonly failover_s: number
   } | null
