@@ -35,6 +35,7 @@ class Service:
     ports: dict = empty()  # "public" or "local", by port
     files: dict = empty()  # the contents of read-only files, by path
     uploads: dict = empty()  # the project's files for UPLOADS
+    empties_uploads: bool = False  # a commit has deleted the last of those files
     optional: bool = False  # it belongs to the profile
     is_private: bool = False  # its image came from the registry that needs a login
 
@@ -212,6 +213,7 @@ class Volume:
     size: int = 0  # MB; 0: it grows as needed
     files: dict = empty()
     merged: dict = empty()  # the project's files at the last merge
+    lost_files: bool = False  # the last merge that changed anything has removed files
 
     def merge(self, project):
         """Brings the project's changes, and returns the files that it has removed."""
@@ -224,6 +226,7 @@ class Volume:
                 self.files[path if own in (None, base) else path + CONFLICT] = new
             elif own == base:
                 removed[path] = self.files.pop(path)
+        self.lost_files = bool(removed) if project != self.merged else self.lost_files
         self.merged = dict(project)
         return removed
 
@@ -281,7 +284,8 @@ class Model:
                     size = service.sizes.get(volume_name, 0)
                     volume = self.volumes.setdefault(volume_name, Volume(app.owner, size))
                     volume.size = volume.size and max(volume.size, size)
-                    removed = volume.merge(service.uploads) if path == UPLOADS and service.uploads else {}
+                    merges = path == UPLOADS and (service.uploads or service.empties_uploads)
+                    removed = volume.merge(service.uploads) if merges else {}
                     if removed:
                         self.trash.append(Entry("files", volume_name, app.owner, removed))
 

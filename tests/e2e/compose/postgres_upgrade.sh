@@ -160,9 +160,9 @@ expect_exit 0 fly volume list --json
 expect_json "map(.name) | sort == [\"db_data-pg$new\", \"log\"]"
 
 step "neither the old file nor a rollback starts an empty database"
-expect_exit 1 fly deploy "$tmp/stale" --name db
+expect_exit 64 fly deploy "$tmp/stale" --name db
 expect_text "$err" "would start empty"
-expect_exit 1 fly rollback db
+expect_exit 64 fly rollback db
 expect_text "$err" "would start empty"
 expect_exit 1 fly database update db --to "$old"
 expect_whole "$new"

@@ -7,7 +7,7 @@ from copy import deepcopy
 from cluster import DASHBOARD
 from driver import Request
 from failure import NotYet, Violation, eventually
-from model import Follow, Release
+from model import UPLOADS, Follow, Release
 from operations.credentials import has_login
 from operations.programs import edit_site, fits_replicas, keep_ports_and_mounts
 from operations.project import EDITS, begin_deploy, expect_deploy
@@ -24,6 +24,9 @@ def commit_change(t, may_crash=True):
     if app.is_project:
         t.log("# edit: " + EDITS[t.pick("edit", ["rename_service", *EDITS])](t, t.sources.services))
         app.replace_project(t.sources, app.release.profile)
+        for service in app.services.values():
+            volume = t.model.volumes.get(service.mounts.get(UPLOADS))
+            service.empties_uploads = bool(volume and not service.uploads and (volume.merged or volume.lost_files))
         crashing = t.pick("crashing", [None] * 15 + [name for name in app.services if app.runs(name) and may_crash])
         files = t.sources.project_files(crashing)
     else:
