@@ -93,7 +93,7 @@ void image_merge_variables(const struct image_merge *merge)
 {
     const struct merge_words texts = words_of(merge->config, "Env");
 
-    for (size_t i = 0; i < texts.count; i++) {
+    for (size_t i = 0; i < texts.count && texts.list[i] != NULL; i++) {
         merge_variable(merge, texts.list[i]);
     }
 }
