@@ -6,6 +6,7 @@
 
 #include "node/admin/front_settings.h"
 #include "node/apps/apps.h"
+#include "node/apps/core/addresses.h"
 #include "node/apps/parts.h"
 #include "node/domains/core/target.h"
 #include "node/net/ports/ports.h"
@@ -341,4 +342,18 @@ void app_ports_report(const struct front *f, const Fly__V1__App *app, struct poo
             }
         }
     }
+}
+
+void app_ports_assign_addresses(const struct ports_view *view, struct app_draft *d,
+                                struct pool *pool)
+{
+    struct address_holders *holders = pool_take(pool, 1, sizeof *holders);
+
+    for (size_t i = 0; i < view->app_count; i++) {
+        if (strcmp(view->apps[i]->name, d->app.name) != 0 ||
+            strcmp(view->apps[i]->owner, d->app.owner) != 0) {
+            addresses_add_holder(holders, view->apps[i]);
+        }
+    }
+    addresses_assign(holders, d);
 }

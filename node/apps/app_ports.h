@@ -7,6 +7,7 @@
 
 #include "fly/v1/app_nodes.pb-c.h"
 #include "fly/v1/domain_nodes.pb-c.h"
+#include "node/apps/core/draft.h"
 #include "node/apps/core/ports_claim.h"
 #include "node/server/pool.h"
 
@@ -44,5 +45,8 @@ void app_ports_report(const struct front *f, const Fly__V1__App *app, struct poo
 /* One route of a domain, for a status or for the trash. */
 Fly__V1__AppRoute *app_ports_route(const Fly__V1__DomainRecord *r,
                                    const Fly__V1__StoredRoute *route, struct pool *pool);
+/* Gives the draft's processes private addresses that no other record of the view has. */
+void app_ports_assign_addresses(const struct ports_view *view, struct app_draft *d,
+                                struct pool *pool);
 
 #endif

@@ -247,3 +247,13 @@ void table_close(struct app_table *t)
     free(t->entries);
     free(t->scratch);
 }
+
+static const Fly__V1__App *record_at(const void *table, size_t index)
+{
+    return ((const struct app_table *)table)->entries[index]->app;
+}
+
+struct app_catalog table_catalog(const struct app_table *t)
+{
+    return (struct app_catalog){record_at, t, t->count};
+}

@@ -9,6 +9,7 @@
 #include "node/apps/core/draft.h"
 #include "node/statedir/folder.h"
 #include "proto/base/bytes.h"
+#include "proto/model/databases.h"
 #include "proto/model/placement.h"
 
 enum {
@@ -60,6 +61,8 @@ void table_touch(struct app_table *t);
 /* The index of the first entry that is not before this key. An empty owner sorts first. */
 size_t table_seek(const struct app_table *t, const char *name, const char *owner);
 struct app_entry *table_find(const struct app_table *t, const char *name, const char *owner);
+/* The catalog borrows the table, and has the records that exist now. */
+struct app_catalog table_catalog(const struct app_table *t);
 /* Merges a packed record into the table. NULL: the record is invalid, or the table is full. */
 struct app_entry *table_merge(struct app_table *t, struct fly_bytes packed);
 

@@ -7,6 +7,7 @@
 #include "node/apps/app_ports.h"
 #include "node/apps/core/record.h"
 #include "node/apps/core/tombstone.h"
+#include "node/apps/core/unit.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
@@ -53,7 +54,8 @@ void destroyed_note(const struct front *f, const struct domain_set *domains,
         note->protection = before->protection;
         note->public_ports = before->public_ports;
         for (size_t i = 0; i < before->n_standbys; i++) {
-            note->had_standby = note->had_standby || before->standbys[i]->standby != 0;
+            note->had_standby = note->had_standby || (before->standbys[i]->standby != 0 &&
+                                                      !unit_is_mirror(before->standbys[i]));
         }
         note_domains(domains, before, note, pool);
     }

@@ -5,6 +5,7 @@
 
 #include "fly/v1/app_nodes.rpc.h"
 #include "node/admin/front_settings.h"
+#include "node/apps/core/unit_records.h"
 #include "node/apps/members.h"
 #include "node/apps/parts.h"
 #include "node/apps/report.h"
@@ -49,6 +50,21 @@ void gather_add(struct gather *g, const char *name, const char *owner)
     key->name = pool_text(&g->pool, name);
     key->owner = pool_text(&g->pool, owner);
     g->keys[g->key_count++] = key;
+}
+
+void gather_add_unit(const struct reconciler *r, struct gather *g, const char *name)
+{
+    const struct app_table *t = &r->table;
+    const struct app_catalog catalog = table_catalog(t);
+    struct unit_records unit;
+
+    for (size_t i = table_seek(t, name, "");
+         i < t->count && strcmp(t->entries[i]->app->name, name) == 0; i++) {
+        unit_records_find(&catalog, t->entries[i]->app, &unit);
+        for (size_t k = 0; k < unit.count && g->key_count < GATHER_KEYS_MAX; k++) {
+            gather_add(g, unit.apps[k]->name, unit.apps[k]->owner);
+        }
+    }
 }
 
 bool gather_has(const struct gather *g, const Fly__V1__App *app)
@@ -268,6 +284,24 @@ static void take_reports(struct gather *g, const Fly__V1__App *app, struct app_v
     v->reports = all;
 }
 
+static void take_database_reports(struct gather *g, const Fly__V1__App *app, struct app_view *v)
+{
+    struct app_databases databases;
+
+    databases_of_app(&v->catalog, app, &databases);
+    const Fly__V1__AppReport **all =
+        pool_take(&g->pool, g->target_count * databases.own.count + 1, sizeof(void *));
+    for (size_t i = 0; i < g->target_count; i++) {
+        for (size_t k = 0; k < databases.own.count; k++) {
+            const Fly__V1__AppReport *report = report_of(g, i, databases.own.apps[k]);
+            if (report != NULL) {
+                all[v->database_report_count++] = report;
+            }
+        }
+    }
+    v->database_reports = all;
+}
+
 static void take_replicas(struct gather *g, const Fly__V1__App *app, struct app_view *v)
 {
     size_t total = 0;
@@ -325,5 +359,7 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
     members_describe(r, &v);
     take_replicas(g, app, &v);
     take_reports(g, app, &v);
+    v.catalog = table_catalog(&r->table);
+    take_database_reports(g, app, &v);
     return v;
 }

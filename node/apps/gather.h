@@ -46,6 +46,8 @@ struct gather {
 
 /* An empty owner asks about every owner. */
 void gather_add(struct gather *g, const char *name, const char *owner);
+/* Adds the other records of the units that apps with this name belong to. */
+void gather_add_unit(const struct reconciler *r, struct gather *g, const char *name);
 /* Whether a key names the app. */
 bool gather_has(const struct gather *g, const Fly__V1__App *app);
 /* `done` runs once, on a later turn. The replies are complete unless the front is stopping. */

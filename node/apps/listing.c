@@ -8,6 +8,7 @@
 #include "node/apps/core/decide/status.h"
 #include "node/apps/core/standby/links.h"
 #include "node/apps/core/survival/survival.h"
+#include "node/apps/core/unit.h"
 #include "proto/base/check.h"
 
 enum { REPLICA_BYTES = 400, CURSOR_SIZE = FLY_NAME_SIZE + FLY_SUBJECT_SIZE };
@@ -53,6 +54,17 @@ static void begin_round(const struct reconciler *r, struct gather *g)
     g->survival = pool_take(&g->pool, 1, sizeof *g->survival);
 }
 
+/* A database counts as protected while its app's protection covers it. */
+static Fly__V1__App with_protection(const struct reconciler *r, const Fly__V1__App *app)
+{
+    const struct app_catalog catalog = table_catalog(&r->table);
+    const Fly__V1__App *protector = unit_protector(&catalog, app);
+    Fly__V1__App copy = *app;
+
+    copy.protection = protector != NULL ? protector->protection : app->protection;
+    return copy;
+}
+
 /* The verdict on a linked app without its own links; NULL: the gather has not asked about it. */
 static const Fly__V1__AppSurvival *judge_target(struct reconciler *r, struct gather *g,
                                                 const Fly__V1__App *app)
@@ -71,7 +83,8 @@ static const Fly__V1__AppSurvival *judge_target(struct reconciler *r, struct gat
     const size_t at = cache->count++;
     cache->entries[at] = pool_take(&g->pool, 1, sizeof *cache->entries[at]);
     cache->entries[at]->app = app;
-    return survival_judge(&cache->entries[at]->verdict, &current_round, app, &view);
+    const Fly__V1__App judged = with_protection(r, app);
+    return survival_judge(&cache->entries[at]->verdict, &current_round, &judged, &view);
 }
 
 static void add_linked_vms(const struct reconciler *r, const Fly__V1__App *app,
@@ -92,6 +105,20 @@ static void add_linked_vms(const struct reconciler *r, const Fly__V1__App *app,
     }
 }
 
+/* Work on an own database is work on its app, for which a client can wait. */
+static void add_link(const struct reconciler *r, const Fly__V1__App *via,
+                     const Fly__V1__App *target, const Fly__V1__AppSurvival *verdict,
+                     struct app_survival *survival)
+{
+    const Fly__V1__App judged = with_protection(r, target);
+
+    survival_add_link(survival, via == target ? &judged : via, &judged, verdict);
+    if (via == target && judged.protection != target->protection && !verdict->survives) {
+        survival->pb.activity = verdict->activity;
+        survival->pb.percent = verdict->percent;
+    }
+}
+
 /* The result is in the gather's pool; NULL: the app has no live release. All calls for one gather
  * must be in one turn of the loop. */
 static Fly__V1__AppSurvival *judge_survival(struct reconciler *r, struct gather *g,
@@ -103,7 +130,8 @@ static Fly__V1__AppSurvival *judge_survival(struct reconciler *r, struct gather 
     if (g->survival == NULL) {
         begin_round(r, g);
     }
-    if (survival_judge(survival, &current_round, app, view) == NULL) {
+    const Fly__V1__App judged = with_protection(r, app);
+    if (survival_judge(survival, &current_round, &judged, view) == NULL) {
         return NULL;
     }
     add_linked_vms(r, app, survival);
@@ -114,7 +142,7 @@ static Fly__V1__AppSurvival *judge_survival(struct reconciler *r, struct gather 
         }
         const Fly__V1__AppSurvival *verdict = judge_target(r, g, linked.apps[i]);
         if (verdict != NULL) {
-            survival_add_link(survival, linked.via[i], linked.apps[i], verdict);
+            add_link(r, linked.via[i], linked.apps[i], verdict, survival);
         }
         add_linked_vms(r, linked.apps[i], survival);
         linked.incomplete = linked.incomplete || verdict == NULL;
@@ -237,6 +265,36 @@ static void add_url(const struct reconciler *r, Fly__V1__Vm *pb, struct pool *po
     }
 }
 
+static char **names_of(const struct database_list *list, struct pool *pool)
+{
+    char **names = (char **)pool_take(pool, list->count + 1, sizeof(char *));
+
+    for (size_t i = 0; i < list->count; i++) {
+        names[i] = pool_text(pool, list->apps[i]->name);
+    }
+    return names;
+}
+
+static void add_databases(const struct reconciler *r, Fly__V1__AppStatus *status, struct pool *pool)
+{
+    const struct app_catalog catalog = table_catalog(&r->table);
+    const Fly__V1__App *owner = databases_owner(&catalog, status->app);
+    const Fly__V1__App *protector = unit_protector(&catalog, status->app);
+    struct app_databases databases;
+    struct database_list users;
+
+    databases_of_app(&catalog, status->app, &databases);
+    status->databases = names_of(&databases.own, pool);
+    status->n_databases = databases.own.count;
+    status->shared_databases = names_of(&databases.shared, pool);
+    status->n_shared_databases = databases.shared.count;
+    databases_users(&catalog, status->app, &users);
+    status->database_users = names_of(&users, pool);
+    status->n_database_users = users.count;
+    status->database_of = pool_text(pool, owner != NULL ? owner->name : "");
+    status->inherited_protection = protector != NULL ? protector->protection : NULL;
+}
+
 static void *to_pool(void *pool, size_t size)
 {
     return pool_take(pool, 1, size);
@@ -281,6 +339,7 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
     for (size_t i = 0; i < copy->n_replicas; i++) {
         add_url(r, copy->replicas[i]->vm, &g->pool);
     }
+    add_databases(r, copy, &g->pool);
     copy->address = app_ports_address(r->f, copy->app, &g->pool);
     app_ports_add_audience(r->f, copy, &g->pool);
     return copy;

@@ -265,6 +265,7 @@ void members_describe(const struct reconciler *r, struct app_view *view)
     }
     view->may_regroup = front_older_than(r->f, SOFTWARE_PROTECTION) == NULL;
     view->tracks_lag = front_older_than(r->f, SOFTWARE_LOSS_BOUND) == NULL;
+    view->forms_units = front_older_than(r->f, SOFTWARE_OWN_DATABASES) == NULL;
     view->has_store = r->f->host != NULL ? store_is_used(r) : shared;
     /* A member that was replaced still counts as absent. An external etcd has no seats. */
     view->store_at_risk = voters + absent > 0 && (voters < 3 || voters <= absent + 1);

@@ -7,7 +7,6 @@
 #include "node/admin/front_uses.h"
 #include "node/apps/app_ports.h"
 #include "node/apps/apps.h"
-#include "node/apps/core/addresses.h"
 #include "node/apps/core/decide/change.h"
 #include "node/apps/core/decide/plan.h"
 #include "node/apps/decide.h"
@@ -272,19 +271,6 @@ static struct ports_view all_records(struct operation *op)
     return view;
 }
 
-static void assign_addresses(struct operation *op, const struct ports_view *view)
-{
-    struct address_holders *holders = pool_take(&op->gather.pool, 1, sizeof *holders);
-
-    for (size_t i = 0; i < view->app_count; i++) {
-        if (strcmp(view->apps[i]->name, op->name) != 0 ||
-            strcmp(view->apps[i]->owner, op->owner) != 0) {
-            addresses_add_holder(holders, view->apps[i]);
-        }
-    }
-    addresses_assign(holders, op->r->draft);
-}
-
 /* Checks a deploy's ports, and assigns the stable port and the private addresses. */
 static bool claim_ports(struct operation *op, struct app_refusal *why)
 {
@@ -304,7 +290,7 @@ static bool claim_ports(struct operation *op, struct app_refusal *why)
     }
     ports_assign(&view, &r->draft->app);
     if (deploys(op)) {
-        assign_addresses(op, &view);
+        app_ports_assign_addresses(&view, r->draft, &g->pool);
     }
     return true;
 }
@@ -321,7 +307,9 @@ static struct app_view begin_draft(struct operation *op)
     } else {
         draft_begin_empty(r->draft, op->owner, op->name);
     }
-    return gather_view(r, &op->gather, &r->draft->app);
+    struct app_view view = gather_view(r, &op->gather, &r->draft->app);
+    view.beside = deploys(op) ? op->request->beside : NULL;
+    return view;
 }
 
 static void decide_plan(struct operation *op)
@@ -403,6 +391,18 @@ static void decide_change(struct operation *op)
     }
 }
 
+/* Whether another record of the unit is being committed, on which the decision may depend. */
+static bool awaits_unit(const struct operation *op)
+{
+    for (size_t i = 1; i < op->gather.key_count; i++) {
+        const struct operation *other = first_on(op->r, op->gather.keys[i]->name);
+        if (other != NULL && (other->stage == OFFERING || other->stage == SWAPPING)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_gathered(struct reconciler *r, struct gather *g)
 {
     struct operation *op = FLY_CONTAINER(g, struct operation, gather);
@@ -411,7 +411,7 @@ static void on_gathered(struct reconciler *r, struct gather *g)
         fail(op, op->packed != NULL, "this node no longer coordinates apps");
     } else if (op->request != NULL && store_is_silent(r)) {
         fail(op, op->packed != NULL, "etcd does not answer, and may have lost its quorum");
-    } else if (gather_is_contested(g)) {
+    } else if (gather_is_contested(g) || awaits_unit(op)) {
         begin_again(op, CONTEST_MS);
     } else if (op->request != NULL) {
         decide_change(op);
@@ -434,6 +434,7 @@ static void start(struct front *f, struct front_timer *timer)
     gather_add(&op->gather, op->name, op->request != NULL ? "" : op->owner);
     op->gather.with_records = true;
     op->gather.pushed = op->request == NULL ? table_find(&r->table, op->name, op->owner) : NULL;
+    gather_add_unit(r, &op->gather, op->name);
     if (deploys(op)) {
         ask_about_ports(op);
     }

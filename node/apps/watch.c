@@ -7,6 +7,7 @@
 #include "node/apps/core/decide/plan.h"
 #include "node/apps/core/services/services.h"
 #include "node/apps/core/tombstone.h"
+#include "node/apps/core/unit_records.h"
 #include "node/apps/members.h"
 #include "node/apps/operation.h"
 #include "node/apps/parts.h"
@@ -103,6 +104,7 @@ static bool is_steady(struct reconciler *r, const Fly__V1__App *app, int64_t now
     struct pool pool = {0};
     struct app_view view = {.store = store_outlook(r, app), .boot_ms = now_ms};
 
+    view.catalog = table_catalog(&r->table);
     view.hosts = members_hosts(r, app, now_ms, &pool, &view.host_count);
     const bool steady = app_is_steady(app, &view);
     pool_free(&pool);
@@ -138,6 +140,27 @@ static void on_planned(struct reconciler *r, void *user, bool changed)
     r->watches_ms = now_ms;
 }
 
+static void wake(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms)
+{
+    struct app_watch *w = watch_of(r, app->name, app->owner, now_ms);
+
+    w->changed_ms = w->due_ms = r->watches_ms = now_ms;
+}
+
+/* A record of a unit may need a step because another record has changed. */
+static void scan_unit(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms)
+{
+    const struct app_catalog catalog = table_catalog(&r->table);
+    struct unit_records unit;
+
+    unit_records_find(&catalog, app, &unit);
+    for (size_t i = 0; i < unit.count; i++) {
+        if (!is_steady(r, unit.apps[i], now_ms)) {
+            wake(r, unit.apps[i], now_ms);
+        }
+    }
+}
+
 /* Looks only at the records that have changed, unless membership has, and at old tombstones. */
 static void scan(struct reconciler *r, int64_t now_ms)
 {
@@ -149,8 +172,12 @@ static void scan(struct reconciler *r, int64_t now_ms)
         const bool has_news = all || entry->version > r->scanned_version;
         if ((has_news && !is_steady(r, entry->app, now_ms)) ||
             (entry->watch == NULL && tombstone_is_due(entry->app, &timeline))) {
-            struct app_watch *w = watch_of(r, entry->app->name, entry->app->owner, now_ms);
-            w->changed_ms = w->due_ms = r->watches_ms = now_ms;
+            wake(r, entry->app, now_ms);
+        }
+        if (entry->version > r->scanned_version) {
+            scan_unit(r, entry->app, now_ms);
+        } else if (!all && unit_records_matter(entry->app) && !is_steady(r, entry->app, now_ms)) {
+            wake(r, entry->app, now_ms);
         }
     }
     r->scanned_records = r->table.changes;

@@ -4,6 +4,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/unit.h"
 #include "node/standby/table.h"
 #include "proto/base/check.h"
 
@@ -55,17 +56,31 @@ bool handoff_delays(const struct group *g, enum duty_step step)
     return false;
 }
 
+/* The app may also be a database of the group's app. */
+static bool is_used_here(const struct group *g, const char *volume, uint32_t self)
+{
+    const struct front *f = g->standby->front;
+
+    for (size_t i = 0; i < apps_count(f); i++) {
+        const Fly__V1__App *app = apps_at(f, i);
+        const Fly__V1__AppProcess *p =
+            strcmp(app->owner, g->owner) == 0 ? unit_volume_user(app, volume) : NULL;
+        if (p != NULL && p->slice == self) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t handoff_staying(const struct group *g, const struct duty_facts *facts,
                        char *out[static STANDBY_VOLUMES_MAX])
 {
-    const Fly__V1__App *app = apps_find(g->standby->front, g->owner, g->app);
-    struct volume_names used;
     size_t count = 0;
 
-    for (size_t i = 0; app != NULL && facts->entry != NULL && i < g->copy->n_volumes; i++) {
+    for (size_t i = 0; facts->entry != NULL && i < g->copy->n_volumes; i++) {
         char *volume = g->copy->volumes[i];
         if (!app_names_include(facts->entry->volumes, facts->entry->n_volumes, volume) &&
-            groups_find(app_target(app), volume, &used) && used.slice == facts->self) {
+            is_used_here(g, volume, facts->self)) {
             out[count++] = volume;
         }
     }

@@ -4,6 +4,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/unit.h"
 #include "node/apps/extensions.h"
 #include "node/standby/parts.h"
 #include "node/standby/table.h"
@@ -72,7 +73,7 @@ static const char *shared_with(const Fly__V1__App *other, char *const *volumes, 
     struct volume_names group;
 
     for (size_t i = 0; i < count; i++) {
-        if ((standbys && groups_cover(other, volumes[i])) ||
+        if ((standbys && unit_covers_for(other, volumes[i])) ||
             ((!standbys || other->protection != NULL) &&
              groups_find(app_target(other), volumes[i], &group))) {
             return volumes[i];

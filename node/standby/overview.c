@@ -6,6 +6,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/unit.h"
 #include "node/standby/core/lead.h"
 #include "node/standby/core/loss.h"
 #include "proto/base/check.h"
@@ -58,7 +59,7 @@ static bool is_about(const Fly__V1__VolumeGroup *g, const Fly__V1__StandbyCopy *
     for (size_t i = 0; copy != NULL && i < copy->n_volumes; i++) {
         shares = shares || app_names_include(g->volumes, g->n_volumes, copy->volumes[i]);
     }
-    return shares && strcmp(copy->owner, g->owner) == 0 && strcmp(copy->app, g->app) == 0;
+    return shares && strcmp(copy->owner, g->owner) == 0;
 }
 
 /* Without a standby, the volumes are ready once the primary has returned them to the direct path.
@@ -181,22 +182,36 @@ static void describe(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
     }
 }
 
-static bool is_listed(const struct overview *o, size_t first, const char *volume)
+static bool is_listed(const struct overview *o, const Fly__V1__App *app, const char *volume)
 {
-    for (size_t i = first; i < o->count; i++) {
-        if (app_names_include(o->groups[i]->volumes, o->groups[i]->n_volumes, volume)) {
+    for (size_t i = 0; i < o->count; i++) {
+        const Fly__V1__VolumeGroup *g = o->groups[i];
+        if (strcmp(g->app, app->name) == 0 && strcmp(g->owner, app->owner) == 0 &&
+            app_names_include(g->volumes, g->n_volumes, volume)) {
             return true;
         }
     }
     return false;
 }
 
-static void add_group(struct overview *o, const Fly__V1__App *app, size_t first, const char *volume)
+/* Whether another app has the volume now, and lists it with its old copies. */
+static bool has_left(const struct overview *o, const Fly__V1__App *app, const char *volume)
+{
+    for (size_t i = 0; i < apps_count(o->front) && !groups_cover(app, volume); i++) {
+        const Fly__V1__App *other = apps_at(o->front, i);
+        if (strcmp(other->owner, app->owner) == 0 && unit_volume_user(other, volume) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_group(struct overview *o, const Fly__V1__App *app, const char *volume)
 {
     const Fly__V1__AppStandby *entry = groups_entry_of(app, volume);
     struct volume_names names;
 
-    if (is_listed(o, first, volume) || (o->volume[0] != '\0' && strcmp(o->volume, volume) != 0)) {
+    if (is_listed(o, app, volume) || (o->volume[0] != '\0' && strcmp(o->volume, volume) != 0)) {
         return;
     }
     Fly__V1__VolumeGroup *g = pool_message(&o->pool, &fly__v1__volume_group__descriptor);
@@ -224,19 +239,33 @@ static void add_group(struct overview *o, const Fly__V1__App *app, size_t first,
     }
 }
 
-void overview_add(struct overview *o, const Fly__V1__App *app)
+void overview_add(struct overview *o, const Fly__V1__App *record)
 {
-    const Fly__V1__AppRelease *release = app_target(app);
-    const size_t first = o->count;
+    const Fly__V1__AppRelease *release = app_target(record);
+    const Fly__V1__AppStandby *mirror = unit_find_mirror(record);
+    const Fly__V1__App *leader =
+        mirror != NULL ? apps_find(o->front, record->owner, mirror->leader) : NULL;
+    Fly__V1__AppStandby *own[APP_STANDBYS_MAX];
+    Fly__V1__App app = *record;
 
-    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
-        for (size_t k = 0; k < release->processes[i]->n_volumes; k++) {
-            add_group(o, app, first, release->processes[i]->volumes[k]);
+    app.standbys = own;
+    app.n_standbys = 0;
+    for (size_t i = 0; i < record->n_standbys; i++) {
+        if (record->standbys[i] != mirror) {
+            own[app.n_standbys++] = record->standbys[i];
         }
     }
-    for (size_t i = 0; i < app->n_standbys; i++) { /* volumes that the app no longer uses */
-        for (size_t k = 0; k < app->standbys[i]->n_volumes; k++) {
-            add_group(o, app, first, app->standbys[i]->volumes[k]);
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        for (size_t k = 0; k < release->processes[i]->n_volumes; k++) {
+            const char *volume = release->processes[i]->volumes[k];
+            add_group(o, leader != NULL && groups_cover(leader, volume) ? leader : &app, volume);
+        }
+    }
+    for (size_t i = 0; i < app.n_standbys; i++) { /* volumes that the app does not use */
+        for (size_t k = 0; k < own[i]->n_volumes; k++) {
+            if (!has_left(o, &app, own[i]->volumes[k])) {
+                add_group(o, &app, own[i]->volumes[k]);
+            }
         }
     }
 }

@@ -15,10 +15,10 @@ static uint32_t caller_of(const struct rpc_call *call)
     return peer->node.slice_tag;
 }
 
-/* Whether the app could start here without a download. */
-static bool is_stocked(const struct group *g, const Fly__V1__AppStandby *entry)
+static bool stores_release(const struct group *g, const Fly__V1__AppStandby *entry,
+                           const char *name)
 {
-    const Fly__V1__App *app = apps_find(g->standby->front, g->owner, g->app);
+    const Fly__V1__App *app = apps_find(g->standby->front, g->owner, name);
     const Fly__V1__AppRelease *release = app != NULL ? app_target(app) : NULL;
 
     for (size_t i = 0; entry != NULL && release != NULL && i < release->n_processes; i++) {
@@ -28,6 +28,17 @@ static bool is_stocked(const struct group *g, const Fly__V1__AppStandby *entry)
         }
     }
     return true;
+}
+
+/* Whether the app and its databases could start here without a download. */
+static bool is_stocked(const struct group *g, const Fly__V1__AppStandby *entry)
+{
+    for (size_t i = 0; entry != NULL && i < entry->n_members; i++) {
+        if (!stores_release(g, entry, entry->members[i]->app)) {
+            return false;
+        }
+    }
+    return stores_release(g, entry, g->app);
 }
 
 /* Without `answer` and `busy`, the reply says that the host does not take the caller's rounds. */

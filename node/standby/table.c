@@ -5,6 +5,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/unit.h"
 #include "node/apps/extensions.h"
 #include "node/runtime/standby/layout.h"
 #include "node/standby/calls.h"
@@ -205,7 +206,7 @@ static void list_turn(struct standby *s, int64_t now_ms)
 
 static bool has_place(const Fly__V1__AppStandby *entry, uint32_t slice)
 {
-    return entry != NULL && entry->standby != 0 &&
+    return entry != NULL && entry->standby != 0 && !unit_is_mirror(entry) &&
            (entry->primary == slice || entry->standby == slice);
 }
 

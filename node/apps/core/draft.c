@@ -93,6 +93,7 @@ void draft_begin(struct app_draft *d, const Fly__V1__App *source)
         app->protection = &d->protection;
     }
     d->standby_volume_count = 0;
+    d->member_count = 0;
     d->promotion_count = 0;
     d->event_count = 0;
     d->warning[0] = '\0';

@@ -10,7 +10,11 @@
 #include "node/standby/core/entry.h"
 #include "proto/model/snapshot.h"
 
-enum { DRAFT_EVENTS_MAX = 8, DRAFT_REPORT_SIZE = 3 * APP_TEXT_SIZE };
+enum {
+    DRAFT_EVENTS_MAX = 8,
+    DRAFT_REPORT_SIZE = 3 * APP_TEXT_SIZE,
+    DRAFT_MEMBERS_MAX = 64, /* volumes of databases in the groups of one app */
+};
 
 struct draft_release {
     Fly__V1__AppRelease pb;
@@ -42,6 +46,9 @@ struct app_draft {
     Fly__V1__AppStandby *standby_pointers[APP_STANDBYS_MAX];
     char *standby_volumes[4 * STANDBY_VOLUMES_MAX]; /* of new and changed entries */
     size_t standby_volume_count;
+    Fly__V1__StandbyMember members[8 * DRAFT_MEMBERS_MAX]; /* of changed entries */
+    Fly__V1__StandbyMember *member_pointers[8 * DRAFT_MEMBERS_MAX];
+    size_t member_count;
     struct draft_promotion promotions[APP_STANDBYS_MAX];
     size_t promotion_count;
     Fly__V1__AppProtection protection;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/apps/core/unit.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
 #include "proto/model/region_list.h"
@@ -229,24 +230,26 @@ bool place_has_volumes(const Fly__V1__App *app, uint32_t slice)
     return false;
 }
 
-enum { CRITERIA = 6 };
+enum { CRITERIA = 7 };
 
 /* Lower values are better, and earlier criteria count more. */
 static void score(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
-                  const struct app_host *host, int64_t out[static CRITERIA])
+                  const struct app_host *host, uint32_t unit_slice, int64_t out[static CRITERIA])
 {
     out[0] = app_slots(app, p, host->slice, SLOTS_RUNNING);
     out[1] = place_region_rank(app_release_of(app, p)->region, host->up->region);
     out[2] = p->service != NULL ? distance(app, v, p, host)
                                 : p->n_volumes > 0 && !place_has_volumes(app, host->slice);
-    out[3] = !app_is_keeper(app, host->slice);
-    out[4] = -spare_for(p, room_of(app, v, host));
-    out[5] = host->slice;
+    out[3] = host->slice != unit_slice;
+    out[4] = !app_is_keeper(app, host->slice);
+    out[5] = -spare_for(p, room_of(app, v, host));
+    out[6] = host->slice;
 }
 
 uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
                       const Fly__V1__AppProcess *p, uint32_t except)
 {
+    const uint32_t unit_slice = unit_host(app, v);
     int64_t best[CRITERIA] = {0};
     uint32_t chosen = 0;
 
@@ -257,7 +260,7 @@ uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
         if (host->slice == except || !place_fits(app, v, p, host)) {
             continue;
         }
-        score(app, v, p, host, mine);
+        score(app, v, p, host, unit_slice, mine);
         while (at < CRITERIA - 1 && mine[at] == best[at]) {
             at++;
         }

@@ -7,6 +7,7 @@
 #include "fly/v1/app_nodes.pb-c.h"
 #include "node/apps/core/record.h"
 #include "node/standby/core/entry.h"
+#include "proto/model/databases.h"
 
 /* A node that runs programs, or did. */
 struct app_host {
@@ -29,6 +30,10 @@ struct app_view {
     enum entry_store store;
     const Fly__V1__AppReport *const *reports; /* of every node that answered, including edges */
     size_t report_count;
+    struct app_catalog catalog; /* all records; empty: no other app is considered */
+    const Fly__V1__AppReport *const *database_reports; /* of the hosts, on the app's databases */
+    size_t database_report_count;
+    const char *beside; /* ChangeAppRequest.beside; may be NULL */
     int64_t wall_ms;
     int64_t boot_ms;
     int64_t age_ms;     /* of the oldest report; a silent host delays the others' reports */
@@ -36,6 +41,7 @@ struct app_view {
     bool has_old_nodes; /* a member predates SOFTWARE_DATA_SAFETY */
     bool may_regroup;   /* no member predates SOFTWARE_PROTECTION */
     bool tracks_lag;    /* no member predates SOFTWARE_LOSS_BOUND */
+    bool forms_units;   /* no member predates SOFTWARE_OWN_DATABASES */
     bool has_store; /* the records are in etcd; unlike `store`, an edge without a slice knows this
                        too */
     bool store_at_risk;                   /* etcd would lose its quorum with one more member */

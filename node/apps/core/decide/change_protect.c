@@ -5,6 +5,7 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/core/unit.h"
 #include "node/standby/core/loss.h"
 
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
@@ -45,6 +46,9 @@ static bool turn_off(const struct change *c)
     }
     for (size_t i = 0; i < app->n_standbys; i++) {
         const Fly__V1__AppStandby *entry = app->standbys[i];
+        if (unit_is_mirror(entry)) {
+            continue;
+        }
         const struct app_host *primary = view_host(c->v, entry->primary);
         const Fly__V1__StandbyReport *copy =
             standbys_report(view_host(c->v, entry->standby), entry->id);
@@ -65,6 +69,11 @@ static bool turn_off(const struct change *c)
         if (entry->standby != 0 && app->rollout != NULL) {
             return app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
                               "wait for the rollout", "%s is being deployed", app->name);
+        }
+        const char *database = unit_deploying_member(c->v, app, entry);
+        if (entry->standby != 0 && database != NULL) {
+            return app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                              "wait for the rollout", "%s is being deployed", database);
         }
     }
     standbys_end(c->d);
@@ -116,11 +125,15 @@ static bool turn_on(const struct change *c)
     d->protection.max_loss_ms =
         given->max_loss_ms != 0 ? given->max_loss_ms : d->protection.max_loss_ms;
     d->protection.paused = false;
+    d->protection.with_databases = d->protection.with_databases || c->v->forms_units;
     if (!change_check_max_loss(c, d->protection.max_loss_ms, d->protection.interval_ms)) {
         return false;
     }
     for (size_t i = 0; i < d->app.n_standbys; i++) {
         const struct app_host *primary = view_host(c->v, d->standbys[i].primary);
+        if (unit_is_mirror(&d->standbys[i])) {
+            continue;
+        }
         if (d->standbys[i].interval_ms != 0 && given->failover_s != 0 &&
             (primary->up == NULL || d->standbys[i].fence != 0)) {
             return REFUSE(c, "try again after the failover", "host %s is unreachable",
@@ -197,7 +210,8 @@ bool change_spares_standbys(const struct change *c)
             return REFUSE(c, "wait, or run `flyrpc volume move --cancel`", "volume '%s' is moving",
                           entry->volumes[0]);
         }
-        const bool is_fixed = entry->standby != 0 && c->d->app.protection == NULL;
+        const bool is_fixed =
+            entry->standby != 0 && c->d->app.protection == NULL && !unit_is_mirror(entry);
         ok = !is_fixed || spares(c, entry, rollout->command);
         for (size_t k = 0; ok && is_fixed && k < rollout->release->n_processes; k++) {
             ok = spares(c, entry, rollout->release->processes[k]);

@@ -35,6 +35,7 @@ static void take_settings(const struct change *c, bool existed)
         change_times_are_valid(saved->protection->interval_ms, saved->protection->failover_s) &&
         saved->protection->interval_ms != 0 && saved->protection->failover_s != 0) {
         d->protection = *saved->protection;
+        d->protection.with_databases = d->protection.with_databases && c->v->forms_units;
         d->app.protection = &d->protection;
     }
     d->app.follow = NULL;

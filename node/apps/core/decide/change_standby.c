@@ -5,10 +5,12 @@
 #include "node/apps/core/decide/change_protect.h"
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/hosts.h"
+#include "node/apps/core/standby/members.h"
 #include "node/apps/core/standby/pause.h"
 #include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/core/unit.h"
 #include "node/standby/core/entry.h"
 #include "proto/model/failover.h"
 
@@ -122,6 +124,11 @@ static Fly__V1__AppStandby *entry_for(const struct change *c)
     Fly__V1__AppStandby *entry = (Fly__V1__AppStandby *)(uintptr_t)groups_entry_of(&d->app, volume);
     struct volume_names group;
 
+    if (entry != NULL && unit_is_mirror(entry)) {
+        (void)REFUSE(c, "change the standby through that app",
+                     "volume '%.64s' is in the standby of the app %s", volume, entry->leader);
+        return NULL;
+    }
     if (entry != NULL && entry->standby != 0) {
         return entry;
     }
@@ -165,9 +172,11 @@ static bool is_settled(const struct change *c, const Fly__V1__AppStandby *entry)
         return REFUSE(c, "wait, or run `flyrpc volume move --cancel`",
                       "volume '%s' is moving to %s", volume, view_host(c->v, entry->standby)->name);
     }
-    return c->d->app.rollout == NULL ||
+    const char *deploying =
+        c->d->app.rollout != NULL ? c->d->app.name : unit_deploying_member(c->v, &c->d->app, entry);
+    return deploying == NULL ||
            app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY, "wait for the rollout",
-                      "%s is being deployed", c->d->app.name);
+                      "%s is being deployed", deploying);
 }
 
 /* The default, or a shorter one that suits the requested bound. */
@@ -252,7 +261,8 @@ static bool find_remaining(const struct change *c, const Fly__V1__AppStandby *en
         char *name = entry->volumes[i];
         if (strcmp(name, volume) != 0 && !app_names_include(leaving.names, leaving.count, name)) {
             (void)groups_add_name(out, name);
-            used = used || groups_find(release, name, &other);
+            used =
+                used || groups_find(release, name, &other) || unit_member_of(entry, name) != NULL;
         }
     }
     return used;
@@ -277,8 +287,9 @@ static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
     } else if (!regroup_is_safe(&c->d->app, c->v, entry) || !regroup_set(c->d, entry, &names)) {
         return refuse_as_busy(c, entry);
     }
-    c->d->protection.paused =
-        c->d->protection.paused || groups_find(c->d->app.current, c->q->standby->volume, &names);
+    c->d->protection.paused = c->d->protection.paused ||
+                              groups_find(c->d->app.current, c->q->standby->volume, &names) ||
+                              unit_member_of(entry, c->q->standby->volume) != NULL;
     NOTE(c, SETTINGS, "removed the standby of volume %s", c->q->standby->volume);
     return true;
 }
@@ -286,7 +297,7 @@ static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
 static bool move_to(const struct change *c, Fly__V1__AppStandby *entry, const char *name)
 {
     const struct app_host *host = is_settled(c, entry) ? choose_host(c, entry, name, true) : NULL;
-    const char *left = groups_left_behind(&c->d->app, entry, entry->n_volumes);
+    const char *left = members_left_behind(&c->d->app, c->v, entry, entry->n_volumes);
 
     if (host == NULL) {
         return false;

@@ -5,6 +5,8 @@
 #include "node/apps/core/services/services.h"
 #include "node/apps/core/services/stop_order.h"
 #include "node/apps/core/slots.h"
+#include "node/apps/core/standby/members.h"
+#include "node/apps/core/standby/mirror.h"
 #include "node/apps/core/standby/pause.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
@@ -46,6 +48,9 @@ static bool keepers_are_steady(const Fly__V1__App *app, const struct app_view *v
 
 bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
 {
+    if (!members_are_steady(app, v) || !mirror_is_steady(app, v)) {
+        return false;
+    }
     if (!app_exists(app)) {
         return app->stop_depth == 0;
     }
@@ -83,7 +88,9 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
 {
     Fly__V1__App *app = &d->app;
 
+    mirror_plan(d, v);
     standbys_plan(d, v);
+    members_plan(d, v);
     stop_order_step(d, v);
     if (app_is_unmanaged(app)) {
         adopt_when_stable(d, v, timers);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "node/apps/core/unit.h"
+
 void volume_group_of(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p,
                      bool member[static APP_PROCESSES_MAX])
 {
@@ -59,8 +61,19 @@ static const Fly__V1__AppProcess *find_barred(const struct group *g, const struc
     return NULL;
 }
 
-/* Higher is better: room for the whole group, then the region, the project's other volumes, its
- * other services, the stored release, and free memory. */
+/* A new database has no replica yet, and needs room for its first. */
+static bool joins_unit(const struct group *g, const struct app_host *host)
+{
+    bool fits = unit_host(&g->d->app, g->v) == host->slice;
+
+    for (size_t i = 0; fits && i < g->d->next.pb.n_processes; i++) {
+        fits = !g->member[i] || place_fits(&g->d->app, g->v, &g->d->next.processes[i], host);
+    }
+    return fits;
+}
+
+/* Higher is better: room for the whole group, then the region, the project's other volumes, the
+ * rest of its unit, its other services, the stored release, and free memory. */
 static uint64_t rate(const struct group *g, const struct app_host *host)
 {
     const size_t before = g->d->app.n_slots;
@@ -71,8 +84,8 @@ static uint64_t rate(const struct group *g, const struct app_host *host)
     const bool is_near = app_slots(&g->d->app, NULL, host->slice, SLOTS_RUNNING) > 0;
     return (uint64_t)fits << 63 | (uint64_t)(PLACE_NO_REGION - rank) << 50 |
            (uint64_t)(fits && place_has_volumes(&g->d->app, host->slice)) << 49 |
-           (uint64_t)(fits && is_near) << 48 |
-           (uint64_t)(fits && app_is_keeper(&g->d->app, host->slice)) << 47 |
+           (uint64_t)(fits && joins_unit(g, host)) << 48 | (uint64_t)(fits && is_near) << 47 |
+           (uint64_t)(fits && app_is_keeper(&g->d->app, host->slice)) << 46 |
            host->up->memory_free_bytes >> 10;
 }
 

@@ -4,28 +4,27 @@
 
 #include "node/apps/core/place.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/unit.h"
 
-const char *hosts_obstacle(const struct host_search *s, const struct app_host *host)
+struct needs {
+    uint64_t millicores;
+    uint64_t memory_bytes;
+};
+
+/* For the processes that one app has in the group. Adds what they reserve to `needs`. */
+static const char *obstacle_for(const struct host_search *s, const Fly__V1__App *app,
+                                const struct app_host *host, struct needs *needs)
 {
-    const Fly__V1__AppRelease *release = app_target(s->app);
+    const Fly__V1__AppRelease *release = app_target(app);
     const Fly__V1__AppHostReport *up = host->up;
-    uint64_t millicores = 0;
-    uint64_t memory_bytes = 0;
 
-    if (up == NULL) {
-        return host_absence(host);
-    }
-    if (up->cordoned || up->evacuating) {
-        return "is cordoned or shutting down";
-    }
-    if (place_region_rank(release->region, up->region) == PLACE_NO_REGION ||
-        (s->region[0] != '\0' && strcmp(s->region, up->region) != 0)) {
-        return "is outside the app's regions";
-    }
     for (size_t i = 0; i < release->n_processes; i++) {
         Fly__V1__AppProcess p = *release->processes[i];
         if (!groups_include(s->entry, &p)) {
             continue;
+        }
+        if (place_region_rank(release->region, up->region) == PLACE_NO_REGION) {
+            return "is outside the regions of the app's database";
         }
         if (p.arch[0] != '\0' && strcmp(p.arch, up->arch) != 0) {
             return "has another architecture";
@@ -33,30 +32,56 @@ const char *hosts_obstacle(const struct host_search *s, const struct app_host *h
         if (place_missing_runtime(s->v, &p, host) != NULL) {
             return "lacks the app's language runtime";
         }
-        millicores += (uint64_t)RESERVED_PB(&p).millicores * p.count;
-        memory_bytes += RESERVED_PB(&p).memory_bytes * p.count;
+        needs->millicores += (uint64_t)RESERVED_PB(&p).millicores * p.count;
+        needs->memory_bytes += RESERVED_PB(&p).memory_bytes * p.count;
         p.slice = 0;
-        if (s->needs_capacity && p.count > 0 && !place_fits(s->app, s->v, &p, host)) {
+        if (s->needs_capacity && p.count > 0 && !place_fits(app, s->v, &p, host)) {
             return "has no capacity for the app, or cannot run it";
         }
     }
-    return s->needs_capacity &&
-                   (millicores > up->millicores_free || memory_bytes > up->memory_free_bytes)
-               ? "has no capacity for the app"
-               : NULL;
+    return NULL;
+}
+
+const char *hosts_obstacle(const struct host_search *s, const struct app_host *host)
+{
+    const Fly__V1__AppHostReport *up = host->up;
+    struct needs needs = {0, 0};
+    struct app_databases databases;
+
+    if (up == NULL) {
+        return host_absence(host);
+    }
+    if (up->cordoned || up->evacuating) {
+        return "is cordoned or shutting down";
+    }
+    if (place_region_rank(app_target(s->app)->region, up->region) == PLACE_NO_REGION ||
+        (s->region[0] != '\0' && strcmp(s->region, up->region) != 0)) {
+        return "is outside the app's regions";
+    }
+    const char *obstacle = obstacle_for(s, s->app, host, &needs);
+    databases_of_app(&s->v->catalog, s->app, &databases);
+    for (size_t i = 0; obstacle == NULL && i < databases.own.count; i++) {
+        obstacle = obstacle_for(s, databases.own.apps[i], host, &needs);
+    }
+    if (obstacle == NULL && s->needs_capacity &&
+        (needs.millicores > up->millicores_free || needs.memory_bytes > up->memory_free_bytes)) {
+        return "has no capacity for the app";
+    }
+    return obstacle;
 }
 
 /* Higher is better. The app's volumes stay together, also after a drain or a failover. */
 static uint64_t rate(const struct host_search *s, const struct app_host *host)
 {
+    const bool has_volumes =
+        place_has_volumes(s->app, host->slice) || unit_host(s->app, s->v) == host->slice;
     bool has_standby = false;
 
     for (size_t i = 0; i < s->app->n_standbys; i++) {
         has_standby = has_standby || s->app->standbys[i]->standby == host->slice;
     }
-    return (uint64_t)(host->slice == s->entry->standby) << 63 |
-           (uint64_t)place_has_volumes(s->app, host->slice) << 62 | (uint64_t)has_standby << 61 |
-           host->up->memory_free_bytes >> 3;
+    return (uint64_t)(host->slice == s->entry->standby) << 63 | (uint64_t)has_volumes << 62 |
+           (uint64_t)has_standby << 61 | host->up->memory_free_bytes >> 3;
 }
 
 const struct app_host *hosts_best(const struct host_search *s)

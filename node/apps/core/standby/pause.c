@@ -1,8 +1,10 @@
 #include "node/apps/core/standby/pause.h"
 
 #include "node/apps/core/standby/hosts.h"
+#include "node/apps/core/standby/mirror.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/core/unit.h"
 
 void pause_standby(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry,
                    bool is_lost)
@@ -10,6 +12,9 @@ void pause_standby(struct app_draft *d, const struct app_view *v, Fly__V1__AppSt
     const Fly__V1__AppStandby before = *entry;
     uint64_t id = v->step_id;
 
+    if (unit_is_mirror(entry)) {
+        return; /* the group's app sees the restore, and drops the database's volumes */
+    }
     entry_turn_off(entry);
     if (d->app.protection == NULL) { /* protection brings its standbys back by itself */
         entry->paused_interval_ms = before.interval_ms;
@@ -45,10 +50,11 @@ bool pause_forget(struct app_draft *d, const char *volume)
     return found;
 }
 
-static bool is_due(const Fly__V1__App *app, const Fly__V1__AppStandby *entry)
+static bool is_due(const Fly__V1__App *app, const struct app_view *v,
+                   const Fly__V1__AppStandby *entry)
 {
     return entry->paused_interval_ms != 0 && app->current != NULL && app->rollout == NULL &&
-           app->restoring == NULL;
+           app->restoring == NULL && !mirror_replaces_standbys(app, v);
 }
 
 static bool has_no_standby(const Fly__V1__App *app, const struct volume_names *names)
@@ -89,9 +95,9 @@ bool pause_is_steady(const Fly__V1__App *app, const struct app_view *v)
     struct volume_names group;
 
     for (size_t i = 0; i < app->n_standbys; i++) {
-        if (is_due(app, app->standbys[i]) && (!find_uncovered(app, app->standbys[i], &group) ||
-                                              (view_host(v, group.slice)->away_ms == 0 &&
-                                               standbys_have_spare_host(v, group.slice)))) {
+        if (is_due(app, v, app->standbys[i]) && (!find_uncovered(app, app->standbys[i], &group) ||
+                                                 (view_host(v, group.slice)->away_ms == 0 &&
+                                                  standbys_have_spare_host(v, group.slice)))) {
             return false;
         }
     }
@@ -130,12 +136,13 @@ void pause_plan(struct app_draft *d, const struct app_view *v)
 
     for (size_t i = 0; i < d->app.n_standbys; i++) {
         const Fly__V1__AppStandby paused = d->standbys[i];
-        if (is_due(&d->app, &paused) && find_uncovered(&d->app, &paused, &group)) {
+        if (is_due(&d->app, v, &paused) && find_uncovered(&d->app, &paused, &group)) {
             (void)resume(d, v, &paused, &group);
         }
     }
     for (size_t i = 0; i < d->app.n_standbys; i++) {
-        if (is_due(&d->app, &d->standbys[i]) && !find_uncovered(&d->app, &d->standbys[i], &group)) {
+        if (is_due(&d->app, v, &d->standbys[i]) &&
+            !find_uncovered(&d->app, &d->standbys[i], &group)) {
             drop_settings(d, &d->standbys[i]);
         }
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/standby/members.h"
 #include "node/apps/core/standby/standbys.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -22,12 +23,12 @@ static struct loss judge_loss(const struct app_view *v, const Fly__V1__AppStandb
     return loss_judge(entry, &copy, v->tracks_lag);
 }
 
-static enum promotion_obstacle find_obstacle(const Fly__V1__App *app,
+static enum promotion_obstacle find_obstacle(const Fly__V1__App *app, const struct app_view *v,
                                              const Fly__V1__AppStandby *entry,
                                              const Fly__V1__StandbyReport *report,
                                              enum loss_verdict loss)
 {
-    if (groups_left_behind(app, entry, groups_copied(entry, report)) != NULL) {
+    if (members_left_behind(app, v, entry, groups_copied(entry, report)) != NULL) {
         return PROMOTION_LACKS_VOLUME;
     }
     if (entry->failover_s == 0) {
@@ -57,7 +58,7 @@ struct promotion_verdict promotion_judge(const Fly__V1__App *app, const struct a
     if (entry_is_forced(entry)) {
         return (struct promotion_verdict){PROMOTION_CLEAR, loss};
     }
-    return (struct promotion_verdict){find_obstacle(app, entry, report, loss.verdict), loss};
+    return (struct promotion_verdict){find_obstacle(app, v, entry, report, loss.verdict), loss};
 }
 
 /* --- texts --- */

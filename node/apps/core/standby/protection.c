@@ -1,6 +1,8 @@
 #include "node/apps/core/standby/protection.h"
 
 #include "node/apps/core/standby/hosts.h"
+#include "node/apps/core/standby/members.h"
+#include "node/apps/core/standby/mirror.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
 
@@ -51,7 +53,7 @@ static bool lacks_failover(const struct app_view *v, const Fly__V1__AppStandby *
 
 bool protection_is_steady(const Fly__V1__App *app, const struct app_view *v)
 {
-    if (!is_active(app)) {
+    if (!is_active(app) || mirror_replaces_standbys(app, v)) {
         return true;
     }
     for (size_t i = 0; i < app->n_standbys; i++) {
@@ -66,7 +68,7 @@ bool protection_is_steady(const Fly__V1__App *app, const struct app_view *v)
             return false;
         }
     }
-    return true;
+    return !members_are_missing(app, v);
 }
 
 /* Adds the host's volumes that exist and have no standby. False: one is about to be created, and
@@ -123,6 +125,7 @@ static void create(const struct work *w, struct volume_names *group)
     if (entry == NULL) {
         return;
     }
+    members_record(w->d, w->v, entry);
     entry_pair(entry, host->slice, w->v->step_id);
     entry->interval_ms = w->d->protection.interval_ms;
     entry->max_loss_ms = w->d->protection.max_loss_ms;
@@ -140,6 +143,7 @@ static void extend(const struct work *w, Fly__V1__AppStandby *entry,
     if (!regroup_set(w->d, entry, group)) {
         return;
     }
+    members_record(w->d, w->v, entry);
     for (size_t i = 0; i < w->d->app.n_standbys; i++) {
         Fly__V1__AppStandby *other = &w->d->standbys[i];
         if (other != entry && other->standby != 0 && other->primary == entry->primary) {
@@ -160,6 +164,7 @@ static void cover_host(const struct work *w, const struct app_host *host)
         !add_uncovered(w, &group)) {
         return;
     }
+    members_add_uncovered(&w->d->app, w->v, &group);
     if (entry == NULL && group.count > 0) {
         create(w, &group);
     } else if (entry != NULL && group.count > entry->n_volumes) {
@@ -172,7 +177,8 @@ void protection_plan(struct app_draft *d, const struct app_view *v, char *const 
 {
     const struct work w = {d, v, found, found_count};
 
-    if (!is_active(&d->app) || d->app.rollout != NULL || !v->may_regroup) {
+    if (!is_active(&d->app) || d->app.rollout != NULL || !v->may_regroup ||
+        mirror_replaces_standbys(&d->app, v)) {
         return;
     }
     for (size_t i = 0; i < v->host_count; i++) {

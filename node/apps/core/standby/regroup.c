@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/core/unit.h"
 #include "proto/base/check.h"
 
 static bool describes(const Fly__V1__AppStandby *entry, const struct volume_names *group)
@@ -15,8 +16,7 @@ static bool describes(const Fly__V1__AppStandby *entry, const struct volume_name
     return same;
 }
 
-/* Makes room by forgetting the oldest entry without a standby. NULL: every entry has one. */
-static Fly__V1__AppStandby *add_entry(struct app_draft *d)
+Fly__V1__AppStandby *regroup_add_entry(struct app_draft *d)
 {
     size_t *count = &d->app.n_standbys;
 
@@ -63,7 +63,7 @@ Fly__V1__AppStandby *regroup_open(struct app_draft *d, const struct app_view *v,
     while (id == 0 || groups_entry(&d->app, id) != NULL) {
         id++;
     }
-    Fly__V1__AppStandby *entry = has_room(d, group) ? add_entry(d) : NULL;
+    Fly__V1__AppStandby *entry = has_room(d, group) ? regroup_add_entry(d) : NULL;
     if (entry != NULL) {
         *entry = (Fly__V1__AppStandby)FLY__V1__APP_STANDBY__INIT;
         entry->id = id;
@@ -77,7 +77,8 @@ Fly__V1__AppStandby *regroup_open(struct app_draft *d, const struct app_view *v,
 Fly__V1__AppStandby *regroup_entry_on(struct app_draft *d, uint32_t slice)
 {
     for (size_t i = 0; i < d->app.n_standbys; i++) {
-        if (d->standbys[i].primary == slice && d->standbys[i].interval_ms != 0) {
+        if (d->standbys[i].primary == slice && d->standbys[i].interval_ms != 0 &&
+            !unit_is_mirror(&d->standbys[i])) {
             return &d->standbys[i];
         }
     }
@@ -91,6 +92,7 @@ bool regroup_is_safe(const Fly__V1__App *app, const struct app_view *v,
     const Fly__V1__StandbyReport *report = standbys_report(primary, entry->id);
 
     return v->may_regroup && app->rollout == NULL && entry->move == 0 && entry->fence == 0 &&
+           !unit_awaits_members(entry) && unit_deploying_member(v, app, entry) == NULL &&
            host_acts(primary, app) && report != NULL &&
            (report->epoch == 0 || (report->epoch == entry->epoch && report->idle));
 }
@@ -99,7 +101,7 @@ bool regroup_has_run(const struct app_view *v, const Fly__V1__AppProcess *p)
 {
     for (size_t i = 0; i < v->replica_count; i++) {
         const Fly__V1__AppReplica *r = v->replicas[i];
-        if (r->slice == p->slice && app_process_is(p, r->release, r->digest) &&
+        if (r->vm != NULL && r->slice == p->slice && app_process_is(p, r->release, r->digest) &&
             (r->vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED ||
              r->vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPED || r->vm->restarts > 0)) {
             return true;

@@ -8,6 +8,9 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/view.h"
 
+/* An entry that the caller fills in. Makes room by forgetting the oldest entry without a standby.
+ * NULL: every entry has one. */
+Fly__V1__AppStandby *regroup_add_entry(struct app_draft *d);
 /* An entry without a standby for exactly these volumes, none of which has one. NULL: the record
  * has no room. */
 Fly__V1__AppStandby *regroup_open(struct app_draft *d, const struct app_view *v,

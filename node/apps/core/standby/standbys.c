@@ -5,7 +5,9 @@
 
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/hosts.h"
+#include "node/apps/core/standby/members.h"
 #include "node/apps/core/standby/promotion.h"
+#include "node/apps/core/unit.h"
 #include "node/standby/core/entry.h"
 #include "proto/base/timeline.h"
 
@@ -45,6 +47,9 @@ static bool needs_new_standby(const struct app_view *v, const Fly__V1__AppStandb
 bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
+        if (unit_is_mirror(app->standbys[i])) {
+            continue;
+        }
         if (!entry_is_steady(app->standbys[i], is_away(v, app->standbys[i]->primary)) ||
             !entry_suits_store(app->standbys[i], v->store) ||
             needs_new_standby(v, app->standbys[i])) {
@@ -95,7 +100,8 @@ static bool evacuates(const struct app_draft *d, const struct app_view *v,
            primary != NULL && primary->evacuating && standby->up != NULL &&
            !standby->up->evacuating && report != NULL && entry_can_promote(entry, report) &&
            recent_failures(&d->app, v, entry) < EVACUATION_TRIES &&
-           groups_left_behind(&d->app, entry, entry->n_volumes) == NULL;
+           unit_deploying_member(v, &d->app, entry) == NULL &&
+           members_left_behind(&d->app, v, entry, entry->n_volumes) == NULL;
 }
 
 /* Changes `entry`, which need not be in the draft. */
@@ -172,14 +178,18 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
 void standbys_plan(struct app_draft *d, const struct app_view *v)
 {
     for (size_t i = 0; i < d->app.n_standbys; i++) {
-        plan_entry(d, v, &d->standbys[i]);
+        if (!unit_is_mirror(&d->standbys[i])) {
+            plan_entry(d, v, &d->standbys[i]);
+        }
     }
 }
 
 void standbys_end(struct app_draft *d)
 {
     for (size_t i = 0; i < d->app.n_standbys; i++) {
-        entry_turn_off(&d->standbys[i]);
+        if (!unit_is_mirror(&d->standbys[i])) {
+            entry_turn_off(&d->standbys[i]);
+        }
     }
     d->app.protection = NULL;
 }

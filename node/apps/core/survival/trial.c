@@ -75,6 +75,7 @@ static void begin_view(struct trial *t, const struct app_view *v, uint32_t lost)
     t->view.hosts = t->hosts;
     t->view.replicas = t->replicas;
     t->view.replica_count = 0;
+    t->view.catalog.count = 0; /* the other records do not show the loss */
     for (size_t i = 0; i < v->host_count; i++) {
         struct app_host *host = &t->hosts[i];
         *host = v->hosts[i];

@@ -1,0 +1,18 @@
+/*
+ * mirror - a database's side of a unit (node/apps/core/unit.h): its record follows the group of its
+ * app. Pure.
+ */
+#ifndef FLY_NODE_APPS_CORE_STANDBY_MIRROR_H
+#define FLY_NODE_APPS_CORE_STANDBY_MIRROR_H
+
+#include "node/apps/core/draft.h"
+#include "node/apps/core/view.h"
+
+/* Whether another app is responsible for the standby, so that the record must not start its own. */
+bool mirror_replaces_standbys(const Fly__V1__App *app, const struct app_view *v);
+bool mirror_is_steady(const Fly__V1__App *app, const struct app_view *v);
+/* Updates the mirror, and sends the processes to the group's primary. Ends a standby of the
+ * database's own, so that its volumes can join the group. */
+void mirror_plan(struct app_draft *d, const struct app_view *v);
+
+#endif
