@@ -5,6 +5,7 @@
 
 #include "client/apps/app_address.h"
 #include "client/apps/app_audience.h"
+#include "client/apps/app_databases.h"
 #include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"
 #include "client/cli/print.h"
@@ -254,8 +255,8 @@ static void put_survival(const Fly__V1__AppStatus *status)
 {
     char line[RPC_TEXT_SIZE];
 
-    if (status->app->protection != NULL) {
-        command_put_line("protect", shape_app_protection_text(status->app, line, sizeof line));
+    if (shape_app_protection(status) != NULL) {
+        command_put_line("protect", shape_app_protection_text(status, line, sizeof line));
     }
     if (status->survival != NULL) {
         (void)snprintf(line, sizeof line, "%s the loss of a host%s%s",
@@ -348,6 +349,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
     }
     put_network(app);
     put_settings(app);
+    app_databases_put(status);
     put_survival(status);
     for (size_t i = 0; i < app->n_superseded; i++) {
         if (app->superseded[i]->revision >= app->revision) {

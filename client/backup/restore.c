@@ -179,7 +179,9 @@ static void restore_domains(struct restoring *r)
     for (size_t i = 0; i < r->manifest->n_domains && !session_interrupted(); i++) {
         Fly__V1__RestoreDomainRequest request = FLY__V1__RESTORE_DOMAIN_REQUEST__INIT;
         request.record = r->manifest->domains[i];
-        if ((q->app[0] != '\0' && strcmp(q->app, request.record->app) != 0) ||
+        const Fly__V1__App app = {.name = request.record->app, .owner = request.record->owner};
+        if ((q->app[0] != '\0' && strcmp(q->app, app.name) != 0 &&
+             !restore_includes_database(r, &app)) ||
             (q->owner[0] != '\0' && strcmp(q->owner, request.record->owner) != 0)) {
             continue;
         }
@@ -243,6 +245,17 @@ static bool restore_limit(const struct restoring *r)
            backup_call(r->job, &rpc_edge_set, &set.base) != NULL;
 }
 
+/* Whether the restore of another app of the plan includes this one. */
+static bool follows_its_app(const struct restoring *r, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < r->plan.n_apps && restore_includes_database(r, app); i++) {
+        if (!restore_includes_database(r, r->plan.apps[i]->record)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Apps with volumes go first, because other apps usually depend on them. */
 static void apply_plan(struct restoring *r)
 {
@@ -258,7 +271,8 @@ static void apply_plan(struct restoring *r)
     }
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < r->plan.n_apps && !session_interrupted(); i++) {
-            if (has_volumes(r->plan.apps[i]->record) == (pass == 0)) {
+            const Fly__V1__App *app = r->plan.apps[i]->record;
+            if (has_volumes(app) == (pass == 0) && !follows_its_app(r, app)) {
                 restore_app(r, r->plan.apps[i]);
             }
         }

@@ -10,6 +10,7 @@
 
 #include "client/backup/repository.h"
 #include "fly/v1/standby.pb-c.h"
+#include "proto/model/databases.h"
 #include "proto/model/summary/stored.h"
 
 /* An app whose volumes the restore writes. */
@@ -20,6 +21,7 @@ struct restore_hold {
     bool stopped;  /* this job has asked the app to stop */
     bool doubtful; /* a volume whose import failed may have been written */
     bool failed;
+    bool has_databases; /* `progress` includes the volumes of the app's databases */
     bool ended;
 };
 
@@ -27,8 +29,9 @@ struct restoring {
     struct backup_job *job;
     const struct backup_snapshot *backup;
     const Fly__V1__BackupManifest *manifest;
-    Fly__V1__BackupManifest plan; /* the apps, volumes and queues that are to be restored */
-    bool *volume_tried;           /* for each volume of the plan */
+    Fly__V1__BackupManifest plan;   /* the apps, volumes and queues that are to be restored */
+    bool *volume_tried;             /* for each volume of the plan */
+    struct database_list databases; /* in the manifest: those that are restored with the app */
     /* The cluster, before the restore: */
     const Fly__V1__ListAppsReply *apps;
     const Fly__V1__App **records; /* of these apps, and of the backup's apps that do not exist */
@@ -87,8 +90,18 @@ const Fly__V1__AppStandby *restore_find_standby(const struct restoring *r,
 const Fly__V1__ListStandbysReply *restore_read_group(struct restoring *r,
                                                      const Fly__V1__SavedVolume *v);
 
-/* restore_copy.c. Replaces the manifest and the job's request with those of the copy. */
-bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved);
+/* restore_databases.c. The catalog borrows the manifest. */
+struct app_catalog restore_catalog(const Fly__V1__BackupManifest *manifest);
+/* Fills in `databases` for the app that the request names, and notes those that stay. */
+void restore_choose_databases(struct restoring *r, const Fly__V1__App *app);
+bool restore_includes_database(const struct restoring *r, const Fly__V1__App *app);
+/* Whether one of `databases` mounts the volume. */
+bool restore_includes_volume(const struct restoring *r, const Fly__V1__SavedVolume *v);
+
+/* restore_copy.c. Replaces the manifest and the job's request with those of the copy. `live`
+ * is the cluster's record for the copy's name. */
+bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved,
+                       const Fly__V1__App *live);
 
 /* restore_waits.c */
 bool restore_await_stop(struct backup_job *job, const Fly__V1__App *app);
@@ -139,7 +152,7 @@ void restore_summarise(struct restoring *r);
 /* For the history of an app of the plan. */
 Fly__V1__AppSummary *restore_summary_of(const struct restoring *r, const Fly__V1__SavedApp *saved);
 
-/* restore_apps.c. With its volumes. Notes the outcome. */
+/* restore_apps.c. With its volumes, and the databases that the plan includes. Notes the outcome. */
 void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved);
 
 /* restore_releases.c: stores the workloads on a host, and uploads the files that no host has. */

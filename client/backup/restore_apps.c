@@ -12,9 +12,11 @@ enum { HOSTS_WANTED = 2 };
 struct app_restore {
     struct restoring *r;
     const Fly__V1__SavedApp *saved;
-    Fly__V1__App *app;         /* the backup's record, adapted to this cluster */
-    struct restore_hold *hold; /* NULL: none of its volumes is written */
-    const char *lost;          /* a volume that neither the backup nor the cluster has */
+    Fly__V1__App *app;                   /* the backup's record, adapted to this cluster */
+    struct restore_hold *hold;           /* NULL: none of its volumes is written */
+    const char *lost;                    /* a volume that neither the backup nor the cluster has */
+    const Fly__V1__ChangeAppReply *plan; /* of the dry run */
+    bool existed;
     Fly__V1__Workload **workloads;
     size_t n_workloads;
     Fly__V1__ChangeAppRequest request;
@@ -216,7 +218,8 @@ static const char *lost_volume(const struct app_restore *a)
     return NULL;
 }
 
-static bool restore_record(struct app_restore *a)
+/* Checks the release with a dry run, and writes the volumes. */
+static bool prepare(struct app_restore *a)
 {
     struct backup_job *job = a->r->job;
     const Fly__V1__App *live = restore_read_record(a->r, a->app);
@@ -237,21 +240,26 @@ static bool restore_record(struct app_restore *a)
                            "publishes no port",
                            (int)strcspn(cause, ";"), cause);
     }
-    if (plan == NULL || !restore_volumes(a, plan)) {
-        return false;
-    }
+    a->plan = plan;
+    a->existed = live->current != NULL;
+    return plan != NULL && restore_volumes(a, plan);
+}
+
+static bool restore_record(struct app_restore *a)
+{
+    struct backup_job *job = a->r->job;
+
     a->lost = lost_volume(a);
-    if (!stage(a, plan) || submit(a, false) == NULL) {
+    if (!stage(a, a->plan) || submit(a, false) == NULL) {
         return false;
     }
     if (a->hold != NULL) {
         a->hold->ended = true;
     }
     restore_done(a->r, "app", a->app->name, a->app->owner);
-    for (size_t i = 0;
-         live->current == NULL && a->app->protection == NULL && i < a->app->n_standbys; i++) {
+    for (size_t i = 0; !a->existed && a->app->protection == NULL && i < a->app->n_standbys; i++) {
         const Fly__V1__AppStandby *entry = a->app->standbys[i];
-        if (entry->standby != 0 && entry->n_volumes > 0) {
+        if (entry->standby != 0 && entry->n_volumes > 0 && entry->leader[0] == '\0') {
             command_say(job->command, "to have a standby again, run `flyrpc volume standby %s`",
                         entry->volumes[0]);
         }
@@ -264,20 +272,49 @@ static bool restore_record(struct app_restore *a)
                        a->lost, a->app->name);
 }
 
+static struct app_restore begin(struct restoring *r, const Fly__V1__SavedApp *saved)
+{
+    command_say(r->job->command, "restoring app %s of %s", saved->record->name,
+                saved->record->owner);
+    return (struct app_restore){.r = r,
+                                .saved = saved,
+                                .app = saved->record,
+                                .hold = restore_find_hold(r, saved->record),
+                                .request = FLY__V1__CHANGE_APP_REQUEST__INIT,
+                                .rollout = FLY__V1__APP_ROLLOUT__INIT};
+}
+
+static void note_failure(const struct app_restore *a)
+{
+    (void)restore_problem(a->r, "app", a->app->name, a->app->owner);
+    if (a->hold != NULL && !a->hold->ended) {
+        a->hold->failed = true;
+    }
+}
+
+/* They start after all volumes of the unit are written, and before their app. */
+static bool restore_databases(struct restoring *r)
+{
+    for (size_t i = 0; i < r->plan.n_apps; i++) {
+        if (!restore_includes_database(r, r->plan.apps[i]->record)) {
+            continue;
+        }
+        struct app_restore a = begin(r, r->plan.apps[i]);
+        if (!prepare(&a) || !restore_record(&a)) {
+            note_failure(&a);
+            return backup_fail(r->job, FLY_UNAVAILABLE, "its database %s was not restored",
+                               a.app->name);
+        }
+    }
+    return true;
+}
+
 void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved)
 {
-    struct app_restore a = {.r = r,
-                            .saved = saved,
-                            .app = saved->record,
-                            .hold = restore_find_hold(r, saved->record),
-                            .request = FLY__V1__CHANGE_APP_REQUEST__INIT,
-                            .rollout = FLY__V1__APP_ROLLOUT__INIT};
+    struct app_restore a = begin(r, saved);
 
-    command_say(r->job->command, "restoring app %s of %s", a.app->name, a.app->owner);
-    if (!restore_record(&a)) {
-        (void)restore_problem(r, "app", a.app->name, a.app->owner);
-        if (a.hold != NULL && !a.hold->ended) {
-            a.hold->failed = true;
-        }
+    if (!prepare(&a) || (!restore_includes_database(r, a.app) && !restore_databases(r)) ||
+        !restore_record(&a)) {
+        note_failure(&a);
     }
 }

@@ -1,12 +1,13 @@
 /*
- * restore_copy - rewrites a backup so that it has only one app, under a new name. The copy shares
- * no volume, network, port or part of a host with any other app.
+ * restore_copy - rewrites a backup so that it has only one app, and perhaps its databases, under
+ * new names. The copy shares no volume, network, port or part of a host with any other app.
  */
 #include <string.h>
 
 #include "client/backup/restore.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
+#include "proto/base/id.h"
 #include "proto/model/copy_names.h"
 
 struct renamed {
@@ -20,6 +21,8 @@ struct copying {
     char *name;
     struct renamed *volumes;
     size_t n_volumes;
+    struct renamed databases[DATABASES_MAX]; /* those that are copied with the app */
+    size_t n_databases;
 };
 
 /* Notes each text once, because several workloads can have the same setting. */
@@ -64,6 +67,85 @@ static char *rename_volume(struct copying *c, const char *volume, const char *pr
     return name;
 }
 
+/* --- databases --- */
+
+/* NULL: the link does not lead to a database that is copied too. */
+static char *find_database(const struct copying *c, const char *link)
+{
+    for (size_t i = 0; i < c->n_databases; i++) {
+        if (strcmp(c->databases[i].from, link) == 0) {
+            return c->databases[i].to;
+        }
+    }
+    return NULL;
+}
+
+static bool is_name_part(char letter)
+{
+    return letter != '\0' && strchr("abcdefghijklmnopqrstuvwxyz0123456789-_.", letter) != NULL;
+}
+
+/* Whether the name at `at` is a host name: NAME.internal, the host of a URL, or the whole text. */
+static bool is_host(const char *text, const char *at, size_t size)
+{
+    if (at > text && is_name_part(at[-1])) {
+        return false;
+    }
+    return strncmp(at + size, ".internal", strlen(".internal")) == 0 ||
+           (at > text && at[-1] == '@' && !is_name_part(at[size])) ||
+           (at == text && at[size] == '\0');
+}
+
+static char *rename_host(struct backup_job *job, char *text, const struct renamed *database)
+{
+    const size_t size = strlen(database->from);
+
+    for (const char *at = strstr(text, database->from); at != NULL;) {
+        size_t next = (size_t)(at - text) + size;
+        if (is_host(text, at, size)) {
+            next = (size_t)(at - text) + strlen(database->to);
+            text = backup_text(job, "%.*s%s%s", (int)(at - text), text, database->to, at + size);
+        }
+        at = strstr(text + next, database->from);
+    }
+    return text;
+}
+
+/* Keeps only the links to the copied databases, and points the variables at those copies. */
+static void redirect_links(struct copying *c, Fly__V1__Workload *w)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < w->n_links; i++) {
+        char *copy = find_database(c, w->links[i]->name);
+        if (copy == NULL) {
+            leave_out(c, backup_text(c->r->job, "the link to %s", w->links[i]->name));
+            continue;
+        }
+        w->links[i]->name = copy;
+        w->links[kept++] = w->links[i];
+    }
+    w->n_links = kept;
+    for (size_t i = 0; i < w->n_env; i++) {
+        for (size_t k = 0; k < c->n_databases; k++) {
+            w->env[i]->value = rename_host(c->r->job, w->env[i]->value, &c->databases[k]);
+        }
+    }
+}
+
+static void redirect_process(const struct copying *c, Fly__V1__AppProcess *p)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < p->n_links; i++) {
+        char *copy = find_database(c, p->links[i]);
+        if (copy != NULL) {
+            p->links[kept++] = copy;
+        }
+    }
+    p->n_links = kept;
+}
+
 /* --- workloads --- */
 
 /* Services of one owner reach each other if their networks have the same name. */
@@ -81,7 +163,6 @@ static void isolate_service(struct copying *c, Fly__V1__Service *service)
 
 static void isolate_workload(struct copying *c, Fly__V1__Workload *w)
 {
-    struct backup_job *job = c->r->job;
     const char *process = w->service != NULL ? w->service->process : w->release->process;
     json_t *closed = json_array();
 
@@ -94,10 +175,7 @@ static void isolate_workload(struct copying *c, Fly__V1__Workload *w)
         leave_out(c, json_string_value(json_array_get(closed, i)));
     }
     json_decref(closed);
-    for (size_t i = 0; i < w->n_links; i++) {
-        leave_out(c, backup_text(job, "the link to %s", w->links[i]->name));
-    }
-    w->n_links = 0;
+    redirect_links(c, w);
     if (w->service != NULL) {
         isolate_service(c, w->service);
     }
@@ -143,7 +221,8 @@ static Fly__V1__AppRelease *copy_release(struct copying *c)
         for (size_t k = 0; k < p->n_volumes; k++) {
             p->volumes[k] = rename_volume(c, p->volumes[k], p->name, "");
         }
-        p->n_publish = p->n_links = p->n_refused_by = 0;
+        redirect_process(c, p);
+        p->n_publish = p->n_refused_by = 0;
         p->host_bound = p->host_network = false;
         if (p->service != NULL) {
             isolate_service(c, p->service);
@@ -194,11 +273,11 @@ static Fly__V1__App *copy_record(struct copying *c)
 /* --- the backup --- */
 
 /* --yes may overwrite the volumes of an earlier copy, and nothing else. */
-static bool spares_others(const struct copying *c)
+static bool spares_others(const struct copying *c, bool may_exist)
 {
     const struct restoring *r = c->r;
 
-    if (restore_find_app(r, c->app->owner, c->name) != NULL) {
+    if (!may_exist && restore_find_app(r, c->app->owner, c->name) != NULL) {
         return backup_fail(r->job, FLY_FAILED_PRECONDITION,
                            "app %s exists, and a copy replaces no app: choose another name, or run "
                            "`flyrpc apps destroy %s`",
@@ -209,7 +288,10 @@ static bool spares_others(const struct copying *c)
         const char *user = find_renamed(c, volume) != NULL ? c->app->name : NULL;
         for (size_t k = 0; k < r->apps->n_apps; k++) {
             const Fly__V1__App *other = r->apps->apps[k]->app;
-            user = backup_app_mounts(other, c->app->owner, volume) ? other->name : user;
+            if (strcmp(other->name, c->name) != 0 &&
+                backup_app_mounts(other, c->app->owner, volume)) {
+                user = other->name;
+            }
         }
         if (user != NULL) {
             return backup_fail(
@@ -246,22 +328,101 @@ static void copy_volumes(struct copying *c, Fly__V1__BackupManifest *to)
     }
 }
 
-bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved)
+static bool copy_app(struct copying *c, const Fly__V1__SavedApp *saved, bool may_exist,
+                     Fly__V1__BackupManifest *to)
+{
+    Fly__V1__SavedApp *copy = backup_alloc(c->r->job, sizeof *copy);
+
+    restore_keep_audience(c->r, saved, false); /* the notes are about the original's ports */
+    *copy = *saved;
+    if (!copy_workloads(c, saved, copy)) {
+        return false;
+    }
+    copy->record = copy_record(c);
+    if (!spares_others(c, may_exist)) {
+        return false;
+    }
+    BACKUP_APPEND(c->r->job, to, apps, copy);
+    copy_volumes(c, to);
+    return true;
+}
+
+/* An unfinished restore of the app's copy may have created the database's copy already. */
+static bool copy_database(struct copying *app, const Fly__V1__SavedApp *saved,
+                          const Fly__V1__App *live, Fly__V1__BackupManifest *to)
+{
+    struct backup_job *job = app->r->job;
+    const char *name = saved->record->name;
+    const size_t size = strlen(app->app->name);
+    const bool has_prefix = strncmp(name, app->app->name, size) == 0 && name[size] == '-';
+    struct copying c = {.r = app->r, .app = saved->record};
+
+    c.name = backup_text(job, "%s-%s", app->name, has_prefix ? name + size + 1 : name);
+    if (!fly_name_ok(c.name)) {
+        return backup_fail(job, FLY_INVALID_ARGUMENT,
+                           "the copy of the database %s cannot be named %s: give the copy a "
+                           "shorter name",
+                           name, c.name);
+    }
+    for (size_t i = 0; i < app->n_databases; i++) {
+        if (strcmp(app->databases[i].to, c.name) == 0) {
+            return backup_fail(job, FLY_FAILED_PRECONDITION,
+                               "the copies of %s and %s would both be named %s: copy each with "
+                               "--app and --as",
+                               app->databases[i].from, name, c.name);
+        }
+    }
+    app->databases[app->n_databases++] = (struct renamed){name, c.name};
+    restore_note(c.r,
+                 backup_text(job, "the copy has the database %s in place of %s", c.name, name));
+    const Fly__V1__AppProcess *server = saved->record->current->processes[0];
+    const char *volume = rename_volume(&c, server->volumes[0], server->name, "");
+    const bool has_begun = backup_is_restoring(live, live->owner, volume);
+    c.n_volumes = 0; /* the workloads know the paths, from which some names follow */
+    return copy_app(&c, saved, has_begun, to);
+}
+
+static bool copy_databases(struct copying *c, const Fly__V1__App *live, Fly__V1__BackupManifest *to)
+{
+    struct backup_job *job = c->r->job;
+    const Fly__V1__BackupManifest *m = c->r->manifest;
+    const struct app_catalog catalog = restore_catalog(m);
+    struct app_databases all;
+    bool ok = true;
+
+    databases_of_app(&catalog, c->app, &all);
+    for (size_t i = 0; ok && i < m->n_apps; i++) {
+        const Fly__V1__App *other = m->apps[i]->record;
+        if (strcmp(other->owner, c->app->owner) != 0) {
+            continue;
+        }
+        if (database_list_has(&all.shared, other->name)) {
+            restore_note(c->r, backup_text(job,
+                                           "the database %s is not copied, because another app "
+                                           "uses it: --app %s --as NAME copies it",
+                                           other->name, other->name));
+        } else if (database_list_has(&all.own, other->name) && job->request->with_databases) {
+            ok = copy_database(c, m->apps[i], live, to);
+        } else if (database_list_has(&all.own, other->name)) {
+            restore_note(c->r, backup_text(job,
+                                           "the database %s is not copied, so the copy has none: "
+                                           "--with-databases gives the copy its own",
+                                           other->name));
+        }
+    }
+    return ok;
+}
+
+bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved,
+                       const Fly__V1__App *live)
 {
     struct backup_job *job = r->job;
     struct copying c = {.r = r, .app = saved->record, .name = job->request->copy_name};
     Fly__V1__BackupManifest *m = backup_message(job, &fly__v1__backup_manifest__descriptor);
-    Fly__V1__SavedApp *copy = backup_alloc(job, sizeof *copy);
     Fly__V1__StartBackupRequest *request = backup_alloc(job, sizeof *request);
 
     (void)json_object_set_new(job->result, "left_out", json_array());
-    restore_keep_audience(r, saved, false); /* the notes are about the original's ports */
-    *copy = *saved;
-    if (!copy_workloads(&c, saved, copy)) {
-        return false;
-    }
-    copy->record = copy_record(&c);
-    if (!spares_others(&c)) {
+    if (!copy_databases(&c, live, m) || !copy_app(&c, saved, false, m)) {
         return false;
     }
     m->time_ms = r->manifest->time_ms;
@@ -269,8 +430,6 @@ bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved)
     m->lan_only = r->manifest->lan_only;
     m->problems = r->manifest->problems;
     m->n_problems = r->manifest->n_problems;
-    BACKUP_APPEND(job, m, apps, copy);
-    copy_volumes(&c, m);
     restore_note(r, "the copy has the app's variables and secrets, so it can use the same "
                     "external services");
     *request = *job->request;

@@ -135,8 +135,9 @@ bool restore_hold_apps(struct restoring *r, const Fly__V1__SavedVolume *v, bool 
         if (h->ended || !restore_hold_awaits(h, v)) {
             continue;
         }
-        const bool must_stop =
-            stops && !h->stopped && backup_volume_user(h->app, v->owner, v->name) != NULL;
+        const bool uses = backup_volume_user(h->app, v->owner, v->name) != NULL ||
+                          (h->has_databases && h->app->current != NULL);
+        const bool must_stop = stops && !h->stopped && uses;
         if (must_stop && !h->app->stopped) {
             command_say(r->job->command, "stopping app %s", h->app->name);
         }

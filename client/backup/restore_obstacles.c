@@ -308,8 +308,10 @@ bool restore_check_obstacles(struct restoring *r)
     }
     c.members = backup_call(r->job, &rpc_admin_members, &ask_members.base);
     c.slices = c.members != NULL ? backup_call(r->job, &rpc_admin_slices, &ask_slices.base) : NULL;
-    bool ok = c.slices != NULL && (q->app[0] == '\0' || r->plan.n_apps == 0 ||
-                                   restore_check_sharing(r, r->plan.apps[0]->record));
+    bool ok = c.slices != NULL;
+    for (size_t i = 0; ok && q->app[0] != '\0' && i < r->plan.n_apps; i++) {
+        ok = restore_check_sharing(r, r->plan.apps[i]->record);
+    }
     for (size_t i = 0; ok && i < r->plan.n_volumes; i++) {
         const Fly__V1__SavedVolume *v = r->plan.volumes[i];
         ok = check_host(&c, v) && check_standby(&c, v);

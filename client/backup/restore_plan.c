@@ -156,6 +156,7 @@ static void select_volumes(struct restoring *r, const Fly__V1__App *app)
         Fly__V1__SavedVolume *v = r->manifest->volumes[i];
         const bool wanted = app != NULL
                                 ? backup_volume_user(app, v->owner, v->name) != NULL ||
+                                      restore_includes_volume(r, v) ||
                                       restore_is_pending(r, v->owner, v->name, NULL)
                                 : !names_one(q) || is_wanted(q, q->volume, v->owner, v->name);
         if (wanted && v->image != NULL && (app == NULL || !is_borrowed(r, app, v)) &&
@@ -215,7 +216,7 @@ static void select_all(struct restoring *r)
         const Fly__V1__App *app = saved->record;
         const bool is_named = is_wanted(q, q->app, app->owner, app->name);
         named = is_named ? app : named;
-        if ((is_named || !names_one(q)) && needs_app(r, app)) {
+        if ((is_named || !names_one(q) || restore_includes_database(r, app)) && needs_app(r, app)) {
             BACKUP_APPEND(r->job, &r->plan, apps, saved);
         }
     }
@@ -294,7 +295,7 @@ static bool choose_copy(struct restoring *r, const struct backup_catalog *catalo
         r->backup = begun;
         r->manifest = repository_read_manifest(r->job, begun->id);
     }
-    return r->manifest != NULL && check_named(r) && restore_make_copy(r, named_app(r));
+    return r->manifest != NULL && check_named(r) && restore_make_copy(r, named_app(r), record);
 }
 
 bool restore_plan(struct restoring *r)
@@ -311,6 +312,9 @@ bool restore_plan(struct restoring *r)
     (void)json_object_update_new(job->result,
                                  json_pack("{s:s,s:o,s:[]}", "backup", r->backup->id, "time",
                                            backup_time_json(r->manifest->time_ms), "existing"));
+    if (job->request->app[0] != '\0') {
+        restore_choose_databases(r, named_app(r)->record);
+    }
     select_all(r);
     r->volume_tried = backup_alloc(job, r->plan.n_volumes * sizeof(bool));
     return restore_check_obstacles(r) && restore_plan_holds(r);

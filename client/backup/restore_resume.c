@@ -9,7 +9,8 @@ bool restore_continues(const struct restoring *r, const Fly__V1__App *record)
 
     return record->restoring != NULL &&
            (q->owner[0] == '\0' || strcmp(q->owner, record->owner) == 0) &&
-           (q->app[0] == '\0' || strcmp(q->app, record->name) == 0) &&
+           (q->app[0] == '\0' || strcmp(q->app, record->name) == 0 ||
+            restore_includes_database(r, record)) &&
            (q->volume[0] == '\0' || backup_is_restoring(record, record->owner, q->volume));
 }
 
@@ -137,7 +138,10 @@ static bool plan_hold(struct restoring *r, const Fly__V1__App *record)
     h->progress.release = saved != NULL;
     for (size_t i = 0; i < r->plan.n_volumes; i++) {
         const Fly__V1__SavedVolume *v = r->plan.volumes[i];
-        if (backup_volume_user(record, v->owner, v->name) != NULL ||
+        const bool is_of_database =
+            saved != NULL && !restore_includes_database(r, record) && restore_includes_volume(r, v);
+        h->has_databases = h->has_databases || is_of_database;
+        if (is_of_database || backup_volume_user(record, v->owner, v->name) != NULL ||
             (saved != NULL && backup_volume_user(saved, v->owner, v->name) != NULL) ||
             backup_is_restoring(record, v->owner, v->name)) {
             BACKUP_APPEND(r->job, &h->progress, pending, v->name);

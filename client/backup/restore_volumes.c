@@ -176,15 +176,18 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice)
 
 /* --- the processes of a lost host --- */
 
-static bool is_concerned(const Fly__V1__StartBackupRequest *q, const Fly__V1__App *app,
+static bool is_concerned(const struct restoring *r, const Fly__V1__App *app,
                          const Fly__V1__AppProcess *p)
 {
+    const Fly__V1__StartBackupRequest *q = r->job->request;
     bool has_volume = q->volume[0] == '\0';
 
     for (size_t i = 0; i < p->n_volumes; i++) {
         has_volume = has_volume || strcmp(p->volumes[i], q->volume) == 0;
     }
-    return has_volume && (q->app[0] == '\0' || strcmp(q->app, app->name) == 0) &&
+    return has_volume &&
+           (q->app[0] == '\0' || strcmp(q->app, app->name) == 0 ||
+            restore_includes_database(r, app)) &&
            (q->owner[0] == '\0' || strcmp(q->owner, app->owner) == 0);
 }
 
@@ -231,7 +234,7 @@ void restore_rehome(struct restoring *r)
         for (size_t k = 0; k < count; k++) {
             const Fly__V1__AppProcess *p = app->current->processes[k];
             if (p->n_volumes > 0 && p->slice != 0 && restore_find_host(r, p->slice) == NULL &&
-                is_concerned(r->job->request, app, p) && !rehome(r, app, p)) {
+                is_concerned(r, app, p) && !rehome(r, app, p)) {
                 (void)restore_problem(r, "app", app->name, app->owner);
             }
         }

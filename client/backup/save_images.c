@@ -1,6 +1,7 @@
 /*
- * save_images - copies volumes into the repository. The volumes that one app has on one host form a
- * set, which the host snapshots at one moment. An unchanged volume keeps its previous copy.
+ * save_images - copies volumes into the repository. The volumes that an app and its own databases
+ * have on one host form a set, which the host snapshots at one moment. An unchanged volume keeps
+ * its previous copy.
  */
 #include <sodium.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 
 #include "client/backup/save.h"
 #include "client/lib/volume/transfer.h"
+#include "proto/model/databases.h"
 #include "proto/model/image_stream.h"
 
 enum { PAUSE_LIMIT_MS = 5000, NOTES_MAX = 200 };
@@ -199,17 +201,43 @@ static bool store_alone(struct saving *s, Fly__V1__HostVolume *v, bool tried)
 
 /* --- sets --- */
 
-static bool uses(const Fly__V1__App *app, const Fly__V1__HostVolume *v)
+/* An app with its own databases. */
+struct unit {
+    const Fly__V1__App *app;
+    struct database_list databases;
+};
+
+static const Fly__V1__App *listed_at(const void *list, size_t index)
 {
-    return backup_volume_user(app, v->subject, v->name) != NULL;
+    return ((const Fly__V1__ListAppsReply *)list)->apps[index]->app;
 }
 
-static size_t count_used(const Fly__V1__App *app, struct volume_set set)
+static struct unit unit_at(const struct saving *s, size_t index)
+{
+    const struct app_catalog catalog = {listed_at, s->apps, s->apps->n_apps};
+    const Fly__V1__App *app = listed_at(s->apps, index);
+    struct app_databases databases;
+
+    databases_of_app(&catalog, app, &databases);
+    return (struct unit){app, databases.own};
+}
+
+static bool uses(const struct unit *unit, const Fly__V1__HostVolume *v)
+{
+    for (size_t i = 0; i < unit->databases.count; i++) {
+        if (backup_volume_user(unit->databases.apps[i], v->subject, v->name) != NULL) {
+            return true;
+        }
+    }
+    return backup_volume_user(unit->app, v->subject, v->name) != NULL;
+}
+
+static size_t count_used(const struct unit *unit, struct volume_set set)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < set.n_volumes; i++) {
-        count += uses(app, set.volumes[i]);
+        count += uses(unit, set.volumes[i]);
     }
     return count;
 }
@@ -235,8 +263,9 @@ static bool store_set(struct saving *s, struct volume_set set)
     bool ok = outcome != BACKUP_FAILED;
 
     for (size_t i = 0; outcome == HOST_FAILED && i < s->apps->n_apps; i++) {
-        if (count_used(s->apps->apps[i]->app, set) > 1) {
-            note_one_by_one(s, s->apps->apps[i]->app,
+        const struct unit unit = unit_at(s, i);
+        if (count_used(&unit, set) > 1) {
+            note_one_by_one(s, unit.app,
                             error->status == FLY_INVALID_ARGUMENT &&
                                     set.n_volumes <= IMAGE_MOMENT_VOLUMES_MAX
                                 ? "their host is older than 0.14.0"
@@ -251,19 +280,19 @@ static bool store_set(struct saving *s, struct volume_set set)
     return ok;
 }
 
-/* Gives the app's volumes on each host one label. Apps that share a volume thus share a set. */
-static void join_volumes(struct saving *s, const Fly__V1__App *app, struct volume_set all,
+/* Gives the unit's volumes on each host one label. Apps that share a volume thus share a set. */
+static void join_volumes(struct saving *s, const struct unit *unit, struct volume_set all,
                          size_t *labels)
 {
     size_t hosts = 0;
 
     for (size_t i = 0; i < all.n_volumes; i++) {
-        if (!uses(app, all.volumes[i])) {
+        if (!uses(unit, all.volumes[i])) {
             continue;
         }
         size_t first = 0;
         while (all.volumes[first]->slice != all.volumes[i]->slice ||
-               !uses(app, all.volumes[first])) {
+               !uses(unit, all.volumes[first])) {
             first++;
         }
         hosts += first == i;
@@ -273,7 +302,8 @@ static void join_volumes(struct saving *s, const Fly__V1__App *app, struct volum
         }
     }
     if (hosts > 1) {
-        note_one_by_one(s, app, "they are on different hosts; `flyrpc volume move` joins them");
+        note_one_by_one(s, unit->app,
+                        "they are on different hosts; `flyrpc volume move` joins them");
     }
 }
 
@@ -295,7 +325,8 @@ bool save_images(struct saving *s, Fly__V1__HostVolume **volumes, size_t count)
         labels[i] = i;
     }
     for (size_t i = 0; i < s->apps->n_apps; i++) {
-        join_volumes(s, s->apps->apps[i]->app, (struct volume_set){volumes, count}, labels);
+        const struct unit unit = unit_at(s, i);
+        join_volumes(s, &unit, (struct volume_set){volumes, count}, labels);
     }
     for (size_t label = 0; ok && label < count; label++) {
         struct volume_set set = {0};

@@ -94,20 +94,25 @@ bool command_asks(const struct command *command)
 
 /* --- the question --- */
 
-static bool is_yes(const char *answer)
+/* `all` NULL: the question does not offer that answer. */
+static bool is_yes(const char *answer, bool *all)
 {
+    if (all != NULL && (strcasecmp(answer, "a\n") == 0 || strcasecmp(answer, "all\n") == 0)) {
+        *all = true;
+        return true;
+    }
     return strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0;
 }
 
-static bool read_answer(void)
+static bool read_answer(bool *all)
 {
     char answer[ANSWER_SIZE] = "";
 
-    return fgets(answer, sizeof answer, stdin) != NULL && is_yes(answer);
+    return fgets(answer, sizeof answer, stdin) != NULL && is_yes(answer, all);
 }
 
 /* The end of the input is no answer, because a script's terminal may have no input. */
-static bool read_answer_or_continue(void)
+static bool read_answer_or_continue(bool *all)
 {
     const int64_t until_ms = fly_clock_boot_ms() + (int64_t)PATIENCE_S * 1000;
     char answer[ANSWER_SIZE] = "";
@@ -115,7 +120,7 @@ static bool read_answer_or_continue(void)
     while (fly_clock_boot_ms() < until_ms) {
         struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
         if (poll(&input, 1, 0) > 0 && read(STDIN_FILENO, answer, sizeof answer - 1) > 0) {
-            return is_yes(answer);
+            return is_yes(answer, all);
         }
         if (!session_pause(LOOK_MS)) {
             return false;
@@ -125,8 +130,8 @@ static bool read_answer_or_continue(void)
     return true;
 }
 
-__attribute__((format(printf, 3, 0))) static bool ask(struct command *command, bool continues,
-                                                      const char *format, va_list arguments)
+__attribute__((format(printf, 4, 0))) static bool
+ask(struct command *command, bool continues, bool *all, const char *format, va_list arguments)
 {
     const int64_t since_ms = fly_clock_boot_ms();
     char question[QUESTION_SIZE];
@@ -137,13 +142,14 @@ __attribute__((format(printf, 3, 0))) static bool ask(struct command *command, b
     }
     (void)vsnprintf(question, sizeof question, format, arguments);
     text_clean(question, clean, sizeof clean);
+    const char *answers = all != NULL ? "[y/all/N]" : "[y/N]";
     if (continues) {
-        (void)fprintf(stderr, "%s Without an answer, this continues in %d s. [y/N] ", clean,
-                      PATIENCE_S);
+        (void)fprintf(stderr, "%s Without an answer, this continues in %d s. %s ", clean,
+                      PATIENCE_S, answers);
     } else {
-        (void)fprintf(stderr, "%s [y/N] ", clean);
+        (void)fprintf(stderr, "%s %s ", clean, answers);
     }
-    const bool confirmed = continues ? read_answer_or_continue() : read_answer();
+    const bool confirmed = continues ? read_answer_or_continue(all) : read_answer(all);
     command->session.limits.until_ms += fly_clock_boot_ms() - since_ms;
     if (!confirmed) {
         command_say(command, "nothing was changed");
@@ -156,7 +162,7 @@ bool command_confirm(struct command *command, const char *format, ...)
     va_list arguments;
 
     va_start(arguments, format);
-    const bool confirmed = ask(command, false, format, arguments);
+    const bool confirmed = ask(command, false, NULL, format, arguments);
     va_end(arguments);
     return confirmed;
 }
@@ -166,7 +172,19 @@ bool command_confirm_recoverable(struct command *command, const char *format, ..
     va_list arguments;
 
     va_start(arguments, format);
-    const bool confirmed = ask(command, find_origin() == ORIGIN_UNCLEAR, format, arguments);
+    const bool confirmed = ask(command, find_origin() == ORIGIN_UNCLEAR, NULL, format, arguments);
+    va_end(arguments);
+    return confirmed;
+}
+
+bool command_confirm_or_all(struct command *command, bool recoverable, bool *all,
+                            const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    const bool confirmed =
+        ask(command, recoverable && find_origin() == ORIGIN_UNCLEAR, all, format, arguments);
     va_end(arguments);
     return confirmed;
 }

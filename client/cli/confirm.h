@@ -21,5 +21,9 @@ __attribute__((format(printf, 2, 3))) bool command_confirm(struct command *comma
  * `ssh -t`, the question says that it continues after some seconds without an answer. */
 __attribute__((format(printf, 2, 3))) bool command_confirm_recoverable(struct command *command,
                                                                        const char *format, ...);
+/* Either of the two, with the further answer "all", which confirms and sets `all`. */
+__attribute__((format(printf, 4, 5))) bool command_confirm_or_all(struct command *command,
+                                                                  bool recoverable, bool *all,
+                                                                  const char *format, ...);
 
 #endif

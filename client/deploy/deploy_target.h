@@ -64,6 +64,7 @@ struct deploy_target {
     bool hides_result;      /* a success prints nothing on stdout */
 
     enum deploy_network network; /* --network */
+    const char *beside;          /* as in deploy_request */
 
     /* What the app is now. deploy_target_read fills these. */
     struct app_view view;            /* all zero if the edge is too old for app records */

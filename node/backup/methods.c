@@ -140,6 +140,8 @@ static enum fly_status check_selection(const Fly__V1__StartBackupRequest *q,
         wrong = "this action uses the cluster's repository";
     } else if (q->app[0] != '\0' && q->volume[0] != '\0') {
         wrong = "restore either an app or a volume";
+    } else if (q->with_databases && q->app[0] == '\0') {
+        wrong = "only the restore of one app can include its databases";
     } else if (q->owner[0] != '\0' && q->app[0] == '\0' && q->volume[0] == '\0') {
         wrong = "an owner needs an app or a volume";
     } else if (q->overwrite && q->skip_existing) {

@@ -17,7 +17,8 @@ SOURCES = {"git_push": 8, "deploy_repository": 2, "follow_branch": 5, "commit_to
            "remove_route": 1, "exec_with_options": 1, "copy_out": 1, "forward_port": 1, "invite_user": 1,
            "rollback": 6, "restore_app": 5, "restore_copy": 1, "share_or_unshare": 4, "restart_node": 3, "stop": 1,
            "destroy": 2, "restore_from_trash": 3, "scale": 1, "set_secret": 2, "deploy_project": 2, "deploy_image": 2,
-           "deploy_directory": 2, "back_up": 2, "update_database": 2, "change_database_password": 2}
+           "deploy_directory": 2, "back_up": 2, "update_database": 2, "change_database_password": 2,
+           "share_unit": 3, "restore_unit": 3, "copy_unit": 2, "destroy_unit": 2}
 
 
 @dataclass

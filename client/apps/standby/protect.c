@@ -6,6 +6,7 @@
 
 #include "client/apps/app_argument.h"
 #include "client/apps/app_calls.h"
+#include "client/apps/app_databases.h"
 #include "client/apps/standby/group.h"
 #include "client/apps/standby/options.h"
 #include "client/cli/arguments.h"
@@ -100,7 +101,8 @@ static bool has_arrived(void *user, const Fly__V1__AppStatus *status)
     const Fly__V1__AppSurvival *survival = status->survival;
     const int64_t now_ms = fly_clock_boot_ms();
 
-    if (status->app->protection == NULL || (survival == NULL && status->app->rollout == NULL)) {
+    if (shape_app_protection(status) == NULL ||
+        (survival == NULL && status->app->rollout == NULL)) {
         return true;
     }
     if (survival == NULL || status->app->rollout != NULL) {
@@ -135,6 +137,82 @@ static int await(struct command *command, struct app_view *view, bool for_copy)
     return code;
 }
 
+static int await_direct_volume(struct command *command, const char *owner, const char *volume)
+{
+    struct group_view group = {.command = command, .volume = volume, .owner = owner};
+    int code = group_read(&group);
+
+    if (code == EXIT_DONE && group.group != NULL && group.group->reachable) {
+        code = group_await_direct(&group);
+    }
+    if (group.vanished) {
+        code = EXIT_DONE;
+    } else if (group.why[0] != '\0') {
+        (void)command_fail_text(command, group.why);
+    }
+    group_view_fini(&group);
+    return code;
+}
+
+static bool is_own_standby(const Fly__V1__AppStandby *entry)
+{
+    return entry->standby != 0 && entry->leader[0] == '\0';
+}
+
+/* The first volume that is not a database's; NULL: there is none. */
+static const char *first_own_volume(const Fly__V1__AppStandby *entry)
+{
+    for (size_t i = 0; i < entry->n_volumes; i++) {
+        size_t k = 0;
+        while (k < entry->n_members && strcmp(entry->members[k]->volume, entry->volumes[i]) != 0) {
+            k++;
+        }
+        if (k == entry->n_members) {
+            return entry->volumes[i];
+        }
+    }
+    return NULL;
+}
+
+static bool has_left_group(void *user, const Fly__V1__AppStatus *status)
+{
+    (void)user;
+    for (size_t i = 0; i < status->app->n_standbys; i++) {
+        if (status->app->standbys[i]->leader[0] != '\0') {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A database that was protected separately gets its own standby back. */
+static int await_former_member(struct command *command, const char *owner,
+                               const Fly__V1__StandbyMember *member)
+{
+    const struct app_wait wait = {.done = has_left_group, .timeout_ms = RETRY_MS};
+    struct app_view view = {0};
+    int code = app_wait(command, owner, member->app, &wait, &view);
+    bool has_own = code == EXIT_DONE && view.app->protection != NULL;
+
+    for (size_t i = 0; code == EXIT_DONE && i < view.app->n_standbys; i++) {
+        has_own = has_own || view.app->standbys[i]->paused_interval_ms != 0 ||
+                  is_own_standby(view.app->standbys[i]);
+    }
+    if (has_own) {
+        command_say(command, "the database %s stays protected, with a standby of its own",
+                    member->app);
+        code = await(command, &view, true);
+    } else if (code == EXIT_DONE) {
+        command_say(command, "the database %s is no longer protected either", member->app);
+        code = await_direct_volume(command, owner, member->volume);
+    } else if (code == EXIT_DEADLINE) {
+        code = fail_for_now(command, "protection is off, but a database still has its standby",
+                            "the cluster removes it: see `flyrpc volume list`");
+    }
+    app_view_fini(&view);
+    return code;
+}
+
 /* Each group returns to the direct path by itself. */
 static int await_direct(struct command *command, const Fly__V1__App *before)
 {
@@ -142,18 +220,31 @@ static int await_direct(struct command *command, const Fly__V1__App *before)
 
     for (size_t i = 0; i < before->n_standbys && code == EXIT_DONE; i++) {
         const Fly__V1__AppStandby *entry = before->standbys[i];
-        struct group_view group = {
-            .command = command, .volume = entry->volumes[0], .owner = before->owner};
-        code = entry->standby != 0 ? group_read(&group) : code;
-        if (code == EXIT_DONE && group.group != NULL && group.group->reachable) {
-            code = group_await_direct(&group);
+        if (!is_own_standby(entry)) {
+            continue;
         }
-        if (group.vanished) {
-            code = EXIT_DONE;
-        } else if (group.why[0] != '\0') {
-            (void)command_fail_text(command, group.why);
+        if (first_own_volume(entry) != NULL) {
+            code = await_direct_volume(command, before->owner, first_own_volume(entry));
         }
-        group_view_fini(&group);
+        for (size_t k = 0; k < entry->n_members && code == EXIT_DONE; k++) {
+            code = await_former_member(command, before->owner, entry->members[k]);
+        }
+    }
+    return code;
+}
+
+/* The databases restart with the app's group. */
+static int await_databases(struct command *command, const Fly__V1__AppStatus *status)
+{
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < status->n_databases && code == EXIT_DONE; i++) {
+        struct app_view view = {0};
+        code = app_get(command, status->app->owner, status->databases[i], &view);
+        if (code == EXIT_DONE && view.status->inherited_protection != NULL) {
+            code = await(command, &view, false);
+        }
+        app_view_fini(&view);
     }
     return code;
 }
@@ -163,7 +254,7 @@ static int await_direct(struct command *command, const Fly__V1__App *before)
 static bool has_standby(const Fly__V1__App *app)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
-        if (app->standbys[i]->standby != 0) {
+        if (is_own_standby(app->standbys[i])) {
             return true;
         }
     }
@@ -179,7 +270,7 @@ static void put_result(const struct command *command, const Fly__V1__AppStatus *
         return;
     }
     command_put_line("app", status->app->name);
-    command_put_line("protect", shape_app_protection_text(status->app, text, sizeof text));
+    command_put_line("protect", shape_app_protection_text(status, text, sizeof text));
     if (status->survival != NULL) {
         command_put_line("survives", shape_app_survival_text(status, text, sizeof text));
     }
@@ -210,6 +301,30 @@ static int conclude(struct command *command, const Fly__V1__AppStatus *status, b
     return EXIT_DONE;
 }
 
+static void say_unit(struct command *command, const struct input *in,
+                     const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__AppProtection *own = status->app->protection;
+    char names[RPC_TEXT_SIZE];
+
+    if (status->inherited_protection != NULL) {
+        command_say(command,
+                    in->off ? "%s stays protected as the database of %s, until that app's "
+                              "protection ends"
+                            : "%s is protected as the database of %s, whose settings apply until "
+                              "that app's protection ends",
+                    status->app->name, status->database_of);
+    }
+    if (own != NULL && status->n_databases > 0) {
+        command_say(command,
+                    own->with_databases ? "the protection includes the app's databases: %s"
+                                        : "the protection includes the app's databases only when "
+                                          "you repeat it with 0.15.0 on every node: %s",
+                    app_databases_join(status->databases, status->n_databases, names));
+    }
+    app_databases_say_shared(command, status, "has its own `flyrpc protect`");
+}
+
 static int protect(struct command *command, const struct input *in, const Fly__V1__App *app)
 {
     struct app_view view = {0};
@@ -218,6 +333,9 @@ static int protect(struct command *command, const struct input *in, const Fly__V
         in->off && is_off ? EXIT_DONE : change(command, app, in->off ? NULL : &in->protection);
 
     code = code == EXIT_DONE ? app_get(command, app->owner, app->name, &view) : code;
+    if (code == EXIT_DONE) {
+        say_unit(command, in, view.status);
+    }
     if (code == EXIT_DONE &&
         (in->off ? has_standby(app)
                  : view.status->survival != NULL &&
@@ -227,8 +345,9 @@ static int protect(struct command *command, const struct input *in, const Fly__V
     if (code == EXIT_DONE && !in->no_wait) {
         code = in->off ? await_direct(command, app) : await(command, &view, true);
     }
-    if (code == EXIT_DONE && !in->no_wait && in->off) {
-        code = app_get(command, app->owner, app->name, &view);
+    if (code == EXIT_DONE && !in->no_wait) {
+        code = in->off ? app_get(command, app->owner, app->name, &view)
+                       : await_databases(command, view.status);
     }
     code = code == EXIT_DONE ? conclude(command, view.status, !in->off && !in->no_wait) : code;
     app_view_fini(&view);
@@ -254,7 +373,8 @@ COMMAND_MAIN(command_protect)
         .app = &app_argument,
         .doc = "Makes an app survive the loss of any one host.\v"
                "The cluster keeps a copy of all volumes on a second host, including those that "
-               "later deploys add, and restarts the app's services elsewhere when their host dies. "
+               "later deploys add and those of the app's own databases, and restarts the app's "
+               "services elsewhere when their host dies. "
                "Processes with volumes restart once. Failover needs three peers. Exit code 75 "
                "means that protection is on but incomplete. Needs a token with scope run; only the "
                "owner or an admin may use --off.",
@@ -314,6 +434,7 @@ int protect_after_deploy(struct command *command, const char *owner, const char 
             command_say(command, "protecting new volumes: the processes with volumes restart once");
         }
         code = await(command, &view, false);
+        code = code == EXIT_DONE ? await_databases(command, view.status) : code;
         survival = code == EXIT_DONE ? view.status->survival : NULL;
     }
     if (begins && code == EXIT_DONE) {

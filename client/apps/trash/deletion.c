@@ -179,7 +179,18 @@ bool deletion_confirm_app(struct command *command, struct deletion *d, const Fly
     if (status == FLY_UNIMPLEMENTED) {
         (void)fly_copy_string(d->outdated, sizeof d->outdated, "the edge");
     }
-    return confirm(command, d, "Destroy the app", app->name);
+    if (d->databases == NULL || d->yes) {
+        return confirm(command, d, "Destroy the app", app->name);
+    }
+    if (d->with_databases) {
+        char both[2 * RPC_TEXT_SIZE];
+        (void)snprintf(both, sizeof both, "%s and its database %s", app->name, d->databases);
+        return confirm(command, d, "Destroy the app", both);
+    }
+    return command_confirm_or_all(
+        command, !d->purge, &d->with_databases,
+        "Destroy the app %s%s The answer all also destroys its database %s.", app->name,
+        d->purge ? " permanently?" : "? The trash keeps it for up to 7 days.", d->databases);
 }
 
 static const Fly__V1__TrashEntry *find_app(const Fly__V1__TrashReply *told,

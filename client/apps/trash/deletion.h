@@ -20,6 +20,10 @@
 struct deletion {
     bool purge; /* --purge */
     bool yes;   /* --yes */
+    /* Of an app: */
+    const char *databases; /* the names of its own; NULL: it has none */
+    bool with_databases;   /* by the option, or by the answer to the question */
+    bool is_done;          /* the cluster has accepted its end */
     /* The functions below set these: */
     bool has_data;
     Fly__V1__TrashKind kind; /* of a volume's entry */

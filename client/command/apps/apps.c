@@ -1,5 +1,6 @@
 /* flyrpc apps, apps show and ps - desired against healthy replicas, with the cause. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/apps/app_address.h"
@@ -52,6 +53,7 @@ static int show_apps(const struct command_spec *spec, int argc, char **argv,
 
 static void add_row(struct table *table, struct command *command, const Fly__V1__AppStatus *status)
 {
+    char name[RPC_TEXT_SIZE];
     const Fly__V1__AppRelease *live = shape_app_release(status->app);
     char address[APP_ADDRESS_SIZE];
     char state[RPC_TEXT_SIZE];
@@ -61,11 +63,50 @@ static void add_row(struct table *table, struct command *command, const Fly__V1_
 
     (void)snprintf(release, sizeof release, "%u", live != NULL ? live->number : 0);
     (void)snprintf(replicas, sizeof replicas, "%u/%u", status->healthy, status->desired);
+    (void)snprintf(name, sizeof name, "%s%s", status->database_of[0] != '\0' ? "  " : "",
+                   status->app->name);
     app_state_text(status, state);
     app_address(command, status, address);
     FLY_CHECK(table_add(
-        table, (const char *const[]){status->app->name, release, replicas, state, address,
+        table, (const char *const[]){name, release, replicas, state, address,
                                      shape_app_survival_text(status, survives, sizeof survives)}));
+}
+
+/* The app under which a database is shown; NULL: the list has none. */
+static const Fly__V1__AppStatus *find_parent(const struct app_list *list,
+                                             const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < list->count && status->database_of[0] != '\0'; i++) {
+        const Fly__V1__App *app = list->apps[i]->app;
+        if (strcmp(app->name, status->database_of) == 0 &&
+            strcmp(app->owner, status->app->owner) == 0) {
+            return list->apps[i];
+        }
+    }
+    return NULL;
+}
+
+static void add_rows(struct table *table, struct command *command, const struct app_list *list)
+{
+    const Fly__V1__AppStatus **parents =
+        (const Fly__V1__AppStatus **)calloc(list->count + 1, sizeof(void *));
+
+    FLY_CHECK(parents != NULL);
+    for (size_t i = 0; i < list->count; i++) {
+        parents[i] = find_parent(list, list->apps[i]);
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        if (parents[i] != NULL) {
+            continue;
+        }
+        add_row(table, command, list->apps[i]);
+        for (size_t k = 0; k < list->count; k++) {
+            if (parents[k] == list->apps[i]) {
+                add_row(table, command, list->apps[k]);
+            }
+        }
+    }
+    free((void *)parents);
 }
 
 static int put_list(struct command *command, const struct app_list *list)
@@ -83,9 +124,7 @@ static int put_list(struct command *command, const struct app_list *list)
         return EXIT_DONE;
     }
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
-    for (size_t i = 0; i < list->count; i++) {
-        add_row(table, command, list->apps[i]);
-    }
+    add_rows(table, command, list);
     table_finish(table, stdout);
     return EXIT_DONE;
 }
@@ -195,6 +234,7 @@ COMMAND_MAIN(command_apps)
     const struct command_spec spec = {
         .name = "flyrpc apps",
         .doc = "Lists apps with their healthy and desired replicas.\v"
+               "An app's own databases are indented below it.\n"
                "'flyrpc apps show APP' shows one app in detail.\n"
                "'flyrpc apps set APP OPTION...' changes ports, schedules or volumes.\n"
                "'flyrpc apps outdated [APP]' checks whether image tags have moved.\n"

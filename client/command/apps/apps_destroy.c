@@ -3,6 +3,7 @@
 
 #include "client/apps/app_argument.h"
 #include "client/apps/app_calls.h"
+#include "client/apps/app_databases.h"
 #include "client/apps/app_list.h"
 #include "client/apps/trash/databases.h"
 #include "client/apps/trash/deletion.h"
@@ -14,9 +15,10 @@
 #include "client/command/apps/app_commands.h"
 #include "client/lib/app_snapshot.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
 #include "proto/model/software.h"
 
-enum { KEY_PURGE = 0x200, KEY_YES };
+enum { KEY_PURGE = 0x200, KEY_YES, KEY_WITH_DATABASES };
 
 static bool replicas_are_gone(void *user, const Fly__V1__AppStatus *status)
 {
@@ -92,6 +94,7 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     int code = app_send_change(command, &request, &reply);
     if (code == EXIT_DONE) {
         const Fly__V1__App *destroyed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
+        deletion->is_done = true;
         command_did(command, "the app %s is destroyed", status->app->name);
         *summary = app_snapshot_compare_destroyed(before, destroyed);
         summary_say(command, *summary);
@@ -105,6 +108,64 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     rpc_reply_fini(&databases);
     rpc_reply_fini(&reply);
     return code;
+}
+
+static int destroy_database(struct command *command, const char *owner, const char *name,
+                            bool purge, json_t *destroyed)
+{
+    struct deletion deletion = {.purge = purge, .yes = true};
+    struct app_view view = {0};
+    json_t *summary = NULL;
+    int code = app_get(command, owner, name, &view);
+
+    if (code == EXIT_DONE && view.status->n_database_users > 0) {
+        command_say(command, "the database %s stays, because %s uses it now", name,
+                    view.status->database_users[0]);
+    } else if (code == EXIT_DONE && app_has_release(view.app)) {
+        command_say(command, "destroying the database %s", name);
+        code = destroy_record(command, view.status, &deletion, &summary);
+        FLY_CHECK(json_array_append_new(
+                      destroyed, deletion_shape(&deletion, json_pack("{s:s}", "name", name))) == 0);
+    }
+    json_decref(summary);
+    app_view_fini(&view);
+    return code;
+}
+
+/* The databases end after their app, which may write to them until it has stopped. Once the app is
+ * gone, nothing else names them, so this also runs after a failure. */
+static int settle_databases(struct command *command, const Fly__V1__AppStatus *status,
+                            const struct deletion *deletion, int code, json_t *destroyed)
+{
+    for (size_t i = 0; i < status->n_databases; i++) {
+        const char *name = status->databases[i];
+        if (code == EXIT_DONE && deletion->with_databases) {
+            code = destroy_database(command, status->app->owner, name, deletion->purge, destroyed);
+        } else {
+            command_say(
+                command, "the database %s was not destroyed%s: flyrpc apps destroy %s", name,
+                status->app->protection != NULL ? ", and loses the app's protection" : "", name);
+        }
+    }
+    app_databases_say_shared(command, status, "stays");
+    return code;
+}
+
+static int destroy_unit(struct command *command, const Fly__V1__AppStatus *status,
+                        struct deletion *deletion, json_t **summary, json_t *databases)
+{
+    char names[RPC_TEXT_SIZE];
+    int code = deletion->with_databases ? app_databases_require_version(command) : EXIT_DONE;
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    deletion->databases = status->n_databases > 0
+                              ? app_databases_join(status->databases, status->n_databases, names)
+                              : NULL;
+    code = destroy_record(command, status, deletion, summary);
+    deletion->databases = NULL;
+    return deletion->is_done ? settle_databases(command, status, deletion, code, databases) : code;
 }
 
 /* Hosts may still store the settings and secrets of an app that lost its replicas before 0.13.0. */
@@ -141,13 +202,20 @@ static void take(int key, const char *value, void *user)
     struct deletion *deletion = user;
 
     (void)value;
-    *(key == KEY_PURGE ? &deletion->purge : &deletion->yes) = true;
+    if (key == KEY_WITH_DATABASES) {
+        deletion->with_databases = true;
+    } else {
+        *(key == KEY_PURGE ? &deletion->purge : &deletion->yes) = true;
+    }
 }
 
 int apps_destroy_main(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        DELETION_PURGE_OPTION(KEY_PURGE), CONFIRM_OPTION(KEY_YES), {0}};
+        APP_DATABASES_OPTION(KEY_WITH_DATABASES, "Also destroy the app's own databases"),
+        DELETION_PURGE_OPTION(KEY_PURGE),
+        CONFIRM_OPTION(KEY_YES),
+        {0}};
     struct deletion deletion = {.purge = false};
     const struct command_spec spec = {
         .name = "flyrpc apps destroy",
@@ -170,20 +238,22 @@ int apps_destroy_main(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     const char *name = command_plain(command.words[0]);
+    json_t *databases = json_array();
     int code = app_get(&command, "", name, &view);
     if (code == EXIT_DONE && app_has_release(view.app)) {
-        code = destroy_record(&command, view.status, &deletion, &summary);
+        code = destroy_unit(&command, view.status, &deletion, &summary, databases);
     } else if (code == EXIT_DONE) {
         code = view.app->revision == 0 ? destroy_releases(&command, name, &deletion)
                                        : app_fail_missing(&command, name);
     }
     if (code == EXIT_DONE && command.json) {
-        json_t *result =
-            json_pack("{s:s,s:i}", "name", name, "destroyed", (int)view.status->n_replicas);
+        json_t *result = json_pack("{s:s,s:i,s:O}", "name", name, "destroyed",
+                                   (int)view.status->n_replicas, "databases", databases);
         command_put_json(shape_summary_into(deletion_shape(&deletion, result), summary));
     } else if (code == EXIT_DONE) {
         command_put_line("destroyed", name);
     }
+    json_decref(databases);
     json_decref(summary);
     app_view_fini(&view);
     return command_end(&command, code);

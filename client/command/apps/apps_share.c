@@ -3,6 +3,7 @@
 
 #include "client/apps/app_argument.h"
 #include "client/apps/app_calls.h"
+#include "client/apps/app_databases.h"
 #include "client/apps/app_print.h"
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
@@ -12,8 +13,19 @@
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 
+enum { KEY_WITH_DATABASES = 0x200 };
+
+struct sharing {
+    bool adds;
+    bool with_databases;
+    char *users[COMMAND_WORDS_MAX];
+    size_t count;
+    json_t *databases; /* the names of those that were changed too */
+};
+
 /* `summary` NULL: nothing was to change. */
-static void put(const struct command *command, const Fly__V1__App *app, json_t *summary)
+static void put(const struct command *command, const struct sharing *s, const Fly__V1__App *app,
+                json_t *summary)
 {
     summary_say(command, summary);
     if (!command->json) {
@@ -26,8 +38,9 @@ static void put(const struct command *command, const Fly__V1__App *app, json_t *
     for (size_t i = 0; i < app->n_collaborators; i++) {
         FLY_CHECK(json_array_append_new(users, shape_text(app->collaborators[i])) == 0);
     }
-    json_t *result = json_pack("{s:o,s:o,s:o}", "name", shape_text(app->name), "owner",
-                               shape_text(app->owner), "collaborators", users);
+    json_t *result =
+        json_pack("{s:o,s:o,s:o,s:O}", "name", shape_text(app->name), "owner",
+                  shape_text(app->owner), "collaborators", users, "databases", s->databases);
     command_put_json(summary != NULL ? shape_summary_into(result, summary) : result);
 }
 
@@ -41,29 +54,89 @@ static bool collaborates(const Fly__V1__App *app, const char *user)
     return false;
 }
 
-static int change(struct command *command, const Fly__V1__App *app, char **users, size_t count,
-                  bool adds)
+static int send_change(struct command *command, struct sharing *s, const Fly__V1__App *app,
+                       struct rpc_reply *reply)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
-    struct rpc_reply reply = {0};
 
     request.name = app->name;
     request.owner = app->owner;
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS;
     request.any_revision = true;
-    request.add = request.remove = users;
-    request.n_add = adds ? count : 0;
-    request.n_remove = adds ? 0 : count;
-    const int code = app_send_change(command, &request, &reply);
+    request.add = request.remove = s->users;
+    request.n_add = s->adds ? s->count : 0;
+    request.n_remove = s->adds ? 0 : s->count;
+    const int code = app_send_change(command, &request, reply);
     if (code == EXIT_DONE) {
         command_did(command, "the collaborators of %s were changed", app->name);
+    }
+    return code;
+}
+
+/* Names the users whose access to the database now differs from their access to its app. */
+static void say_difference(struct command *command, const struct sharing *s, const char *owner,
+                           const char *database, const char *advice)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+
+    if (app_try_get(command, owner, database, &view, &failure) != FLY_OK) {
+        command_say(command, "the collaborators of the database %s were not changed: %s", database,
+                    advice);
+    }
+    for (size_t i = 0; view.app != NULL && i < s->count; i++) {
+        if (collaborates(view.app, s->users[i]) != s->adds) {
+            command_say(command, "%s %s a collaborator of the database %s: %s", s->users[i],
+                        s->adds ? "is not" : "is still", database, advice);
+        }
+    }
+    failure_fini(&failure);
+    app_view_fini(&view);
+}
+
+static int change_databases(struct command *command, struct sharing *s,
+                            const Fly__V1__AppStatus *status)
+{
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; code == EXIT_DONE && i < status->n_databases; i++) {
+        const Fly__V1__App database = {.name = status->databases[i], .owner = status->app->owner};
+        struct rpc_reply reply = {0};
+        if (!s->with_databases) {
+            say_difference(command, s, database.owner, database.name,
+                           "--with-databases includes it");
+            continue;
+        }
+        code = send_change(command, s, &database, &reply);
+        if (code == EXIT_DONE) {
+            command_say(command, "changed the collaborators of the database %s too", database.name);
+            FLY_CHECK(json_array_append_new(s->databases, shape_text(database.name)) == 0);
+        }
+        rpc_reply_fini(&reply);
+    }
+    for (size_t i = 0; code == EXIT_DONE && i < status->n_shared_databases; i++) {
+        say_difference(command, s, status->app->owner, status->shared_databases[i],
+                       "another app also uses it, so it needs its own command");
+    }
+    return code;
+}
+
+static int change(struct command *command, struct sharing *s, const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__App *app = status->app;
+    struct rpc_reply reply = {0};
+    int code = s->with_databases ? app_databases_require_version(command) : EXIT_DONE;
+
+    code = code == EXIT_DONE ? send_change(command, s, app, &reply) : code;
+    code = code == EXIT_DONE ? change_databases(command, s, status) : code;
+    if (code == EXIT_DONE) {
         const Fly__V1__App *changed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
         json_t *summary = shape_summary_of_records(app, changed);
-        put(command, changed, summary);
+        put(command, s, changed, summary);
         json_decref(summary);
-        for (size_t i = 0; i < request.n_remove; i++) {
-            if (!collaborates(app, users[i])) {
-                command_say(command, "%s was not a collaborator of %s", users[i], app->name);
+        for (size_t i = 0; !s->adds && i < s->count; i++) {
+            if (!collaborates(app, s->users[i])) {
+                command_say(command, "%s was not a collaborator of %s", s->users[i], app->name);
             }
         }
     }
@@ -71,30 +144,46 @@ static int change(struct command *command, const Fly__V1__App *app, char **users
     return code;
 }
 
-static int run(const struct command_spec *spec, int argc, char **argv, bool adds)
+static void take(int key, const char *value, void *user)
 {
+    (void)key;
+    (void)value;
+    ((struct sharing *)user)->with_databases = true;
+}
+
+static int run(struct command_spec spec, int argc, char **argv, bool adds)
+{
+    static const struct argp_option options[] = {
+        APP_DATABASES_OPTION(KEY_WITH_DATABASES, "Also change the app's own databases"), {0}};
     struct command command;
     struct app_view view = {0};
-    char *users[COMMAND_WORDS_MAX];
-    size_t count = 0;
+    struct sharing s = {.adds = adds};
 
-    command_begin(&command, spec, argc, argv);
+    spec.options = options;
+    spec.take = take;
+    spec.user = &s;
+    command_begin(&command, &spec, argc, argv);
     const char *name = command_plain(command.words[0]);
     for (int i = 1; i < command.word_count; i++) {
         const char *user = command_plain(command.words[i]);
         if (user[0] == '\0' || strlen(user) >= TOKEN_SUBJECT_SIZE) {
             command_usage("a user's name must have 1 to %d bytes", TOKEN_SUBJECT_SIZE - 1);
         }
-        users[count++] = (char *)(uintptr_t)user;
+        s.users[s.count++] = (char *)(uintptr_t)user;
     }
+    if (s.with_databases && s.count == 0) {
+        command_usage("--with-databases needs a USER");
+    }
+    s.databases = json_array();
     int code = app_get(&command, "", name, &view);
     if (code == EXIT_DONE && !app_has_release(view.app)) {
         code = app_fail_without_record(&command, name);
-    } else if (code == EXIT_DONE && count > 0) {
-        code = change(&command, view.app, users, count, adds);
+    } else if (code == EXIT_DONE && s.count > 0) {
+        code = change(&command, &s, view.status);
     } else if (code == EXIT_DONE) {
-        put(&command, view.app, NULL);
+        put(&command, &s, view.app, NULL);
     }
+    json_decref(s.databases);
     app_view_fini(&view);
     return command_end(&command, code);
 }
@@ -114,7 +203,7 @@ int apps_share_main(int argc, char **argv)
         .words_max = COMMAND_WORDS_MAX,
     };
 
-    return run(&spec, argc, argv, true);
+    return run(spec, argc, argv, true);
 }
 
 int apps_unshare_main(int argc, char **argv)
@@ -130,5 +219,5 @@ int apps_unshare_main(int argc, char **argv)
         .words_max = COMMAND_WORDS_MAX,
     };
 
-    return run(&spec, argc, argv, false);
+    return run(spec, argc, argv, false);
 }

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/apps/app_calls.h"
+#include "client/apps/app_databases.h"
 #include "client/backup/manage.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -176,9 +177,11 @@ static int off(int argc, char **argv)
     return run(backup_print_off);
 }
 
+/* The answer may also include the app's databases in the request. */
 static bool confirms_overwrite(const json_t *result)
 {
     const json_t *existing = json_object_get(result, "existing");
+    const json_t *databases = json_object_get(result, "databases_left");
     char answer[16] = "";
 
     if (strcmp(backup_text_at(json_object_get(result, "error"), "code"), "ALREADY_EXISTS") != 0 ||
@@ -188,9 +191,22 @@ static bool confirms_overwrite(const json_t *result)
     for (size_t i = 0; json_is_string(json_array_get(existing, i)); i++) {
         command_say(&command, "%s exists", json_string_value(json_array_get(existing, i)));
     }
-    (void)fputs("Their changes since the backup will be lost. Type 'yes' to overwrite them: ",
+    (void)fputs("Their changes since the backup will be lost. Type 'yes' to overwrite them",
                 stderr);
-    return fgets(answer, sizeof answer, stdin) != NULL && strcmp(answer, "yes\n") == 0;
+    for (size_t i = 0; json_is_string(json_array_get(databases, i)); i++) {
+        (void)fprintf(stderr, "%s %s",
+                      i == 0 ? ", or 'all' to also overwrite the database" : " and",
+                      json_string_value(json_array_get(databases, i)));
+    }
+    (void)fputs(": ", stderr);
+    if (fgets(answer, sizeof answer, stdin) == NULL) {
+        return false;
+    }
+    if (json_array_size(databases) > 0 && strcmp(answer, "all\n") == 0) {
+        input.request.with_databases = true;
+        return true;
+    }
+    return strcmp(answer, "yes\n") == 0;
 }
 
 /* Needs no repository, because that may be what was lost. */
@@ -203,7 +219,7 @@ static int abandon(void)
     json_t *result = NULL;
 
     if (q->app[0] == '\0' || q->volume[0] != '\0' || q->from[0] != '\0' || q->skip_existing ||
-        q->dry_run || q->copy_name[0] != '\0' || input.describes_repository ||
+        q->dry_run || q->with_databases || q->copy_name[0] != '\0' || input.describes_repository ||
         command.word_count > 0) {
         command_usage("--abandon needs --app, and can be combined only with --owner");
     }
@@ -225,11 +241,22 @@ static int abandon(void)
     return finish(code, result, backup_print_abandon);
 }
 
+static int require_databases(void)
+{
+    const struct session_limits limits = command.session.limits;
+    const int code = app_databases_require_version(&command);
+
+    command.session.limits = limits; /* the job may take longer than a call */
+    return code;
+}
+
 static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
         OPTION("app", APP, "NAME", "Only this app, with its volumes and domains"),
         OPTION("as", AS, "NAME", "Start a copy of --app beside it, with this name"),
+        OPTION("with-databases", WITH_DATABASES, NULL,
+               "Also restore or copy --app's own databases"),
         OPTION("volume", VOLUME, "NAME", "Restore only this volume"),
         OPTION("owner", OWNER, "USER", "Whose app or volume, if the name is ambiguous"),
         OPTION("from", FROM, "ID", "Restore from this backup (default: the newest)"),
@@ -248,7 +275,8 @@ static int restore(int argc, char **argv)
                    "Verifies the data first, and asks before it overwrites anything. An app that "
                    "exists keeps its collaborators, followed branch, stopped services, standby "
                    "settings and volume sizes. A copy from --as has volumes of its own, and no "
-                   "domains, published ports, schedules, links or host paths. A partly restored "
+                   "domains, published ports, schedules, links or host paths. --app leaves the "
+                   "app's databases alone, unless you add --with-databases. A partly restored "
                    "app cannot start. To continue "
                    "an interrupted restore, repeat it with --skip-existing, which also finishes "
                    "such apps, or with --yes, which writes everything again. " REPOSITORY_DOC,
@@ -263,7 +291,11 @@ static int restore(int argc, char **argv)
         }
         input.request.action = ACTION(RESTORE_COPY);
     }
-    const int code = backup_run(&command, &input.request, &result);
+    if (input.request.with_databases && input.request.app[0] == '\0') {
+        command_usage("--with-databases needs --app; a restore of the whole cluster has all apps");
+    }
+    int code = input.request.with_databases ? require_databases() : EXIT_DONE;
+    code = code == EXIT_DONE ? backup_run(&command, &input.request, &result) : code;
     if (code == EXIT_DONE || !confirms_overwrite(result)) {
         return finish(code, result, backup_print_restore);
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/command/cluster/doctor_old_copies.h"
+#include "client/lib/output/shape_app.h"
 #include "fly/v1/standby.rpc.h"
 
 #define ALERT_KEY "standby:%s/%s"
@@ -67,7 +68,7 @@ static void check_waiting(struct doctor *d, const Fly__V1__App *app,
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
         const Fly__V1__AppStandby *entry = app->standbys[i];
-        if (entry->failover_s != 0 && entry->fence != 0 &&
+        if (entry->failover_s != 0 && entry->fence != 0 && entry->leader[0] == '\0' &&
             strcmp(entry->volumes[0], survival->promotable) == 0) {
             doctor_put(d, "protection",
                        doctor_text(d, "%.63s waits: %s", app->name, survival->cause),
@@ -81,6 +82,8 @@ void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
 {
     const Fly__V1__AppSurvival *survival = status->survival;
     const Fly__V1__App *app = status->app;
+    const bool is_protected = shape_app_protection(status) != NULL;
+    const char *unit = status->database_of[0] != '\0' ? status->database_of : app->name;
     char fix[DOCTOR_TEXT_SIZE];
 
     if (survival != NULL) {
@@ -89,21 +92,21 @@ void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
     if (survival == NULL || survival->unprotected[0] == '\0') {
         return;
     }
-    if (app->protection == NULL && survival->has_spare_host) {
+    if (!is_protected && survival->has_spare_host) {
         doctor_put(d, "protection",
                    doctor_text(d,
                                "volume %.63s of %.63s is on one host only; to keep a copy on "
                                "another: flyrpc protect %.63s",
-                               survival->unprotected, app->name, app->name),
+                               survival->unprotected, app->name, unit),
                    NULL);
-    } else if (app->protection != NULL &&
+    } else if (is_protected &&
                (app->stopped || app->rollout != NULL ||
                 (survival->activity[0] != '\0' && status->healthy >= status->desired))) {
         doctor_unknown(d, ALERT_KEY, app->owner, app->name);
-    } else if (app->protection != NULL) {
+    } else if (is_protected) {
         (void)snprintf(fix, sizeof fix, "%sflyrpc protect %.63s",
                        survival->has_spare_host ? "" : "add or start a host, or see why with ",
-                       app->name);
+                       status->inherited_protection != NULL ? unit : app->name);
         doctor_put(d, "protection",
                    doctor_text(d, "%.63s is protected, but its volume %.63s has no standby",
                                app->name, survival->unprotected),

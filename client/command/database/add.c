@@ -231,6 +231,7 @@ static int add_to_app(struct addition *a)
     code = code == EXIT_DONE ? check_app(a) : code;
     memcpy(region, t->of.region, sizeof region);
     a->database.region = region;
+    a->database.beside = t->name;
     code = code == EXIT_DONE ? database_provide(&a->database) : code;
     a->database.region = NULL;
     if (code != EXIT_DONE) {

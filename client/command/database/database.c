@@ -335,6 +335,7 @@ static int create(const struct database *d)
                                                               strerror(errno)));
     }
     FLY_CHECK(atexit(remove_directory) == 0);
+    request.beside = d->beside;
     request_add(&request, app_setting_named("name"), stack_format("%s", d->app.name));
     for (size_t i = 0; i < DATABASE_SECRETS_MAX && d->kind->secrets[i] != NULL; i++) {
         request_add(&request, app_setting_named("secret"),

@@ -22,6 +22,7 @@ struct database {
     const struct database_kind *kind;
     const char *image;  /* NULL: the template's */
     const char *region; /* NULL: any */
+    const char *beside; /* the app whose host a new database prefers; may be NULL */
     bool allow_single_host;
     struct deploy_target app; /* the caller initializes it */
     /* database_read sets these. */

@@ -345,6 +345,7 @@ struct deploy *deploy_create(struct command *command, const struct deploy_reques
                                          .unmount = json_array(),
                                          .unlink = json_array()};
     d->redeploy = (struct redeploy){.version = request->source_version, .edits = request->edits};
+    d->target.beside = request->beside;
     d->target.only_new = request->only_new;
     d->target.hides_result = request->hides_result;
     d->target.approve = request->approve;

@@ -37,6 +37,7 @@ struct deploy_request {
     json_t *edits;              /* in a redeploy: texts by path, or null to remove; may be NULL */
 
     /* For a deploy that is one step of another command. */
+    const char *beside;    /* a new database prefers the host of this app; may be NULL */
     bool only_new;         /* an app that exists is refused */
     bool without_replicas; /* the services of a project get none */
     bool hides_result;     /* a success prints nothing on stdout */

@@ -28,6 +28,7 @@ static Fly__V1__ChangeAppRequest new_request(struct deploy_target *t, Fly__V1__A
     request.owner = t->owner;
     request.change = change;
     request.revision = t->view.app->revision;
+    request.beside = t->beside != NULL ? (char *)(uintptr_t)t->beside : request.beside;
     if (deploy_target_is_public(t) != (t->view.app->public_ports != 0)) {
         request.public_ports = t->public_ports;
     }

@@ -244,7 +244,8 @@ static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *stat
         release->failover_s != 0 ? number(release->failover_s) : json_null(), "processes",
         processes_of(app, release, status), "schedules", schedules_of(release), "rollout",
         rollout_of(app->rollout), "collaborators", texts(app->collaborators, app->n_collaborators),
-        "follow", follow_of(app->follow), "protection", protection_of(app->protection), "network",
+        "follow", follow_of(app->follow), "protection",
+        protection_of(status != NULL ? shape_app_protection(status) : app->protection), "network",
         app_network_of_release(release));
 }
 
@@ -280,9 +281,15 @@ static json_t *problems_of(const Fly__V1__AppHealth *health)
     return array;
 }
 
-const char *shape_app_protection_text(const Fly__V1__App *app, char *out, size_t size)
+const Fly__V1__AppProtection *shape_app_protection(const Fly__V1__AppStatus *status)
 {
-    const Fly__V1__AppProtection *p = app->protection;
+    return status->inherited_protection != NULL ? status->inherited_protection
+                                                : status->app->protection;
+}
+
+const char *shape_app_protection_text(const Fly__V1__AppStatus *status, char *out, size_t size)
+{
+    const Fly__V1__AppProtection *p = shape_app_protection(status);
 
     if (p == NULL) {
         return "off";
@@ -293,6 +300,9 @@ const char *shape_app_protection_text(const Fly__V1__App *app, char *out, size_t
     if (p->max_loss_ms != 0) {
         (void)snprintf(out + strlen(out), size - strlen(out), ", maximum loss %g s",
                        p->max_loss_ms / 1000.0);
+    }
+    if (status->inherited_protection != NULL) {
+        (void)snprintf(out + strlen(out), size - strlen(out), ", with %s", status->database_of);
     }
     return out;
 }
@@ -314,10 +324,18 @@ static json_t *survival_of(const Fly__V1__AppSurvival *s)
                                  "note", text_or_null(s->note));
 }
 
+static json_t *unit_of(const Fly__V1__AppStatus *status)
+{
+    return json_pack("{s:o,s:o,s:o,s:o,s:o}", "host_loss", survival_of(status->survival),
+                     "databases", texts(status->databases, status->n_databases), "shared_databases",
+                     texts(status->shared_databases, status->n_shared_databases), "database_of",
+                     text_or_null(status->database_of), "database_users",
+                     texts(status->database_users, status->n_database_users));
+}
+
 json_t *shape_app_summary(const Fly__V1__AppStatus *status)
 {
-    return merge(merge(merge(record_of(status->app, status),
-                             json_pack("{s:o}", "host_loss", survival_of(status->survival))),
+    return merge(merge(merge(record_of(status->app, status), unit_of(status)),
                        shape_address(status, shape_app_release(status->app))),
                  json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:o}", "state",
                            shape_text(status->state), "desired", number(status->desired), "healthy",

@@ -16,7 +16,9 @@ json_t *shape_app_summary(const Fly__V1__AppStatus *status);
 json_t *shape_app_status(const Fly__V1__AppStatus *status);
 /* These two return `out` or a constant. Whether the app survives the loss of a host is "yes",
  * "no: CAUSE", or empty if the edge does not tell. */
-const char *shape_app_protection_text(const Fly__V1__App *app, char *out, size_t size);
+const char *shape_app_protection_text(const Fly__V1__AppStatus *status, char *out, size_t size);
+/* The protection that is in force, which a database may have from its app; NULL: there is none. */
+const Fly__V1__AppProtection *shape_app_protection(const Fly__V1__AppStatus *status);
 const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out, size_t size);
 /* An element of `flyrpc ps --json`. */
 json_t *shape_app_replica(const Fly__V1__App *app, const Fly__V1__AppReplica *replica);

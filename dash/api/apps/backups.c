@@ -77,6 +77,7 @@ static void run_action(struct task *task, struct session *session)
     request.copy_name = input_text(body, "as");
     request.overwrite = is_set(body, "overwrite");
     request.skip_existing = is_set(body, "skip_existing");
+    request.with_databases = is_set(body, "with_databases");
     request.dry_run = is_set(body, "dry_run");
     if (read_status(task, session) != NULL) {
         start_job(task, session, &request);
@@ -287,6 +288,7 @@ void api_restore_backup(struct api *api, struct http_call *call, const char *res
                                                 {"as", .type = INPUT_TEXT},
                                                 {"from", .type = INPUT_TEXT},
                                                 {"overwrite", .type = INPUT_BOOLEAN},
+                                                {"with_databases", .type = INPUT_BOOLEAN},
                                                 {"skip_existing", .type = INPUT_BOOLEAN},
                                                 {"dry_run", .type = INPUT_BOOLEAN}};
     json_t *body = take_body(call, fields, FLY_ARRAY_COUNT(fields));

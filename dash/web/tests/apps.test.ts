@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { appOf, appsOf, variablesOf } from '../src/lib/apps'
+import { appOf, appsOf, variablesOf, withDatabasesBelow } from '../src/lib/apps'
 
 const running = { name: 'a', state: 'running', desired: 2, healthy: 2, stopped: false, rollout: null, url: 'http://h:1/' }
 
@@ -43,4 +43,9 @@ test('variables keep their values exactly, and errors do not repeat them', () =>
   expect(variablesOf('Secrets', 'A=x=y \n\n B=\n')).toEqual({ A: 'x=y ', B: '' })
   expect(() => variablesOf('Secrets', 'A=1\nhunter2')).toThrow(/^Secrets: line 2 must have the form NAME=value\.$/)
   expect(() => variablesOf('Secrets', 'A=1\nA=2')).toThrow('line 2 repeats the name A')
+})
+
+test('a database stands below its app, and stays in the list without it', () => {
+  const apps = [{ name: 'db', database_of: 'shop' }, { name: 'lone', database_of: 'absent' }, { name: 'shop' }, { name: 'wiki' }]
+  expect(withDatabasesBelow(apps.map((one) => appOf({ ...running, ...one }))).map((one) => one.name)).toEqual(['lone', 'shop', 'db', 'wiki'])
 })

@@ -20,6 +20,7 @@
   let index = $state<number | null>(null)
   let mode = $state<'copy' | 'replace' | 'missing'>('copy')
   let name = $state('')
+  let withDatabases = $state(false)
   /** The request that was planned, which alone may run. */
   let plan = $state.raw<{ body: Json; result: Result; time: string | null; app?: string } | null>(null)
 
@@ -50,6 +51,7 @@
   }
   function choose(chosen: number | null): void {
     index = chosen
+    withDatabases = false
     mode = content?.kind === 'app' ? 'copy' : 'missing'
     name = `${content?.name.slice(0, 58) ?? ''}-copy`
   }
@@ -57,6 +59,7 @@
     const body = {
       from: backup?.id,
       ...(content === undefined ? { everything: index === EVERYTHING } : { [content.kind]: content.name, owner: content.owner }),
+      ...(content?.kind === 'app' && withDatabases ? { with_databases: true } : {}),
       ...(copies ? { as: name } : mode === 'missing' ? { skip_existing: true } : {}),
     }
     const app = content?.kind === 'app' ? { app: copies ? name : content.name } : {}
@@ -88,6 +91,7 @@
       <label class="check"><input type="radio" name="mode" value="missing" bind:group={mode} /> Only what the cluster lacks, or the rest of an interrupted restore</label>
       <label class="check"><input type="radio" name="mode" value="replace" bind:group={mode} /> In place, replacing the present data</label>
     </div>
+    {#if content?.kind === 'app'}<label class="check"><input type="checkbox" bind:checked={withDatabases} data-with-databases /> Include the app's own databases</label>{/if}
     {#if copies}
       <label>Name of the copy <input class="field" required pattern="[a-z0-9][a-z0-9\-]*" maxlength="63" title="Lower-case letters, digits and hyphens" autocapitalize="off" spellcheck="false" bind:value={name} data-copy-name /></label>
     {/if}

@@ -34,6 +34,8 @@ export interface App {
   readonly hostLoss: string
   /** The app is protected, but would not survive. */
   readonly exposed: boolean
+  /** Of a database: the app that it belongs to. Otherwise empty. */
+  readonly databaseOf: string
 }
 
 function hostLossOf(from: Json): string {
@@ -126,6 +128,7 @@ export function appOf(from: Json): App {
     events: happenings(text(from, 'name'), listOf(from, 'history')),
     replicaNames: replicaNamesOf(from),
     hostLoss: hostLossOf(from),
+    databaseOf: text(from, 'database_of'),
     exposed: isObject(from['protection']) && isObject(from['host_loss']) && from['host_loss']['survives'] !== true,
   }
 }
@@ -153,4 +156,11 @@ export function variablesOf(label: string, lines: string): Record<string, string
     }
   })
   return Object.fromEntries(variables)
+}
+
+/** Moves each database directly below its app, if the list has that app. */
+export function withDatabasesBelow(apps: readonly App[]): App[] {
+  const belongs = (database: App, app: App): boolean => database.databaseOf === app.name && database.owner === app.owner
+  const databases = apps.filter((one) => one.databaseOf !== '' && apps.some((app) => belongs(one, app)))
+  return apps.filter((one) => !databases.includes(one)).flatMap((app) => [app, ...databases.filter((one) => belongs(one, app))])
 }

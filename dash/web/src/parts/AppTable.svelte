@@ -2,7 +2,7 @@
 <script lang="ts">
   import { untrack, type Snippet } from 'svelte'
   import { get } from '../lib/api'
-  import type { App } from '../lib/apps'
+  import { withDatabasesBelow, type App } from '../lib/apps'
   import { plural } from '../lib/format'
   import { ceiling, pathOf, trafficOf, type Metrics, type Traffic } from '../lib/metrics'
   import { poll } from '../lib/poll'
@@ -58,12 +58,13 @@
     </tr>
   </thead>
   <tbody>
-    {#each apps as app (keyOf(app))}
+    {#each withDatabasesBelow(apps) as app (keyOf(app))}
       {@const loud = app.look.tone === 'bad' || app.look.tone === 'warn'}
       {@const seen = traffic[keyOf(app)]}
       <tr data-app={app.name}>
-        <td class="app">
+        <td class="app" class:database={app.databaseOf !== ''}>
           <a class="name cut" href="/app/{app.name}" title={app.name}>{app.name}</a>
+          {#if app.databaseOf !== ''}<span class="muted small cause">database of {app.databaseOf}</span>{/if}
           <span class="small address"><Address {app} /></span>
           {#if action !== undefined && app.cause !== ''}<span class="muted small cause">{app.cause}</span>{/if}
         </td>
@@ -118,6 +119,9 @@
   }
   .rows td.app {
     padding-block: 6px;
+  }
+  table.rows tbody td.database {
+    padding-left: var(--s4);
   }
   .address {
     display: flex;

@@ -141,7 +141,7 @@ static bool make_copy(struct restoring *r, const char *live_name, const char *li
     live->app = make_app(live_name, live_volume);
     BACKUP_APPEND(&job, apps, apps, live);
     *r = (struct restoring){.job = &job, .manifest = m, .apps = apps};
-    return restore_make_copy(r, saved);
+    return restore_make_copy(r, saved, NEW(app));
 }
 
 static void expect_isolated(const Fly__V1__Service *service)
