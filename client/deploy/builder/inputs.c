@@ -12,6 +12,7 @@
 #include "client/cli/source_failure.h"
 #include "client/lib/scratch.h"
 #include "client/source/dockerfile/bases.h"
+#include "client/source/dockerfile/build_args.h"
 #include "client/source/dockerfile/cache_keys.h"
 #include "client/source/files/tool.h"
 #include "client/source/image/head.h"
@@ -21,8 +22,6 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/shell_word.h"
-
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 
 enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64, KEY_BYTES = 16, KEY_SIZE = 4 * KEY_BYTES + 2 };
 
@@ -169,12 +168,11 @@ static void put_option(FILE *out, const char *option, const char *first, const c
     (void)fputc('\n', out);
 }
 
-/* A value from the environment may be a token, so it stays out of the host's list of processes. */
+/* A value may be a token, so it stays out of the host's list of processes. */
 static void put_build_arg(FILE *out, const char *name, const json_t *value)
 {
     const char *text = json_is_string(value) ? json_string_value(value) : getenv(name);
-    const bool exported = !json_is_string(value) && strchr(LETTERS, name[0]) != NULL &&
-                          name[strspn(name, LETTERS "0123456789")] == '\0';
+    const bool exported = build_arg_fits_environment(name);
 
     if (text != NULL && exported) {
         (void)fprintf(out, "export %s=", name);

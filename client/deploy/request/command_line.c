@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/cli/setting_option.h"
+#include "client/deploy/kept/persistent.h"
 
 enum { KEY_UNTRUSTED_SOURCE = 0x200 };
 
@@ -31,12 +32,27 @@ size_t deploy_options_list(enum setting_entry entry,
     return count;
 }
 
+/* Returns a copy that lasts, and blanks the value in this process's arguments, which every user of
+ * the machine can list. */
+static const char *hide_value(const char *argument)
+{
+    char *equals = strchr(argument, '=');
+    const char *copy = json_string_value(persistent_hold(json_string_nocheck(argument)));
+
+    if (equals != NULL) {
+        memset(equals + 1, '*', strlen(equals + 1));
+    }
+    return copy;
+}
+
 static void take(int key, const char *value, void *user)
 {
     struct deploy_request *request = user;
 
     if (key != KEY_UNTRUSTED_SOURCE) {
-        request_add(request, setting_option_find(key), value);
+        const struct app_setting *setting = setting_option_find(key);
+        request_add(request, setting,
+                    strcmp(setting->name, "build-arg") == 0 ? hide_value(value) : value);
     } else if (strcmp(value, "image") == 0) {
         request->trust = REQUEST_UNTRUSTED_IMAGE;
     } else {

@@ -10,6 +10,7 @@
 
 #include "client/lib/scratch.h"
 #include "client/source/detect/app.h"
+#include "client/source/dockerfile/build_args.h"
 #include "client/source/dockerfile/cache_keys.h"
 #include "client/source/dockerfile/features.h"
 #include "client/source/dockerfile/mount_targets.h"
@@ -399,8 +400,9 @@ static json_t *make_command(const struct job *job, const char *tag)
     json_object_foreach(build->args, name, value)
     {
         add_word(words, "--build-arg", "", "");
-        add_word(words, name, json_is_string(value) ? "=" : "",
-                 json_is_string(value) ? json_string_value(value) : "");
+        const bool inline_value = json_is_string(value) && !build_arg_is_exported(build, name);
+        add_word(words, name, inline_value ? "=" : "",
+                 inline_value ? json_string_value(value) : "");
     }
     add_word(words, job->context[0] == '-' ? "./" : "", job->context, "");
     return words;
@@ -423,21 +425,6 @@ static json_t *make_export(const struct job *job, const char *tag)
     return words;
 }
 
-/* Frees the array. */
-static bool run_words(json_t *words)
-{
-    const char **argv = (const char **)calloc(json_array_size(words) + 1, sizeof *argv);
-
-    FLY_CHECK(argv != NULL);
-    for (size_t i = 0; i < json_array_size(words); i++) {
-        argv[i] = json_string_value(json_array_get(words, i));
-    }
-    const bool done = tool_run(argv) == 0;
-    free((void *)argv);
-    json_decref(words);
-    return done;
-}
-
 static enum fly_status run_builder(struct job *job)
 {
     const struct dockerfile_build *build = job->build;
@@ -449,9 +436,9 @@ static enum fly_status run_builder(struct job *job)
     if (!job->docker) {
         (void)login_begin(&login, NULL);
     }
-    const bool built = run_words(make_command(job, tag));
+    const bool built = tool_run_words(make_command(job, tag), build_args_environment(build));
     login_end(&login);
-    if (built && run_words(make_export(job, tag))) {
+    if (built && tool_run_words(make_export(job, tag), NULL)) {
         return FLY_OK;
     }
     const bool emulated = build->arch != NULL && strcmp(build->arch, image_own_arch()) != 0;

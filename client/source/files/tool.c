@@ -3,17 +3,21 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/base/check.h"
 #include "proto/base/process.h"
 
 /* Unless `out` is stderr, the program's own stderr is discarded. */
-static int run(const char *const *argv, int in, int out)
+static int run(const char *const *argv, const char *const *environment, int in, int out)
 {
-    struct fly_process tool = {.argv = argv, .files[STDOUT_FILENO] = FLY_FILE_COPY(out)};
+    struct fly_process tool = {.argv = argv,
+                               .environment = (char *const *)(uintptr_t)environment,
+                               .files[STDOUT_FILENO] = FLY_FILE_COPY(out)};
     int status = 0;
     pid_t child = 0;
 
@@ -33,14 +37,40 @@ static int run(const char *const *argv, int in, int out)
 
 int tool_run(const char *const *argv)
 {
-    return run(argv, STDIN_FILENO, STDERR_FILENO);
+    return run(argv, NULL, STDIN_FILENO, STDERR_FILENO);
+}
+
+/* The caller frees the list, which borrows the words. */
+static const char **list_words(const json_t *words)
+{
+    const char **list = (const char **)calloc(json_array_size(words) + 1, sizeof *list);
+
+    FLY_CHECK(list != NULL);
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        list[i] = json_string_value(json_array_get(words, i));
+    }
+    return list;
+}
+
+bool tool_run_words(json_t *words, json_t *environment)
+{
+    const char **argv = list_words(words);
+    const char **variables = environment != NULL ? list_words(environment) : NULL;
+    const bool done = run(argv, variables, STDIN_FILENO, STDERR_FILENO) == 0;
+
+    free((void *)variables);
+    free((void *)argv);
+    json_decref(environment);
+    json_decref(words);
+    return done;
 }
 
 static FILE *ask(const char *const *argv, int in)
 {
     const int fd = memfd_create("output", MFD_CLOEXEC);
-    FILE *output =
-        fd >= 0 && run(argv, in, fd) == 0 && lseek(fd, 0, SEEK_SET) == 0 ? fdopen(fd, "r") : NULL;
+    FILE *output = fd >= 0 && run(argv, NULL, in, fd) == 0 && lseek(fd, 0, SEEK_SET) == 0
+                       ? fdopen(fd, "r")
+                       : NULL;
 
     if (output == NULL && fd >= 0) {
         (void)close(fd);

@@ -2,12 +2,17 @@
 #ifndef FLY_CLIENT_SOURCE_FILES_TOOL_H
 #define FLY_CLIENT_SOURCE_FILES_TOOL_H
 
+#include <jansson.h>
+#include <stdbool.h>
 #include <stdio.h>
 
 enum { TOOL_MISSING = -1 };
 
 /* Returns the exit code, or TOOL_MISSING. All output goes to stderr as it is written. */
 int tool_run(const char *const *argv);
+/* The same for arrays of strings, which it frees. `environment` NULL: this process's. Returns
+ * whether the program has succeeded. */
+bool tool_run_words(json_t *words, json_t *environment);
 /* Returns the program's stdout, which the caller closes. NULL: it is missing, or it failed. */
 FILE *tool_ask(const char *const *argv);
 /* The same for a program that reads `input` from stdin. */

@@ -149,7 +149,7 @@ expect_text "$err" "Dockerfile:2: buildah"
 expect_text "$err" "does not support RUN --security"
 touch "$tmp/docker-runs"
 expect_exit 0 deploy "$app" --unset build-target --build-arg A=1
-expect_text "$tmp/docker.log" "--build-arg A=1"
+expect_text "$tmp/docker.log" "--build-arg A "
 
 step "an index is resolved for Linux and the hosts, and large transfers show their bytes in a log"
 head -c 20000000 /dev/urandom >"$tmp/large"
