@@ -130,8 +130,11 @@ static void take_report(struct node *n, const struct agent_step *step, struct ow
 
     vmid_format(step->vm.id, id);
     if (step->text[0] != '\0') {
+        /* The text may quote the program's output, which belongs only in the program's log. */
+        const ProtobufCEnumValue *reason = protobuf_c_enum_descriptor_get_value(
+            &fly__v1__vm_reason__descriptor, step->seen.reason);
         fly_log_info("vm.observed", F_STR("vm", id), F_U64("state", step->state),
-                     F_STR("reason", step->text));
+                     F_STR("reason", reason != NULL ? reason->name : "unknown"));
     }
     if (step->vm.seq == 0) {
         node_cache_report(n, step);
