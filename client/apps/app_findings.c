@@ -7,6 +7,7 @@
 #include "client/apps/app_print.h"
 #include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
+#include "proto/model/git_source.h"
 
 enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
 
@@ -228,7 +229,14 @@ void app_findings(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply 
             report(user, problem, fix, NULL);
         }
     }
-    if (app->follow != NULL && app->follow->failure[0] != '\0') {
+    if (app->follow != NULL && strcmp(app->follow->failure, GIT_FOLLOW_REVOKED) == 0) {
+        (void)snprintf(problem, sizeof problem,
+                       "%.64s no longer deploys the branch %.64s, because " GIT_FOLLOW_REVOKED,
+                       app->name, app->follow->branch);
+        (void)snprintf(fix, sizeof fix,
+                       "deploy with --follow again, or run: flyrpc follow stop %.64s", app->name);
+        report(user, problem, fix, NULL);
+    } else if (app->follow != NULL && app->follow->failure[0] != '\0') {
         (void)snprintf(problem, sizeof problem,
                        "%.64s follows the branch %.64s, whose latest commit was not deployed: %s",
                        app->name, app->follow->branch, app->follow->failure);

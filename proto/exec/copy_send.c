@@ -2,8 +2,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "proto/exec/copy.h"
@@ -97,6 +99,25 @@ static bool begin_directory(struct sender *s, int fd, const char *name, const st
     return sent;
 }
 
+/* Whether the entry is the root of a file system such as /proc, whose files the kernel invents. */
+static bool enters_kernel_files(int parent, const char *name, const struct stat *info)
+{
+    struct statfs system;
+    struct stat above;
+
+    if (fstat(parent, &above) != 0 || above.st_dev == info->st_dev) {
+        return false;
+    }
+    const int fd = openat(parent, name, O_PATH | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0) {
+        return false;
+    }
+    const bool known = fstatfs(fd, &system) == 0;
+    (void)close(fd);
+    return known && (system.f_type == PROC_SUPER_MAGIC || system.f_type == SYSFS_MAGIC ||
+                     system.f_type == CGROUP_SUPER_MAGIC || system.f_type == CGROUP2_SUPER_MAGIC);
+}
+
 static bool send_entry(struct sender *s, int parent, const char *name, bool follows)
 {
     static const char special[] = "it is a socket, a named pipe or a device";
@@ -114,6 +135,10 @@ static bool send_entry(struct sender *s, int parent, const char *name, bool foll
             return copy_fail(c, special);
         }
         c->skip(c->user, c->path, special);
+        return true;
+    }
+    if (s->depth > 0 && enters_kernel_files(parent, name, &info)) {
+        c->skip(c->user, c->path, "it is a file system of the kernel");
         return true;
     }
     const int fd =

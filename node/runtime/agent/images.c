@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -167,8 +168,9 @@ void images_sweep(struct agent *a)
 
 /* --- what is told --- */
 
-static struct image *find_or_make(struct images *of, const Fly__V1__Image *image)
+static struct image *find_or_make(struct images *of, const Fly__V1__Workload *w)
 {
+    const Fly__V1__Image *image = w->image;
     crypto_generichash_state hash;
     uint8_t layers[FLY_WORKLOAD_SIZE];
     char name[NAME_SIZE];
@@ -181,6 +183,9 @@ static struct image *find_or_make(struct images *of, const Fly__V1__Image *image
     }
     (void)crypto_generichash_final(&hash, layers, sizeof layers);
     fly_text_copy(image->name, name, sizeof name, FLY_TEXT_LINE);
+    if (w->release != NULL && strcmp(name, "image.tar") == 0) { /* the archive of every build */
+        (void)snprintf(name, sizeof name, "%.63s", w->release->app);
+    }
     for (size_t i = 0; i < of->count; i++) {
         if (memcmp(of->list[i].layers, layers, sizeof layers) == 0 &&
             strcmp(of->list[i].name, name) == 0) {
@@ -217,10 +222,13 @@ static void add(void *user, const struct fly_workload *digest, const Fly__V1__Wo
 {
     struct images *of = user;
     struct image *image =
-        w->image != NULL && is_here(of->agent, w->image) ? find_or_make(of, w->image) : NULL;
+        w->image != NULL && is_here(of->agent, w->image) ? find_or_make(of, w) : NULL;
 
     if (image != NULL) {
-        int64_t used_ms = (int64_t)info->st_mtim.tv_sec * 1000;
+        /* The time of a dropped release's file is only a mark. */
+        const int64_t used_ms = releases_is_dropped(info) && w->release != NULL
+                                    ? w->release->time_ms
+                                    : (int64_t)info->st_mtim.tv_sec * 1000;
         image->pb.vms += store_uses(of->agent, digest);
         image->pb.used_at_ms = used_ms > image->pb.used_at_ms ? used_ms : image->pb.used_at_ms;
     }
