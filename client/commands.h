@@ -86,6 +86,7 @@ HEADING("Access:")
 COMMAND("login", command_login, "Sign in with an invite code", "fly-invite-1.…")
 COMMAND("context", command_context, "Manage the clusters that you are signed in to", NULL)
 COMMAND("invite", command_invite, "Create a one-time invite code for a user", "ada")
+COMMAND("users", command_users, "List the users, with their apps and tokens", NULL)
 COMMAND("token", command_token, "Manage access tokens", NULL)
 COMMAND("credentials", command_credentials, "Manage logins for private registries and repositories",
         NULL)

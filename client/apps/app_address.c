@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_audience.h"
 #include "client/apps/app_calls.h"
 #include "client/apps/app_service.h"
 #include "client/cli/print.h"
@@ -142,7 +143,8 @@ const char *app_address_lack(const Fly__V1__AppStatus *status)
         return "no service lists a public web port in ports";
     }
     if (release != NULL && release->n_processes > 0 && release->processes[0]->unpublished) {
-        return "the app is private, and other apps reach it with --link";
+        return app_is_private(status) ? "the app is private, and other apps reach it with --link"
+                                      : "`flyrpc apps show` lists who reaches the app";
     }
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
         if (release->processes[i]->n_publish > 0 && release->processes[i]->count > 0) {

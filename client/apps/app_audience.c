@@ -6,6 +6,7 @@
 #include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
+#include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/model/software.h"
@@ -24,21 +25,56 @@ static const char *member(const json_t *entry, const char *key)
 
 void app_put_audiences(const json_t *list)
 {
-    char line[RPC_TEXT_SIZE];
-    char kind[32];
+    char text[SHAPE_AUDIENCE_TEXT_SIZE];
+    char line[SHAPE_AUDIENCE_TEXT_SIZE + 16];
 
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *entry = json_array_get(list, i);
-        const char *address = member(entry, "address");
-        const char *process = member(entry, "process");
-        (void)snprintf(kind, sizeof kind, "%s", member(entry, "kind"));
-        for (char *at = strchr(kind, '_'); at != NULL; at = strchr(at, '_')) {
-            *at = ' ';
-        }
-        (void)snprintf(line, sizeof line, "%-8s  %s%s%s%s%s", member(entry, "audience"), kind,
-                       address[0] != '\0' ? " " : "", address, process[0] != '\0' ? " of " : "",
-                       process);
+        (void)snprintf(line, sizeof line, "%-8.8s  %s", member(entry, "audience"),
+                       shape_audience_text(entry, text));
         command_put_line("audience", line);
+    }
+}
+
+bool app_is_private(const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__AppRelease *release = shape_app_release(status->app);
+    json_t *list = shape_audiences(status, release);
+    const bool is_private = release != NULL && release->n_processes > 0 &&
+                            release->processes[0]->unpublished && !shape_audiences_are_wide(list);
+
+    json_decref(list);
+    return is_private;
+}
+
+json_t *app_say_entrances(const struct command *command, const Fly__V1__AppStatus *status,
+                          const char *user, const char *verb)
+{
+    json_t *list = shape_audiences(status, shape_app_release(status->app));
+    char text[SHAPE_AUDIENCE_TEXT_SIZE];
+
+    for (size_t i = json_array_size(list); user != NULL && i-- > 0;) {
+        if (strcmp(member(json_array_get(list, i), "added_by"), user) != 0) {
+            (void)json_array_remove(list, i);
+        }
+    }
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *entry = json_array_get(list, i);
+        command_say(command, "%s %s (audience %s): %s", status->app->name, verb,
+                    member(entry, "audience"), shape_audience_text(entry, text));
+    }
+    return list;
+}
+
+void app_say_reachable(const struct command *command, const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; status->address != NULL && i < status->address->n_neighbors; i++) {
+        const Fly__V1__AppNeighbor *n = status->address->neighbors[i];
+        if (n->outbound) {
+            command_say(command, "through a %s, the collaborators of %s also reach %s",
+                        n->network[0] != '\0' ? "shared network" : "link", status->app->name,
+                        n->name);
+        }
     }
 }
 

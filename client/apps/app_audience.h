@@ -10,6 +10,14 @@
 bool app_is_lan_only(const Fly__V1__AppStatus *status);
 /* Prints a line for each entry of a list from shape_audience.h. */
 void app_put_audiences(const json_t *list);
+/* Whether the app has --private, and no entrance for everyone or for all users. */
+bool app_is_private(const Fly__V1__AppStatus *status);
+/* Names each entrance that `user` has added, or all if `user` is NULL, in a line that begins with
+ * the app's name and `verb`. The caller owns the list of those entries. */
+json_t *app_say_entrances(const struct command *command, const Fly__V1__AppStatus *status,
+                          const char *user, const char *verb);
+/* Names the other apps to which the app's collaborators can connect. */
+void app_say_reachable(const struct command *command, const Fly__V1__AppStatus *status);
 /* Whether an automatic port accepts everyone at a public address, although the app is not public.
  */
 bool app_is_exposed(const Fly__V1__AppStatus *status);

@@ -10,6 +10,7 @@
 #include "client/lib/output/shape_app.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
@@ -201,8 +202,15 @@ bool app_link_is_dangling(struct command *command, char *name, char *owner)
     const bool listed = command_try(command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK;
     const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
     const Fly__V1__Vm *found = NULL;
-    for (size_t i = 0; listed && found == NULL && i < page->n_vms; i++) {
-        found = strcmp(page->vms[i]->name, name) == 0 ? page->vms[i] : NULL;
+    struct token_claims own = {.subject = ""};
+    (void)token_claims_peek(command->settings.token, &own);
+    for (size_t i = 0; listed && i < page->n_vms; i++) {
+        const Fly__V1__Vm *vm = page->vms[i];
+        if (strcmp(vm->name, name) == 0 &&
+            (found == NULL || strcmp(vm->subject, own.subject) == 0 ||
+             (strcmp(found->subject, own.subject) != 0 && found->port == 0 && vm->port != 0))) {
+            found = vm;
+        }
     }
     if (owner != NULL) {
         (void)fly_copy_string(owner, TOKEN_SUBJECT_SIZE, found != NULL ? found->subject : "");

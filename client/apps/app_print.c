@@ -324,8 +324,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         command_put_line("address", address);
     } else if (status->address != NULL && status->address->n_routes > 0) {
         command_put_line("address", "none: use one of its domains");
-    } else if (shape_app_release(app) != NULL &&
-               shape_app_release(app)->processes[0]->unpublished) {
+    } else if (app_is_private(status)) {
         command_put_line("address", "none: the app is private");
     }
     app_put_addresses(command, status, address);

@@ -223,7 +223,7 @@ static Fly__V1__AppRelease *copy_release(struct copying *c)
         }
         redirect_process(c, p);
         p->n_publish = p->n_refused_by = 0;
-        p->host_bound = p->host_network = false;
+        p->host_bound = p->host_network = p->open = false;
         if (p->service != NULL) {
             isolate_service(c, p->service);
         }

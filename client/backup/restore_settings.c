@@ -8,6 +8,7 @@
 #include "client/deploy/kept/narrowing.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
+#include "client/lib/output/shape_audience.h"
 
 /* For an app that was destroyed after the backup. A history that does not reach back to the backup
  * cannot tell, and counts as a change. */
@@ -52,8 +53,8 @@ Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *sav
 
     settings.stopped = live->current != NULL ? was_stopped_by_user(r, live) : saved->stopped;
     settings.port = saved->port;
-    settings.public_ports =
-        live->current != NULL ? live->public_ports : saved->public_ports && live->generation == 0;
+    settings.public_ports = live->current != NULL ? live->public_ports : saved->public_ports;
+    settings.entrances = saved->entrances;
     settings.protection = saved->protection;
     settings.collaborators = access->collaborators;
     settings.n_collaborators = access->n_collaborators;
@@ -68,6 +69,29 @@ Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *sav
         }
     }
     return settings;
+}
+
+static void note_entrances(struct restoring *r, const Fly__V1__App *saved)
+{
+    Fly__V1__AppAddress address = FLY__V1__APP_ADDRESS__INIT;
+    Fly__V1__AppStatus status = FLY__V1__APP_STATUS__INIT;
+    char text[SHAPE_AUDIENCE_TEXT_SIZE];
+
+    address.lan_only = r->apps->lan_only || r->manifest->lan_only;
+    status.address = &address;
+    status.app = (Fly__V1__App *)(uintptr_t)saved;
+    json_t *list = shape_audiences(&status, saved->current);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *entry = json_array_get(list, i);
+        restore_note(r,
+                     backup_text(r->job, "app %s has this entrance again (audience %s): %s",
+                                 saved->name, json_string_value(json_object_get(entry, "audience")),
+                                 shape_audience_text(entry, text)));
+    }
+    json_decref(list);
+    if (saved->public_ports) {
+        restore_note(r, backup_text(r->job, "app %s is public, as in the backup", saved->name));
+    }
 }
 
 void restore_note_settings(struct restoring *r, const Fly__V1__App *saved, const Fly__V1__App *live)
@@ -96,7 +120,9 @@ void restore_note_settings(struct restoring *r, const Fly__V1__App *saved, const
                                     "restored release",
                                     saved->name));
     }
-    if (saved->public_ports && !settings.public_ports) {
+    if (live->current == NULL) {
+        note_entrances(r, saved);
+    } else if (saved->public_ports && !settings.public_ports) {
         restore_note(r, backup_text(job,
                                     "app %s does not become public again: `flyrpc apps set %s "
                                     "--public` does that",

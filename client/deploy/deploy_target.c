@@ -13,6 +13,7 @@
 #include "client/lib/app_snapshot.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/container/env_names.h"
@@ -329,6 +330,14 @@ const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, con
         }
     }
     return NULL;
+}
+
+bool deploy_target_is_shared(const struct deploy_target *t)
+{
+    struct token_claims claims;
+
+    return t->live != NULL && token_claims_peek(t->command->settings.token, &claims) &&
+           (claims.scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(claims.subject, t->owner) != 0;
 }
 
 bool deploy_target_is_public(const struct deploy_target *t)

@@ -171,6 +171,8 @@ int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *
 const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name);
 /* Whether the app is public after the change. */
 bool deploy_target_is_public(const struct deploy_target *t);
+/* Whether the user changes a live app as its collaborator. */
+bool deploy_target_is_shared(const struct deploy_target *t);
 
 /* The wanted release, for merges.h. */
 struct merges_target deploy_target_merges(const struct deploy_target *t);

@@ -115,6 +115,7 @@ void api_get_regions(struct api *api, struct http_call *call, const char *rest);
 void api_get_machines(struct api *api, struct http_call *call, const char *rest);
 void api_get_candidates(struct api *api, struct http_call *call, const char *rest);
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
+void api_list_users(struct api *api, struct http_call *call, const char *rest);
 void api_get_limits(struct api *api, struct http_call *call, const char *rest);
 void api_get_release(struct api *api, struct http_call *call, const char *rest);
 void api_get_release_file(struct api *api, struct http_call *call, const char *name);

@@ -181,6 +181,7 @@ const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/events", TOKEN_SCOPE_WATCH, "watchEvents", api_watch},
     {HTTP_GET, "/v1/history", TOKEN_SCOPE_WATCH, "listHistory", api_get_history},
     {HTTP_GET, "/v1/members", TOKEN_SCOPE_READ, "listMembers", api_get_members},
+    {HTTP_GET, "/v1/users", TOKEN_SCOPE_ADMIN, "listUsers", api_list_users},
     {HTTP_GET, "/v1/limits", 0, "getLimits", api_get_limits},
     {HTTP_GET, "/v1/release", 0, "getRelease", api_get_release},
     {HTTP_GET, "/v1/release.tar", 0, "downloadRelease", api_get_release_archive},

@@ -98,7 +98,7 @@ static void refuse(const struct flight *flight, struct stock *stock, bool transi
 
 /* --- fetches --- */
 
-static void on_fetched(struct front *f, uint64_t id, const struct fly_error *error)
+static void on_fetched(struct front *f, uint64_t id, const struct fly_error *error, bool open)
 {
     struct reconciler *r = reconciler_of(f);
     struct flight *flight = r != NULL ? find(r, id) : NULL;
@@ -109,6 +109,7 @@ static void on_fetched(struct front *f, uint64_t id, const struct fly_error *err
     struct stock *stock = progress_find(flight->entry, flight->release, flight->digest);
     if (stock != NULL && error->status == FLY_OK) {
         stock->state = APP_STOCK_STORED;
+        stock->open = open;
         stock->failures = stock->launch_failed ? stock->failures : 0;
     } else if (stock != NULL) {
         refuse(flight, stock, error->status == FLY_UNAVAILABLE, error->text);

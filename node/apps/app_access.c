@@ -5,10 +5,16 @@
 
 #include "node/apps/app_ports.h"
 #include "node/apps/apps.h"
+#include "node/apps/core/access/rule.h"
 #include "node/apps/core/volume_guard.h"
 #include "proto/model/failover.h"
 #include "proto/model/mounts.h"
 #include "proto/model/run_label.h"
+
+static struct entrance_actor actor_of(const struct gate_peer *user)
+{
+    return (struct entrance_actor){user->subject, (user->scopes & TOKEN_SCOPE_ADMIN) != 0};
+}
 
 static bool owns_or_administers(const struct gate_peer *user, const char *owner)
 {
@@ -51,17 +57,6 @@ static bool has_volume(const Fly__V1__App *app, const char *name)
     return false;
 }
 
-static bool has_link(const Fly__V1__App *app, const char *name)
-{
-    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
-        const Fly__V1__AppProcess *p = app->current->processes[i];
-        if (contains(p->links, p->n_links, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum fly_status refuse_volume(const Fly__V1__App *app, const char *name,
                                      struct fly_error *error)
 {
@@ -98,13 +93,13 @@ enum fly_status app_access_public(const struct front *f, const struct gate_peer 
                                   const char *name, struct fly_error *error)
 {
     const Fly__V1__App *app = apps_resolve(f, user, "", name);
+    const struct entrance_change change = {app, ENTRANCE_ADDED, ENTRANCE_KIND(PUBLIC), ""};
+    struct app_refusal why;
 
-    if (app == NULL || app->current == NULL || app->public_ports ||
-        owns_or_administers(user, app->owner)) {
-        return FLY_OK;
-    }
-    return fly_error_set(error, FLY_PERMISSION_DENIED, "a collaborator cannot make %s public",
-                         app->name);
+    return app == NULL || app->current == NULL || app->public_ports ||
+                   entrance_rule(actor_of(user), &change, &why)
+               ? FLY_OK
+               : fly_error_set(error, why.status, "%s", why.text);
 }
 
 enum fly_status app_access_database(const struct front *f, const struct gate_peer *user,
@@ -174,14 +169,10 @@ enum fly_status app_access_stage(const struct front *f, const struct gate_peer *
             return refuse_volume(app, w->volumes[i]->name, error);
         }
     }
-    for (size_t i = 0; i < w->n_links; i++) {
-        if (!has_link(app, w->links[i]->name)) {
-            return fly_error_set(error, FLY_PERMISSION_DENIED,
-                                 "a collaborator cannot add the link '%s' to %s's app %s",
-                                 w->links[i]->name, app->owner, app->name);
-        }
-    }
-    return FLY_OK;
+    struct app_refusal why;
+    return entrance_rule_for_workload(actor_of(user), app, w, &why)
+               ? FLY_OK
+               : fly_error_set(error, why.status, "%s", why.text);
 }
 
 /* The app that a VM is a replica or a one-off run of; "": none. */

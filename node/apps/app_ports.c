@@ -262,21 +262,6 @@ void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, s
     }
 }
 
-void app_ports_hide_domains(Fly__V1__AppStatus *status, const struct gate_peer *user)
-{
-    Fly__V1__AppAddress *address = status->address;
-    const bool sees_all = apps_may_change(status->app, user);
-    size_t kept = 0;
-
-    for (size_t i = 0; i < address->n_names; i++) {
-        if (sees_all || entrance_kind_of_host(address->names[i]) == ENTRANCE_NAME) {
-            address->names[kept++] = address->names[i];
-        }
-    }
-    address->n_names = kept;
-    address->n_routes = sees_all ? address->n_routes : 0;
-}
-
 /* --- ports that do not work --- */
 
 static Fly__V1__AppBlockedPort *add_blocked(const struct front *f, struct app_claim claim,

@@ -36,8 +36,6 @@ Fly__V1__AppAddress *app_ports_address(const struct front *f, const Fly__V1__App
                                        struct pool *pool);
 /* Completes status->address with the fields from which clients derive each audience. */
 void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, struct pool *pool);
-/* Only users who may change an app see its domains. */
-void app_ports_hide_domains(Fly__V1__AppStatus *status, const struct gate_peer *user);
 /* Adds the ports at which this node should serve the app, and cannot. */
 void app_ports_report(const struct front *f, const Fly__V1__App *app, struct pool *pool,
                       Fly__V1__AppReport *report);

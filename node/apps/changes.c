@@ -6,9 +6,11 @@
 
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
+#include "fly/v1/trash.rpc.h"
 #include "node/apps/apps.h"
 #include "node/apps/core/decide/change.h"
 #include "node/apps/core/volume_guard.h"
+#include "node/apps/feature_state.h"
 #include "node/apps/members.h"
 #include "node/apps/operation.h"
 #include "node/apps/parts.h"
@@ -31,6 +33,8 @@ static bool has_scopes(struct front *f, const struct front_request *in,
                                            TOKEN_SCOPE_DESTROY, TOKEN_SCOPE_EXEC};
     const bool follows = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW && q->follow != NULL &&
                          q->follow->since_ms == 0;
+    const bool deletes = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY ||
+                         q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME;
 
     for (size_t i = 0; follows && i < FLY_ARRAY_COUNT(of_follower); i++) {
         if (!front_scope(f, in->call, in->user, of_follower[i], in->now)) {
@@ -38,9 +42,7 @@ static bool has_scopes(struct front *f, const struct front_request *in,
         }
     }
     return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
-           front_scope(f, in->call, in->user,
-                       q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY ? TOKEN_SCOPE_DESTROY
-                                                                            : TOKEN_SCOPE_RUN,
+           front_scope(f, in->call, in->user, deletes ? TOKEN_SCOPE_DESTROY : TOKEN_SCOPE_RUN,
                        in->now);
 }
 
@@ -80,6 +82,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
             front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) &&
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||
             front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
+           (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME ||
+            front_hosts_agree(f, in->call, SOFTWARE_ENTRANCES)) &&
            (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
             front_hosts_agree(f, in->call, SOFTWARE_OLDEST_MEMBER));
@@ -118,11 +122,25 @@ static bool is_change(const struct rpc_call *call)
            rpc_call_method(call) == &rpc_app_nodes_commit;
 }
 
+/* A user must be able to free disk space without a quorum. The name then stays kept until the entry
+ * would have expired. Returns whether the call goes on without its change. */
+static bool continues_without_change(struct front *f, struct rpc_call *call)
+{
+    const bool empties = rpc_call_method(call) == &rpc_trash_empty;
+
+    if (empties) {
+        apps_state(f)->empty_trash(f, call);
+    }
+    return empties;
+}
+
 static void answer(struct front *f, struct rpc_call *call, const Fly__V1__ChangeAppReply *reply,
                    const struct refusal *refusal)
 {
     if (reply == NULL) {
-        refusal_send(call, refusal);
+        if (!continues_without_change(f, call)) {
+            refusal_send(call, refusal);
+        }
     } else if (is_change(call)) {
         rpc_call_reply(call, &reply->base);
     } else {
@@ -134,6 +152,9 @@ static void on_committed(struct front *f, struct rpc_call *call, const struct rp
 {
     const Fly__V1__ChangeAppReply *told = (const Fly__V1__ChangeAppReply *)reply->message;
 
+    if (reply->status != FLY_OK && continues_without_change(f, call)) {
+        return;
+    }
     if (reply->status != FLY_OK || is_change(call)) {
         front_relay(f, call, reply);
         return;
@@ -177,10 +198,12 @@ static void try_submit(struct front *f, struct front_timer *timer)
             front_timer_set(f, timer, RETRY_MS, try_submit);
             return;
         }
-        front_turn_away(
-            call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-            "try again; `flyrpc doctor` shows why",
-            "no peer can change apps, perhaps because etcd lacks a quorum: nothing was changed");
+        if (!continues_without_change(f, call)) {
+            front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                            "try again; `flyrpc doctor` shows why",
+                            "no peer can change apps, perhaps because etcd lacks a quorum: nothing "
+                            "was changed");
+        }
     }
     message_free(s->request);
     free(s);
@@ -355,6 +378,21 @@ bool changes_yield(struct front *f, const struct front_request *in, const char *
     q.any_revision = true;
     submit(f, in->call, &q);
     return true;
+}
+
+void changes_free_name(struct front *f, struct rpc_call *call, const Fly__V1__App *app,
+                       int64_t trashed_ms, void (*empty)(struct front *f, struct rpc_call *call))
+{
+    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    q.name = app->name;
+    q.owner = app->owner;
+    q.change = FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME;
+    q.id = fly_rng_next(&f->rng) | 1;
+    q.any_revision = true;
+    q.trashed_ms = trashed_ms;
+    apps_state(f)->empty_trash = empty;
+    submit(f, call, &q);
 }
 
 const struct front_method app_change_methods[] = {

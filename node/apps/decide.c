@@ -3,9 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/app_names.h"
+#include "node/apps/apps.h"
 #include "node/apps/core/decide/change.h"
 #include "node/apps/schedules.h"
-#include "proto/model/service.h"
 
 void decide_name_taken(const struct reconciler *r, const char *name, const char *owner,
                        char out[static APP_TEXT_SIZE])
@@ -16,13 +17,19 @@ void decide_name_taken(const struct reconciler *r, const char *name, const char 
     struct index_cursor cursor = names_find(names, name);
 
     (void)snprintf(out, APP_TEXT_SIZE, "%s", other != NULL ? other : "");
-    for (const struct named_vm *vm; (vm = names_next(names, name, &cursor)) != NULL;) {
+    /* A VM that serves nothing under the name does not keep an app in the trash. */
+    const bool is_kept = other == NULL && app_name_is_kept(r->f, apps_find(r->f, owner, name));
+    for (const struct named_vm *vm; !is_kept && (vm = names_next(names, name, &cursor)) != NULL;) {
         const struct app_entry *entry = table_find(t, name, vm->subject);
         /* the last replicas of a destroyed app do not hold its name, unless they still serve */
         if (strcmp(vm->subject, owner) != 0 &&
             (entry == NULL || entry->app->unmanaged || other != NULL)) {
             (void)snprintf(out, APP_TEXT_SIZE, "a VM of the user %s", vm->subject);
         }
+    }
+    const char *keeper = app_name_keeper(r->f, name, owner);
+    if (keeper != NULL) {
+        (void)snprintf(out, APP_TEXT_SIZE, APP_NAME_KEPT_FORMAT, keeper);
     }
     for (size_t i = table_seek(t, name, "");
          i < t->count && strcmp(t->entries[i]->app->name, name) == 0; i++) {
@@ -46,42 +53,23 @@ static bool removes_replicas(const Fly__V1__App *app, const Fly__V1__ChangeAppRe
     return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY && app->n_slots > 0;
 }
 
-/* A volume or link of `p` that no process of `release` has; NULL: there is none. */
-static const char *addition(const Fly__V1__AppProcess *p, const Fly__V1__AppRelease *release)
+/* A volume of `p` that no process of `release` has; NULL: there is none. */
+static const char *added_volume(const Fly__V1__AppProcess *p, const Fly__V1__AppRelease *release)
 {
-    for (size_t i = 0; i < p->n_volumes + p->n_links; i++) {
-        const bool volume = i < p->n_volumes;
-        const char *name = volume ? p->volumes[i] : p->links[i - p->n_volumes];
+    for (size_t i = 0; i < p->n_volumes; i++) {
         bool known = false;
         for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
             const Fly__V1__AppProcess *old = release->processes[k];
-            known = known || (volume ? app_names_include(old->volumes, old->n_volumes, name)
-                                     : app_names_include(old->links, old->n_links, name));
+            known = known || app_names_include(old->volumes, old->n_volumes, p->volumes[i]);
         }
         if (!known) {
-            return name;
+            return p->volumes[i];
         }
     }
     return NULL;
 }
 
-/* A network of `p` that no process of `release` has; NULL: there is none. */
-static const char *added_network(const Fly__V1__AppProcess *p, const Fly__V1__AppRelease *release)
-{
-    for (size_t i = 0; p->service != NULL && i < p->service->n_networks; i++) {
-        const char *name = p->service->networks[i]->name;
-        bool known = false;
-        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
-            known = known || service_has_network(release->processes[k]->service, name);
-        }
-        if (!known) {
-            return name;
-        }
-    }
-    return NULL;
-}
-
-/* Apps.Stage trusts the record's volumes and links, so a collaborator must not extend them. */
+/* Apps.Stage trusts the record's volumes, so a collaborator must not extend them. */
 static bool may_deploy(const Fly__V1__App *app, const struct decision *decision,
                        struct app_refusal *why)
 {
@@ -94,14 +82,11 @@ static bool may_deploy(const Fly__V1__App *app, const struct decision *decision,
     for (size_t i = 0; guest && i <= rollout->release->n_processes; i++) {
         const Fly__V1__AppProcess *p =
             i < rollout->release->n_processes ? rollout->release->processes[i] : rollout->command;
-        const char *name = p != NULL ? addition(p, app->current) : NULL;
-        const char *network = p != NULL ? added_network(p, app->current) : NULL;
-        if (name != NULL || network != NULL) {
+        const char *name = p != NULL ? added_volume(p, app->current) : NULL;
+        if (name != NULL) {
             return app_refuse(why, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                               "ask the app's owner or an admin to deploy it once",
-                              "a collaborator cannot add the %s %s to %s",
-                              name != NULL ? "volume or link" : "network",
-                              name != NULL ? name : network, app->name);
+                              "a collaborator cannot add the volume %s to %s", name, app->name);
         }
     }
     return schedules_check(app->owner, app->name, rollout->release, &error) == FLY_OK ||

@@ -88,6 +88,7 @@ static void take_workload(Fly__V1__AppRelease *release, const Fly__V1__Workload 
     p->port = w->port;
     p->unpublished = w->unpublished;
     p->http2 = w->http2;
+    p->open = w->open;
     p->site = workload_is_site(w);
     p->checked =
         strcmp(workload_health(w), "none") != 0 || (w->check != NULL && w->check->n_command > 0);

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "fly/v1/edge.rpc.h"
+#include "node/apps/app_names.h"
 #include "node/apps/apps.h"
 #include "node/apps/changes.h"
 #include "node/apps/parts.h"
@@ -49,6 +50,13 @@ static bool intercept_run(struct front *f, const struct front_request *in)
     if (q == NULL ||
         (rpc_call_method(in->call) == &rpc_edge_launch_many && run->workload.len == 0)) {
         return false;
+    }
+    const char *keeper = app_name_keeper(f, q->name, in->user->subject);
+    if (keeper != NULL) {
+        front_turn_away(in->call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
+                        "launch the VM with another --name",
+                        "the name %s belongs to " APP_NAME_KEPT_FORMAT, q->name, keeper);
+        return true;
     }
     /* While replicas run, the table of names refuses the launch. */
     const Fly__V1__App *app = apps_resolve(f, in->user, "", q->name);

@@ -13,7 +13,7 @@
 #include "node/storage/runtime_needs.h"
 
 extern const struct front_method app_change_methods[], app_read_methods[], release_copy_methods[],
-    release_methods[], release_serve_methods[], stage_methods[], trash_methods[];
+    release_methods[], release_serve_methods[], stage_methods[], trash_methods[], user_methods[];
 
 static bool has_process(const struct front *f, const char *owner, const char *name,
                         const char *digest)
@@ -91,7 +91,7 @@ static void destroy(struct front *f)
 const struct feature apps_feature = {
     .methods =
         FEATURE_METHODS(app_change_methods, app_read_methods, release_copy_methods, release_methods,
-                        release_serve_methods, stage_methods, trash_methods),
+                        release_serve_methods, stage_methods, trash_methods, user_methods),
     .state_size = sizeof(struct apps_state),
     .create = create,
     .turn = turn,

@@ -9,9 +9,10 @@ struct apps_state {
     struct reconciler *reconciler;
     struct host_ports *host_ports;
     struct runtime_needs *runtime_needs;
-    struct fly_list release_fetches; /* release_fetch.c */
-    struct fly_list stagings;        /* stage_host.c */
-    struct fly_list successions;     /* front_failover.c */
+    struct fly_list release_fetches;                             /* release_fetch.c */
+    struct fly_list stagings;                                    /* stage_host.c */
+    struct fly_list successions;                                 /* front_failover.c */
+    void (*empty_trash)(struct front *f, struct rpc_call *call); /* changes_free_name */
     uint32_t succession_count;
     uint32_t succession_generation;
 };

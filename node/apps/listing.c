@@ -9,6 +9,7 @@
 #include "node/apps/core/standby/links.h"
 #include "node/apps/core/survival/survival.h"
 #include "node/apps/core/unit.h"
+#include "node/apps/neighbors.h"
 #include "proto/base/check.h"
 
 enum { REPLICA_BYTES = 400, CURSOR_SIZE = FLY_NAME_SIZE + FLY_SUBJECT_SIZE };
@@ -26,7 +27,7 @@ struct survival_cache {
 
 static struct survival_round current_round; /* of the gather whose cache was made last */
 
-/* A link leads to the owner's app of that name, or else to another user's. */
+/* A link leads to the owner's app of that name, or else perhaps to another user's. */
 static const Fly__V1__App *link_target(const void *table, const char *name, const char *owner)
 {
     const struct app_table *t = table;
@@ -342,5 +343,6 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
     add_databases(r, copy, &g->pool);
     copy->address = app_ports_address(r->f, copy->app, &g->pool);
     app_ports_add_audience(r->f, copy, &g->pool);
+    neighbors_describe(r->f, copy, &g->pool);
     return copy;
 }

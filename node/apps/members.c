@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/apps/app_names.h"
 #include "node/apps/core/decide/host.h"
 #include "node/apps/core/standby/standbys.h"
 #include "node/apps/parts.h"
@@ -107,7 +108,9 @@ void members_look(struct reconciler *r, int64_t now_ms)
     const struct directory *d = f->config.directory;
     const size_t before = r->host_count;
     const bool coordinates = members_coordinates(r);
-    const unsigned outlook = store_outlook_key(r);
+    /* The end of an upgrade makes every record's list of entrances due. */
+    const unsigned upgraded = front_older_than(f, SOFTWARE_ENTRANCES) == NULL ? 1U << 31 : 0;
+    const unsigned outlook = store_outlook_key(r) ^ upgraded;
 
     if (f->config.links == NULL && f->config.logs != NULL) {
         (void)known(r, f->config.tag, now_ms);
@@ -266,6 +269,7 @@ void members_describe(const struct reconciler *r, struct app_view *view)
     view->may_regroup = front_older_than(r->f, SOFTWARE_PROTECTION) == NULL;
     view->tracks_lag = front_older_than(r->f, SOFTWARE_LOSS_BOUND) == NULL;
     view->forms_units = front_older_than(r->f, SOFTWARE_OWN_DATABASES) == NULL;
+    app_names_describe(r->f, view);
     view->has_store = r->f->host != NULL ? store_is_used(r) : shared;
     /* A member that was replaced still counts as absent. An external etcd has no seats. */
     view->store_at_risk = voters + absent > 0 && (voters < 3 || voters <= absent + 1);

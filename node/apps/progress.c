@@ -70,6 +70,19 @@ struct stock *progress_stock(struct app_entry *entry, const Fly__V1__AppProcess 
     return stock;
 }
 
+bool progress_finds_open(const struct app_entry *entry)
+{
+    for (size_t i = 0; entry->progress != NULL && i < entry->progress->stock_count; i++) {
+        const struct stock *stock = &entry->progress->stocks[i];
+        const Fly__V1__AppProcess *p =
+            stock->open ? app_process_of(entry->app, stock->release, stock->digest) : NULL;
+        if (p != NULL && !p->open && app_exists(entry->app) && !app_is_command(entry->app, p)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void progress_put_snapshot(struct app_entry *entry, Fly__V1__AppSnapshotReport *report)
 {
     struct app_progress *progress = progress_of(entry);

@@ -20,6 +20,7 @@ struct stock {
     bool was_stored;    /* it stays set while the host repeats the fetch to verify that */
     bool launch_failed; /* rather than the fetch */
     bool transient;
+    bool open; /* as in the stored workload */
     char cause[APP_TEXT_SIZE];
 };
 
@@ -69,6 +70,8 @@ void progress_refuse(struct stock *stock, bool transient, const char *cause, int
 int64_t progress_pace_retries(struct app_entry *entry, bool refused, bool retried, int64_t now_ms);
 /* Whether the host has the workload and its files. `stock` may be NULL. */
 bool progress_has_files(const struct stock *stock);
+/* Whether the host stores an open workload that the record does not call open. */
+bool progress_finds_open(const struct app_entry *entry);
 /* Whether the coordinator should still hear of the last failure. */
 bool progress_reports(const struct stock *stock, int64_t now_ms);
 

@@ -6,7 +6,6 @@
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
 #include "node/admin/front_settings.h"
-#include "node/apps/app_ports.h"
 #include "node/apps/apps.h"
 #include "node/apps/decide.h"
 #include "node/apps/listing.h"
@@ -14,6 +13,7 @@
 #include "node/apps/operation.h"
 #include "node/apps/parts.h"
 #include "node/apps/report.h"
+#include "node/apps/strangers.h"
 #include "node/apps/summaries.h"
 #include "node/apps/sync.h"
 #include "proto/base/check.h"
@@ -176,7 +176,7 @@ static void on_got(struct reconciler *r, struct gather *g)
     reply.status = listing_status(r, g, q->name, owner);
     reply.may_change = apps_may_change(reply.status->app, user);
     summaries_hide(reply.status->app, user);
-    app_ports_hide_domains(reply.status, user);
+    strangers_hide(reply.status, user, &g->pool);
     decide_name_taken(r, q->name, owner, other);
     if (!app_exists(reply.status->app) && other[0] != '\0') {
         (void)snprintf(taken, sizeof taken, "the name %s belongs to %s", q->name, other);
@@ -218,7 +218,7 @@ static void on_listed(struct reconciler *r, struct gather *g)
     for (size_t i = 0; i < g->listed_count; i++) {
         all[reply.n_apps] = listing_status(r, g, g->keys[i]->name, g->keys[i]->owner);
         summaries_hide(all[reply.n_apps]->app, front_user(call));
-        app_ports_hide_domains(all[reply.n_apps], front_user(call));
+        strangers_hide(all[reply.n_apps], front_user(call), &g->pool);
         reply.n_apps += app_exists(all[reply.n_apps]->app);
     }
     reply.apps = all;

@@ -27,6 +27,7 @@ struct copy {
     char digest[WORKLOAD_DIGEST_MAX + 1];
     uint32_t number;
     bool from_peer;
+    bool open;
     struct waiter *waiters;
     size_t waiter_count;
 };
@@ -41,7 +42,7 @@ static void tell_waiters(struct copy *c, const struct fly_error *cause)
     }
     fly_list_drop(&c->link);
     for (size_t i = 0; i < c->waiter_count; i++) {
-        c->waiters[i].done(c->front, c->waiters[i].context, &error);
+        c->waiters[i].done(c->front, c->waiters[i].context, &error, c->open);
     }
     c->waiter_count = 0;
 }
@@ -84,6 +85,7 @@ static bool store(struct copy *c, const Fly__V1__HostRelease *release)
         w->release->number != c->number || strcmp(w->release->digest, c->digest) != 0) {
         return false;
     }
+    c->open = w->open;
     staged.workload = release->workload;
     staged.env = release->env;
     staged.uploader = c->owner;

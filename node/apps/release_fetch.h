@@ -18,8 +18,10 @@ struct release_key {
 };
 
 /* FLY_OK: this host stores the process and can launch it. Otherwise `error->text` completes
- * "machine M …". FLY_UNAVAILABLE: a host that may have the release does not answer. */
-typedef void release_fetched(struct front *f, uint64_t context, const struct fly_error *error);
+ * "machine M …". FLY_UNAVAILABLE: a host that may have the release does not answer. `open` is as
+ * in the stored workload. */
+typedef void release_fetched(struct front *f, uint64_t context, const struct fly_error *error,
+                             bool open);
 
 /* Copies `key`. Calls `done` once, on a later turn of the loop, or when the node shuts down.
  * A process that this host already stores completely needs no call to another host. */

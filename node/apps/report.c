@@ -88,6 +88,7 @@ static void add_stocks(const struct builder *b, const struct app_entry *entry,
     bool stored = app_exists(entry->app);
 
     report->refusals = pool_take(b->pool, count, sizeof(void *));
+    report->open_digests = pool_take(b->pool, count, sizeof(char *));
     for (size_t i = 0; i < count; i++) {
         const struct stock *stock = progress_find(entry, all[i]->release, all[i]->digest);
         const char *unrouted = check_routing(b, entry->app, all[i], report);
@@ -99,6 +100,9 @@ static void add_stocks(const struct builder *b, const struct app_entry *entry,
                 (unrouted == NULL || app_release_of(entry->app, all[i]) == entry->app->current);
             report->fetching =
                 report->fetching || (stock != NULL && stock->state == APP_STOCK_FETCHING);
+        }
+        if (stock != NULL && stock->open) {
+            report->open_digests[report->n_open_digests++] = pool_text(b->pool, all[i]->digest);
         }
         if (entry->app->rollout == NULL && app_host_keeps(entry->app, all[i], slice) &&
             !progress_has_files(stock)) {

@@ -221,6 +221,7 @@ static void look_at(struct pass *pass, struct app_entry *entry)
             attention = step(pass, entry, &r->led[i], may_call) || attention;
         }
     }
+    attention = attention || (entry->app->entrances != NULL && progress_finds_open(entry));
     if (attention || entry->progress != NULL) {
         set_attention(r, entry, attention);
     }

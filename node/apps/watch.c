@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/apps/app_names.h"
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/plan.h"
 #include "node/apps/core/services/services.h"
@@ -106,6 +107,7 @@ static bool is_steady(struct reconciler *r, const Fly__V1__App *app, int64_t now
 
     view.catalog = table_catalog(&r->table);
     view.hosts = members_hosts(r, app, now_ms, &pool, &view.host_count);
+    app_names_describe(r->f, &view);
     const bool steady = app_is_steady(app, &view);
     pool_free(&pool);
     return steady;

@@ -9,10 +9,12 @@
 #include "node/apps/core/record.h"
 #include "node/apps/extensions.h"
 #include "node/apps/members.h"
+#include "node/domains/core/access.h"
 #include "node/domains/core/change.h"
 #include "node/domains/describe.h"
 #include "node/domains/orders.h"
 #include "node/domains/parts.h"
+#include "node/domains/permissions.h"
 #include "node/domains/push.h"
 #include "node/domains/sync.h"
 #include "node/domains/view.h"
@@ -29,6 +31,11 @@ enum { RETRY_MS = 20, WAIT_MS = 3000, COMMIT_MS = 20000, CERTIFICATE_SKEW_MS = 6
 static bool is_admin(const struct gate_peer *user)
 {
     return (user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+}
+
+static bool restores(const Fly__V1__ChangeDomainRequest *q)
+{
+    return q->change == FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_RESTORE;
 }
 
 static void refuse(struct rpc_call *call, const struct domain_refusal *why)
@@ -90,48 +97,13 @@ static bool is_allowed(struct front *f, struct rpc_call *call, const struct gate
         return false;
     }
     if (!domain_change_adds(q)) {
-        return true;
+        return !restores(q) || front_hosts_agree(f, call, SOFTWARE_ENTRANCES);
     }
     const Fly__V1__App *app = apps_resolve(f, user, q->owner, q->app);
     const struct domain_entry *present =
         app != NULL ? domain_find(domains_view(domains_of(f)), name, app->owner, app->name) : NULL;
     return is_admin(user) || (present != NULL && domain_in_effect(present)) ||
            is_free_of_cluster(f, call, name, q->app);
-}
-
-static bool is_in_region(struct rpc_call *call, const struct gate_peer *user,
-                         const Fly__V1__App *app)
-{
-    return user->region[0] == '\0' ||
-           (app_exists(app) && strcmp(app_target(app)->region, user->region) == 0) ||
-           front_may_be_in(call, user, "");
-}
-
-/* The apps of one name share its cookies and its certificate. */
-static bool may_share_name(struct front *f, struct rpc_call *call, const struct gate_peer *user,
-                           const char *name, const Fly__V1__App *app)
-{
-    const struct domain_set *set = domains_view(domains_of(f));
-
-    for (size_t i = domain_seek(set, name, "", ""); domain_is_at(set, i, name); i++) {
-        const Fly__V1__DomainRecord *r = set->entries[i].record;
-        const Fly__V1__App *other = apps_find(f, r->owner, r->app);
-        if (!domain_in_effect(&set->entries[i]) || strcmp(r->owner, app->owner) != 0 ||
-            strcmp(r->app, app->name) == 0) {
-            continue;
-        }
-        if (other == NULL || !apps_may_change(other, user)) {
-            front_turn_away(call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
-                            "the apps' owner can make this change",
-                            "%s also belongs to the app %s, which you may not change", name,
-                            r->app);
-            return false;
-        }
-        if (!is_in_region(call, user, other)) {
-            return false;
-        }
-    }
-    return true;
 }
 
 /* --- at the coordinator --- */
@@ -285,8 +257,9 @@ static const Fly__V1__App *app_of_request(struct front *f, struct rpc_call *call
                                   ? app_of_domain(f, call, user, name, q)
                                   : domains_find_app(f, call, user, q->owner, q->app);
 
-    return app != NULL && is_in_region(call, user, app) &&
-                   (!domain_change_adds(q) || may_share_name(f, call, user, name, app))
+    return app != NULL && domains_is_in_region(call, user, app) &&
+                   (!restores(q) || domains_may_restore(call, user, app)) &&
+                   (!domain_change_adds(q) || domains_may_add_route(f, call, user, name, app, q))
                ? app
                : NULL;
 }
@@ -311,6 +284,23 @@ static void hash_password(const Fly__V1__ChangeDomainRequest *q, const struct do
     (void)crypto_auth_hmacsha256_final(&state, draft->password_hash);
 }
 
+static void note_author(const struct front *f, const struct gate_peer *user,
+                        const struct domain_request *request, const struct domain_entry *entry,
+                        Fly__V1__DomainRecord *next, struct domain_authors *authors)
+{
+    if (!domain_change_adds(request->q) || next->change_id != request->q->id ||
+        front_older_than(f, SOFTWARE_ENTRANCES) != NULL) {
+        return;
+    }
+    authors->added = (Fly__V1__DomainAuthor)FLY__V1__DOMAIN_AUTHOR__INIT;
+    authors->added.path = request->draft->path;
+    authors->added.by = (char *)(uintptr_t)user->subject;
+    authors->added.time_ms = request->wall_ms;
+    authors->added.by_collaborator = !entrance_actor_owns(domains_actor(user), request->app);
+    domain_note_author(entry != NULL && domain_in_effect(entry) ? entry->record : NULL, next,
+                       authors);
+}
+
 static void decide(struct front *f, struct rpc_call *call, const struct gate_peer *user,
                    const Fly__V1__ChangeDomainRequest *q)
 {
@@ -321,6 +311,7 @@ static void decide(struct front *f, struct rpc_call *call, const struct gate_pee
     struct domain_request request = {
         .q = q, .name = name, .admin = is_admin(user), .wall_ms = v.wall_ms, .draft = &draft};
     struct domain_refusal why;
+    struct domain_authors authors;
     struct certificate c;
     Fly__V1__DomainRecord next;
 
@@ -344,6 +335,7 @@ static void decide(struct front *f, struct rpc_call *call, const struct gate_pee
         } else if ((next.n_routes == 0 || !domain_change_adds(q) ||
                     front_hosts_agree(f, call, SOFTWARE_ACCESS_ENDS)) &&
                    can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
+            note_author(f, user, &request, entry, &next, &authors);
             commit(d, call, user, &next);
         }
     }

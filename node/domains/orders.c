@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/apps/app_names.h"
+#include "node/apps/apps.h"
 #include "node/domains/lego.h"
 #include "node/domains/push.h"
 #include "node/domains/sync.h"
@@ -213,14 +215,16 @@ static void poll_job(struct domains *d, struct job *job, struct owner_now now)
 
 /* --- the coordinator --- */
 
-/* Edges have already stopped serving these domains. The tombstone erases their keys. */
+/* Edges have already stopped serving these domains. The tombstone erases their keys, so it
+ * waits until the app has left the trash. */
 static void remove_orphans(struct domains *d, int64_t wall_ms)
 {
     size_t removed = 0;
 
     for (size_t i = 0; i < domains_view(d)->count && removed < REMOVALS_MAX; i++) {
         const struct domain_entry *entry = &d->table.set.entries[i];
-        if (!entry->live && entry->record->removed_ms == 0) {
+        if (!entry->live && entry->record->removed_ms == 0 &&
+            !app_name_is_kept(d->f, apps_find(d->f, entry->record->owner, entry->record->app))) {
             const Fly__V1__DomainRecord tombstone = domain_tombstone(entry->record, wall_ms);
             domains_push(d, &tombstone, NULL, NULL);
             removed++;

@@ -300,6 +300,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .ports = n->ports,
                                   .network = n->network,
                                   .names = registry_names(n->registry),
+                                  .registry = n->registry,
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,
                                   .host_machine = node_agent_machine,

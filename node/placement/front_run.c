@@ -34,6 +34,10 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
                               ? SOFTWARE_ADDRESSES
                               : 0;
         needs->software = workload->builder ? SOFTWARE_DATA_SAFETY : needs->software;
+        for (size_t i = 0; i < workload->n_links; i++) {
+            needs->software =
+                workload->links[i]->owner[0] != '\0' ? SOFTWARE_ENTRANCES : needs->software;
+        }
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =

@@ -65,7 +65,8 @@ struct front_config {
     struct log_pages *logs;          /* of what runs here; NULL: nothing does */
     struct execs *execs;
     struct cron_runs *cron_runs;
-    const struct names *names; /* of all VMs in which something runs */
+    const struct names *names;       /* of all VMs in which something runs */
+    const struct registry *registry; /* that fills `names` */
     /* Takes a part of a folder for this machine, to be told to front_uploaded. False: not now.
      * NULL: nothing runs here. */
     bool (*upload)(void *user, const struct agent_upload *part, uint64_t ticket);

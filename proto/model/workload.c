@@ -265,7 +265,7 @@ static enum fly_status check_links(const Fly__V1__Workload *w, struct fly_error 
     for (size_t i = 0; i < w->n_links; i++) {
         const Fly__V1__Link *link = w->links[i];
         if (!fly_name_ok(link->name) || strcmp(link->name, "localhost") == 0 ||
-            link->port > UINT16_MAX) {
+            link->port > UINT16_MAX || (link->owner[0] != '\0' && !fly_name_ok(link->owner))) {
             return fly_error_set(
                 error, FLY_INVALID_ARGUMENT,
                 "invalid link '%.64s:%u': expected the name of an app or VM, such as db",

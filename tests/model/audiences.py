@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from failure import NotYet
+from neighbors import BETWEEN_APPS
 from registry import output_of
 
 DOMAIN = "apps.test"  # the edge's --domain
@@ -50,9 +51,14 @@ def predict(model, app, entry):
     if entry["kind"] in ("stable_port", "host_port"):
         return "lan" if model.lan_only and not app.public else "everyone"
     if entry["kind"] == "published_port":
-        is_local = app.services[entry["process"]].ports[int(entry["address"].partition("/")[0])] == "local"
+        port = int(entry["address"].partition("/")[0])
+        is_local = app.name in model.apps and app.services[entry["process"]].ports[port] == "local"
         return "machine" if is_local else "everyone"
     return "lan" if entry["address"].endswith((".local", ".localhost")) else "everyone"
+
+
+def for_visitors(shown):
+    return [entry for entry in shown["audiences"] if entry["kind"] not in BETWEEN_APPS]
 
 
 def target_of(entry):
@@ -89,10 +95,10 @@ class Prober:
     def read_statements(self, model):
         """By target: the app, its entry, and whether a replica should answer there."""
         stated = {}
-        for name, app in model.apps.items():
+        for name, app in (model.apps | model.neighbors).items():
             shown = self.driver.get(app.owner, f"apps/{name}")
             running = {each["name"] for each in shown["processes"] if each["desired"]}
-            for entry in shown["audiences"]:
+            for entry in for_visitors(shown):
                 if entry["audience"] != predict(model, app, entry):
                     raise NotYet("an app states another audience than the model", f"{name}: {entry}")
                 if ROUTED not in entry["address"]:
@@ -105,7 +111,7 @@ class Prober:
         stated, listening = self.read_statements(model), listeners()
         names = {f"{name}.{suffix}" for name in self.owners for suffix in ("localhost", "local", DOMAIN)}
         spared = {target_of(entry) for name in sleepers  # a probe would wake them
-                  for entry in self.driver.get("admin", f"apps/{name}")["audiences"]}
+                  for entry in for_visitors(self.driver.get("admin", f"apps/{name}"))}
         for target in sorted({*stated, *listening, *names} - spared, key=str):
             answers = self.probe(target, listening)
             name, entry, runs = stated.get(target, (None, None, False))

@@ -14,6 +14,7 @@ from private import PrivateServer
 from registry import Registry, output_of
 
 USERS = ("ada", "bob")
+STRANGER = "eve"
 SCOPES = "regions,launch,run,read,destroy,exec,watch"
 DASHBOARD = ("127.0.0.1", 7403)
 # Not loopback addresses, so that ports have two audiences.
@@ -83,7 +84,8 @@ class Cluster:
                          scopes, "--ttl", "1d", env=os.environ | self.clocks.environment()).strip()
 
     def make_tokens(self):
-        self.tokens = {user: self.make_token(user, SCOPES + ",admin" * (user == "admin")) for user in (*USERS, "admin")}
+        self.tokens = {user: self.make_token(user, SCOPES + ",admin" * (user == "admin"))
+                       for user in (*USERS, STRANGER, "admin")}
 
     def clocks_changed(self):
         """Tokens expire by the wall clock. As after a restart, the nodes need a moment to serve again."""

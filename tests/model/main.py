@@ -27,7 +27,8 @@ def parse_arguments():
     parser.add_argument("--variant", choices=VARIANTS, default="plain",
                         help="outages: faults that last a minute; hosts: three hosts with etcd; "
                              "sources: git, credentials, domains and databases; clocks, host-clocks: wrong clocks "
-                             "and years, on one or three hosts (default: plain)")
+                             "and years, on one or three hosts; entrances: three users who link, share and reuse names "
+                             "(default: plain)")
     parser.add_argument("--jobs", type=int, default=4, help="sequences at a time (default: 4)")
     parser.add_argument("--shrink", type=int, default=60, metavar="N",
                         help="shorten the first failure with at most N replays (default: 60)")

@@ -264,6 +264,9 @@ class Model:
     ended_secrets: list = empty(list)  # of webhooks
     used_invites: list = empty(list)
     route_steps: dict = empty()  # by app: the step of its latest route, which may be gone
+    last_routes: dict = empty()  # by app: the route that the cluster has stored last; None: it was removed
+    neighbors: dict = empty()  # the apps of neighbors.py, which are not in `facts`
+    trashed_neighbors: list = empty(list)
 
     def forget_followed_branch(self, name):
         """No restore may undo a later decision about the app's branch or webhook."""

@@ -20,6 +20,7 @@ from cluster import USERS, Cluster
 from driver import Driver
 from failure import NotYet, Violation, eventually
 from model import Model
+from neighbors import check_neighbors
 from observer import Observer
 from prediction import check_trash, learn_releases, match
 from registry import output_of
@@ -121,6 +122,7 @@ class Player:
         check_trash(t, state, seen, self.trash_ids)
         eventually(lambda: self.prober.check(state, self.alarms.owners.keys() - state.owners.keys()))
         eventually(lambda: check_routes(self.cluster.edge, state))
+        eventually(lambda: check_neighbors(self.driver, state))
         learn_releases(t, state, seen)
         histories = {name: app["history"] for name, app in seen.apps.items()}
         name = t.app and t.app.name

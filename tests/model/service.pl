@@ -7,6 +7,7 @@
 #   dump                prints the variables, and the files below /m, as KIND NUL NAME NUL VALUE NUL
 #   write PATH TEXT
 #   delete PATH
+#   probe NAME...       prints the answer of each app that this one reaches
 my ($action, $path, $text) = @ARGV;
 
 my $status = '200 OK';
@@ -72,5 +73,16 @@ sub write_file {
 
 sub delete_file { unlink($path) or die "$path: $!" }
 
-my %actions = (serve => \&serve, dump => \&dump_all, write => \&write_file, delete => \&delete_file);
+sub probe {
+    $SIG{PIPE} = 'IGNORE';
+    for my $name (@ARGV[1 .. $#ARGV]) {
+        my $address = gethostbyname("$name.internal") or next;
+        socket(my $peer, 2, 1, 0) or die $!;
+        connect($peer, pack('S n a4 x8', 2, 8080, $address)) && syswrite($peer, "GET / HTTP/1.0\r\n\r\n") or next;
+        local $/;
+        print "$1\n" if <$peer> =~ /\r\n\r\n(.+)/;
+    }
+}
+
+my %actions = (serve => \&serve, dump => \&dump_all, write => \&write_file, delete => \&delete_file, probe => \&probe);
 $actions{$action}->();

@@ -67,6 +67,11 @@ static void add_row(struct table *table, struct command *command, const Fly__V1_
                    status->app->name);
     app_state_text(status, state);
     app_address(command, status, address);
+    if (address[0] == '\0' && status->address != NULL && status->address->n_routes > 0) {
+        const Fly__V1__AppRoute *route = status->address->routes[0];
+        (void)snprintf(address, sizeof address, "%s%s", route->domain,
+                       strcmp(route->path, "/") != 0 ? route->path : "");
+    }
     FLY_CHECK(table_add(
         table, (const char *const[]){name, release, replicas, state, address,
                                      shape_app_survival_text(status, survives, sizeof survives)}));

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/apps/app_argument.h"
+#include "client/apps/app_audience.h"
 #include "client/apps/app_calls.h"
 #include "client/apps/app_databases.h"
 #include "client/apps/app_print.h"
@@ -21,6 +22,7 @@ struct sharing {
     char *users[COMMAND_WORDS_MAX];
     size_t count;
     json_t *databases; /* the names of those that were changed too */
+    json_t *entrances; /* that the removed users have added; NULL: no user is removed */
 };
 
 /* `summary` NULL: nothing was to change. */
@@ -38,9 +40,9 @@ static void put(const struct command *command, const struct sharing *s, const Fl
     for (size_t i = 0; i < app->n_collaborators; i++) {
         FLY_CHECK(json_array_append_new(users, shape_text(app->collaborators[i])) == 0);
     }
-    json_t *result =
-        json_pack("{s:o,s:o,s:o,s:O}", "name", shape_text(app->name), "owner",
-                  shape_text(app->owner), "collaborators", users, "databases", s->databases);
+    json_t *result = json_pack("{s:o,s:o,s:o,s:O,s:O*}", "name", shape_text(app->name), "owner",
+                               shape_text(app->owner), "collaborators", users, "databases",
+                               s->databases, "entrances", s->entrances);
     command_put_json(summary != NULL ? shape_summary_into(result, summary) : result);
 }
 
@@ -94,6 +96,32 @@ static void say_difference(struct command *command, const struct sharing *s, con
     app_view_fini(&view);
 }
 
+static void say_entrances(const struct command *command, const struct sharing *s,
+                          const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        json_t *added = app_say_entrances(command, status, s->users[i], "keeps this entrance");
+        (void)json_array_extend(s->entrances, added);
+        json_decref(added);
+    }
+}
+
+static void say_database_entrances(struct command *command, const struct sharing *s,
+                                   const Fly__V1__App *database)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+
+    if (app_try_get(command, database->owner, database->name, &view, &failure) == FLY_OK) {
+        say_entrances(command, s, view.status);
+    } else {
+        command_say(command, "warning: cannot list the entrances of %s: %s", database->name,
+                    failure.message);
+    }
+    failure_fini(&failure);
+    app_view_fini(&view);
+}
+
 static int change_databases(struct command *command, struct sharing *s,
                             const Fly__V1__AppStatus *status)
 {
@@ -112,6 +140,9 @@ static int change_databases(struct command *command, struct sharing *s,
             command_say(command, "changed the collaborators of the database %s too", database.name);
             FLY_CHECK(json_array_append_new(s->databases, shape_text(database.name)) == 0);
         }
+        if (code == EXIT_DONE && !s->adds) {
+            say_database_entrances(command, s, &database);
+        }
         rpc_reply_fini(&reply);
     }
     for (size_t i = 0; code == EXIT_DONE && i < status->n_shared_databases; i++) {
@@ -127,11 +158,17 @@ static int change(struct command *command, struct sharing *s, const Fly__V1__App
     struct rpc_reply reply = {0};
     int code = s->with_databases ? app_databases_require_version(command) : EXIT_DONE;
 
+    s->entrances = s->adds ? NULL : json_array();
     code = code == EXIT_DONE ? send_change(command, s, app, &reply) : code;
     code = code == EXIT_DONE ? change_databases(command, s, status) : code;
     if (code == EXIT_DONE) {
         const Fly__V1__App *changed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
         json_t *summary = shape_summary_of_records(app, changed);
+        if (s->adds) {
+            app_say_reachable(command, status);
+        } else {
+            say_entrances(command, s, status);
+        }
         put(command, s, changed, summary);
         json_decref(summary);
         for (size_t i = 0; !s->adds && i < s->count; i++) {
@@ -184,6 +221,7 @@ static int run(struct command_spec spec, int argc, char **argv, bool adds)
         put(&command, &s, view.app, NULL);
     }
     json_decref(s.databases);
+    json_decref(s.entrances);
     app_view_fini(&view);
     return command_end(&command, code);
 }
@@ -214,7 +252,8 @@ int apps_unshare_main(int argc, char **argv)
         .args_doc = "APP USER...",
         .app = &app_argument_explicit,
         .doc = "Removes collaborators from an app.\v"
-               "Replace the secrets that those users could read.",
+               "The command names the entrances that those users have added, which stay. Replace "
+               "the secrets that the users could read.",
         .words_min = 2,
         .words_max = COMMAND_WORDS_MAX,
     };

@@ -62,9 +62,11 @@ void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, u
                                 .live = t->live,
                                 .process = p->name,
                                 .is_main = p == &t->processes[0],
+                                .is_open = t->previous != NULL && t->previous->workload.open,
                                 .undoes_deploy = undoes_deploy(t, number),
                                 .record = record != NULL ? record->value : NULL,
                                 .notes = notes};
+    const bool was_open = w->open;
     char port[PUBLISHED_TEXT_SIZE];
 
     if (!narrowing_apply(&n, w) || w->service != NULL) {
@@ -72,6 +74,9 @@ void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, u
     }
     deploy_release_mix(&t->of, "narrowed", strlen("narrowed"));
     deploy_release_mix(&t->of, w->unpublished ? "1" : "0", 1);
+    if (was_open && !w->open) {
+        deploy_release_mix(&t->of, "closed", strlen("closed"));
+    }
     for (size_t i = 0; i < w->n_publish; i++) {
         published_format(w->publish[i], port);
         deploy_release_mix(&t->of, port, strlen(port));

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_audience.h"
 #include "client/apps/app_list.h"
 #include "client/cli/admitting.h"
 #include "client/cli/print.h"
@@ -198,13 +199,18 @@ static void take_word(const char *word, char id[static TOKEN_ID_SIZE])
     }
 }
 
-/* Apps know a user only by name, so whoever is next invited under that name gets them. */
-static void say_remaining_apps(struct command *command, const char *user)
+/* Apps know a user only by name, so whoever is next invited under that name gets them. Returns
+ * the entrances that the user has added to the apps of others. */
+static json_t *say_remains(struct command *command, const char *user)
 {
+    json_t *all = json_array();
     struct app_list list = {0};
-    struct failure ignored = {0};
+    struct failure failure = {0};
 
-    (void)app_list_records(command, &list, &ignored);
+    if (app_list_records(command, &list, &failure) != FLY_OK) {
+        command_say(command, "warning: cannot list the user's apps and entrances: %s",
+                    failure.message);
+    }
     for (size_t i = 0; i < list.count; i++) {
         const Fly__V1__App *app = list.apps[i]->app;
         if (strcmp(app->owner, user) == 0) {
@@ -220,9 +226,16 @@ static void say_remaining_apps(struct command *command, const char *user)
                             user, app->name);
             }
         }
+        json_t *added = app_say_entrances(command, list.apps[i], user, "keeps this entrance");
+        for (size_t k = 0; k < json_array_size(added); k++) {
+            (void)json_object_set_new(json_array_get(added, k), "app", json_string(app->name));
+        }
+        (void)json_array_extend(all, added);
+        json_decref(added);
     }
-    failure_fini(&ignored);
+    failure_fini(&failure);
     app_list_fini(&list);
+    return all;
 }
 
 int token_revoke(int argc, char **argv)
@@ -263,14 +276,14 @@ int token_revoke(int argc, char **argv)
     if (command_call(&command, &rpc_edge_revoke_token, &request.base, true, &reply, &code) ==
         FLY_OK) {
         command_did(&command, "%s was revoked", request.value);
-        if (input.subject != NULL && !command.json) {
-            say_remaining_apps(&command, input.subject);
-        }
+        json_t *entrances = input.subject != NULL ? say_remains(&command, input.subject) : NULL;
         if (command.json) {
-            command_put_json(json_pack("{ss,sb}", "id", request.value, "revoked", 1));
+            command_put_json(json_pack("{ss,sb,sO*}", "id", request.value, "revoked", 1,
+                                       "entrances", entrances));
         } else {
             command_put_line("revoked", request.value);
         }
+        json_decref(entrances);
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);

@@ -168,6 +168,21 @@ static bool has_app(const struct app_list *list, const char *name)
     return false;
 }
 
+static void look_at_link_owners(struct doctor *d, const struct app_list *list,
+                                const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; status->address != NULL && i < status->address->n_neighbors; i++) {
+        const Fly__V1__AppNeighbor *n = status->address->neighbors[i];
+        if (n->is_target && !n->outbound && has_app(list, n->name)) {
+            doctor_warn(d, "links",
+                        doctor_text(d,
+                                    "%.63s links to %.63s's %.63s, which does not exist or lacks "
+                                    "--open: see 'flyrpc apps show %.63s'",
+                                    status->app->name, n->owner, n->name, status->app->name));
+        }
+    }
+}
+
 /* All processes of an app have the same links. */
 static void look_at_links(struct doctor *d, const struct app_list *list, const Fly__V1__App *app)
 {
@@ -212,6 +227,7 @@ static void look_at_apps(struct doctor *d, const Fly__V1__MembersReply *all)
         look_at_audience(d, list.apps[i]);
         if (list.missing[0] == '\0' && app_has_release(list.apps[i]->app)) {
             look_at_links(d, &list, list.apps[i]->app);
+            look_at_link_owners(d, &list, list.apps[i]);
         }
     }
     if (d->wrong == before) {

@@ -3,14 +3,20 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "client/apps/app_audience.h"
+#include "client/cli/cluster_version.h"
 #include "client/command/trash/restore.h"
 #include "client/deploy/rollout/rollout.h"
 #include "client/lib/output/shape_summary.h"
+#include "fly/v1/domains.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 #define NO_REASON FLY__V1__REASON__REASON_NONE
+
+enum { DOMAIN_MS = 30000 };
 
 struct revival {
     struct deploy_target target;
@@ -158,6 +164,9 @@ static int want_release(struct revival *r)
     t->failover = release->failover;
     t->failover_s = release->failover_s;
     t->protection = r->app->protection;
+    if (r->app->public_ports) {
+        t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
+    }
     (void)snprintf(t->what, sizeof t->what, "restored from the trash");
     return EXIT_DONE;
 }
@@ -284,41 +293,103 @@ static void say_route(const struct command *command, const char *app,
 }
 
 /* Protected paths come first, or the other routes would serve them meanwhile. */
-static void say_routes(const struct command *command, const char *name,
-                       const Fly__V1__TrashedApp *app)
+static void say_how_to_add(const struct revival *r, const char *domain)
 {
+    const struct command *command = r->target.command;
     bool has_password = false;
+    bool has_route = false;
 
     for (int protected = 1; protected >= 0; protected --) {
-        for (size_t i = 0; i < app->n_routes; i++) {
-            if ((app->routes[i]->user[0] != '\0') == protected) {
+        for (size_t i = 0; i < r->app->n_routes; i++) {
+            const Fly__V1__AppRoute *route = r->app->routes[i];
+            if (strcmp(route->domain, domain) == 0 && (route->user[0] != '\0') == protected) {
                 has_password = has_password || protected;
-                say_route(command, name, app->routes[i], has_password);
+                has_route = true;
+                say_route(command, r->entry->name, route, has_password);
             }
         }
     }
+    if (!has_route) {
+        command_say(command, "to use its domain again, run: flyrpc domains add %s '%s'",
+                    r->entry->name, domain);
+    }
+    command_say(command,
+                "if the domain had --cert, --dns or --no-https, add that option too, or the "
+                "cluster orders a public certificate");
+}
+
+/* False: the outcome is unknown, or a later attempt may succeed. */
+static bool restore_domain(const struct revival *r, char *domain)
+{
+    Fly__V1__ChangeDomainRequest request = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
+    struct command *command = r->target.command;
+    struct failure failure = {0};
+    struct rpc_reply reply = {0};
+
+    if (cluster_version_below(command, SOFTWARE_ENTRANCES)) {
+        say_how_to_add(r, domain);
+        return true;
+    }
+    request.change = FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_RESTORE;
+    request.app = r->entry->name;
+    request.owner = r->entry->subject;
+    request.name = domain;
+    request.id = fly_rng_next(&command->session.rng) | 1;
+    const enum fly_status status = session_call_again(&command->session, &rpc_domains_change,
+                                                      &request.base, DOMAIN_MS, &reply, &failure);
+    if (status == FLY_OK) {
+        command_say(command, "the domain %s is restored", domain);
+    } else {
+        command_say(command, "warning: the domain %s is not restored: %s", domain, failure.message);
+    }
+    if (status != FLY_OK && status != FLY_ALREADY_EXISTS) {
+        say_how_to_add(r, domain);
+    }
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    return status != FLY_UNAVAILABLE && status != FLY_DEADLINE_EXCEEDED;
+}
+
+/* The routes of one domain are adjacent. Returns whether the entry is no longer needed for them. */
+static bool restore_domains(const struct revival *r)
+{
+    Fly__V1__AppRoute *const *routes = r->app->routes;
+    bool settled = true;
+
+    for (size_t i = 0; i < r->app->n_domains; i++) {
+        settled = restore_domain(r, r->app->domains[i]) && settled;
+    }
+    for (size_t i = 0; i < r->app->n_routes; i++) {
+        if (i == 0 || strcmp(routes[i]->domain, routes[i - 1]->domain) != 0) {
+            settled = restore_domain(r, routes[i]->domain) && settled;
+        }
+    }
+    return settled;
+}
+
+static void say_entrances(const struct revival *r)
+{
+    struct command *command = r->target.command;
+    struct failure failure = {0};
+    struct app_view view = {0};
+
+    if (app_try_get(command, r->entry->subject, r->entry->name, &view, &failure) == FLY_OK) {
+        json_decref(app_say_entrances(command, view.status, NULL, "has this entrance again"));
+    } else {
+        command_say(command, "warning: cannot list the app's entrances: see `flyrpc apps show %s`",
+                    r->entry->name);
+    }
+    failure_fini(&failure);
+    app_view_fini(&view);
 }
 
 static void say_what_is_left_out(const struct revival *r)
 {
     const struct command *command = r->target.command;
 
-    say_routes(command, r->entry->name, r->app);
-    for (size_t i = 0; i < r->app->n_domains; i++) {
-        command_say(command, "to use its domain again, run: flyrpc domains add %s '%s'",
-                    r->entry->name, r->app->domains[i]);
-    }
-    if (r->app->n_routes + r->app->n_domains > 0) {
-        command_say(command, "if a domain had --cert, --dns or --no-https, add that option too, or "
-                             "the cluster orders a public certificate");
-    }
     if (r->app->follow != NULL) {
         command_say(command, "the app no longer follows %s: deploy it with --follow again",
                     r->app->follow->url);
-    }
-    if (r->app->public_ports) {
-        command_say(command, "to make the app public again, run: flyrpc apps set %s --public",
-                    r->entry->name);
     }
     if (r->app->had_standby && r->app->protection == NULL) {
         command_say(command, "its volumes have no standby any more: see `flyrpc volume standby`");
@@ -356,9 +427,16 @@ int trash_restore_app(struct command *command, const Fly__V1__TrashEntry *entry)
     code = code == EXIT_DONE ? stop_again(&r) : code;
     code = code == EXIT_DONE ? share_again(&r) : code;
     if (code == EXIT_DONE) {
+        const bool settled = restore_domains(&r);
+        say_entrances(&r);
         say_databases(&r);
         say_what_is_left_out(&r);
-        delete_entry(&r);
+        if (settled) {
+            delete_entry(&r);
+        } else {
+            command_say(command, "the entry %s stays in the trash, with the domains' settings",
+                        entry->id);
+        }
     }
     rpc_reply_fini(&r.record);
     return code;

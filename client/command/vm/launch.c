@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/app_list.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/vm/launch_many.h"
@@ -22,6 +24,7 @@
 #include "proto/base/id.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/time.h"
+#include "proto/model/software.h"
 
 static const char doc[] =
     "Launches a VM (a container) exactly once and runs the program given after --.\v"
@@ -254,6 +257,20 @@ static enum fly_status settle_key(struct command *command, const struct keytext 
     return status;
 }
 
+/* A link keeps leading to the user who has its name now. */
+static void choose_link_owners(struct command *command, struct vm_links *links)
+{
+    static char owners[WORKLOAD_LINKS_MAX][FLY_SUBJECT_SIZE];
+
+    if (links->count == 0 || !cluster_version_reaches(command, SOFTWARE_ENTRANCES)) {
+        return;
+    }
+    for (size_t i = 0; i < links->count; i++) {
+        (void)app_link_is_dangling(command, links->links[i].name, owners[i]);
+        links->links[i].owner = owners[i];
+    }
+}
+
 COMMAND_MAIN(command_launch)
 {
     static struct launch_input input;
@@ -280,6 +297,7 @@ COMMAND_MAIN(command_launch)
                     input.memory);
     }
     input.program.arch = input.arch;
+    choose_link_owners(&command, &input.program.links);
     const struct fly_bytes workload = program_pack(&input.program, &command);
     struct launching_spec launch = launch_spec(&input, &command, workload);
     if (input.key_given) {

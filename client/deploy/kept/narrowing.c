@@ -240,6 +240,26 @@ static bool keep_private(const struct narrowing *n, Fly__V1__Workload *earlier)
     return changes;
 }
 
+static bool keep_closed(const struct narrowing *n, Fly__V1__Workload *earlier)
+{
+    bool is_open = n->is_open;
+
+    for (size_t i = 0; i < n->live->n_processes; i++) {
+        is_open = is_open || n->live->processes[i]->open;
+    }
+    if (is_open || !earlier->open) {
+        return false;
+    }
+    earlier->open = false;
+    if (n->is_main) {
+        (void)json_array_append_new(
+            n->notes, json_sprintf("the app stays closed to other users' links: its owner opens it "
+                                   "with `flyrpc apps set %.64s --open`",
+                                   n->app));
+    }
+    return true;
+}
+
 bool narrowing_apply(const struct narrowing *n, Fly__V1__Workload *earlier)
 {
     if (n->live == NULL || n->live->n_processes == 0) {
@@ -249,8 +269,9 @@ bool narrowing_apply(const struct narrowing *n, Fly__V1__Workload *earlier)
         return false;
     }
     const Fly__V1__AppProcess *first = n->live->processes[0];
-    return first->unpublished && first->service == NULL ? keep_private(n, earlier)
-                                                        : narrow_ports(n, earlier);
+    const bool narrowed = first->unpublished && first->service == NULL ? keep_private(n, earlier)
+                                                                       : narrow_ports(n, earlier);
+    return keep_closed(n, earlier) || narrowed;
 }
 
 char *narrowing_record(const char *record, const Fly__V1__Workload *narrowed)
@@ -269,6 +290,9 @@ char *narrowing_record(const char *record, const Fly__V1__Workload *narrowed)
             published_format(&before.ports[i], port);
             publishing_take(options, "publish", port);
         }
+    }
+    if (!narrowed->open) {
+        (void)json_object_del(options, "open");
     }
     if (narrowed->unpublished) {
         record_set(options, "private", NULL);

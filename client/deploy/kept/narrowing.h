@@ -1,6 +1,6 @@
 /*
  * narrowing - keeps a rollback or a restore from widening an audience: a private app stays private,
- * a port on 127.0.0.1 stays there, and a removed port stays closed.
+ * a port on 127.0.0.1 stays there, a removed port stays closed, and --open does not return.
  *
  * A port that the live release lacks returns in three cases, each with a note: it is on 127.0.0.1,
  * it has only moved to another number, or the app's files lost it in the deploy that is undone.
@@ -18,6 +18,7 @@ struct narrowing {
     const Fly__V1__AppRelease *live; /* NULL: the app does not exist, so every port returns */
     const char *process;             /* to which the earlier workload belongs */
     bool is_main;
+    bool is_open;       /* the live workload is open, even if an older record does not say so */
     bool undoes_deploy; /* one deploy, and no other change of ports, led to the live release */
     const char *record; /* the earlier workload's RECORD_VARIABLE; NULL: it has none */
     json_t *notes;      /* gets a sentence for each port that stays closed or opens again */

@@ -5,6 +5,7 @@
 #include "client/apps/app_audience.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/planned_links.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/rollout/network.h"
 #include "client/lib/output/shape_audience.h"
@@ -141,14 +142,6 @@ static void choose_protection(struct deploy *d)
     }
 }
 
-static bool is_collaborator(const struct deploy *d)
-{
-    struct token_claims claims;
-
-    return d->target.live != NULL && token_claims_peek(d->command->settings.token, &claims) &&
-           (claims.scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(claims.subject, d->target.owner) != 0;
-}
-
 /* Applies --public, or else the `public` of the app's file. */
 static void choose_public(struct deploy *d)
 {
@@ -167,7 +160,7 @@ static void choose_public(struct deploy *d)
             command_say(d->command, "public is true, but has no effect: the app is private");
         }
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
-    } else if (opens && !given && !is_public && is_collaborator(d)) {
+    } else if (opens && !given && !is_public && deploy_target_is_shared(t)) {
         command_say(d->command, "public is true, but only %s or an admin can make %s public",
                     t->owner, t->name);
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
@@ -211,7 +204,12 @@ static void add_audiences(const struct deploy *d, json_t *summary)
             shape_audience_add(list, (struct entrance){.kind = ENTRANCE_HOST_NETWORK}, NULL,
                                t->processes[i].name);
         }
+        if (w->open) {
+            shape_audience_add(list, (struct entrance){.kind = ENTRANCE_OPEN}, NULL,
+                               t->processes[i].name);
+        }
     }
+    deploy_links_plan(d, list);
     (void)json_object_set_new(summary, "public", json_boolean(automatic.is_public));
     (void)json_object_set_new(summary, "audiences", list);
 }

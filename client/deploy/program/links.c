@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/apps/app_list.h"
+#include "client/deploy/prepare/planned_links.h"
 
 void deploy_links_warn(struct deploy *d)
 {
@@ -15,9 +16,16 @@ void deploy_links_warn(struct deploy *d)
         if (strcmp(link->name, d->plan.input.name) == 0) {
             continue;
         }
+        const Fly__V1__AppNeighbor *live = deploy_links_find_live(&d->target, link->name);
         if (app_link_is_dangling(d->command, link->name, owner)) {
             command_say(d->command, "warning: no VM is named %s, so the link %s does not work yet",
                         link->name, vm_link_text(link, text));
+        } else if (owner[0] != '\0' && live != NULL && !live->outbound &&
+                   strcmp(owner, live->owner) != 0) {
+            command_say(d->command,
+                        "warning: the link %s was made to %s's %s, and does not lead to %s's: to "
+                        "change that, deploy with --unlink %s, and then with --link",
+                        vm_link_text(link, text), live->owner, link->name, owner, link->name);
         } else if (owner[0] != '\0' && strcmp(owner, d->target.owner) != 0) {
             command_say(d->command,
                         "%s belongs to %s, so the link %s works only if %s has given it --open",

@@ -137,7 +137,8 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
                              "trash",
                              t->name, wanted->name, upgraded, t->name);
     }
-    if (t->current != NULL) {
+    /* A collaborator sees only the live volumes, and the cluster refuses any other. */
+    if (t->current != NULL && !deploy_target_is_shared(t)) {
         command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
                     wanted->concurrent || wanted->fill ? "is created" : "starts empty");
         deletion_recall_volume(t->command, t->owner, wanted->name);

@@ -77,16 +77,18 @@ json_t *shape_address(const Fly__V1__AppStatus *status, const Fly__V1__AppReleas
     const bool has_port =
         first != NULL && first->web && !first->unpublished && status->app->port != 0;
     json_t *warnings = json_array();
+    json_t *audiences = shape_audiences(status, release);
     char url[128];
 
     for (size_t i = 0; i < address->n_warnings; i++) {
         (void)json_array_append_new(warnings, shape_text(address->warnings[i]));
     }
     return json_pack(
-        "{s:b,s:o,s:s?,s:s?,s:o,s:o,s:b,s:o}", "private", first != NULL && first->unpublished,
-        "port", has_port ? json_integer(status->app->port) : json_null(), "port_url",
+        "{s:b,s:o,s:s?,s:s?,s:o,s:o,s:b,s:o}", "private",
+        first != NULL && first->unpublished && !shape_audiences_are_wide(audiences), "port",
+        has_port ? json_integer(status->app->port) : json_null(), "port_url",
         shape_address_port_url(status, shape_address_host(address), url, sizeof url) ? url : NULL,
         "lan_url", shape_address_is_url(address->lan_url) ? address->lan_url : NULL, "published",
         published_of(release), "address_warnings", warnings, "public", status->app->public_ports,
-        "audiences", shape_audiences(status, release));
+        "audiences", audiences);
 }

@@ -14,13 +14,50 @@ void shape_audience_add(json_t *list, struct entrance entrance, const char *addr
                                         [ENTRANCE_STABLE_PORT] = "stable_port",
                                         [ENTRANCE_HOST_PORT] = "host_port",
                                         [ENTRANCE_PUBLISHED_PORT] = "published_port",
-                                        [ENTRANCE_HOST_NETWORK] = "host_network"};
+                                        [ENTRANCE_HOST_NETWORK] = "host_network",
+                                        [ENTRANCE_LINK] = "link",
+                                        [ENTRANCE_NETWORK] = "network",
+                                        [ENTRANCE_OPEN] = "open"};
 
     (void)json_array_append_new(
-        list, json_pack("{s:s,s:o,s:o,s:s}", "kind", kinds[entrance.kind], "address",
+        list, json_pack("{s:s,s:o,s:o,s:s,s:n}", "kind", kinds[entrance.kind], "address",
                         address != NULL ? shape_text(address) : json_null(), "process",
                         process != NULL && process[0] != '\0' ? shape_text(process) : json_null(),
-                        "audience", audience_name(audience_of(entrance))));
+                        "audience", audience_name(audience_of(entrance)), "added_by"));
+}
+
+static const char *member(const json_t *entry, const char *key)
+{
+    const char *text = json_string_value(json_object_get(entry, key));
+
+    return text != NULL ? text : "";
+}
+
+static bool member_is(const json_t *entry, const char *key, const char *value)
+{
+    return strcmp(member(entry, key), value) == 0;
+}
+
+static json_t *unless_owner(const char *user, const char *owner)
+{
+    return user[0] != '\0' && strcmp(user, owner) != 0 ? shape_text(user) : json_null();
+}
+
+void shape_audience_add_neighbor(json_t *list, const Fly__V1__AppNeighbor *n, const char *owner)
+{
+    const bool is_link = n->network[0] == '\0';
+    const struct entrance entrance = {.kind = is_link ? ENTRANCE_LINK : ENTRANCE_NETWORK,
+                                      .inbound = n->inbound};
+    const char *inward = n->outbound ? "both" : "in";
+    const char *outward = n->outbound ? "out" : "none";
+
+    shape_audience_add(list, entrance, n->name, NULL);
+    (void)json_object_update_new(
+        json_array_get(list, json_array_size(list) - 1),
+        json_pack("{s:o,s:o,s:s,s:b,s:o}", "added_by", unless_owner(n->by, owner), "owner",
+                  unless_owner(n->owner, owner), "direction", n->inbound ? inward : outward,
+                  "own_link", n->is_target, "network",
+                  is_link ? json_null() : shape_text(n->network)));
 }
 
 void shape_audience_add_names(json_t *list, const Fly__V1__AppAddress *address)
@@ -65,6 +102,16 @@ bool shape_audience_has_host_port(const Fly__V1__AppReplica *replica)
            replica->vm->state != FLY__V1__VM_STATE__VM_STATE_FAILED;
 }
 
+static bool is_name_of(const Fly__V1__AppAddress *address, const char *text)
+{
+    for (size_t i = 0; address != NULL && i < address->n_names; i++) {
+        if (strcmp(address->names[i], text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void add_routes(json_t *list, const Fly__V1__AppAddress *address)
 {
     char text[512];
@@ -73,13 +120,107 @@ static void add_routes(json_t *list, const Fly__V1__AppAddress *address)
         const Fly__V1__AppRoute *route = address->routes[i];
         (void)snprintf(text, sizeof text, "%s%s", route->domain,
                        strcmp(route->path, "/") != 0 ? route->path : "");
-        bool is_name = false; /* `routes` repeats a name that has a password */
-        for (size_t k = 0; k < address->n_names; k++) {
-            is_name = is_name || strcmp(address->names[k], text) == 0;
-        }
-        if (!is_name || route->user[0] == '\0') {
+        /* `routes` repeats a name that has a password */
+        if (!is_name_of(address, text) || route->user[0] == '\0') {
             shape_audience_add(list, (struct entrance){.kind = ENTRANCE_DOMAIN}, text,
                                route->service);
+        }
+    }
+    for (size_t i = 0; address != NULL && i < address->n_domains; i++) {
+        if (address->domains[i]->name[0] == '\0') { /* the caller may not see the app's routes */
+            shape_audience_add(list, (struct entrance){.kind = ENTRANCE_DOMAIN}, NULL, NULL);
+        }
+    }
+}
+
+#define RECORDED(name) FLY__V1__APP_ENTRANCE_KIND__APP_ENTRANCE_##name
+
+/* NULL: there is none. */
+static const Fly__V1__AppEntrance *find_recorded(const Fly__V1__AppStatus *status,
+                                                 Fly__V1__AppEntranceKind kind, const char *name)
+{
+    const Fly__V1__AppEntrances *own = status->app->entrances;
+    Fly__V1__AppEntrance *const *list = NULL;
+    size_t count = 0;
+
+    if (kind == RECORDED(DOMAIN) && status->address != NULL) {
+        list = status->address->domains;
+        count = status->address->n_domains;
+    } else if (own != NULL) {
+        list = own->list;
+        count = own->n_list;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (list[i]->kind == kind && strcmp(list[i]->name, name) == 0) {
+            return list[i];
+        }
+    }
+    return NULL;
+}
+
+static const Fly__V1__AppEntrance *find_origin(const Fly__V1__AppStatus *status,
+                                               const json_t *entry)
+{
+    const char *address = member(entry, "address");
+
+    if (member_is(entry, "kind", "published_port")) {
+        const bool loopback = member_is(entry, "audience", "machine");
+        return find_recorded(status, loopback ? RECORDED(LOOPBACK_PORT) : RECORDED(PORT), address);
+    }
+    if (member_is(entry, "kind", "open")) {
+        return find_recorded(status, RECORDED(OPEN), "");
+    }
+    if (member_is(entry, "kind", "host_network")) {
+        return find_recorded(status, RECORDED(HOST_NETWORK), "");
+    }
+    const Fly__V1__AppEntrance *domain = find_recorded(status, RECORDED(DOMAIN), address);
+    const Fly__V1__AppEntrance *exemption = find_recorded(status, RECORDED(PUBLIC), "");
+    if (domain != NULL) {
+        return domain;
+    }
+    if (member_is(entry, "kind", "domain")) {
+        return is_name_of(status->address, address) ? find_recorded(status, RECORDED(ADDRESS), "")
+                                                    : NULL;
+    }
+    return exemption != NULL && !member_is(entry, "kind", "name") &&
+                   strcmp(exemption->by, status->app->owner) != 0
+               ? exemption
+               : find_recorded(status, RECORDED(ADDRESS), "");
+}
+
+static void add_authors(json_t *list, const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *entry = json_array_get(list, i);
+        const Fly__V1__AppEntrance *origin = find_origin(status, entry);
+        if (origin != NULL) {
+            (void)json_object_set_new(entry, "added_by",
+                                      unless_owner(origin->by, status->app->owner));
+        }
+    }
+}
+
+/* A backup's record and an older edge report no neighbors, so only the app's own links are known.
+ */
+static void add_neighbors(json_t *list, const Fly__V1__AppStatus *status,
+                          const Fly__V1__AppProcess *first)
+{
+    const size_t count = status->address != NULL ? status->address->n_neighbors : 0;
+    char *owner = status->app->owner;
+
+    for (size_t i = 0; i < count; i++) {
+        shape_audience_add_neighbor(list, status->address->neighbors[i], owner);
+    }
+    for (size_t i = 0; count == 0 && first != NULL && i < first->n_links; i++) {
+        const Fly__V1__AppEntrance *link = find_recorded(status, RECORDED(LINK), first->links[i]);
+        Fly__V1__AppNeighbor target = FLY__V1__APP_NEIGHBOR__INIT;
+        target.name = first->links[i];
+        target.owner = link != NULL ? link->owner : owner;
+        target.is_target = target.outbound = true;
+        target.inbound = strcmp(target.owner, owner) == 0;
+        if (strcmp(target.name, status->app->name) != 0 &&
+            (i == 0 || strcmp(target.name, first->links[i - 1]) != 0)) {
+            shape_audience_add_neighbor(list, &target, owner);
         }
     }
 }
@@ -112,6 +253,79 @@ json_t *shape_audiences(const Fly__V1__AppStatus *status, const Fly__V1__AppRele
             shape_audience_add(list, (struct entrance){.kind = ENTRANCE_HOST_NETWORK}, NULL,
                                p->name);
         }
+        if (p->open) {
+            shape_audience_add(list, (struct entrance){.kind = ENTRANCE_OPEN}, NULL, p->name);
+        }
     }
+    add_authors(list, status);
+    add_neighbors(list, status, count > 0 ? release->processes[0] : NULL);
     return list;
+}
+
+bool shape_audiences_are_wide(const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *entry = json_array_get(list, i);
+        if (member_is(entry, "audience", "everyone") || member_is(entry, "audience", "users")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *direction_text(const json_t *entry)
+{
+    return member_is(entry, "direction", "both")  ? "each reaches the other"
+           : member_is(entry, "direction", "in")  ? "it reaches this app"
+           : member_is(entry, "direction", "out") ? "this app reaches it"
+                                                  : "it leads nowhere now";
+}
+
+static void describe_neighbor(const json_t *entry, char out[static SHAPE_AUDIENCE_TEXT_SIZE])
+{
+    const char *owner = member(entry, "owner");
+    const char *relation = member_is(entry, "kind", "network")                ? "with"
+                           : json_is_true(json_object_get(entry, "own_link")) ? "to"
+                                                                              : "from";
+
+    (void)snprintf(out, SHAPE_AUDIENCE_TEXT_SIZE, "%.16s%s%.128s %s %.63s%s%.63s: %s",
+                   member(entry, "kind"), member(entry, "network")[0] != '\0' ? " " : "",
+                   member(entry, "network"), relation, owner, owner[0] != '\0' ? "'s " : "",
+                   member(entry, "address"), direction_text(entry));
+}
+
+static void describe_port(const json_t *entry, char out[static SHAPE_AUDIENCE_TEXT_SIZE])
+{
+    const char *address = member(entry, "address");
+    const char *process = member(entry, "process");
+    char kind[32];
+
+    (void)snprintf(kind, sizeof kind, "%.31s", member(entry, "kind"));
+    for (char *at = strchr(kind, '_'); at != NULL; at = strchr(at, '_')) {
+        *at = ' ';
+    }
+    if (member_is(entry, "kind", "open")) {
+        (void)snprintf(out, SHAPE_AUDIENCE_TEXT_SIZE,
+                       "--open: other users may link to every port of %.63s", process);
+        return;
+    }
+    (void)snprintf(out, SHAPE_AUDIENCE_TEXT_SIZE, "%s%s%.400s%s%.63s", kind,
+                   address[0] != '\0' ? " " : "", address, process[0] != '\0' ? " of " : "",
+                   process);
+}
+
+const char *shape_audience_text(const json_t *entry, char out[static SHAPE_AUDIENCE_TEXT_SIZE])
+{
+    const char *by = member(entry, "added_by");
+
+    if (json_object_get(entry, "direction") != NULL) {
+        describe_neighbor(entry, out);
+    } else {
+        describe_port(entry, out);
+    }
+    if (by[0] != '\0') {
+        const size_t size = strlen(out);
+        (void)snprintf(out + size, SHAPE_AUDIENCE_TEXT_SIZE - size, ", added by %.63s", by);
+    }
+    return out;
 }

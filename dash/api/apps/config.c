@@ -229,7 +229,8 @@ static void read_config(struct task *task, struct session *session)
         const Fly__V1__AppRelease *release = shape_app_release(s.app);
         const bool compose = release->n_processes > 0 && release->processes[0]->service != NULL;
         reading->result = api_merge(release_view_config(&view),
-                                    json_pack("{s:b,s:o}", "compose", compose, "links",
+                                    json_pack("{s:b,s:b,s:o}", "compose", compose, "open",
+                                              view.processes[0].workload->open, "links",
                                               links_of(view.processes[0].workload)));
     }
     view_free(&view);

@@ -14,6 +14,7 @@ enum {
     DRAFT_EVENTS_MAX = 8,
     DRAFT_REPORT_SIZE = 3 * APP_TEXT_SIZE,
     DRAFT_MEMBERS_MAX = 64, /* volumes of databases in the groups of one app */
+    DRAFT_PORTS_MAX = 512,
 };
 
 struct draft_release {
@@ -26,6 +27,15 @@ struct draft_release {
 struct draft_promotion {
     Fly__V1__StandbyPromotion pb;
     Fly__V1__StandbyPromotion *list[STANDBY_PROMOTIONS_MAX];
+};
+
+/* Once ledger.c has changed the list. */
+struct draft_entrances {
+    Fly__V1__AppEntrances pb;
+    Fly__V1__AppEntrance list[APP_ENTRANCES_MAX];
+    Fly__V1__AppEntrance *pointers[APP_ENTRANCES_MAX];
+    char ports[DRAFT_PORTS_MAX][APP_PORT_NAME_SIZE]; /* the names of new entries */
+    size_t port_count;
 };
 
 /* Too large for a stack. */
@@ -52,6 +62,9 @@ struct app_draft {
     struct draft_promotion promotions[APP_STANDBYS_MAX];
     size_t promotion_count;
     Fly__V1__AppProtection protection;
+    struct draft_entrances entrances;
+    Fly__V1__AppNameHold name_hold;
+    int64_t hold_times[APP_NAME_HOLDS_MAX];
     Fly__V1__AppProcessAddress addresses[2 * APP_PROCESSES_MAX]; /* once addresses_assign has run */
     Fly__V1__AppProcessAddress *address_pointers[2 * APP_PROCESSES_MAX];
     Fly__V1__AppSnapshot snapshots[APP_SNAPSHOTS_MAX]; /* of the rollout */

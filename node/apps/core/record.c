@@ -61,6 +61,7 @@ bool app_record_valid(const Fly__V1__App *app)
            app->n_history <= APP_HISTORY_MAX && app->n_superseded <= APP_SUPERSEDED_MAX &&
            app->n_discarded <= APP_DISCARDED_MAX && app->n_collaborators <= APP_COLLABORATORS_MAX &&
            app->n_keepers <= APP_KEEPERS && (app->current == NULL || release_valid(app->current)) &&
+           (app->entrances == NULL || app->entrances->n_list <= APP_ENTRANCES_MAX) &&
            (app->ending == NULL || release_valid(app->ending)) &&
            snapshots_valid(app->snapshots, app->n_snapshots) &&
            (rollout == NULL || (rollout->release != NULL && release_valid(rollout->release) &&

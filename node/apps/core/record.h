@@ -25,6 +25,9 @@ enum {
     APP_KEEPERS = 2,
     APP_STANDBYS_MAX = 64,
     APP_SNAPSHOTS_MAX = 128, /* of a rollout, and of the list in the record */
+    APP_ENTRANCES_MAX = 4096,
+    APP_NAME_HOLDS_MAX = 16,
+    APP_PORT_NAME_SIZE = 16, /* "8080/tcp" */
     APP_TEXT_SIZE = 320,
     APP_LABELS_SIZE = 64,
     APP_DIGEST_MAX = 24,

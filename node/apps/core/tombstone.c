@@ -20,6 +20,8 @@ bool tombstone_trim(struct app_draft *d, const struct timeline *timeline, uint64
     }
     d->app.n_history = 0;
     d->app.trashed = NULL;
+    d->app.entrances = NULL;
+    d->app.name_hold = NULL;
     d->changed = true;
     draft_sign_step(d, step_id);
     return true;

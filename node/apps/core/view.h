@@ -22,6 +22,12 @@ struct app_host {
     const Fly__V1__AppReport *report; /* its own report on the app; may be NULL */
 };
 
+/* What a name means for the links of one user. */
+struct name_use {
+    const char *other; /* who has the name, unless that user has it; NULL: nobody else */
+    bool was_own;      /* that user has destroyed an app of this name */
+};
+
 struct app_view {
     const struct app_host *hosts; /* includes every host that the record names */
     size_t host_count;
@@ -48,6 +54,11 @@ struct app_view {
     uint32_t peers;                       /* that are alive */
     uint32_t etcd_peers;                  /* those of them that can run an etcd member */
     char without_etcd[APP_TEXT_SIZE / 2]; /* the names of the first others */
+    bool records_entrances;               /* no member predates SOFTWARE_ENTRANCES */
+    bool knows_names; /* `name_use` has heard of all apps and VMs since the node started */
+    struct name_use (*name_use)(const void *user, const char *owner,
+                                const char *name); /* or NULL */
+    const void *user;
 };
 
 /* In the order in which they describe a process. */

@@ -4,6 +4,8 @@
 
 #include "fly/v1/trash.rpc.h"
 #include "node/apps/app_access.h"
+#include "node/apps/app_names.h"
+#include "node/apps/changes.h"
 #include "node/server/front_round.h"
 #include "node/server/pool.h"
 #include "node/storage/storage.h"
@@ -181,26 +183,53 @@ static void read_app(struct front *f, const struct front_request *in)
     ask_for_user(f, in, &q);
 }
 
+/* The question borrows from the call. False: refused here. */
+static bool make_empty(struct rpc_call *call, Fly__V1__TrashQuestion *q)
+{
+    const Fly__V1__EmptyTrashRequest *request =
+        (const Fly__V1__EmptyTrashRequest *)rpc_call_request(call);
+
+    fly__v1__trash_question__init(q);
+    q->action = ACTION(EMPTY);
+    q->ids = request->ids;
+    q->n_ids = request->n_ids;
+    q->subject = request->all_users || request->n_ids > 0
+                     ? request->subject
+                     : subject_or_caller(front_user(call), request->subject);
+    return limit_to_user(call, front_user(call), q);
+}
+
+static void empty_on_hosts(struct front *f, struct rpc_call *call)
+{
+    Fly__V1__TrashQuestion q;
+
+    if (make_empty(call, &q)) {
+        ask(f, call, &q, false);
+    }
+}
+
+/* The records first give up the names that the entries keep, one for each dispatch of the call. */
 static void empty_entries(struct front *f, const struct front_request *in)
 {
     const Fly__V1__EmptyTrashRequest *request = in->message;
-    Fly__V1__TrashQuestion q = FLY__V1__TRASH_QUESTION__INIT;
+    Fly__V1__TrashQuestion q;
+    int64_t trashed_ms = 0;
 
     if (request->all_users && request->subject[0] != '\0') {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, NO_REASON, false, NULL,
                         "all_users cannot be combined with subject");
         return;
     }
-    if (request->all_users && !front_scope(f, in->call, in->user, TOKEN_SCOPE_ADMIN, in->now)) {
+    if ((request->all_users && !front_scope(f, in->call, in->user, TOKEN_SCOPE_ADMIN, in->now)) ||
+        !make_empty(in->call, &q)) {
         return;
     }
-    q.action = ACTION(EMPTY);
-    q.ids = request->ids;
-    q.n_ids = request->n_ids;
-    q.subject = request->all_users || request->n_ids > 0
-                    ? request->subject
-                    : subject_or_caller(in->user, request->subject);
-    ask_for_user(f, in, &q);
+    const Fly__V1__App *app = q.n_ids <= IDS_MAX ? app_name_kept_by(f, &q, &trashed_ms) : NULL;
+    if (app != NULL) {
+        changes_free_name(f, in->call, app, trashed_ms, empty_on_hosts);
+    } else {
+        ask(f, in->call, &q, false);
+    }
 }
 
 /* The question borrows from the call. False: refused here. */

@@ -43,11 +43,11 @@ bool domain_change_check(const Fly__V1__ChangeDomainRequest *q, bool admin,
     if (invalid != NULL) {
         return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL, "invalid domain: %s", invalid);
     }
-    if (q->change < CHANGE(ADD) || q->change > CHANGE(REMOVE_ROUTE) || q->id == 0 ||
-        (unsigned)q->method > METHOD(NONE) ||
+    if (q->change < CHANGE(ADD) || q->change > CHANGE(RESTORE) || q->id == 0 ||
+        (q->change == CHANGE(RESTORE) && q->app[0] == '\0') || (unsigned)q->method > METHOD(NONE) ||
         (!domain_change_adds(q) && q->method != METHOD(DEFAULT))) {
         return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL,
-                             "`change`, `id` or `method` is invalid");
+                             "`change`, `app`, `id` or `method` is invalid");
     }
     if (has_dns != (q->method == METHOD(DNS))) {
         return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL,
@@ -252,6 +252,30 @@ static bool add(const struct domain_set *set, const struct domain_request *reque
     return true;
 }
 
+/* The record of a trashed app's domain stays. Its claim is new, so an app that has taken the name
+ * meanwhile keeps it. */
+static bool restore(const struct domain_set *set, const struct domain_request *request,
+                    const struct domain_entry *entry, Fly__V1__DomainRecord *out,
+                    struct domain_refusal *r)
+{
+    Fly__V1__DomainRecord fresh;
+
+    if (entry == NULL || entry->record->removed_ms != 0) {
+        return domain_refuse(r, FLY_NOT_FOUND, "add it with `flyrpc domains add`",
+                             "the cluster no longer has the settings of %s", request->name);
+    }
+    if (domain_in_effect(entry)) {
+        return true;
+    }
+    if (!claim(set, request, entry, &fresh, r) || !is_free(set, entry, true, out, r)) {
+        return false;
+    }
+    out->claimed_ms = fresh.claimed_ms;
+    out->settings_revision = 0; /* a claim to another path has the newer certificate */
+    sign(out, request);
+    return true;
+}
+
 static bool renew(const struct domain_request *request, const struct domain_entry *entry,
                   Fly__V1__DomainRecord *out, struct domain_refusal *r)
 {
@@ -289,6 +313,9 @@ bool domain_change(const struct domain_set *set, const struct domain_request *re
     }
     if (domain_change_adds(request->q)) {
         return add(set, request, entry, out, refusal);
+    }
+    if (request->q->change == CHANGE(RESTORE)) {
+        return restore(set, request, entry, out, refusal);
     }
     if (entry == NULL || !entry->live) {
         return domain_refuse(refusal, FLY_NOT_FOUND, "list domains with `flyrpc domains list`",

@@ -11,6 +11,11 @@ enum {
     SKEW_MS = 60000,          /* between the coordinator and the node that set the webhook */
 };
 
+bool notify_is_news(const struct notify *n, int64_t time_ms, int64_t wall_ms)
+{
+    return time_ms > wall_ms - RECENT_MS && time_ms > n->changed_ms - SKEW_MS;
+}
+
 static bool announce(struct notify *n, const Fly__V1__App *app, const Fly__V1__AppStandby *entry,
                      const Fly__V1__StandbyPromotion *promotion)
 {
@@ -44,8 +49,7 @@ bool promotions_announce(struct notify *n, int64_t wall_ms)
         for (size_t k = 0; k < app->n_standbys; k++) {
             const Fly__V1__AppStandby *entry = app->standbys[k];
             for (size_t at = 0; at < entry->n_promotions; at++) {
-                const int64_t time_ms = entry->promotions[at]->time_ms;
-                if (time_ms > wall_ms - RECENT_MS && time_ms > n->changed_ms - SKEW_MS) {
+                if (notify_is_news(n, entry->promotions[at]->time_ms, wall_ms)) {
                     changed = announce(n, app, entry, entry->promotions[at]) || changed;
                 }
             }

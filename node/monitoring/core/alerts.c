@@ -32,7 +32,8 @@ static struct alert *find(struct alerts *t, const char *key)
 /* A notice reports something that has happened, so it has no end to report. */
 static bool is_notice(const char *key)
 {
-    return strncmp(key, ALERT_PROMOTION_PREFIX, strlen(ALERT_PROMOTION_PREFIX)) == 0;
+    return strncmp(key, ALERT_PROMOTION_PREFIX, strlen(ALERT_PROMOTION_PREFIX)) == 0 ||
+           strncmp(key, ALERT_ENTRANCE_PREFIX, strlen(ALERT_ENTRANCE_PREFIX)) == 0;
 }
 
 static bool is_settled(const struct alert *a)
@@ -262,6 +263,7 @@ const char *alert_event(const char *key)
                                             {"schedule:", "schedule_failed"},
                                             {"standby:", "standby_missing"},
                                             {ALERT_PROMOTION_PREFIX, "standby_promoted"},
+                                            {ALERT_ENTRANCE_PREFIX, "entrance_added"},
                                             {"old_copy:", "old_copy_ahead"},
                                             {"token:", "token_expiring"},
                                             {"certificate:", "certificate_expiring"}};

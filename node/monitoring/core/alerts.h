@@ -12,6 +12,7 @@
 enum { ALERTS_MAX = 1024, ALERT_KEY_SIZE = 288, ALERT_TEXT_SIZE = 256 };
 
 #define ALERT_PROMOTION_PREFIX "promotion:"
+#define ALERT_ENTRANCE_PREFIX "entrance:"
 
 /* As fly.v1.Alert. An ended alert stays in the table, so that an older copy cannot reopen it. */
 struct alert {
@@ -62,7 +63,7 @@ static inline bool alert_is_open(const struct alert *a)
 /* An alert begins or ends after two observations in a row; one that could not check its key does
  * not count. Returns whether the table has changed. */
 bool alerts_observe(struct alerts *t, const struct alert_observation *seen);
-/* Makes the only event of a promotion due, unless the table knows its key. Returns whether the
+/* Makes the only event of a notice due, unless the table knows its key. Returns whether the
  * table has changed. */
 bool alerts_announce(struct alerts *t, const struct alert_problem *notice, int64_t time_ms);
 /* An alert whose event number `sent + 1` is due. `turn` rotates through them, so that an event that

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/apps/core/access/entrances.h"
 #include "node/apps/core/addresses.h"
 #include "node/apps/core/record.h"
 #include "node/net/tunnel/replicas.h"
@@ -21,22 +22,43 @@ struct group {
     const char *alias; /* in place of `process`: a name in the asker's networks; or NULL */
 };
 
-/* One of the VMs that are meant; NULL: there is none. */
-static const struct named_vm *find_first(const struct names *names, const char *subject,
-                                         const char *name)
+/* Whether the asker's link may lead to this VM of another user. */
+static bool link_admits(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                        const Fly__V1__App *own, const struct named_vm *vm)
 {
-    struct index_cursor cursor = names_find(names, name);
+    if (wish->link_owner != NULL && wish->link_owner[0] != '\0') {
+        return strcmp(vm->subject, wish->link_owner) == 0;
+    }
+    if (own != NULL && (wish->own_key != 0 || tunnel_links_to(own, wish->name))) {
+        return entrances_link_admits(own, wish->name, vm->subject);
+    }
+    /* An older client has launched the asker, so only the times tell whom the link named. */
+    const Fly__V1__App *app = view->app(view->user, vm->subject, vm->name);
+    if (app_exists(app)) {
+        return app->entrances == NULL || app->entrances->named_ms <= wish->own_created_ms;
+    }
+    return vm->created_ms <= wish->own_created_ms;
+}
+
+/* One of the VMs that a link means; NULL: there is none. */
+static const struct named_vm *find_first(const struct tunnel_view *view,
+                                         const struct tunnel_wish *wish, const Fly__V1__App *own)
+{
+    struct index_cursor cursor = names_find(view->names, wish->name);
     const struct named_vm *oldest = NULL;
     const struct named_vm *vm = NULL;
 
-    while ((vm = names_next(names, name, &cursor)) != NULL) {
-        if (strcmp(vm->subject, subject) == 0) {
+    while ((vm = names_next(view->names, wish->name, &cursor)) != NULL) {
+        if (strcmp(vm->subject, wish->subject) == 0) {
             return vm;
         }
-        oldest = oldest == NULL || names_is_older(vm, oldest) ? vm : oldest;
+        if (link_admits(view, wish, own, vm) && (oldest == NULL || names_is_older(vm, oldest))) {
+            oldest = vm;
+        }
     }
-    const struct named_vm *holder = names_holder(names, name);
-    return holder != NULL ? holder : oldest; /* nobody has the name of VMs without ports */
+    const struct named_vm *holder = names_holder(view->names, wish->name);
+    /* nobody has the name of VMs without ports */
+    return holder != NULL && link_admits(view, wish, own, holder) ? holder : oldest;
 }
 
 /* A replica whose release has left the record still has its service's names while it stops. */
@@ -103,8 +125,7 @@ static bool find_group(const struct tunnel_view *view, const struct tunnel_wish 
         return true;
     }
     if (wish->linked) {
-        const struct named_vm *first =
-            app_exists(out->app) ? NULL : find_first(view->names, wish->subject, wish->name);
+        const struct named_vm *first = app_exists(out->app) ? NULL : find_first(view, wish, own);
         if (first != NULL) {
             out->owner = first->subject;
             out->app = view->app(view->user, first->subject, wish->name);

@@ -4,7 +4,7 @@
  * A VM may use these names, and the first that fits counts:
  *
  *   1. The names that it links to. They mean its owner's app or VM, or else that of the user who
- *      has the name (node/net/proxy/names.h).
+ *      had the name when the link was made.
  *   2. The processes of its own app. For a Compose service, these are the services in its
  *      networks instead (scope.h): first those of its own app, then those of its owner's others.
  *   3. Its own app, and its owner's apps that link to it.

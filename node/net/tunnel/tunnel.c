@@ -82,6 +82,7 @@ static void take_question(struct tunnel *t, const json_t *request)
         .name = text_of(request, verb[0] == '\0' ? "name" : "host"),
         .process = text_of(request, "process"),
         .linked = !json_is_false(json_object_get(request, "linked")),
+        .link_owner = text_of(request, "link_owner"),
         .own_service = text_of(request, "service"),
         .port = (uint32_t)json_integer_value(json_object_get(request, "port")),
         .udp = strcmp(verb, "udp") == 0};

@@ -29,6 +29,8 @@ struct tunnel_wish {
     const char *own_service; /* the service that it is, or is a one-off run of; NULL or "": none */
     uint32_t port;           /* 0: any */
     bool udp;
+    const char *link_owner; /* as Link.owner; NULL or "": none */
+    int64_t own_created_ms; /* of the VM that asks */
 };
 
 /* 0: the release that is rolling out; 1: the current one. NULL: there is none. */

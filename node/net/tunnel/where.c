@@ -18,6 +18,7 @@ struct local_vm {
     char subject[FLY_SUBJECT_SIZE];
     char app[FLY_NAME_SIZE]; /* its name, or the app of which it is a one-off run */
     uint32_t process;
+    int64_t created_ms;
 };
 
 static void take_run_label(const char *labels, struct local_vm *vm)
@@ -45,6 +46,7 @@ static bool find_local(const struct tunnels_config *node, uint64_t vm, bool even
         (void)fly_copy_string(out->subject, sizeof out->subject, known->subject);
         (void)fly_copy_string(out->app, sizeof out->app, known->name);
         out->process = known->process;
+        out->created_ms = known->created_ms;
         return true;
     }
     const struct slice_state *s = owner_state(owner);
@@ -58,6 +60,7 @@ static bool find_local(const struct tunnels_config *node, uint64_t vm, bool even
     (void)fly_copy_string(out->app, sizeof out->app, record->name);
     slice_vm_labels(s, slot, labels);
     out->process = process_key(labels);
+    out->created_ms = record->created_ms;
     take_run_label(labels, out);
     return true;
 }
@@ -100,6 +103,7 @@ static struct tunnel_wish wish_of(const struct local_vm *asker, const struct tun
     own.subject = asker->subject;
     own.own_app = asker->app;
     own.own_key = asker->process;
+    own.own_created_ms = asker->created_ms;
     return own;
 }
 

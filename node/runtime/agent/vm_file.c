@@ -72,8 +72,12 @@ static json_t *encode_links(const Fly__V1__Workload *w)
     json_t *links = json_array();
 
     for (size_t i = 0; i < w->n_links; i++) {
-        (void)json_array_append_new(links, json_pack("{s:s, s:I}", "name", w->links[i]->name,
-                                                     "port", (json_int_t)w->links[i]->port));
+        (void)json_array_append_new(links,
+                                    json_pack("{s:s, s:I, s:s*}", "name", w->links[i]->name, "port",
+                                              (json_int_t)w->links[i]->port, "owner",
+                                              w->release == NULL && w->links[i]->owner[0] != '\0'
+                                                  ? w->links[i]->owner
+                                                  : NULL));
     }
     return links;
 }

@@ -12,6 +12,11 @@ enum audience audience_of(struct entrance entrance)
         return entrance.lan_only && !entrance.is_public ? AUDIENCE_LAN : AUDIENCE_EVERYONE;
     case ENTRANCE_PUBLISHED_PORT:
         return entrance.loopback ? AUDIENCE_MACHINE : AUDIENCE_EVERYONE;
+    case ENTRANCE_LINK:
+    case ENTRANCE_NETWORK:
+        return entrance.inbound ? AUDIENCE_APP : AUDIENCE_NOBODY;
+    case ENTRANCE_OPEN:
+        return AUDIENCE_USERS;
     case ENTRANCE_DOMAIN:
     case ENTRANCE_HOST_NETWORK:
         break;
@@ -21,7 +26,11 @@ enum audience audience_of(struct entrance entrance)
 
 const char *audience_name(enum audience audience)
 {
-    return audience == AUDIENCE_MACHINE ? "machine" : audience == AUDIENCE_LAN ? "lan" : "everyone";
+    static const char *const names[] = {
+        [AUDIENCE_MACHINE] = "machine", [AUDIENCE_LAN] = "lan", [AUDIENCE_EVERYONE] = "everyone",
+        [AUDIENCE_NOBODY] = "nobody",   [AUDIENCE_APP] = "app", [AUDIENCE_USERS] = "users"};
+
+    return names[audience];
 }
 
 enum entrance_kind entrance_kind_of_host(const char *host)

@@ -7,8 +7,14 @@
 
 #include <stdbool.h>
 
-/* Each includes the previous one. */
-enum audience { AUDIENCE_MACHINE, AUDIENCE_LAN, AUDIENCE_EVERYONE };
+enum audience {
+    AUDIENCE_MACHINE, /* each of the first three includes the previous one */
+    AUDIENCE_LAN,
+    AUDIENCE_EVERYONE,
+    AUDIENCE_NOBODY,
+    AUDIENCE_APP,   /* one other app or VM */
+    AUDIENCE_USERS, /* the apps and VMs of all users of the cluster */
+};
 
 enum entrance_kind {
     ENTRANCE_NAME, /* ends in .local or .localhost */
@@ -17,6 +23,9 @@ enum entrance_kind {
     ENTRANCE_HOST_PORT,
     ENTRANCE_PUBLISHED_PORT,
     ENTRANCE_HOST_NETWORK, /* the program opens ports on its host's interfaces itself */
+    ENTRANCE_LINK,
+    ENTRANCE_NETWORK, /* a Compose network that another app has too */
+    ENTRANCE_OPEN,
 };
 
 /* One way into an app. */
@@ -25,10 +34,11 @@ struct entrance {
     bool loopback;  /* a published port on 127.0.0.1 */
     bool lan_only;  /* the cluster limits automatic ports, which are the stable and host ports */
     bool is_public; /* the app is exempt from that limit */
+    bool inbound;   /* the other end of a link or network reaches the app */
 };
 
 enum audience audience_of(struct entrance entrance);
-/* "machine", "lan" or "everyone" */
+/* As in JSON: "machine", "lan", "everyone" and so on. */
 const char *audience_name(enum audience audience);
 /* ENTRANCE_NAME or ENTRANCE_DOMAIN, for a name in lower case. */
 enum entrance_kind entrance_kind_of_host(const char *host);

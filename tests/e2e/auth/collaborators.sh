@@ -74,9 +74,13 @@ as bob 0 restart "$vm" --wait
 
 step "a collaborator cannot extend or destroy the app"
 deploy bob 77 --volume diary:/diary
-expect_text "$err" "cannot add the volume or link diary"
+expect_text "$err" "cannot add the volume diary"
+refuse_text "$err" "does not exist yet"
 deploy bob 77 --link private:80
-expect_text "$err" "cannot add the volume or link private"
+expect_text "$err" "cannot add the link 'private'"
+deploy bob 77 --open
+expect_text "$err" "cannot open shop"
+stage_as_bob 'open: true' "cannot open shop"
 stage_as_bob 'volumes { name: "diary" path: "/diary" }' "cannot add the volume 'diary'"
 stage_as_bob 'links { name: "private" port: 80 }' "cannot add the link 'private'"
 as bob 77 destroy "$vm"
@@ -100,9 +104,28 @@ expect_json '.releases == null'
 releases_of ada private
 expect_json '.releases | length == 1'
 
-step "a removed collaborator has no access"
+step "an admin lists the users"
+as boss 0 token create --subject eve --scope read
+as boss 0 users --json
+expect_json 'map([.name, .apps, .shared_apps, (.tokens | map(.scope))]) ==
+    [["ada", ["private", "shop"], [], []], ["bob", [], ["ada/shop"], []], ["eve", [], [], ["read"]]]'
+
+step "a removed collaborator has no access, and does not see where the code comes from"
+as bob 0 rpc call --json fly.v1.Apps/Get '{"name":"shop"}'
+expect_json '.status.app.current.source != null'
 as ada 0 apps unshare shop bob
+as bob 0 rpc call --json fly.v1.Apps/Get '{"name":"shop"}'
+expect_json '.status.app.current | .number > 0 and .source == null'
 vm_of --name shop
 may_operate bob 77
 deploy bob 64
 expect_text "$err" "belongs to an app of the user ada"
+
+step "an app in the trash keeps its name until its entry is deleted"
+as ada 0 apps destroy private
+deploy bob 64 --name private
+expect_text "$err" "in the trash of the user ada"
+as bob 64 launch --name private --region SIN --cores 1 --memory 64MB -- sleep 1000
+expect_text "$err" "in the trash of the user ada"
+as ada 0 trash empty private
+deploy bob 0 --name private

@@ -118,7 +118,10 @@ start_member one --host --host-reserve 0/0
 use_edges regions,run,exec,read,destroy two
 both() { flyrpc regions --json 2>"$err" </dev/null | jq -e 'map(.machines) | add == 2' >/dev/null; }
 wait_for 30 "the edge to know both" both
-launch SIN web --link db:5432 --link web:5432 --link eves:5432 -- python3 -u server.py 5432 web
+eve=$(flyrpc token create --state "$tmp/two/state" --scope run,read,destroy --sub eve </dev/null)
+FLYRPC_TOKEN=$eve launch NRT eves -- python3 -u server.py 5432 eve
+eves=$vm
+launch SIN web --link db:5432 --link web:5432 --link eves:5432 --link later:5432 -- python3 -u server.py 5432 web
 web=$vm
 
 step "what is not there is refused, and the log says it once"
@@ -160,27 +163,21 @@ step "it is reached again when it was restarted"
 expect_exit 0 flyrpc restart "$db"
 wait_for 60 "it to be reached" says NRT db 5432 echo
 
-step "another user's VM only if it is open"
-mine=$FLYRPC_TOKEN
-FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/two/state" --scope run,read,destroy --sub eve </dev/null)
-for open in "" --open; do
-    # shellcheck disable=SC2086 # it may be none
-    launch NRT eves $open -- python3 -u server.py 5432 eve
-    eves=$vm
-    eve=$FLYRPC_TOKEN
-    FLYRPC_TOKEN=$mine
-    if [ -n "$open" ]; then
-        wait_for 30 "it to be reached" says eve eves 5432 echo
-    else
-        vm=$web
-        words="belongs to another user and was not launched with"
-        not_allowed() { refused eves 5432 echo && log_has "$words"; }
-        wait_for 30 "a refusal" not_allowed
-    fi
-    FLYRPC_TOKEN=$eve
-    expect_exit 0 flyrpc destroy "$eves"
-done
-FLYRPC_TOKEN=$mine
+step "another user's VM only if it is open, and if that user had the name at the launch"
+vm=$web
+not_allowed() { refused "$1" 5432 echo && log_has "$2"; }
+wait_for 30 "a refusal" not_allowed eves "belongs to another user and was not launched with"
+FLYRPC_TOKEN=$eve expect_exit 0 flyrpc destroy "$eves"
+FLYRPC_TOKEN=$eve launch NRT later --open -- python3 -u server.py 5432 eve
+later=$vm
+vm=$web
+wait_for 30 "a refusal" not_allowed later "no connection to later:5432: no VM has this name"
+FLYRPC_TOKEN=$eve expect_exit 0 flyrpc destroy "$later"
+FLYRPC_TOKEN=$eve launch NRT eves --open -- python3 -u server.py 5432 eve
+eves=$vm
+vm=$web
+wait_for 30 "it to be reached" says eve eves 5432 echo
+FLYRPC_TOKEN=$eve expect_exit 0 flyrpc destroy "$eves"
 
 step "a connection on one host does not need its node; others break, and are made again"
 launch SIN near --link web:5432 --link db:5432 -- sh -c '

@@ -100,7 +100,15 @@ step "refusals"
 expect_exit 64 fly domains add bobs example.org/bob --token "$bob_token"
 expect_exit 0 ada apps share blog bob
 expect_exit 64 fly domains add blog example.org/login --token "$bob_token"
-expect_text "$err" "which you may not change"
+expect_text "$err" "cannot take a name"
+expect_exit 0 ada domains add shop '*.example.net' --no-https --detach
+expect_exit 64 fly domains add blog login.example.net --no-https --token "$bob_token"
+expect_text "$err" "leads to the app shop"
+expect_exit 0 ada domains remove shop '*.example.net'
+expect_exit 0 fly domains add blog login.example.net --no-https --detach --token "$bob_token"
+expect_exit 0 admin token revoke --subject bob
+expect_text "$err" "domain login.example.net, added by bob"
+expect_exit 0 ada domains remove blog login.example.net
 expect_exit 1 ada domains add shop example.org/admin/open
 expect_text "$err" "--no-password"
 expect_exit 64 ada domains add shop 'example.org/a b'
@@ -212,4 +220,6 @@ wait_for 60 "the shorter path to serve" shows 1 https://example.org/api "web on"
 expect_exit 0 ada apps destroy shop
 expect_exit 0 ada trash list --json
 expect_exit 0 ada trash restore "$(json_get 'map(select(.kind == "app")) | max_by(.deleted_at) | .id')"
-expect_text "$err" "domains add shop 'example.org/admin' --password --user ada"
+expect_text "$err" "the domain example.org is restored"
+wait_for 60 "the restored route" answers 1 https://example.org/admin 200 "${login[@]}"
+expect_status 401 /admin

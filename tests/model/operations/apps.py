@@ -201,7 +201,7 @@ def share_or_unshare(t):
 def destroy(t):
     app, purges = t.pick_app(), t.chance("purge", 6)
     del t.model.apps[app.name]
-    app.public, app.follow, app.route = False, None, None
+    app.follow = None
     if not purges:
         t.model.trash.append(Entry("app", app.name, app.owner, app))
     t.send(["apps", "destroy", app.name, *["--purge"] * purges],

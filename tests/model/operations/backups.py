@@ -47,8 +47,7 @@ def pick_backup(t):
     t.user = "admin"
     backups = {backup.step: backup for backup in t.model.backups}
     backup = deepcopy(backups[t.pick("backup_of_step", backups)])
-    for name, app in backup.apps.items():  # no restore widens an audience
-        app.public = False
+    for name, app in backup.apps.items():  # no restore over an app widens an audience
         if name in t.model.apps:
             app.keep_audiences(t.model.apps[name].services)
     return backup
@@ -93,6 +92,7 @@ def restore_app(t):
         app.route = live.route
     elif app.route:  # a restore refuses a domain that has had a later password
         t.require(app.route.step == t.model.route_steps[app.name])
+        t.model.last_routes[app.name] = app.route
     if live:  # access, the followed branch and stops are today's decisions
         app.collaborators, app.releases, app.public = live.collaborators, live.releases, live.public
         app.protection_s, app.follow = live.protection_s, live.follow

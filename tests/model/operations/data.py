@@ -52,6 +52,8 @@ def restore_app(t, entry):
     """The volumes that were removed after the app return with it. Earlier releases do not."""
     app = t.app = t.model.apps[entry.name] = entry.content
     app.forget_releases()
+    # The cluster keeps only the latest version of a domain, and none after its removal.
+    t.require(not app.route or t.model.last_routes.get(app.name) == app.route)
     for name in app.volumes() - t.model.volumes.keys():
         later = [each for each in t.model.trash
                  if (each.kind, each.name) == ("volume", name) and each.step > entry.step]

@@ -47,7 +47,7 @@ def write_database(t):
     t.send(["exec", f"{app.name}/web", "--", *program(app.name), "write", "own.sqlite", rows])
     if t.chance("destroy", 3) and t.user == app.owner:
         del t.model.apps[app.name]
-        app.follow = app.route = None
+        app.follow = None
         t.model.trash.append(Entry("app", app.name, app.owner, app))
         t.send(["apps", "destroy", app.name])
     else:

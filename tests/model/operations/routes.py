@@ -40,6 +40,7 @@ def add_route(t):
     is_new = app.route is None
     app.route = Route(service, t.step["id"] if is_new else app.route.step)
     t.model.route_steps[app.name], t.input = app.route.step, PASSWORD
+    t.model.last_routes[app.name] = app.route
     body = {"name": host, "path": "/in", "service": service, "port": 8080, "method": "none"}
     t.send(["domains", "add", f"{app.name}/{service}:8080", f"{host}/in", "--no-https", *["--password"] * is_new],
            Request("POST", f"apps/{app.name}/domains", body | ({"password": PASSWORD} if is_new else {})),
@@ -52,6 +53,6 @@ def add_route(t):
 def remove_route(t):
     app = t.pick_app()
     t.require(app.route)
-    app.route, t.explicit = None, True
+    app.route, t.model.last_routes[app.name], t.explicit = None, None, True
     t.send(["domains", "remove", app.name, routed_host(app.name)],
            Request("DELETE", f"domains/{routed_host(app.name)}?app={app.name}"), t.may_change())

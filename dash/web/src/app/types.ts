@@ -49,7 +49,12 @@ export interface Entrance {
   readonly kind: string
   readonly address: string | null
   readonly process: string | null
-  readonly audience: 'machine' | 'lan' | 'everyone'
+  readonly audience: 'machine' | 'lan' | 'everyone' | 'users' | 'app' | 'nobody'
+  readonly added_by: string | null
+  /** These three are for a link or a shared network. */
+  readonly direction?: 'in' | 'out' | 'both' | 'none'
+  readonly owner?: string | null
+  readonly own_link?: boolean
 }
 
 export interface Detail {

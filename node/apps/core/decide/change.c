@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/core/access/ledger.h"
+#include "node/apps/core/access/name_hold.h"
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/change_parts.h"
 #include "node/apps/core/decide/change_protect.h"
@@ -33,8 +35,9 @@ static bool cancel(const struct change *c)
 static bool destroy(const struct change *c)
 {
     Fly__V1__App *app = &c->d->app;
+    const bool existed = app_exists(app);
 
-    if (app_exists(app)) {
+    if (existed) {
         app->ending = app->current != NULL ? app->current : app->rollout->release;
     }
     draft_set_current(c->d, NULL);
@@ -43,12 +46,21 @@ static bool destroy(const struct change *c)
     standbys_end(c->d);
     app->generation++;
     app->destroyed_ms = app_end_time_ms(app, c->v->wall_ms);
+    if (existed && (c->v->records_entrances || app->name_hold != NULL)) {
+        name_hold_add(c->d, c->q->purge ? 0 : app->destroyed_ms);
+    }
     app->last_number = 0;
     app->stopped = app->unmanaged = app->public_ports = false;
     app->follow = NULL;
     app->n_restarts = app->n_snapshots = 0;
     app->n_slots = app->n_keepers = app->n_discarded = app->n_collaborators = 0;
     (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED, "destroyed the app");
+    return true;
+}
+
+static bool free_name(const struct change *c)
+{
+    name_hold_remove(c->d, c->q->trashed_ms);
     return true;
 }
 
@@ -94,7 +106,8 @@ static bool is_follow_progress(const Fly__V1__ChangeAppRequest *q)
 
 bool app_change_is_step(const Fly__V1__ChangeAppRequest *q)
 {
-    return is_follow_progress(q) || q->change == FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY;
+    return is_follow_progress(q) || q->change == FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY ||
+           q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME;
 }
 
 static bool follow(const struct change *c)
@@ -187,6 +200,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE] = {change_restoring, false, true, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC] = {change_public, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_ROTATE_HOOK] = {rotate_hook, false, false, false},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME] = {free_name, true, false, true},
 };
 
 static bool permits(const struct change *c, const struct rule *rule)
@@ -270,6 +284,7 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
     const struct change c = {d, v, q, caller, planned, refusal};
     const struct rule *rule = &rules[q->change];
     const bool unmanages = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE;
+    const struct entrance_actor actor = {caller->subject, caller->admin};
 
     planned->count = 0;
     if (!q->dry_run && app_has_change(&d->app, q->id)) {
@@ -281,10 +296,14 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
     if (app_is_unmanaged(&d->app) && !unmanages) {
         adopt_now(d, v);
     }
+    ledger_update(d, v);
+    const bool existed = app_exists(&d->app);
     if (!is_ready_for(&c, rule) || !change_spares_restore(&c) || !change_spares_standbys(&c) ||
-        !change_public_is_allowed(&c) || !change_public(&c) || !rule->apply(&c)) {
+        !change_public_is_valid(&c) || !entrance_rule_for_request(actor, &d->app, q, refusal) ||
+        !change_public(&c) || !rule->apply(&c)) {
         return false;
     }
+    ledger_record(d, v, actor, q, existed);
     change_resume_protection(&c);
     if (app_change_is_step(q)) {
         draft_sign_step(d, v->step_id);

@@ -26,7 +26,7 @@ bool change_move(const struct change *c);
 bool change_stop(const struct change *c);
 bool change_restart(const struct change *c);
 bool change_summary(const struct change *c);
-bool change_public_is_allowed(const struct change *c);
+bool change_public_is_valid(const struct change *c);
 bool change_public(const struct change *c); /* applies `public_ports`, before any other rule */
 bool change_may_restore(const struct change *c);
 bool change_restoring(const struct change *c); /* stores or ends App.restoring */

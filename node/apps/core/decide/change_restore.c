@@ -29,8 +29,7 @@ static void take_settings(const struct change *c, bool existed)
         d->collaborators[i] = saved->collaborators[i];
     }
     d->app.n_collaborators = saved->n_collaborators;
-    /* After a destroy, the backup may be older than the decision to end the public access. */
-    d->app.public_ports = saved->public_ports && d->app.generation == 0 && c->v->may_regroup;
+    d->app.public_ports = saved->public_ports && c->v->may_regroup;
     if (saved->protection != NULL && c->v->may_regroup &&
         change_times_are_valid(saved->protection->interval_ms, saved->protection->failover_s) &&
         saved->protection->interval_ms != 0 && saved->protection->failover_s != 0) {

@@ -1,5 +1,6 @@
 #include "node/apps/core/decide/plan.h"
 
+#include "node/apps/core/access/ledger.h"
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/rollout.h"
 #include "node/apps/core/services/services.h"
@@ -54,7 +55,7 @@ bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
     if (!app_exists(app)) {
         return app->stop_depth == 0;
     }
-    if (app->rollout != NULL || app->unmanaged || services_wait(app) ||
+    if (app->rollout != NULL || app->unmanaged || services_wait(app) || ledger_is_due(app, v) ||
         !standbys_are_steady(app, v) || !protection_is_steady(app, v) || !pause_is_steady(app, v)) {
         return false;
     }
@@ -95,6 +96,11 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
     if (app_is_unmanaged(app)) {
         adopt_when_stable(d, v, timers);
     } else if (app_exists(app)) {
+        if (!ledger_observe(d, v)) {
+            rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED, "",
+                         "this version of flyrpc would open the app to other users again: upgrade "
+                         "flyrpc, or deploy with --open first");
+        }
         services_step(d, v, timers);
         if (app->rollout != NULL) {
             rollout_step(d, v, timers);
@@ -111,6 +117,7 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
             protection_plan(d, v, NULL, 0);
         }
     }
+    ledger_update(d, v);
     if (d->changed) {
         draft_sign_step(d, v->step_id);
     }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "node/apps/core/access/entrances.h"
+
 struct walk {
     const Fly__V1__App *start;
     links_find *find;
@@ -28,7 +30,8 @@ static void add_targets(const struct walk *w, const Fly__V1__App *from, const Fl
         const Fly__V1__AppProcess *p = from->current->processes[i];
         for (size_t k = 0; p->count > 0 && k < p->n_links; k++) {
             const Fly__V1__App *target = w->find(w->user, p->links[k], from->owner);
-            if (target == NULL || is_reached(w, target)) {
+            if (target == NULL || !entrances_link_admits(from, target->name, target->owner) ||
+                is_reached(w, target)) {
                 continue;
             }
             if (out->count == LINKS_REACHED_MAX) {

@@ -4,13 +4,12 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "node/runtime/agent/trash/app_id.h"
 #include "node/runtime/agent/trash/pins.h"
 #include "node/runtime/agent/trash/trash.h"
 #include "proto/base/check.h"
@@ -80,18 +79,6 @@ void trash_purge_app(struct agent *a, const char *owner, const char *name, int64
     free(pinned.digests);
 }
 
-/* Every host derives the same id. */
-static void derive_id(struct trash_entry *entry)
-{
-    char text[3 * TRASH_NAME_SIZE];
-    uint8_t hash[crypto_generichash_BYTES_MIN];
-
-    (void)snprintf(text, sizeof text, "%s %s %" PRId64, entry->owner, entry->name,
-                   entry->deleted_ms);
-    (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)text, strlen(text), NULL, 0);
-    fly_crockford_encode(fly_load_u64(hash) >> 4, TRASH_ID_DIGITS, entry->id);
-}
-
 /* False: errno. */
 static bool write_entry(int trash, struct trash_entry *entry, const Fly__V1__TrashedApp *app,
                         const struct workload_pins *pins)
@@ -125,7 +112,7 @@ void trash_keep_app(struct agent *a, const char *owner, const char *name,
     (void)fly_copy_string(entry.owner, sizeof entry.owner, owner);
     (void)fly_copy_string(entry.name, sizeof entry.name, name);
     (void)snprintf(entry.detail, sizeof entry.detail, "release %u", app->release->number);
-    derive_id(&entry);
+    trash_app_id(entry.owner, entry.name, entry.deleted_ms, entry.id);
     const struct timeline timeline = clock_watch_timeline();
     entry.written_ms = timeline_wall_ms(&timeline);
     if (trash_expires_ms(&entry, &timeline) <= entry.written_ms ||

@@ -73,7 +73,7 @@ struct vm {
     const char *user;        /* as the image names it; "" */
     const char *image_start; /* the folder where its program begins; "": / */
     const json_t *volumes;   /* {"source", "path"}, both absolute; or NULL */
-    const json_t *links;     /* {"name", "port"}; or NULL */
+    const json_t *links;     /* {"name", "port"} and perhaps "owner"; or NULL */
     bool open;               /* VMs of other users may have links to it */
     int64_t lease_ms;        /* lease.h; 0: it needs none */
     int64_t stop_timeout_ms; /* limits the drain, and then the wait after the stop signal */

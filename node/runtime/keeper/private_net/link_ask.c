@@ -219,6 +219,18 @@ static void on_answer(struct loop_watch *watch, uint32_t events)
     json_decref(answer);
 }
 
+/* NULL: the VM has no such link, or the link names no owner. */
+static json_t *link_owner(const struct vm *vm, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(vm->links); i++) {
+        const json_t *link = json_array_get(vm->links, i);
+        if (strcmp(json_string_value(json_object_get(link, "name")), name) == 0) {
+            return json_object_get(link, "owner");
+        }
+    }
+    return NULL;
+}
+
 static void ask_node(struct dial *dial)
 {
     static const char *const verbs[] = {[TCP] = NULL,
@@ -233,11 +245,13 @@ static void ask_node(struct dial *dial)
 
     dial->ask.direct = false;
     /* An older node takes every request with "name" for a TCP connection. */
-    json_t *request = json_pack("{s:s, s:s*, s:s, s:s, s:i, s:b, s:O*}", "vm", asker->vm->id, "do",
-                                verbs[dial->ask.kind], dial->ask.kind == TCP ? "name" : "host",
-                                name, "process", name == to.app ? to.process : "", "port",
-                                (int)dial->port, "linked", link_names_linked(&asker->names, name),
-                                "service", json_object_get(service_of(asker->vm), "process"));
+    json_t *request =
+        json_pack("{s:s, s:s*, s:s, s:s, s:i, s:b, s:O*, s:O*}", "vm", asker->vm->id, "do",
+                  verbs[dial->ask.kind], dial->ask.kind == TCP ? "name" : "host", name, "process",
+                  name == to.app ? to.process : "", "port", (int)dial->port, "linked",
+                  link_names_linked(&asker->names, name), "service",
+                  json_object_get(service_of(asker->vm), "process"), "link_owner",
+                  link_owner(asker->vm, name));
     if (send_request(dial, &node, SOCK_SEQPACKET, request)) {
         return;
     }

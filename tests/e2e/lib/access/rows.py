@@ -122,7 +122,8 @@ http("DELETE /v1/credentials", OWNER, "/v1/credentials?subject=ada&target={crede
 # --- administration ---
 rpc("Admin/ListJoinTokens Edge/PruneImages Edge/Tokens Notifications/Get Notifications/Set Notifications/SetHeartbeat",
     ADMIN)
-rpc("Admin/Reach", ADMIN)
+rpc("Admin/Reach Edge/Users", ADMIN)
+http("GET /v1/users", ADMIN)
 rpc("Admin/CreateJoinToken", ADMIN, {"roles": ["edge"]})
 rpc("Edge/Invite", ADMIN, {"subject": "new", "scope": "read"})
 rpc("Edge/CreateToken", ADMIN, {"subject": "somebody", "scope": "read"})

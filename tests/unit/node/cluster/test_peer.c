@@ -108,6 +108,7 @@ static const struct {
     {"fly.v1.Edge/Invite", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Edge/CreateToken", SOME, TOKEN_SCOPE_ALL, 0},
     {"fly.v1.Edge/Tokens", SOME, TOKEN_SCOPE_ADMIN, 0},
+    {"fly.v1.Edge/Users", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Edge/RevokeToken", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Admin/Members", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Admin/Slices", SOME, TOKEN_SCOPE_READ, 0},

@@ -32,7 +32,8 @@ static Fly__V1__AppProcess *processes[] = {
     PROCESS("web", 2, .web = 1, .n_links = 1, .links = (char *[]){"db"}),
     PROCESS("worker", 1, .web = 0), PROCESS("console", 0, .web = 0)};
 static Fly__V1__AppRelease release = {.number = 1, .n_processes = 3, .processes = processes};
-static const Fly__V1__App shop = {.current = &release};
+static Fly__V1__AppEntrances no_entrances;
+static const Fly__V1__App shop = {.owner = "ann", .current = &release, .entrances = &no_entrances};
 
 static const Fly__V1__App *find_app(const void *user, const char *owner, const char *name)
 {
@@ -77,7 +78,7 @@ static struct names *make(const struct given *given)
 
 #define LINK(NAME)                                                                                 \
     {                                                                                              \
-        "ann", "api", (NAME), "", .linked = true                                                   \
+        "ann", "api", (NAME), "", .linked = true, .own_created_ms = 9000                           \
     }
 #define FROM(APP, NAME, PROCESS)                                                                   \
     {                                                                                              \
@@ -133,6 +134,21 @@ static const struct {
      {VM("db", "bob", 0, HEALTHY), VM("db", "eve", 0, HEALTHY)},
      1,
      ""},
+    {"not of a user who took the name after the launch",
+     {"ann", "api", "db", "", .linked = true, .own_created_ms = 500},
+     {VM("db", "eve", 80, HEALTHY)},
+     0,
+     "no VM has this name"},
+    {"of the link's owner, whoever has the name",
+     {"ann", "api", "db", "", .linked = true, .link_owner = "bob"},
+     {VM("db", "eve", 80, HEALTHY), VM("db", "bob", 0, HEALTHY)},
+     2,
+     ""},
+    {"an app's link stays with its owner",
+     {"ann", "shop", "db", "", .linked = true, .own_created_ms = 9000},
+     {VM("db", "eve", 80, HEALTHY)},
+     0,
+     "no VM has this name"},
     {"an app's name means its main process", LINK("shop"), SHOP, 1, ""},
     {"an app without replicas is not another's VM",
      LINK("shop"),

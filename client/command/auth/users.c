@@ -1,0 +1,109 @@
+/* flyrpc users - lists the users of the cluster, with their apps and tokens. */
+#include <stdlib.h>
+
+#include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/lib/output/shape_user.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+enum { CELL_SIZE = 96, DATE_LENGTH = 10, NAMES_SHOWN = 4 };
+
+/* The caller frees the text. */
+static char *join(char *const *names, size_t count)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+
+    FLY_CHECK(out != NULL);
+    for (size_t i = 0; i < count && i < NAMES_SHOWN; i++) {
+        (void)fprintf(out, "%s%s", i > 0 ? "," : "", names[i]);
+    }
+    if (count > NAMES_SHOWN) {
+        (void)fprintf(out, " +%zu", count - NAMES_SHOWN);
+    }
+    FLY_CHECK(fclose(out) == 0);
+    return text;
+}
+
+static void describe_tokens(const Fly__V1__User *user, char out[static CELL_SIZE])
+{
+    char time[FLY_TIME_TEXT_SIZE];
+    int64_t last_ms = 0;
+
+    for (size_t i = 0; i < user->n_tokens; i++) {
+        const int64_t expires_ms = user->tokens[i]->expires_at_ms;
+        last_ms = expires_ms > last_ms ? expires_ms : last_ms;
+    }
+    fly_time_format(user->n_tokens > 0 ? last_ms : user->revoked_at_ms, time);
+    if (user->n_tokens > 0) {
+        (void)snprintf(out, CELL_SIZE, "%zu, until %.*s", user->n_tokens, DATE_LENGTH, time);
+    } else if (user->revoked_at_ms != 0) {
+        (void)snprintf(out, CELL_SIZE, "revoked on %.*s", DATE_LENGTH, time);
+    } else {
+        out[0] = '\0';
+    }
+}
+
+static void add_row(struct table *table, const Fly__V1__User *user)
+{
+    char *apps = join(user->apps, user->n_apps);
+    char *shared = join(user->shared_apps, user->n_shared_apps);
+    char *trashed = join(user->trashed_apps, user->n_trashed_apps);
+    char tokens[CELL_SIZE];
+
+    describe_tokens(user, tokens);
+    FLY_CHECK(table_add(table, (const char *const[]){user->name, apps, shared, trashed, tokens}));
+    free(apps);
+    free(shared);
+    free(trashed);
+}
+
+COMMAND_MAIN(command_users)
+{
+    static const struct table_column columns[] = {{"USER", false},
+                                                  {"APPS", false},
+                                                  {"COLLABORATES ON", false},
+                                                  {"IN THE TRASH", false},
+                                                  {"TOKENS", false}};
+    const struct command_spec spec = {
+        .name = "flyrpc users",
+        .doc = "Lists the users of the cluster, with their apps and valid tokens.\v"
+               "--json has every app and token. The tokens are those of 'flyrpc token list'. Needs "
+               "a token with scope admin.",
+    };
+    Fly__V1__UsersRequest request = FLY__V1__USERS_REQUEST__INIT;
+    struct rpc_reply *pages = NULL;
+    size_t page_count = 0;
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    json_t *users = json_array();
+    do {
+        struct rpc_reply *reply = command_next_page(&pages, &page_count);
+        if (command_call(&command, &rpc_edge_users, &request.base, false, reply, &code) != FLY_OK) {
+            break;
+        }
+        const Fly__V1__UsersReply *page = (const Fly__V1__UsersReply *)reply->message;
+        for (size_t i = 0; i < page->n_users; i++) {
+            add_row(table, page->users[i]);
+            (void)json_array_append_new(users, shape_user(page->users[i]));
+        }
+        request.after = page->next;
+    } while (request.after[0] != '\0');
+    if (code == EXIT_DONE && command.json) {
+        command_put_json_lines(json_incref(users));
+    } else if (code == EXIT_DONE) {
+        table_print(table, stdout);
+    }
+    json_decref(users);
+    table_destroy(table);
+    command_free_pages(pages, page_count);
+    return command_end(&command, code);
+}
