@@ -101,6 +101,7 @@ class App:
     public: bool = False
     collaborators: set = empty(set)
     protection_s: int = 0  # the interval; 0: off
+    max_loss_s: int = 0  # of the protection; 0: the default
     has_database: bool = False  # all its services have the secret from `flyrpc add`
     reaches_database: bool = False  # they also have the link
     follow: Follow = None
@@ -315,6 +316,7 @@ class Model:
                 facts["setting", app.name, "", "follow"] = (app.follow.by, app.follow.branch)
             if app.protection_s:
                 facts["protection", app.name, "", "interval"] = app.protection_s
+                facts["protection", app.name, "", "max_loss"] = app.max_loss_s
             for name, service in app.services.items():
                 own = {("service", "image"): service.image, ("setting", "replicas"): app.counts[name],
                        ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name),

@@ -106,6 +106,7 @@ class Observer:
             seen.facts["setting", name, "", "follow"] = (app["follow"]["by"], app["follow"]["branch"])
         if app["protection"]:
             seen.facts["protection", name, "", "interval"] = app["protection"]["interval_ms"] // 1000
+            seen.facts["protection", name, "", "max_loss"] = (app["protection"]["max_loss_ms"] or 0) // 1000
         settings = {each["name"]: each for each in config["processes"]}
         for process in app["processes"]:
             own = self.read_service(seen, name, process, settings[process["name"]])

@@ -1,7 +1,8 @@
-"""Turns an app's protection on and off."""
+"""Turns an app's protection on and off, and promotes its standby."""
 import json
+import time
 
-from failure import Violation
+from failure import NotYet, Violation, eventually
 from turn import operation
 
 INTERVALS_S = (1, 5)
@@ -17,6 +18,9 @@ def protect(t):
     app, t.explicit = t.pick_app(), True
     app.protection_s = t.pick("interval", INTERVALS_S)
     words, before = ["protect", app.name, "--interval", f"{app.protection_s}s"], replicas(t)
+    if max_loss_s := t.pick("max_loss", [None, None, 20, 300]):
+        app.max_loss_s = max_loss_s
+        words += ["--max-loss", f"{max_loss_s}s"]
     runs = all(map(app.runs, app.services))
     if not t.may_change():
         t.send(words, allowed=False)
@@ -37,5 +41,37 @@ def protect(t):
 def unprotect(t):
     app, t.explicit = t.pick_app(), True
     t.require(app.protection_s)
-    app.protection_s = 0
+    app.protection_s = app.max_loss_s = 0
     t.send(["protect", app.name, "--off"], allowed=t.user == app.owner)
+
+
+def group_of(t, volume):
+    listed = json.loads(t.driver.output(t.app.owner, "volume", "list", "--json"))
+    return next(each for each in listed if each["name"] == volume)["standby"]
+
+
+@operation(weight=0)
+def force_promotion(t):
+    """The standby has every write by then, so all files must be there afterwards."""
+    app, t.explicit = t.pick_app(), True
+    t.require(app.protection_s and len(t.cluster.hosts) > 1 and all(map(app.runs, app.services)))
+    volume, began = t.pick("volume", sorted(app.volumes())), time.monotonic()
+
+    def has_every_write():
+        group = group_of(t, volume)
+        age_ms = group and group["copy"] and group["copy"]["age_ms"]
+        if age_ms is None or not group["failover_armed"] or age_ms > (time.monotonic() - began - 1) * 1000:
+            raise NotYet("the standby of a protected app does not catch up", json.dumps(group))
+        return group
+    before = eventually(has_every_write, 120)
+    t.alarms.allow_alerts()
+    t.send(["volume", "promote", volume, "--force", "--yes"], allowed=t.user == app.owner)
+    after = group_of(t, volume)
+    if after["primary"] != before["primary" if t.refused else "machine"]:
+        raise Violation("a forced promotion ends with the wrong primary", json.dumps([before, after]))
+
+    def is_reported():
+        if not any(call["event"] == "standby_promoted" and call["received"] > began for call in t.alarms.webhook.calls):
+            raise NotYet("the webhook misses a promotion", volume)
+    if not t.refused:
+        eventually(is_reported, 90)
