@@ -148,7 +148,8 @@ static bool host_has_room(void)
     return host_space_read(".", &host) && host.spare_bytes > 0;
 }
 
-/* Only a new mount can write again. */
+/* Only a new mount can write again. After lost writes, the page cache differs from the volume, and
+ * programs such as Redis refuse writes until they restart. */
 static void on_volume_failed(struct volume_mounts *volumes)
 {
     struct keeper *k = FLY_CONTAINER(volumes, struct keeper, root.volumes);

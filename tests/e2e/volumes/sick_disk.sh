@@ -42,6 +42,16 @@ expect_equal "$(xargs <"$out")" "first second" "the file"
 wait_for 60 "the app to be healthy" health_is healthy
 wait_for 60 "doctor to find enough space" doctor_says "hosts with enough free disk space: 1"
 
+step "a full host loses writes that were not synced, and the program restarts once there is room"
+inside 'head -c 20000000 /dev/urandom >/v/large && touch /dev/shm/first-run' || fail "cannot write"
+fill_disk "$disk"
+! inside 'sync /v/large' || fail "a full host has stored the file"
+logs_lost_writes() { flyrpc logs shop 2>"$err" </dev/null | grep -F "writes to the volume at /v have failed" >"$out"; }
+wait_for 60 "the log to name the lost writes" logs_lost_writes
+rm "$disk"/filler*
+wait_for 90 "a restart" inside '[ ! -e /dev/shm/first-run ] && echo third >>/v/photo && sync /v/photo'
+wait_for 60 "the app to be healthy" health_is healthy
+
 step "the host runs out of inodes"
 mkdir "$disk/many"
 (cd "$disk/many" && seq "$(($(df --output=iavail . | tail -n 1) - 5000))" | xargs touch)

@@ -208,7 +208,7 @@ enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_err
     const bool volumes = json_array_size(vm->volumes) > 0;
     enum fly_status status = FLY_OK;
 
-    if (volume_mounts_find_failed(&root->volumes) != NULL) { /* a new mount replays the journal */
+    if (volume_mounts_need_remount(&root->volumes)) { /* a new mount replays the journal */
         root_close(root);
     }
     if ((shared_app || vm->layers != NULL || volumes) && access("bundle/" ROOT_FOLDER, F_OK) != 0) {

@@ -101,7 +101,17 @@ bool thin_open_shared(struct thin *thin, const char *image, const char *mount)
     *thin = (struct thin){.image = image, .shared = true, .default_blocks = DEFAULT_BLOCKS_MAX};
     (void)snprintf(thin->mount, sizeof thin->mount, "%s", mount);
     thin->open = find_loop(mount, &thin->loop) && read_setting(thin, "errors_count", &thin->errors);
+    if (thin->open) {
+        (void)thin_has_warned(thin);
+    }
     return thin->open;
+}
+
+bool thin_has_warned(struct thin *thin)
+{
+    const uint64_t before = thin->warnings;
+
+    return read_setting(thin, "warning_count", &thin->warnings) && thin->warnings > before;
 }
 
 bool thin_has_failed(const struct thin *thin)

@@ -22,6 +22,7 @@ struct thin {
     uint64_t default_blocks;  /* that ext4 withholds by itself */
     uint64_t withheld_blocks; /* now */
     uint64_t errors;          /* that the file system had recorded before this mount */
+    uint64_t warnings;        /* of the file system, at the previous thin_has_warned */
     uint64_t used_bytes;      /* at the previous check */
     bool host_full;           /* the VM cannot write, although its disk has free blocks */
     bool failed;              /* after an I/O error, the file system is read-only until remounted */
@@ -35,6 +36,9 @@ bool thin_open(struct thin *thin);
 bool thin_open_shared(struct thin *thin, const char *image, const char *mount);
 /* The present value for `failed`. */
 bool thin_has_failed(const struct thin *thin);
+/* Whether ext4 has logged a warning since the previous call, or since thin_open_shared. That is its
+ * only sign of a failed write of file contents, which leaves the file system writable. */
+bool thin_has_warned(struct thin *thin);
 /* Tries a write, which also finds a failure from before this mount, and an aborted journal that
  * ext4 has not counted yet. A failed file system stays read-only until its last mount is gone. */
 bool thin_refuses_writes(const struct thin *thin);

@@ -202,6 +202,14 @@ static int64_t check_volume(struct volume_mounts *m, struct mounted_volume *v)
                        "the volume at %s is read-only after a write error on the host", v->path);
         output_say(m->setup.output, text);
     }
+    if (v->is_thin && thin_has_warned(&v->thin) && (v->thin.host_full || v->told_full) &&
+        !v->lost_writes) {
+        v->lost_writes = true;
+        (void)snprintf(text, sizeof text,
+                       "writes to the volume at %s have failed: the host is out of disk space",
+                       v->path);
+        output_say(m->setup.output, text);
+    }
     if (v->thin.host_full && !v->told_full) {
         (void)snprintf(text, sizeof text,
                        "the volume at %s cannot grow: the host is out of disk space", v->path);
@@ -222,13 +230,23 @@ static int64_t check_all(struct volume_mounts *m)
     return next_ms;
 }
 
+bool volume_mounts_need_remount(const struct volume_mounts *m)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        if (m->list[i].lost_writes || has_failed(&m->list[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_check(struct loop_timer *timer)
 {
     struct volume_mounts *m = FLY_CONTAINER(timer, struct volume_mounts, check);
     const bool writes = m->life->alive || m->setup.child.pid != 0;
 
     loop_set(m->loop, timer, writes ? check_all(m) : DISK_SPACE_INTERVAL_MAX_MS);
-    if (volume_mounts_find_failed(m) != NULL) {
+    if (volume_mounts_need_remount(m)) {
         m->failed(m);
     }
 }

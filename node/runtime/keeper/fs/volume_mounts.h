@@ -29,6 +29,7 @@ struct mounted_volume {
     bool is_thin;
     bool told_full;
     bool told_failed;
+    bool lost_writes; /* while the host was full; the volume is still writable */
     struct thin thin; /* of any volume, since it also counts errors */
 };
 
@@ -39,7 +40,8 @@ struct volume_mounts {
     struct mounted_volume *list;
     size_t count;
     struct loop_timer check;
-    /* At each check while a volume is read-only. It may release the mounts. The caller sets it. */
+    /* At each check while a volume is read-only or has lost writes. It may release the mounts. The
+     * caller sets it. */
     void (*failed)(struct volume_mounts *m);
 };
 
@@ -58,6 +60,8 @@ enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *v
                                      int ids, struct fly_error *error);
 /* The path in the VM of a volume that an I/O error has made read-only; NULL: there is none. */
 const char *volume_mounts_find_failed(const struct volume_mounts *m);
+/* Whether a volume is read-only, or has lost writes while the host was full. */
+bool volume_mounts_need_remount(const struct volume_mounts *m);
 /* Before the caller unmounts them: unmounting flushes nothing while another VM has the volume. */
 void volume_mounts_flush(struct volume_mounts *m);
 /* After that: lets the next VM have them. */
