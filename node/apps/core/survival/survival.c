@@ -152,7 +152,7 @@ static void explain_lost_primary(const struct judge *j, const Fly__V1__AppStandb
     char text[APP_TEXT_SIZE];
 
     if (verdict.obstacle == PROMOTION_NO_COPY) {
-        object(j->out, RANK_DATA, "host %s %s, and no other host has a copy of volume %s",
+        object(j->out, RANK_DATA, "host %s %s, and no host that answers has a copy of volume %s",
                primary->name, state, entry->volumes[0]);
     } else if (verdict.obstacle == PROMOTION_CLEAR) {
         object(j->out, RANK_FAILING_OVER, "host %s %s, and volume %s is failing over",

@@ -136,7 +136,7 @@ static void test_one_group(void **state)
     reports[1].stale = true;
     assert_string_equal(expect_survival("", "only a user")->promotable, "data");
     lose_host(2, 1000);
-    assert_string_equal(expect_survival("", "no other host has a copy")->promotable, "");
+    assert_string_equal(expect_survival("", "no host that answers has a copy")->promotable, "");
 }
 
 /* `cause` NULL: an app that links to this one survives. */
