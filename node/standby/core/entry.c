@@ -15,6 +15,7 @@ static void forget_lag(Fly__V1__AppStandby *entry)
 {
     entry->promised_lag_ms = 0;
     entry->excess_lag_ms = 0;
+    entry->standby_shut_down = false;
 }
 
 static void set_primary(Fly__V1__AppStandby *entry, uint32_t slice, uint64_t epoch)
@@ -126,7 +127,8 @@ bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__Stand
 
 bool entry_is_steady(const Fly__V1__AppStandby *entry, bool primary_away)
 {
-    return entry->fence == 0 && !entry->shutting_down && !(entry->armed && primary_away);
+    return entry->fence == 0 && !entry->shutting_down && !entry->standby_shut_down &&
+           !(entry->armed && primary_away);
 }
 
 static enum entry_change hear(Fly__V1__AppStandby *entry, const struct entry_witness *witness,
@@ -164,6 +166,7 @@ struct findings {
     const struct entry_witness *primary;  /* NULL: it has not reported */
     const Fly__V1__StandbyReport *latest; /* of the highest later epoch; NULL: there is none */
     bool promotable;
+    bool refreshed; /* the standby has had a round since its node started */
     bool stale;
     bool doubted;
 };
@@ -180,6 +183,9 @@ static struct findings collect(const Fly__V1__AppStandby *entry, const struct en
         }
         if (view->witnesses[i].slice == entry->primary) {
             all.primary = &view->witnesses[i];
+        }
+        if (view->witnesses[i].slice == entry->standby) {
+            all.refreshed = report->time_ms != 0 && !report->age_estimated;
         }
         all.promotable = all.promotable || entry_can_promote(entry, report);
         all.stale = all.stale || report->stale;
@@ -225,6 +231,20 @@ static bool note_shutdown(Fly__V1__AppStandby *entry, const struct entry_view *v
     return entry->shutting_down != before;
 }
 
+/* Without the standby's host, the quorum may end before the primary can record its own shutdown. */
+static bool note_standby_shutdown(Fly__V1__AppStandby *entry, const struct entry_view *view,
+                                  bool refreshed)
+{
+    const bool before = entry->standby_shut_down;
+
+    if (view->standby_stops && view->tracks_lag && entry_failover_s(entry) != 0) {
+        entry->standby_shut_down = true;
+    } else if (!view->tracks_lag || (view->standby_stays && refreshed)) {
+        entry->standby_shut_down = false;
+    }
+    return entry->standby_shut_down != before;
+}
+
 /* A promise must be about this version of the record, but any report may withdraw one. */
 static bool note_lag(Fly__V1__AppStandby *entry, const struct entry_view *view,
                      const struct entry_witness *primary)
@@ -258,8 +278,9 @@ enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view
         entry_lift_fence(entry);
     }
     const bool noted_shutdown = note_shutdown(entry, view, found.primary);
+    const bool noted_standby = note_standby_shutdown(entry, view, found.refreshed);
     const bool noted_lag = note_lag(entry, view, found.primary);
-    if (lifts || noted_shutdown || noted_lag) {
+    if (lifts || noted_shutdown || noted_standby || noted_lag) {
         return ENTRY_ADJUSTED;
     }
     for (size_t i = 0; i < view->count; i++) {

@@ -60,6 +60,8 @@ struct entry_view {
     bool tracks_lag;    /* no member predates SOFTWARE_LOSS_BOUND */
     bool primary_stops; /* its host is shutting down */
     bool primary_stays; /* its host has this version of the record, and is not shutting down */
+    bool standby_stops; /* the same two, of the standby's host */
+    bool standby_stays;
 };
 
 enum entry_change {

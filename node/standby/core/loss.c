@@ -84,6 +84,8 @@ struct loss loss_judge(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyR
         loss.verdict = LOSS_SHUT_DOWN;
     } else if (!is_current(entry, copy, tracks_lag)) {
         loss.verdict = LOSS_BEHIND;
+    } else if (entry->standby_shut_down) {
+        loss.verdict = LOSS_STANDBY_SHUT_DOWN;
     }
     return loss;
 }

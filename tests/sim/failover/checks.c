@@ -26,7 +26,7 @@ void check_leases(struct cluster *c)
             (m->tracked && m->vm_runs && m->lease_ms <= c->w.now_ms) ||
             (replicas_serve(c, i, WORKER, MAIN) && replica_ms <= c->w.now_ms + TICK_MS);
         /* a fence takes a read to lift, and the lease another one */
-        const bool could_renew = c->w.now_ms >= c->peers[i].mended_ms + 2 * (int64_t)SECOND;
+        const bool could_renew = c->w.now_ms >= c->peers[i].recovered_ms + 2 * (int64_t)SECOND;
         check(&c->w, !ends || !is_healthy(c, i) || is_sick(c, i) || !could_renew,
               "n%d is healthy, and loses its lease", i);
     }
@@ -70,7 +70,8 @@ void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1
 /* After a single event, the standby is current whatever the record says. */
 static bool may_fail_over(const struct cluster *c, const Fly__V1__AppStandby *e)
 {
-    return e->armed && (!c->overlapped || (e->promised_lag_ms != 0 && !e->shutting_down));
+    return e->armed && (!c->overlapped ||
+                        (e->promised_lag_ms != 0 && !e->shutting_down && !e->standby_shut_down));
 }
 
 /* A slow disk delays every step, and a slow node may renew its lease just often enough. */
@@ -188,8 +189,9 @@ bool has_current_standby(const struct cluster *c)
     check(&c->w, c->stored[SHOP]->n_standbys == 1 && e->n_volumes == (c->is_whole ? 2U : 1U),
           "the shop's volumes are not in one group");
     return e->armed && (e->promised_lag_ms != 0 || c->w.has_old_nodes) && !e->shutting_down &&
-           e->fence == 0 && e->move == 0 && c->peers[e->standby - 1].member && d->has_copy &&
-           d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
+           !e->standby_shut_down && e->fence == 0 && e->move == 0 &&
+           c->peers[e->standby - 1].member && d->has_copy && d->copy.epoch == e->epoch &&
+           copy_is_complete(&d->copy);
 }
 
 bool is_protected(const struct cluster *c)

@@ -72,11 +72,11 @@ struct peer {
     bool member; /* it has joined, and is not revoked */
     bool left;   /* its node said good-bye */
     bool isolated;
-    int64_t mended_ms;  /* when its isolation ended */
-    int64_t stall_ms;   /* its duty runs only briefly once in this time; 0: all the time */
-    bool halts;         /* its host powers off once the node has stopped */
-    int64_t start_ms;   /* when its node starts; 0: not by itself */
-    int64_t silence_ms; /* after which the others declare it dead */
+    int64_t recovered_ms; /* when its isolation ended */
+    int64_t stall_ms;     /* its duty runs only briefly once in this time; 0: all the time */
+    bool halts;           /* its host powers off once the node has stopped */
+    int64_t start_ms;     /* when its node starts; 0: not by itself */
+    int64_t silence_ms;   /* after which the others declare it dead */
     uint16_t choice;
     uint32_t seat;
     int64_t seated_ms; /* when its etcd member started */
@@ -197,6 +197,8 @@ void tick(struct cluster *c);
 void play_episode(struct cluster *c);
 /* The shop's standby fails or shuts down, and then its primary does. The standby is back first. */
 void play_double_fault(struct cluster *c);
+/* As automatic upgrades cause it: all hosts reboot within seconds, and the primary returns last. */
+void play_joint_reboot(struct cluster *c);
 /* The host of the shop's standby stays off until the cluster has chosen another one. */
 void play_long_absence(struct cluster *c);
 /* The first node is removed while the slices are local. */

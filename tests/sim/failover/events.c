@@ -253,7 +253,7 @@ static bool any_is_down(const struct cluster *c)
 /* --- recovery --- */
 
 /* A failed disk works again after a power cycle, as if its cable had been loose. */
-static void mend(struct cluster *c, int node)
+static void recover_host(struct cluster *c, int node)
 {
     struct peer *p = &c->peers[node];
     struct ailments *ailments = &c->w.hosts[node].ailments;
@@ -271,7 +271,7 @@ static void mend(struct cluster *c, int node)
     if (p->member && p->m.phase == OFF && p->start_ms == 0) {
         p->start_ms = c->w.now_ms + between(c, 0, 5 * SECOND);
     }
-    p->mended_ms = was_apart ? c->w.now_ms : p->mended_ms;
+    p->recovered_ms = was_apart ? c->w.now_ms : p->recovered_ms;
     p->isolated = false;
     p->stall_ms = 0;
     *ailments = (struct ailments){.disk_failed = false};
@@ -283,7 +283,7 @@ static void heal(struct cluster *c)
 
     for (int i = 0; i < (int)c->w.count; i++) {
         struct peer *p = &c->peers[i];
-        mend(c, i);
+        recover_host(c, i);
         if (p->m.phase == SERVING && council_is_local(p->choice) && chance(c, 100) &&
             seats_choose(c, i, false)) {
             trace(c, "== n%d gets `store together`", i);
@@ -359,7 +359,8 @@ static bool shop_waits(const struct cluster *c)
 {
     const Fly__V1__AppStandby *e = entry_of(c->stored[SHOP]);
 
-    return e != NULL && e->fence != 0 && (e->shutting_down || e->excess_lag_ms != 0);
+    return e != NULL && e->fence != 0 &&
+           (e->shutting_down || e->standby_shut_down || e->excess_lag_ms != 0);
 }
 
 /* No single event may cost a healthy host its lease. Neither may a planned one while other hosts
@@ -394,7 +395,7 @@ void play_episode(struct cluster *c)
           "a planned event has caused a failover");
     if (chance(c, 600)) { /* one host is back before the others */
         c->overlapped = true;
-        mend(c, early);
+        recover_host(c, early);
         wait_ms(c, between(c, 10, 60) * SECOND);
     }
     if (!is_orderly) {
@@ -422,7 +423,32 @@ void play_double_fault(struct cluster *c)
         tick(c);
     }
     wait_ms(c, between(c, 0, 40 * SECOND));
-    mend(c, standby);
+    recover_host(c, standby);
+    wait_ms(c, between(c, 20, 60) * SECOND);
+    c->tally->waits += shop_waits(c);
+    await_protection(c);
+}
+
+void play_joint_reboot(struct cluster *c)
+{
+    const int primary = (int)entry_of(c->stored[SHOP])->primary - 1;
+    const int first = between(c, 0, (int)c->w.count - 1);
+
+    c->tally->episodes++;
+    c->excused = c->overlapped = true;
+    for (int i = 0; i < (int)c->w.count; i++) {
+        const int node = (first + i) % (int)c->w.count;
+        if (c->peers[node].m.phase == SERVING) {
+            happen(c, SHUT_DOWN, node);
+            wait_ms(c, between(c, 0, 12 * SECOND));
+        }
+    }
+    wait_ms(c, EVACUATE_MS);
+    for (int i = 0; i < (int)c->w.count; i++) {
+        if (i != primary) {
+            recover_host(c, i);
+        }
+    }
     wait_ms(c, between(c, 20, 60) * SECOND);
     c->tally->waits += shop_waits(c);
     await_protection(c);

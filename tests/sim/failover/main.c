@@ -140,6 +140,8 @@ static void run(struct cluster *c)
             play_lost_root(c);
         } else if (c->has[SHOP] && chance(c, 200)) {
             play_double_fault(c);
+        } else if (c->has[SHOP] && chance(c, 80)) {
+            play_joint_reboot(c);
         } else {
             play_episode(c);
         }

@@ -140,8 +140,10 @@ bool groups_miss_shutdown(const Fly__V1__App *app, uint32_t slice)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
         const Fly__V1__AppStandby *entry = app->standbys[i];
-        if (entry->primary == slice && entry->failover_s != 0 && !entry->suspended &&
-            !entry->shutting_down) {
+        if (entry->failover_s == 0 || entry->suspended || entry->shutting_down) {
+            continue;
+        }
+        if (entry->primary == slice || (entry->standby == slice && !entry->standby_shut_down)) {
             return true;
         }
     }

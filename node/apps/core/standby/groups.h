@@ -35,8 +35,8 @@ bool groups_include(const Fly__V1__AppStandby *entry, const Fly__V1__AppProcess 
 bool groups_stand_by(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice);
 /* Whether the group moves to its standby when its primary shuts down. */
 bool groups_evacuate(const Fly__V1__AppStandby *entry);
-/* Whether the host is a primary with failover whose shutdown the record does not show. If the host
- * stopped now, a failover could promote a copy that lacks its last writes. */
+/* Whether the host is a primary or a standby with failover whose shutdown the record does not show.
+ * If the host stopped now, a failover could promote a copy that lacks the primary's last writes. */
 bool groups_miss_shutdown(const Fly__V1__App *app, uint32_t slice);
 /* Whether a host that shuts down should wait for a move: one in progress, or with `undecided` also
  * one that the coordinator may still begin. */

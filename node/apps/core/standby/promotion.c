@@ -43,6 +43,9 @@ static enum promotion_obstacle find_obstacle(const Fly__V1__App *app, const stru
     if (loss == LOSS_SHUT_DOWN) {
         return PROMOTION_SHUT_DOWN;
     }
+    if (loss == LOSS_STANDBY_SHUT_DOWN) {
+        return PROMOTION_STANDBY_SHUT_DOWN;
+    }
     return loss == LOSS_BEHIND || report->stale ? PROMOTION_BEHIND : PROMOTION_CLEAR;
 }
 
@@ -93,6 +96,17 @@ void promotion_describe_loss(const Fly__V1__StandbyPromotion *promotion,
                                                : "");
 }
 
+static const char *standby_clause(enum promotion_obstacle obstacle)
+{
+    if (obstacle == PROMOTION_BEHIND) {
+        return ", whose standby was behind";
+    }
+    if (obstacle == PROMOTION_STANDBY_SHUT_DOWN) {
+        return ", whose standby had shut down";
+    }
+    return obstacle == PROMOTION_LACKS_VOLUME ? ", whose standby lacks a volume" : "";
+}
+
 static void explain_wait(const struct app_view *v, const Fly__V1__AppStandby *entry,
                          const struct promotion_verdict *verdict, char out[static APP_TEXT_SIZE])
 {
@@ -100,18 +114,14 @@ static void explain_wait(const struct app_view *v, const Fly__V1__AppStandby *en
     const char *state = verdict->obstacle == PROMOTION_SHUT_DOWN ? "shut down without a handover"
                         : primary->report != NULL && !primary->disk_failed ? "cannot serve"
                                                                            : host_absence(primary);
-    const char *reason = verdict->obstacle == PROMOTION_BEHIND ? ", whose standby was behind"
-                         : verdict->obstacle == PROMOTION_LACKS_VOLUME
-                             ? ", whose standby lacks a volume"
-                             : "";
     char span[PROMOTION_SPAN_SIZE];
 
     promotion_format_span(verdict->loss.span_ms, span);
     (void)snprintf(out, APP_TEXT_SIZE,
                    "host %.40s %s, and only a user can promote volume %.40s%s: `flyrpc volume "
                    "promote %.63s%s` loses %s %s of writes",
-                   primary->name, state, entry->volumes[0], reason, entry->volumes[0],
-                   primary->report != NULL ? " --force" : "",
+                   primary->name, state, entry->volumes[0], standby_clause(verdict->obstacle),
+                   entry->volumes[0], primary->report != NULL ? " --force" : "",
                    verdict->loss.estimated ? "an estimated" : "up to", span);
 }
 
@@ -145,6 +155,8 @@ void promotion_explain(const struct app_view *v, const Fly__V1__AppStandby *entr
         [PROMOTION_SUSPENDED] = "cannot fail over until three nodes use etcd",
         [PROMOTION_NO_LEASE] = "is on a host that has no lease yet",
         [PROMOTION_SHUT_DOWN] = "cannot fail over until its standby has the writes of a shutdown",
+        [PROMOTION_STANDBY_SHUT_DOWN] =
+            "cannot fail over until its standby is back from a shutdown",
     };
     const bool is_lost = view_host(v, entry->primary)->up == NULL || entry->fence != 0;
 
@@ -218,7 +230,7 @@ void promotion_apply(struct app_draft *d, const struct app_view *v, Fly__V1__App
     promotion->max_loss_ms = loss_bound_ms(entry);
     promotion->unleased = !entry->armed;
     promotion->loss_estimated = loss.estimated;
-    promotion->shutting_down = entry->shutting_down;
+    promotion->shutting_down = entry->shutting_down || entry->standby_shut_down;
 
     entry_promote(entry, host->slice);
     standbys_keep_copied(entry, report);

@@ -20,6 +20,7 @@ enum promotion_obstacle {
     PROMOTION_SUSPENDED,
     PROMOTION_NO_LEASE, /* the primary has not confirmed one yet */
     PROMOTION_SHUT_DOWN,
+    PROMOTION_STANDBY_SHUT_DOWN,
     PROMOTION_BEHIND,
 };
 

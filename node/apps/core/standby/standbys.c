@@ -109,7 +109,9 @@ static enum entry_change decide(const Fly__V1__App *app, const struct app_view *
                                 Fly__V1__AppStandby *entry)
 {
     const struct app_host *primary = view_host(v, entry->primary);
+    const struct app_host *standby = view_host(v, entry->standby);
     const bool stops = primary->up != NULL && primary->up->evacuating;
+    const bool standby_stops = standby->up != NULL && standby->up->evacuating;
     struct entry_witness witnesses[WITNESSES_MAX];
     Fly__V1__StandbyReport copy;
     struct entry_view view = {.witnesses = witnesses,
@@ -118,7 +120,9 @@ static enum entry_change decide(const Fly__V1__App *app, const struct app_view *
                               .store = v->store,
                               .tracks_lag = v->tracks_lag,
                               .primary_stops = stops,
-                              .primary_stays = !stops && host_acts(primary, app)};
+                              .primary_stays = !stops && host_acts(primary, app),
+                              .standby_stops = standby_stops,
+                              .standby_stays = !standby_stops && host_acts(standby, app)};
 
     for (size_t i = 0; i < v->host_count && view.count < WITNESSES_MAX; i++) {
         const struct app_host *host = &v->hosts[i];
