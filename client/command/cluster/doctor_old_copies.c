@@ -36,7 +36,7 @@ static void look_at_lead(struct doctor *d, const Fly__V1__VolumeGroup *g,
 }
 
 /* The primary puts the standby's name before that host's errors. */
-static bool standby_lacks_space(const Fly__V1__VolumeGroup *g)
+bool doctor_standby_lacks_space(const Fly__V1__VolumeGroup *g)
 {
     char prefix[DOCTOR_TEXT_SIZE];
 
@@ -50,7 +50,7 @@ static void look_at_space(struct doctor *d, const Fly__V1__VolumeGroup *g,
     char size[FLY_TIME_TEXT_SIZE];
     char fix[DOCTOR_TEXT_SIZE];
 
-    if (strcmp(copy->machine, g->standby_machine) != 0 || !standby_lacks_space(g)) {
+    if (strcmp(copy->machine, g->standby_machine) != 0 || !doctor_standby_lacks_space(g)) {
         return;
     }
     fly_size_format(copy->size_bytes, size);

@@ -7,5 +7,7 @@
 
 /* `list` NULL: the cluster did not answer. */
 void doctor_check_old_copies(struct doctor *d, const Fly__V1__ListStandbysReply *list);
+/* Whether the group's last round has failed for lack of disk space on the standby's host. */
+bool doctor_standby_lacks_space(const Fly__V1__VolumeGroup *g);
 
 #endif

@@ -11,6 +11,28 @@
 
 enum { BEHIND_MIN_MS = 30000 }; /* for nodes before 0.15.0, which report no bound */
 
+static void advise(const Fly__V1__VolumeGroup *g, bool is_silent, char out[static DOCTOR_TEXT_SIZE])
+{
+    const char *first = "see flyrpc volume list";
+
+    if (is_silent) {
+        first = "start the standby's host, wait ten minutes for a spare host to replace it";
+    } else if (doctor_standby_lacks_space(g)) {
+        first = "free disk space on the standby's host, where the trash may hold an old copy "
+                "(flyrpc trash list)";
+    } else if (strncmp(g->cause, "volume '", strlen("volume '")) == 0 &&
+               strstr(g->cause, "does not exist on the host") != NULL) {
+        (void)snprintf(out, DOCTOR_TEXT_SIZE,
+                       "mount the disk that has the volume on %.63s, or use the standby: flyrpc "
+                       "volume promote %.63s --force",
+                       g->machine, g->volumes[0]);
+        return;
+    }
+    (void)snprintf(out, DOCTOR_TEXT_SIZE,
+                   "%s, or choose another host: flyrpc volume standby %.63s --to MACHINE", first,
+                   g->volumes[0]);
+}
+
 static void look_at_group(struct doctor *d, const Fly__V1__VolumeGroup *g)
 {
     const bool is_silent = strcmp(g->state, "unknown") == 0;
@@ -26,17 +48,13 @@ static void look_at_group(struct doctor *d, const Fly__V1__VolumeGroup *g)
         }
         return;
     }
-    (void)snprintf(fix, sizeof fix,
-                   "%s, or choose another host: flyrpc volume standby %.63s --to MACHINE",
-                   is_silent ? "start the standby's host, wait ten minutes for a spare host to "
-                               "replace it"
-                             : "see flyrpc volume list",
-                   g->volumes[0]);
+    const char *state = is_behind ? "behind" : "incomplete";
+    const char *cause = is_silent ? "" : g->cause;
+    advise(g, is_silent, fix);
     doctor_put(d, "volumes",
-               doctor_text(d, "the standby of volume %.63s of %.63s is %s", g->volumes[0], g->owner,
-                           is_silent   ? "unreachable"
-                           : is_behind ? "behind"
-                                       : "incomplete"),
+               doctor_text(d, "the standby of volume %.63s of %.63s is %s%s%.200s", g->volumes[0],
+                           g->owner, is_silent ? "unreachable" : state,
+                           cause[0] != '\0' ? ": " : "", cause),
                fix);
     doctor_alert(d, ALERT_KEY, g->owner, g->app);
 }
