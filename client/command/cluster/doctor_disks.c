@@ -39,12 +39,13 @@ void doctor_check_failed_disks(struct doctor *d, const Fly__V1__MembersReply *al
                        "on %s: see the errors with sudo dmesg, then switch the machine off, and "
                        "repair or replace its disk",
                        m->name);
-        doctor_put(d, "host disks",
-                   doctor_text(d,
-                               "the disk of %s has failed: it returns I/O errors or has turned "
-                               "read-only, so the host renews no leases and takes no replicas",
-                               m->name),
-                   fix);
+        doctor_put(
+            d, "host disks",
+            doctor_text(d,
+                        "the disk of %s has failed: it returns I/O errors, hangs, or has "
+                        "turned read-only, so the host renews no leases and takes no replicas",
+                        m->name),
+            fix);
         doctor_alert(d, "failed_disk:%s", m->name);
         doctor_mark_overdue(d); /* the node has already seen it several times */
     }

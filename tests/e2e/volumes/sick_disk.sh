@@ -1,6 +1,6 @@
 #!/bin/bash
 # A volume that turns read-only is reported, and works again once its host has room. `doctor` tells a full disk, a lack
-# of inodes and a failed disk apart.
+# of inodes and a failed or hanging disk apart.
 # Labels: slow no-asan cost=30
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
@@ -58,8 +58,15 @@ mkdir "$disk/many"
 wait_for 60 "doctor to miss the inodes" doctor_says "has run out of inodes"
 rm -r "$disk/many"
 
-step "the disk fails"
+step "the disk hangs, and then works again"
 expect_exit 0 flyrpc stop shop --wait
+fsfreeze --freeze "$disk"
+wait_for 90 "the node to notice the hang" grep -q ' disk\.failed ' "$tmp/one/log"
+fsfreeze --unfreeze "$disk"
+wait_for 20 "doctor to name the hang" doctor_says "has failed: it returns I/O errors, hangs"
+wait_for 120 "the host to return" doctor_says "hosts with enough free disk space: 1"
+
+step "the disk fails"
 fail_disk "$disk"
 wait_for 60 "doctor to name the failure" doctor_says "has failed: it returns I/O errors"
 expect_equal "$code" 1 "the exit code of doctor"

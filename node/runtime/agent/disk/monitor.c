@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "node/runtime/agent/disk/verdict.h"
@@ -27,7 +29,24 @@ struct disk_monitor {
     int stop; /* an eventfd */
     atomic_int error;
     atomic_bool full;
+    _Atomic int64_t probe_began_ms; /* by awake_ms; 0: the thread is between two probes */
 };
+
+/* A probe does not hang while the machine is suspended. */
+static int64_t awake_ms(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static bool probe_hangs(struct disk_monitor *m)
+{
+    const int64_t began_ms = atomic_load(&m->probe_began_ms);
+
+    return began_ms != 0 && awake_ms() - began_ms >= DISK_HANG_MS;
+}
 
 static int open_probe(const char *path)
 {
@@ -52,6 +71,8 @@ static int probe(const char *path, bool writes)
     if (fd < 0) {
         return errno;
     }
+    /* The attribute does not exist, so this only waits while the file system blocks writes. */
+    (void)fremovexattr(fd, "user.flylight-probe");
     const ssize_t size = !writes || write_block(fd, block) ? pread(fd, block, BLOCK_BYTES, 0) : -1;
     const bool ok = size == BLOCK_BYTES || (size >= 0 && write_block(fd, block));
     const int error = ok ? 0 : errno;
@@ -71,12 +92,17 @@ static void *run(void *user)
         const int64_t now_ms = fly_clock_boot_ms();
         const bool writes = disk_verdict_is_suspect(&verdict) || now_ms - written_ms >= WRITE_MS;
         written_ms = writes ? now_ms : written_ms;
+        atomic_store(&m->probe_began_ms, awake_ms());
         disk_verdict_add_probe(&verdict, probe(m->path, writes));
+        if (probe_hangs(m)) {
+            disk_verdict_add_hang(&verdict);
+        }
+        atomic_store(&m->error, verdict.error);
+        atomic_store(&m->probe_began_ms, 0);
         if (statvfs(m->directory, &fs) == 0 && fs.f_blocks != 0) {
             disk_verdict_add_space(&verdict, (uint64_t)fs.f_bavail * fs.f_frsize,
                                    fs.f_files != 0 ? fs.f_favail : UINT64_MAX);
         }
-        atomic_store(&m->error, verdict.error);
         atomic_store(&m->full, verdict.full);
     }
     return NULL;
@@ -111,7 +137,7 @@ void disk_monitor_destroy(struct disk_monitor *m)
 
 int disk_monitor_error(struct disk_monitor *m)
 {
-    return atomic_load(&m->error);
+    return probe_hangs(m) ? ETIMEDOUT : atomic_load(&m->error);
 }
 
 bool disk_monitor_is_full(struct disk_monitor *m)

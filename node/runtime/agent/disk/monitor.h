@@ -2,7 +2,7 @@
  * monitor - observes whether the disk of a directory has failed, or is full.
  *
  * A thread reads a small file there past the page cache. It writes the file only seldom, and while
- * the disk is suspect, so that it does not wear the disk. A slow disk only delays the thread.
+ * the disk is suspect, so that it does not wear the disk. A disk that hangs blocks only the thread.
  * verdict.h judges the results. Shell; any thread may call the functions.
  */
 #ifndef FLY_NODE_RUNTIME_AGENT_DISK_MONITOR_H

@@ -37,6 +37,12 @@ void disk_verdict_add_probe(struct disk_verdict *v, int error)
     }
 }
 
+void disk_verdict_add_hang(struct disk_verdict *v)
+{
+    v->error = ETIMEDOUT;
+    v->contrary_probes = 0;
+}
+
 void disk_verdict_add_space(struct disk_verdict *v, uint64_t free_bytes, uint64_t free_inodes)
 {
     const uint64_t factor = v->full ? DISK_ROOM_FACTOR : 1;

@@ -70,6 +70,20 @@ static void test_recovery_needs_a_series_of_good_probes(void **state)
     assert_int_equal(v.error, 0);
 }
 
+static void test_one_hang_is_a_failure(void **state)
+{
+    struct disk_verdict v = {0};
+
+    (void)state;
+    disk_verdict_add_hang(&v);
+    add_probes(&v, 0, DISK_RECOVERY_PROBES - 1);
+    disk_verdict_add_hang(&v);
+    add_probes(&v, 0, DISK_RECOVERY_PROBES - 1);
+    assert_int_equal(v.error, ETIMEDOUT);
+    add_probes(&v, 0, 1);
+    assert_int_equal(v.error, 0);
+}
+
 static void test_a_full_disk_needs_a_margin_to_have_room(void **state)
 {
     static const struct {
@@ -112,6 +126,7 @@ int main(void)
         cmocka_unit_test(test_only_io_errors_are_a_failure),
         cmocka_unit_test(test_an_error_that_passes_is_no_failure),
         cmocka_unit_test(test_recovery_needs_a_series_of_good_probes),
+        cmocka_unit_test(test_one_hang_is_a_failure),
         cmocka_unit_test(test_a_full_disk_needs_a_margin_to_have_room),
         cmocka_unit_test(test_low_space_counts_claims_and_the_trash),
     };
