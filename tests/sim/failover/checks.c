@@ -74,12 +74,14 @@ static bool may_fail_over(const struct cluster *c, const Fly__V1__AppStandby *e)
                         (e->promised_lag_ms != 0 && !e->shutting_down && !e->standby_shut_down));
 }
 
-/* A slow disk delays every step, and a slow node may renew its lease just often enough. */
+/* A slow disk delays every step, and a slow node may renew its lease just often enough. Nodes
+ * before 0.15.0 announce no renewals, so only gossip could notice a hang. */
 static bool is_delayed(const struct cluster *c)
 {
     for (int i = 0; i < HOSTS_MAX; i++) {
         if (c->w.hosts[i].ailments.disk_slow ||
-            (c->peers[i].stall_ms != 0 && c->peers[i].stall_ms != HANG_MS)) {
+            (c->peers[i].stall_ms != 0 &&
+             (c->peers[i].stall_ms != HANG_MS || c->w.has_old_nodes))) {
             return true;
         }
     }

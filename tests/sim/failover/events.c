@@ -440,7 +440,7 @@ void play_joint_reboot(struct cluster *c)
         const int node = (first + i) % (int)c->w.count;
         if (c->peers[node].m.phase == SERVING) {
             happen(c, SHUT_DOWN, node);
-            wait_ms(c, between(c, 0, 12 * SECOND));
+            wait_ms(c, chance(c, 500) ? 0 : between(c, 0, 12 * SECOND));
         }
     }
     wait_ms(c, EVACUATE_MS);
