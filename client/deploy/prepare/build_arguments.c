@@ -44,7 +44,10 @@ void build_arguments_note_unreached(const struct build_arguments *build, json_t 
 
 void build_arguments_note_dropped(const struct deploy *d, const json_t *passed, json_t *notes)
 {
-    json_t *record = d->target.current != NULL ? record_read(&d->target.previous->variables) : NULL;
+    if (d->target.current == NULL) {
+        return;
+    }
+    json_t *record = record_read(&d->target.previous->variables);
     const json_t *names = json_object_get(record, "build_args");
 
     for (size_t i = 0; json_is_string(json_array_get(names, i)); i++) {
