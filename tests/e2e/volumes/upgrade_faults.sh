@@ -98,11 +98,17 @@ expect_equal "$(cat "$out")" "start 1" "what the other service sees"
 project 1
 expect_exit 0 flyrpc deploy "$shop"
 
-step "a snapshot that does not fit is skipped"
+step "a required snapshot that does not fit keeps the old image, and an ordinary one of that size is skipped"
 expect_exit 0 flyrpc exec shop/db -- busybox dd if=/dev/urandom of=/data/large bs=1M count=650 conv=fsync
 project 2
-expect_exit 0 flyrpc deploy "$shop"
+run flyrpc deploy "$shop" --require-snapshot
+[ "$code" -ne 0 ] || fail "the new image has started without its snapshot"
 expect_text "$err" "too little free disk space"
+await_rollout
+expect_exit 0 flyrpc exec shop/db -- cat /version
+expect_equal "$(cat "$out")" 1 "the image"
+expect_exit 0 flyrpc deploy "$shop"
+expect_text "$err" "no snapshot of volumes shop_data, shop_wal was taken"
 expect_exit 0 flyrpc exec shop/db -- busybox rm /data/large
 
 step "a start that writes only through mmap outlasts the timeout"
