@@ -38,6 +38,8 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
             needs->software =
                 workload->links[i]->owner[0] != '\0' ? SOFTWARE_ENTRANCES : needs->software;
         }
+        needs->software =
+            mounts_concern_written_files(workload) ? SOFTWARE_WRITTEN_FILES : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =

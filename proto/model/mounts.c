@@ -90,6 +90,24 @@ static const char *target_rule(const Fly__V1__Workload *w)
                                 : "an absolute path other than /, /dev, /proc, /run or /sys";
 }
 
+bool mounts_path_ok(const char *path)
+{
+    const size_t size = strlen(path);
+
+    return path[0] == '/' && size <= WORKLOAD_PATH_MAX && path[size - 1] != '/' &&
+           is_relative(path + 1);
+}
+
+static bool are_paths(char *const *paths, size_t count, size_t max)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!mounts_path_ok(paths[i])) {
+            return false;
+        }
+    }
+    return count <= max;
+}
+
 /* --- workloads --- */
 
 static enum fly_status check_volume(const Fly__V1__Workload *w, size_t index,
@@ -113,6 +131,10 @@ static enum fly_status check_volume(const Fly__V1__Workload *w, size_t index,
     if (v->seed[0] != '\0' && !is_source(v->seed)) {
         return INVALID("the seed '%.64s' of volume '%.64s' must be a relative path in the project",
                        v->seed, v->name);
+    }
+    if (!are_paths(v->linked_files, v->n_linked_files, MOUNTS_LINKED_FILES_MAX)) {
+        return INVALID("the linked files of volume '%.64s' must be at most %d absolute paths",
+                       v->name, MOUNTS_LINKED_FILES_MAX);
     }
     for (size_t k = 0; k < index; k++) {
         const Fly__V1__Volume *other = w->volumes[k];
@@ -169,6 +191,10 @@ enum fly_status mounts_check(const Fly__V1__Workload *w, struct fly_error *error
     if (w->n_files > MOUNTS_FILES_MAX) {
         return INVALID("a VM can have at most %d file mounts", MOUNTS_FILES_MAX);
     }
+    if (!are_paths(w->disposable, w->n_disposable, MOUNTS_DISPOSABLE_MAX)) {
+        return INVALID("the disposable paths must be at most %d absolute paths other than /",
+                       MOUNTS_DISPOSABLE_MAX);
+    }
     if (mounts_use_folder(w) && (w->image == NULL || w->folder.len == 0)) {
         return INVALID("mounts of project files need an image and an uploaded directory");
     }
@@ -191,6 +217,16 @@ bool mounts_are_new(const Fly__V1__Workload *w)
                  v->subpath[0] != '\0' || v->seed[0] != '\0';
     }
     return is_new;
+}
+
+bool mounts_concern_written_files(const Fly__V1__Workload *w)
+{
+    bool concern = w->n_disposable > 0;
+
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        concern = concern || w->volumes[i]->kept || w->volumes[i]->n_linked_files > 0;
+    }
+    return concern;
 }
 
 bool mounts_use_folder(const Fly__V1__Workload *w)

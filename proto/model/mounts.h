@@ -28,4 +28,11 @@ bool mounts_are_new(const Fly__V1__Workload *w);
 /* Whether Workload.folder is the source of mounts. It is then not mounted at /app. */
 bool mounts_use_folder(const Fly__V1__Workload *w);
 
+enum { MOUNTS_LINKED_FILES_MAX = 32, MOUNTS_DISPOSABLE_MAX = 32 };
+
+/* Whether it is a printable absolute path other than /, without ".", ".." or a trailing slash. */
+bool mounts_path_ok(const char *path);
+/* Whether the workload needs SOFTWARE_WRITTEN_FILES. */
+bool mounts_concern_written_files(const Fly__V1__Workload *w);
+
 #endif

@@ -4,14 +4,14 @@
 #                       After a request for /fault/KIND, the replica has that fault, also when it restarts:
 #                       exit0, exit1, deaf (does not listen), hang (does not accept), loop (exits after 2 s),
 #                       errors (answers 500)
-#   dump                prints the variables, and the files below /m, as KIND NUL NAME NUL VALUE NUL
+#   dump                prints the variables, and the files below /m and /app/pages, as KIND NUL NAME NUL VALUE NUL
 #   write PATH TEXT
 #   delete PATH
 #   probe NAME...       prints the answer of each app that this one reaches
 my ($action, $path, $text) = @ARGV;
 
 my $status = '200 OK';
-my @fault_files = ('/data/fault', '/fault');    # the first that can be written
+my @fault_files = ('/data/fault.tmp', '/fault.tmp');    # the first that can be written
 
 sub obey_fault {
     my ($server) = @_;
@@ -54,7 +54,7 @@ sub serve {
 
 sub dump_all {
     print "variable\0$_\0$ENV{$_}\0" for keys %ENV;
-    my @paths = ('/m', 'version');
+    my @paths = ('/m', '/app/pages', 'version');
     while (my $each = pop @paths) {
         if (opendir(my $directory, $each)) {
             push @paths, map { "$each/$_" } grep { !/^\.\.?$/ } readdir $directory;
@@ -66,6 +66,7 @@ sub dump_all {
 }
 
 sub write_file {
+    mkdir substr($path, 0, pos($path) - 1) while $path =~ m{./}g;
     open(my $file, '>', $path) or die "$path: $!";
     print $file $text;
     close $file or die "$path: $!";

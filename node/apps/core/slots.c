@@ -45,6 +45,9 @@ bool slots_are_due(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 static bool yields_volume(const Fly__V1__App *app, const Fly__V1__AppProcess *old,
                           const Fly__V1__AppProcess *next)
 {
+    if (next->takes_files && strcmp(old->name, next->name) == 0) {
+        return slots_are_due(app, next);
+    }
     if (!app_share_a_volume(old, next) || !slots_are_due(app, next)) {
         return false;
     }

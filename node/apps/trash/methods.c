@@ -16,7 +16,7 @@
 #define ACTION(name) FLY__V1__TRASH_ACTION__TRASH_ACTION_##name
 #define NO_REASON FLY__V1__REASON__REASON_NONE
 
-enum { QUESTION_MAX = 2048, IDS_MAX = 64 };
+enum { QUESTION_MAX = 12 << 10, IDS_MAX = 64 };
 
 /* --- the round --- */
 
@@ -156,6 +156,7 @@ static void list_entries(struct front *f, const struct front_request *in)
     q.ids = &id;
     q.n_ids = id[0] != '\0';
     q.only_evicted = request->only_evicted;
+    q.with_written = request->with_written;
     if (request->predict_app[0] != '\0') {
         q.action = ACTION(PREDICT);
         q.subject = subject_or_caller(in->user, request->subject);
@@ -239,12 +240,14 @@ static bool make_restore(struct rpc_call *call, Fly__V1__TrashQuestion *q)
         (const Fly__V1__RestoreTrashRequest *)rpc_call_request(call);
 
     fly__v1__trash_question__init(q);
-    q->action = ACTION(RESTORE);
+    q->action = request->keep != NULL ? ACTION(KEEP_FILES) : ACTION(RESTORE);
+    q->keep = request->keep;
     q->ids = (char **)(uintptr_t)&request->id;
     q->n_ids = 1;
     q->name = request->name;
     q->subject = subject_or_caller(front_user(call), request->subject);
-    if ((q->name[0] != '\0' && !volume_name_ok(q->name)) || !fly_name_ok(q->subject)) {
+    if (((q->name[0] != '\0' || q->keep != NULL) && !volume_name_ok(q->name)) ||
+        !fly_name_ok(q->subject)) {
         front_turn_away(call, FLY_INVALID_ARGUMENT, NO_REASON, false, NULL, "invalid name of %s",
                         fly_name_ok(q->subject) ? "a volume" : "a user");
         return false;
@@ -304,6 +307,7 @@ static uint32_t scope_of(const Fly__V1__TrashQuestion *q)
     case ACTION(PREDICT):
         return TOKEN_SCOPE_READ;
     case ACTION(RESTORE):
+    case ACTION(KEEP_FILES):
     case ACTION(READ):
         return TOKEN_SCOPE_RUN;
     case ACTION(EMPTY):

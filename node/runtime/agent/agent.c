@@ -202,7 +202,7 @@ static void *run(void *user)
     local_scan(a);
     loop_set(&a->loop, &a->sweep, AGENT_UNUSED_S * 1000);
     loop_run(&a->loop);
-    databases_close(a);
+    written_close(a);
     trash_stop(a);
     loop_close(&a->loop, &a->deletes_caches.watch);
     return NULL;

@@ -433,21 +433,27 @@ void trash_each_held_release(struct agent *a, trash_see_release *see, void *user
 /* The automatic snapshot `id` keeps this release stored, because a rollback needs both. */
 void trash_hold_release(struct agent *a, const char *id, const char *app, uint32_t number);
 
-/* trash/databases.c */
-enum { DATABASES_ARGUMENTS = 7 };
-struct databases_command {
-    const char *argv[DATABASES_ARGUMENTS + 1];
+/* trash/written.c */
+enum { WRITTEN_ARGUMENTS = 9 };
+/* Of a replica's two entries in the trash. */
+struct written_ids {
+    char databases[FLY_NAME_SIZE];
+    char files[FLY_NAME_SIZE];
+};
+struct written_command {
+    const char *argv[WRITTEN_ARGUMENTS + 1];
     char tool[PATH_MAX];
-    char id[FLY_NAME_SIZE];
+    struct written_ids ids;
+    char process[FLY_NAME_SIZE];
     char owner[FLY_SUBJECT_SIZE];
     char app[FLY_NAME_SIZE];
 };
 /* The program that `flykeeper --clean` must run before the VM's directory is removed. argv[0] is
  * NULL if the VM is not a replica, or its app was purged. */
-void databases_saver(const struct local *l, struct databases_command *out);
+void written_saver(const struct local *l, struct written_command *out);
 /* After the VM's directory has been removed. */
-void databases_saved(const struct local *l);
-void databases_close(struct agent *a);
+void written_saved(const struct local *l);
+void written_close(struct agent *a);
 
 /* --- link_socket.c: where keepers ask for links --- */
 

@@ -14,6 +14,7 @@
 #include "node/runtime/agent/access/grant.h"
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/standbys.h"
+#include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/log/ring.h"
 #include "node/runtime/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
@@ -328,14 +329,16 @@ static void command(struct local *l, const char *what, const char *name, int64_t
 }
 
 /* What a killed keeper left elsewhere, and then the folder if it is to be removed. Not yet, if a
- * keeper has just begun there (75), or if this one was killed too. */
+ * keeper has just begun there (75), if this one was killed too, or if a volume awaits files that
+ * the trash has not taken. */
 static void clean(struct local *l, enum agent_action what, const char *const *before_removal)
 {
     enum { FIXED = 5 };
     char dir[PATH_SIZE];
-    const char *argv[FIXED + DATABASES_ARGUMENTS + 1] = {
+    const char *argv[FIXED + WRITTEN_ARGUMENTS + 1] = {
         "sh", "-c",
         what == AGENT_REMOVE ? "\"$0\" --clean \"$@\"; code=$?\n"
+                               "[ $code -eq 0 ] || [ ! -e \"$1/" VOLUME_KEPT "\" ] || exit 1\n"
                                "[ $code -ne 75 ] && [ $code -lt 128 ] && exec rm -rf -- \"$1\""
                              : "exec \"$0\" --clean \"$1\"",
         l->agent->keeper, dir};
@@ -352,10 +355,10 @@ static void clean(struct local *l, enum agent_action what, const char *const *be
 
 static void remove_vm(struct local *l, const struct agent_vm *vm)
 {
-    struct databases_command saver;
+    struct written_command saver;
 
     retained_logs_note(l->agent, vm);
-    databases_saver(l, &saver);
+    written_saver(l, &saver);
     retained_logs_keep(l->agent, l->id);
     clean(l, AGENT_REMOVE, saver.argv);
 }
@@ -389,7 +392,7 @@ static void on_child(struct child_run *child, int status)
 
     if (l->doing == AGENT_REMOVE && status == 0) {
         variables_remove(a, l->name);
-        databases_saved(l);
+        written_saved(l);
         agent_found(a, l->id, &(struct agent_folder){.there = false});
         local_free(l);
         return;

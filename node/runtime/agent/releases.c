@@ -299,6 +299,12 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
     if (software < SOFTWARE_MOUNTS && mounts_are_new(w)) {
         return false;
     }
+    if (software < SOFTWARE_WRITTEN_FILES) {
+        w->n_disposable = 0;
+        if (mounts_concern_written_files(w)) { /* such a client would lose the kept volumes */
+            return false;
+        }
+    }
     if (software < SOFTWARE_ADDRESSES) { /* such a client sets no AppProcess.subnet either */
         w->subnet = 0;
     }

@@ -106,6 +106,9 @@ static void add_network(json_t *all, const struct agent_vm *vm, const Fly__V1__W
 {
     char text[PRIVATE_TEXT_SIZE];
 
+    if (w->n_links > 0) {
+        (void)json_object_set_new(all, "links", encode_links(w));
+    }
     if (w->open) {
         (void)json_object_set_new(all, "open", json_true());
     }
@@ -113,6 +116,18 @@ static void add_network(json_t *all, const struct agent_vm *vm, const Fly__V1__W
         (void)json_object_set_new(all, "address",
                                   json_string(private_format(private_address(vm->id), text)));
     }
+}
+
+static void add_disposable(json_t *all, const Fly__V1__Workload *w)
+{
+    if (w->n_disposable == 0) {
+        return;
+    }
+    json_t *paths = json_array();
+    for (size_t i = 0; i < w->n_disposable; i++) {
+        (void)json_array_append_new(paths, json_string(w->disposable[i]));
+    }
+    (void)json_object_set_new(all, "disposable", paths);
 }
 
 static const char *unless_empty(const char *text)
@@ -158,9 +173,6 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     if (w->n_volumes + w->n_files > 0 || w->builder) {
         (void)json_object_set_new(all, "volumes", volumes_encode(dir, w));
     }
-    if (w->n_links > 0) {
-        (void)json_object_set_new(all, "links", encode_links(w));
-    }
     if (vm->lease_ms != 0) {
         (void)json_object_set_new(all, "lease_ms", json_integer(vm->lease_ms));
     }
@@ -188,6 +200,7 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
                               w->release != NULL ? json_sprintf("%s/%s", w->owner, w->release->app)
                                                  : json_string(""));
     service_file_add(all, w);
+    add_disposable(all, w);
     add_network(all, vm, w);
     char *text = json_dumps(all, JSON_INDENT(1));
     json_decref(all);

@@ -280,6 +280,42 @@ struct trash_listing trash_list(int trash)
     return out;
 }
 
+size_t trash_read_contents(int trash, const char *id, uint8_t out[static TRASH_CONTENTS_BYTES])
+{
+    char path[TRASH_PATH_SIZE];
+    const int fd = openat(trash, trash_path(id, TRASH_CONTENTS, path), O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) {
+        return 0;
+    }
+    const ssize_t size = read(fd, out, TRASH_CONTENTS_BYTES);
+    (void)close(fd);
+    return size > 0 ? (size_t)size : 0;
+}
+
+bool trash_is_expendable(const struct trash_entry *entry)
+{
+    return strcmp(entry->kind, TRASH_WRITTEN) == 0 && !entry->held;
+}
+
+static int by_eviction(const void *x, const void *y)
+{
+    if (trash_is_expendable(x) != trash_is_expendable(y)) {
+        return trash_is_expendable(x) ? -1 : 1;
+    }
+    return by_age(x, y);
+}
+
+static struct trash_listing list_for_eviction(int trash)
+{
+    const struct trash_listing all = trash_list(trash);
+
+    if (all.count > 0) {
+        qsort(all.entries, all.count, sizeof all.entries[0], by_eviction);
+    }
+    return all;
+}
+
 /* --- expiry --- */
 
 /* An app's time of deletion comes from another node, and may follow a clock that was wrong. */
@@ -338,7 +374,7 @@ static size_t discard_nameless(int trash, const struct timeline *timeline)
 
 size_t trash_expire(int trash, const struct timeline *timeline)
 {
-    const struct trash_listing all = trash_list(trash);
+    const struct trash_listing all = list_for_eviction(trash);
     size_t count = discard_nameless(trash, timeline);
     char path[TRASH_PATH_SIZE];
 
@@ -399,8 +435,8 @@ void trash_evict_entry(int trash, const char *id)
 }
 
 /* It counts the entries' sizes, because btrfs and XFS report freed space only later. */
-static size_t evict_oldest(int trash, const struct trash_listing *all, uint64_t bytes,
-                           uint64_t smallest)
+static size_t evict_in_order(int trash, const struct trash_listing *all, uint64_t bytes,
+                             uint64_t smallest)
 {
     uint64_t freed = 0;
     size_t count = 0;
@@ -418,23 +454,36 @@ static size_t evict_oldest(int trash, const struct trash_listing *all, uint64_t 
 
 size_t trash_evict(int trash, uint64_t bytes)
 {
-    const struct trash_listing all = trash_list(trash);
-    const size_t count = evict_oldest(trash, &all, bytes, 0);
+    const struct trash_listing all = list_for_eviction(trash);
+    const size_t count = evict_in_order(trash, &all, bytes, 0);
 
     free(all.entries);
     return count;
 }
 
-bool trash_make_room(int trash, uint64_t bytes)
+static bool make_room(int trash, uint64_t bytes, bool only_expendable)
 {
-    const struct trash_listing all = trash_list(trash);
-    const bool suffices = sum_bytes(&all) >= bytes;
+    struct trash_listing all = list_for_eviction(trash);
 
+    while (only_expendable && all.count > 0 && !trash_is_expendable(&all.entries[all.count - 1])) {
+        all.count--;
+    }
+    const bool suffices = sum_bytes(&all) >= bytes;
     if (suffices) {
-        (void)evict_oldest(trash, &all, bytes, 1);
+        (void)evict_in_order(trash, &all, bytes, 1);
     }
     free(all.entries);
     return suffices;
+}
+
+bool trash_make_room(int trash, uint64_t bytes)
+{
+    return make_room(trash, bytes, false);
+}
+
+bool trash_make_room_among_expendable(int trash, uint64_t bytes)
+{
+    return make_room(trash, bytes, true);
 }
 
 bool trash_make_room_at(int at, const char *path, uint64_t bytes)

@@ -27,11 +27,14 @@
 #define TRASH_VOLUME "volume"     /* `data` is the volume's directory */
 #define TRASH_FILES "files"       /* `data` is a tar archive of paths in the volume NAME */
 #define TRASH_DATABASE "database" /* `data` is a tar archive from a replica of the app NAME */
+#define TRASH_WRITTEN "written"   /* the same for the replica's other files */
 #define TRASH_APP "app"           /* `data` lists stored workloads, which the agent then keeps */
 /* `data` is a directory with the file TRASH_DISK, an earlier state of the volume NAME. */
 #define TRASH_SNAPSHOT "snapshot"
 #define TRASH_UPGRADE "upgrade" /* the same, but taken automatically */
 #define TRASH_DISK "disk"
+/* In the two entries of a replica: a packed fly.v1.WrittenFiles. */
+#define TRASH_CONTENTS "contents"
 
 #define TRASH_KEPT_MS (INT64_C(7) * 86400000)
 #define TRASH_HELD_MS INT64_C(86400000)
@@ -44,6 +47,7 @@ enum {
     TRASH_DETAIL_SIZE = 160,
     TRASH_PATH_SIZE = 64, /* of a file of an entry, relative to the trash */
     TRASH_ENTRIES_MAX = 10000,
+    TRASH_CONTENTS_BYTES = 14 << 10,
 };
 
 enum trash_state { TRASH_PENDING, TRASH_KEPT, TRASH_EVICTED };
@@ -83,25 +87,32 @@ bool trash_commit(int trash, const char *id, const char *file);
 /* False: errno; ENOENT if there is no such entry, or it is damaged. */
 bool trash_read(int trash, const char *id, struct trash_entry *out);
 struct trash_listing trash_list(int trash);
+/* Returns the size of the entry's file TRASH_CONTENTS; 0: it has none. */
+size_t trash_read_contents(int trash, const char *id, uint8_t out[static TRASH_CONTENTS_BYTES]);
+/* Whether the entry is evicted before all others, and never takes the place of one. */
+bool trash_is_expendable(const struct trash_entry *entry);
 
 /* Takes an entry out of the trash at once. Its space is free after trash_delete_gone. */
 void trash_discard(int trash, const char *id);
 void trash_delete_gone(int trash);
-/* Discards expired entries, the oldest beyond TRASH_ENTRIES_MAX, and what a crash has left. Returns
- * their number. It also ends the holds that are TRASH_HELD_MS old. */
+/* Discards expired entries, those beyond TRASH_ENTRIES_MAX in the order of eviction, and what a
+ * crash has left. Returns their number. It also ends the holds that are TRASH_HELD_MS old. */
 size_t trash_expire(int trash, const struct timeline *timeline);
 /* When a kept entry expires, if the wall clock makes no further jump. */
 int64_t trash_expires_ms(const struct trash_entry *entry, const struct timeline *timeline);
 
 /* The space that eviction can free. It spares held entries. */
 uint64_t trash_bytes(int trash);
-/* Deletes the data of the oldest entries until `bytes` are freed. Returns their number. */
+/* Deletes the data of entries until `bytes` are freed: the expendable ones first, and the oldest of
+ * each group first. Returns their number. */
 size_t trash_evict(int trash, uint64_t bytes);
 /* Deletes the data of one entry, which stays as a marker. */
 void trash_evict_entry(int trash, const char *id);
 /* Evicts for a request that lacks `bytes`, but it evicts only entries that free space, and none
  * unless they suffice. Returns whether they did. */
 bool trash_make_room(int trash, uint64_t bytes);
+/* The same, but it evicts only expendable entries. */
+bool trash_make_room_among_expendable(int trash, uint64_t bytes);
 /* trash_make_room for the trash `path`, if that exists. */
 bool trash_make_room_at(int at, const char *path, uint64_t bytes);
 

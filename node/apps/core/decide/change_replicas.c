@@ -152,13 +152,25 @@ static bool try_placement(const struct change *c)
 {
     struct app_draft *d = c->d;
     const uint32_t number = d->next.pb.number;
-    uint32_t displaced[APP_PROCESSES_MAX] = {0}; /* slots of each current process */
+    struct {
+        Fly__V1__AppProcess *process;
+        uint32_t slice;
+    } displaced[APP_SLOTS_MAX];
+    size_t displaced_count = 0;
 
     d->rollout.phase = FLY__V1__APP_PHASE__APP_PHASE_START;
     for (size_t i = 0; d->app.current != NULL && i < d->current.pb.n_processes; i++) {
-        const Fly__V1__AppProcess *p = &d->current.processes[i];
-        displaced[i] =
-            slots_displaced(&d->app, p) ? app_slots(&d->app, p, p->slice, SLOTS_ACTIVE) : 0;
+        Fly__V1__AppProcess *p = &d->current.processes[i];
+        const bool is_displaced = slots_displaced(&d->app, p);
+        for (size_t k = 0; is_displaced && k < d->app.n_slots; k++) {
+            const Fly__V1__AppSlot *slot = &d->slots[k];
+            if (slot->state == FLY__V1__APP_SLOT_STATE__APP_SLOT_ACTIVE &&
+                app_process_is(p, slot->release, slot->digest) &&
+                (p->slice == 0 || slot->slice == p->slice)) {
+                displaced[displaced_count].process = p;
+                displaced[displaced_count++].slice = slot->slice;
+            }
+        }
     }
     if (!rollout_place(d, c->v, c->refusal)) {
         d->rollout.in_place =
@@ -176,10 +188,8 @@ static bool try_placement(const struct change *c)
             draft_drop_slot(d, i);
         }
     }
-    for (size_t i = 0; i < APP_PROCESSES_MAX; i++) {
-        for (; displaced[i] > 0; displaced[i]--) {
-            (void)draft_add_slot(d, &d->current.processes[i], d->current.processes[i].slice);
-        }
+    for (size_t i = 0; i < displaced_count; i++) {
+        (void)draft_add_slot(d, displaced[i].process, displaced[i].slice);
     }
     return true;
 }

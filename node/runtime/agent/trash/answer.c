@@ -25,6 +25,9 @@ static Fly__V1__TrashKind kind_of(const struct trash_entry *entry)
     if (strcmp(entry->kind, TRASH_DATABASE) == 0) {
         return FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE;
     }
+    if (strcmp(entry->kind, TRASH_WRITTEN) == 0) {
+        return FLY__V1__TRASH_KIND__TRASH_KIND_WRITTEN;
+    }
     if (strcmp(entry->kind, TRASH_APP) == 0) {
         return FLY__V1__TRASH_KIND__TRASH_KIND_APP;
     }
@@ -35,7 +38,8 @@ static Fly__V1__TrashKind kind_of(const struct trash_entry *entry)
                                                  : FLY__V1__TRASH_KIND__TRASH_KIND_UNKNOWN;
 }
 
-static void append(struct page *page, struct trash_entry *entry, bool busy, char *failed)
+static void append(struct page *page, struct trash_entry *entry, Fly__V1__WrittenFiles *written,
+                   bool busy, char *failed)
 {
     Fly__V1__TrashReply reply = FLY__V1__TRASH_REPLY__INIT;
     Fly__V1__TrashEntry pb = FLY__V1__TRASH_ENTRY__INIT;
@@ -54,6 +58,7 @@ static void append(struct page *page, struct trash_entry *entry, bool busy, char
     pb.deleted_ms = entry->deleted_ms;
     pb.expires_ms = trash_expires_ms(entry, &timeline);
     pb.evicted_ms = entry->evicted_ms;
+    pb.written = written;
     pb.busy = busy;
     pb.failed = failed;
     reply.entries = &pointer;
@@ -69,9 +74,21 @@ static bool is_selected(const Fly__V1__TrashQuestion *q, const struct trash_entr
     for (size_t i = 0; i < q->n_ids; i++) {
         named = named || strcmp(q->ids[i], entry->id) == 0;
     }
-    return named && entry->state != TRASH_PENDING &&
+    /* A client that does not know the kind would find an app's name ambiguous. */
+    const bool is_hidden = q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_LIST && q->n_ids == 0 &&
+                           !q->with_written && strcmp(entry->kind, TRASH_WRITTEN) == 0;
+    return named && !is_hidden && entry->state != TRASH_PENDING &&
            (q->subject[0] == '\0' || strcmp(q->subject, entry->owner) == 0) &&
            (!q->only_evicted || entry->state == TRASH_EVICTED);
+}
+
+/* The caller frees it. NULL: the entry is not one of a replica. */
+static Fly__V1__WrittenFiles *read_contents(struct agent *a, const char *id)
+{
+    uint8_t packed[TRASH_CONTENTS_BYTES];
+    const size_t size = trash_read_contents(trash_dir(a), id, packed);
+
+    return size > 0 ? fly__v1__written_files__unpack(NULL, size, packed) : NULL;
 }
 
 static void act_on(struct agent *a, const Fly__V1__TrashQuestion *q, struct trash_entry *entry,
@@ -82,20 +99,22 @@ static void act_on(struct agent *a, const Fly__V1__TrashQuestion *q, struct tras
 
     if (q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_RESTORE) {
         const bool accepted = trash_restore(a, entry, q->name, &error) == FLY_OK;
-        append(page, entry, accepted && trash_is_restoring(a, entry->id),
+        append(page, entry, NULL, accepted && trash_is_restoring(a, entry->id),
                accepted ? failed : error.text);
     } else if (q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_EMPTY) {
         trash_delete(a, entry->id);
         if (strcmp(entry->kind, TRASH_APP) == 0) {
             trash_purge_app(a, entry->owner, entry->name, entry->deleted_ms);
         }
-        append(page, entry, false, failed);
+        append(page, entry, NULL, false, failed);
     } else {
         const bool busy = trash_is_restoring(a, entry->id);
         if (!busy) {
             trash_restore_error(a, entry->id, failed);
         }
-        append(page, entry, busy, failed);
+        Fly__V1__WrittenFiles *written = q->with_written ? read_contents(a, entry->id) : NULL;
+        append(page, entry, written, busy, failed);
+        fly__v1__written_files__free_unpacked(written, NULL);
     }
 }
 
@@ -164,6 +183,20 @@ static void answer_once(struct agent *a, const Fly__V1__TrashQuestion *q, uint64
     free((void *)(uintptr_t)told.bytes.data);
 }
 
+/* Only the host that has the files answers with an entry. */
+static void answer_keep(struct agent *a, const Fly__V1__TrashQuestion *q, uint64_t ticket)
+{
+    struct trash_entry entry = {.kind = TRASH_WRITTEN};
+    struct fly_error error = {.status = FLY_OK};
+    struct page page = {.size = 0};
+
+    (void)fly_copy_string(entry.id, sizeof entry.id, q->ids[0]);
+    if (trash_keep_files(a, q, &error)) {
+        append(&page, &entry, NULL, false, error.text);
+    }
+    a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {page.bytes, page.size}});
+}
+
 void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ticket)
 {
     Fly__V1__TrashQuestion *q =
@@ -175,7 +208,10 @@ void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ti
          (q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_RESTORE && q->n_ids == 1))) {
         answer_page(a, q, about->offset, ticket);
     } else if (q != NULL && q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_PREDICT) {
-        databases_predict(a, q->subject, q->name, ticket);
+        written_predict(a, q, ticket);
+    } else if (q != NULL && q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_KEEP_FILES &&
+               q->keep != NULL && q->n_ids == 1 && fly_name_ok(q->subject)) {
+        answer_keep(a, q, ticket);
     } else if (q != NULL && q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_SNAPSHOT) {
         volume_upgrade_answer(a, q, ticket);
     } else {

@@ -106,7 +106,7 @@ void trash_keep_app(struct agent *a, const char *owner, const char *name,
 
     if (app->release == NULL) {
         trash_purge_app(a, owner, name, app->destroyed_ms);
-        databases_purge(a, owner, name, app->destroyed_ms);
+        written_purge(a, owner, name, app->destroyed_ms);
         return;
     }
     (void)fly_copy_string(entry.owner, sizeof entry.owner, owner);

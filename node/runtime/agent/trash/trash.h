@@ -28,7 +28,7 @@ struct agent_trash {
     struct child_run deletes;
     bool deletes_again;
     struct trash_restore restores[TRASH_RESTORES_MAX];
-    struct fly_list predictions; /* databases.c */
+    struct fly_list predictions; /* written.c */
     uint32_t prediction_count;
 };
 
@@ -62,12 +62,19 @@ bool trash_is_restoring(const struct agent *a, const char *id);
 /* Why the last restore of files failed; "": none did. */
 void trash_restore_error(struct agent *a, const char *id, char out[static VOLUME_FAILED_SIZE]);
 
-/* --- databases.c --- */
+/* --- written.c --- */
 
 /* Keeps nothing of the replicas that the app's destruction at `destroyed_ms` removes. */
-void databases_purge(struct agent *a, const char *owner, const char *name, int64_t destroyed_ms);
+void written_purge(struct agent *a, const char *owner, const char *name, int64_t destroyed_ms);
 /* TRASH_ACTION_PREDICT: answers with the entries that removing the app's replicas would create. */
-void databases_predict(struct agent *a, const char *owner, const char *name, uint64_t ticket);
+void written_predict(struct agent *a, const Fly__V1__TrashQuestion *q, uint64_t ticket);
+void written_derive_ids(uint64_t vm, struct written_ids *out);
+
+/* --- keep_files.c --- */
+
+/* TRASH_ACTION_KEEP_FILES. False: this host has neither the replica nor its entry. Otherwise
+ * `error` is set if the host refuses. */
+bool trash_keep_files(struct agent *a, const Fly__V1__TrashQuestion *q, struct fly_error *error);
 
 /* --- apps.c --- */
 

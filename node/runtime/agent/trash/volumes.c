@@ -197,11 +197,13 @@ enum fly_status trash_restore(struct agent *a, const struct trash_entry *entry, 
     if (trash_is_snapshot(entry)) {
         return restore_snapshot(a, entry, name, error);
     }
-    if (strcmp(entry->kind, TRASH_DATABASE) == 0 && name[0] == '\0') {
+    const bool is_of_replica =
+        strcmp(entry->kind, TRASH_DATABASE) == 0 || strcmp(entry->kind, TRASH_WRITTEN) == 0;
+    if (is_of_replica && name[0] == '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a database needs the name of a new volume");
+                             "the files of a replica need the name of a new volume");
     }
-    if (strcmp(entry->kind, TRASH_FILES) == 0 || strcmp(entry->kind, TRASH_DATABASE) == 0) {
+    if (strcmp(entry->kind, TRASH_FILES) == 0 || is_of_replica) {
         return restore_files(a, entry, name, error);
     }
     return fly_error_set(error, FLY_INVALID_ARGUMENT,

@@ -245,12 +245,13 @@ static bool see_predecessor(void *user, const struct volume_holder *old)
     return true;
 }
 
-static const char *label_for(const Fly__V1__Volume *v)
+static const char *label_for(const Fly__V1__Volume *v, bool awaits_files)
 {
     if (starts_thin(v)) {
         return VOLUME_LABEL_THIN;
     }
-    return v->concurrent || v->fill || v->seed[0] != '\0' ? VOLUME_LABEL_NESTED : "-";
+    return v->concurrent || v->fill || v->seed[0] != '\0' || awaits_files ? VOLUME_LABEL_NESTED
+                                                                          : "-";
 }
 
 /* An undo may drop only what the failed release has written (upgrades.sh). */
@@ -311,10 +312,11 @@ static enum fly_status take(struct agent *a, const struct agent_vm *vm, const Fl
     if (!v->shared) {
         each_attachment(a, w->owner, v->name, true, see_predecessor, &s);
     }
+    enum fly_status status = volume_open(a, w->owner, v->name, &own, error);
+    const char *label = label_for(v, status == FLY_OK && folder_has(&own, VOLUME_AWAITED));
     const int size =
         snprintf(text, sizeof text, "%s %llu %zu %s %s %s\n", s.vm.id,
-                 (unsigned long long)v->size_bytes, place, s.vm.name, label_for(v), s.vm.process);
-    enum fly_status status = volume_open(a, w->owner, v->name, &own, error);
+                 (unsigned long long)v->size_bytes, place, s.vm.name, label, s.vm.process);
     status = status == FLY_OK ? folder_write(&own, file, text, (size_t)size, error) : status;
     folder_close(&own);
     if (status == FLY_OK) {

@@ -26,6 +26,13 @@ static json_t *encode_volume(const char *dir, const Fly__V1__Workload *w, const 
     if (v->fill) {
         (void)json_object_set_new(entry, "fill", json_true());
     }
+    if (v->n_linked_files > 0) {
+        json_t *files = json_array();
+        for (size_t i = 0; i < v->n_linked_files; i++) {
+            (void)json_array_append_new(files, json_string(v->linked_files[i]));
+        }
+        (void)json_object_set_new(entry, "linked_files", files);
+    }
     if (v->subpath[0] != '\0') {
         (void)json_object_set_new(entry, "subpath", json_string(v->subpath));
     }

@@ -22,6 +22,8 @@
  *                           that release have mounted it (upgrades.sh)
  *   OWNER/NAME/served-ID    that VM runs, or may have taken traffic (node/runtime/keeper/traffic.h)
  *   OWNER/NAME/restoring/   a restore that is decided but not finished; no VM mounts the volume
+ *   OWNER/NAME/awaited      the next VM fills it with files of a removed replica
+ *                           (node/runtime/layer/volume/awaited.h)
  *   OWNER/NAME/restored     the id of the last such restore
  *   .trash/                 removed volumes, and other deleted data (node/runtime/trash/store.h)
  *

@@ -15,7 +15,7 @@
 #include "proto/base/start_script.h"
 
 #define MARKER "shared-app"
-#define LOWER "bundle/mounts/release"
+#define LOWER APP_SHARE_RELEASE
 #define UPPER "data/upper"
 #define WORK "data/work"
 #define INSTALLED APP_SHARE_HOME "/vm"

@@ -19,6 +19,7 @@
 #define APP_SHARE_DATA "data/home"
 #define APP_SHARE_HOME "data/flylight"
 #define APP_SHARE_APP "bundle/mounts/app"
+#define APP_SHARE_RELEASE "bundle/mounts/release"
 
 /* Decides whether the VM shares its files and records the answer; call it before the VM's disk is
  * created. A VM that already has a disk keeps its copy, and a host without ID-mapped overlays makes

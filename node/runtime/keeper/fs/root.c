@@ -15,6 +15,7 @@
 #include "node/runtime/keeper/fs/idmap.h"
 #include "node/runtime/keeper/fs/upper.h"
 #include "node/runtime/keeper/fs/volume_bind.h"
+#include "node/runtime/keeper/fs/volume_links.h"
 
 #define MOUNTS "bundle/mounts"
 
@@ -218,5 +219,10 @@ enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_err
         volume_mounts_watch(&root->volumes);
         status = root->exposed ? FLY_OK : expose_volumes(root, vm, error);
     }
-    return status == FLY_OK && shared_app && !app_share_mount(vm) ? refuse_app(error) : status;
+    if (status == FLY_OK && shared_app && !app_share_mount(vm)) {
+        return refuse_app(error);
+    }
+    const char *overlay = vm->layers != NULL ? "bundle/" ROOT_FOLDER : NULL;
+    return status == FLY_OK ? volume_links_make(vm, shared_app ? APP_SHARE_APP : overlay, error)
+                            : status;
 }

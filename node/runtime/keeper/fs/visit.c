@@ -1,16 +1,21 @@
 #include "node/runtime/keeper/fs/visit.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
 #include "node/runtime/keeper/fs/app_share.h"
 #include "node/runtime/keeper/fs/disk.h"
+#include "node/runtime/keeper/fs/volume.h"
+#include "proto/base/check.h"
 
-enum { ARGUMENTS_MAX = 16, TEXT_SIZE = 32, TRIES_MAX = 500, AGAIN_MS = 10 };
+enum { TEXT_SIZE = 32, TRIES_MAX = 500, AGAIN_MS = 10 };
 
 /* The kernel unmounts a disk a moment after its last process has ended. False: errno. */
 static bool mount_privately(void)
@@ -31,25 +36,64 @@ static bool mount_privately(void)
     return false;
 }
 
+static void add(json_t *list, const char *key, const char *value)
+{
+    char text[PATH_MAX];
+
+    if (value != NULL) {
+        (void)snprintf(text, sizeof text, "%s%s", key, value);
+        (void)json_array_append_new(list, json_string_nocheck(text));
+    }
+}
+
+static void add_facts(json_t *list, const struct vm *vm)
+{
+    const json_t *disposable = json_object_get(vm->json, "disposable");
+    FILE *kept = fopen(VOLUME_KEPT, "re");
+    char line[PATH_MAX / 2];
+
+    (void)json_array_append_new(list, json_sprintf("%u", vm->ids));
+    add(list, "", vm->layers != NULL ? "image" : app_share_is_chosen(vm) ? "shared" : "plain");
+    add(list, "layer=", vm->layers == NULL ? vm->folder : NULL);
+    for (size_t i = 0; i < json_array_size(vm->layers); i++) {
+        add(list, "layer=", json_string_value(json_array_get(vm->layers, i)));
+    }
+    for (size_t i = 0; i < json_array_size(vm->volumes); i++) {
+        add(list,
+            "mount=", json_string_value(json_object_get(json_array_get(vm->volumes, i), "path")));
+    }
+    for (size_t i = 0; i < json_array_size(disposable); i++) {
+        add(list, "disposable=", json_string_value(json_array_get(disposable, i)));
+    }
+    while (kept != NULL && fgets(line, sizeof line, kept) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        add(list, "kept=", line[0] == '/' ? line : NULL);
+    }
+    if (kept != NULL) {
+        (void)fclose(kept);
+    }
+}
+
 void visit_disk(const struct vm *vm, pid_t keeper, char *const *argv)
 {
-    const char *all[ARGUMENTS_MAX + 3] = {argv[0]};
+    json_t *list = json_array();
     char directory[TEXT_SIZE];
-    char ids[TEXT_SIZE];
-    size_t count = 1;
 
-    for (; argv[count] != NULL; count++) {
-        if (count == ARGUMENTS_MAX) {
-            errno = E2BIG;
-            return;
-        }
-        all[count] = argv[count];
+    for (size_t i = 0; argv[i] != NULL; i++) {
+        add(list, "", argv[i]);
     }
-    (void)snprintf(ids, sizeof ids, "%u", vm->ids);
-    all[count] = ids;
-    all[count + 1] = vm->layers != NULL ? "image" : app_share_is_chosen(vm) ? "shared" : "plain";
+    add_facts(list, vm);
+    const char **all = (const char **)calloc(json_array_size(list) + 1, sizeof *all);
+    FLY_CHECK(all != NULL);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        all[i] = json_string_value(json_array_get(list, i));
+    }
     (void)snprintf(directory, sizeof directory, "/proc/%d/cwd", (int)keeper);
     if (keeper != 0 ? chdir(directory) == 0 : access("disk", F_OK) != 0 || mount_privately()) {
-        (void)execvp(all[0], (char *const *)all);
+        (void)execvp(argv[0], (char *const *)all);
     }
+    const int cause = errno;
+    free((void *)all);
+    json_decref(list);
+    errno = cause;
 }

@@ -1,9 +1,14 @@
 /*
  * visit - runs a program on what a VM has written to its own disk. Shell.
  *
- * The program starts in the keeper's directory, with the disk at `data`. It gets two more
- * arguments: the host's ID of the VM's user 0, and the disk's layout, which is "image" (root.h),
- * "shared" (app_share.h) or "plain".
+ * The program starts in the keeper's directory, with the disk at `data`. It gets more arguments:
+ * the host's ID of the VM's user 0; the disk's layout, which is "image" (root.h), "shared"
+ * (app_share.h) or "plain"; and any number of these facts:
+ *
+ *   layer=PATH        on the host: a layer of the image, or the app's directory
+ *   mount=PATH        in the VM: a volume or a mounted file
+ *   disposable=PATH   as in fly.v1.Workload
+ *   kept=PATH         a line of VOLUME_KEPT (volume.h)
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_FS_VISIT_H
 #define FLY_NODE_RUNTIME_KEEPER_FS_VISIT_H

@@ -14,6 +14,9 @@
 
 /* In a VM's directory, with an ID appended: the agent names each VM that must end first. */
 #define VOLUME_AFTER "after-"
+/* In a VM's directory: the files that a volume awaits, one path on each line. That of a directory
+ * ends with a slash. */
+#define VOLUME_KEPT "kept"
 /* In the state directory, with an owner and a name: an empty file for each volume that a VM has had
  * on this host. Whoever removes the volume, or moves it away, deletes the file first. */
 #define VOLUME_WITNESSES "used-volumes"
@@ -22,6 +25,7 @@
 #define VOLUME_UNSERVED "unserved"
 #define VOLUME_SERVED "served-"
 #define VOLUME_RESTORING "restoring"
+#define VOLUME_AWAITED "awaited"
 #define VOLUME_STANDBY "standby"
 
 /* Returns a descriptor to keep open until the volume is unmounted, or -1 with errno. EAGAIN, EBUSY:

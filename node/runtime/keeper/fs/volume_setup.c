@@ -12,14 +12,17 @@
 #include <unistd.h>
 
 #include "node/runtime/guest/user.h"
+#include "node/runtime/keeper/fs/app_share.h"
 #include "node/runtime/keeper/fs/idmap.h"
+#include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_bind.h"
 #include "proto/base/check.h"
+#include "proto/base/start_script.h"
 
 #define TOOL "flylayer"
 #define ERROR_PREFIX "volume: "
 
-enum { NUMBER_SIZE = 48, WORDS_SIZE = 8192, LINE_SIZE = 700 };
+enum { NUMBER_SIZE = 48, WORDS_SIZE = 8192, LINE_SIZE = 700, VM_ID_DIGITS = 12 };
 
 static const char *text_of(const struct volume_place *place, const char *key)
 {
@@ -105,9 +108,51 @@ static enum fly_status take_result(struct volume_setup *s, const struct volume_p
 
 /* --- the steps. FLY_OK: there is nothing to do. --- */
 
-static enum fly_status fill(struct volume_setup *s, const struct volume_place *place,
-                            int image_root, int ids, struct fly_error *error)
+/* The directory of the release that the volume covers, or else /dev/null. */
+static int open_covered(const struct vm *vm, const struct volume_place *place, int image_root)
 {
+    const char *path = text_of(place, "path");
+    int source = volume_open_in_image(image_root, path, O_DIRECTORY);
+
+    if (app_share_is_chosen(vm) && start_script_path_below(path, "/app")) {
+        source =
+            volume_open_beneath(APP_SHARE_RELEASE, path + strlen("/app/"), O_RDONLY | O_DIRECTORY);
+    }
+    return source >= 0 ? source : open("/dev/null", O_RDONLY | O_CLOEXEC);
+}
+
+/* The agent removes a replica's directory when the trash has its files. */
+static enum fly_status take_over(struct volume_setup *s, const struct vm *vm,
+                                 const struct volume_place *place, int awaited, int image_root,
+                                 int ids, struct fly_error *error)
+{
+    const char *const step[] = {"take-over", place->image, NULL, NULL};
+    char replica[sizeof "../" + VM_ID_DIGITS] = "../";
+    const ssize_t size = read(awaited, replica + strlen("../"), VM_ID_DIGITS);
+
+    (void)close(awaited);
+    if (size == VM_ID_DIGITS && access(replica, F_OK) == 0) {
+        return fly_error_set(
+            error, FLY_ABORTED,
+            "waiting for volume %s: the host has not saved the files of replica %s "
+            "yet",
+            text_of(place, "path"), replica + strlen("../"));
+    }
+    return start(s, place, open_covered(vm, place, image_root), ids, step, error);
+}
+
+static enum fly_status fill(struct volume_setup *s, const struct vm *vm,
+                            const struct volume_place *place, int image_root, int ids,
+                            struct fly_error *error)
+{
+    char path[PATH_MAX];
+    const int awaited = place->nested ? open(volume_beside(place->image, VOLUME_AWAITED, path),
+                                             O_RDONLY | O_CLOEXEC)
+                                      : -1;
+
+    if (awaited >= 0) {
+        return take_over(s, vm, place, awaited, image_root, ids, error);
+    }
     const char *const step[] = {"fill", text_of(place, "subpath"), NULL, NULL};
     const bool wanted = place->nested && json_is_true(json_object_get(place->entry, "fill"));
     const int source =
@@ -206,12 +251,16 @@ enum fly_status volume_setup_advance(struct volume_setup *s, const struct vm *vm
     }
     const enum fly_status status = ran         ? take_result(s, place, error)
                                    : s->filled ? seed(s, vm, place, image_root, ids, error)
-                                               : fill(s, place, image_root, ids, error);
+                                               : fill(s, vm, place, image_root, ids, error);
     if (status != FLY_OK) {
         return status;
     }
     if (ran && s->filled) {
         (void)is_seeded(s, place, true);
+    }
+    if (ran && !s->filled) {
+        char path[PATH_MAX];
+        (void)unlink(volume_beside(place->image, VOLUME_AWAITED, path));
     }
     s->entry += s->filled;
     s->filled = !s->filled;

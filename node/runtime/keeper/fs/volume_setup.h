@@ -1,7 +1,8 @@
 /*
  * volume_setup - brings files into a VM's volumes before its program starts: the image's for
- * "fill", and the project's for "seed". `flylayer volume` does the work, one step at a time, so
- * that the keeper stays responsive (node/runtime/layer/volume/tool.h). Shell.
+ * "fill", the project's for "seed", and those of a removed replica that the volume awaits.
+ * `flylayer volume` does the work, one step at a time, so that the keeper stays responsive
+ * (node/runtime/layer/volume/tool.h). Shell.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_SETUP_H
 #define FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_SETUP_H

@@ -80,7 +80,7 @@ static int remove_entry(const char *path, const struct stat *info, int type, str
     (void)info;
     (void)type;
     (void)position;
-    return remove(path);
+    return strcmp(path, ".") == 0 ? 0 : remove(path);
 }
 
 void beneath_remove_tree(const char *path)
@@ -88,6 +88,11 @@ void beneath_remove_tree(const char *path)
     tool_check(nftw(path, remove_entry, OPEN_DIRECTORIES_MAX, FTW_DEPTH | FTW_PHYS) == 0 ||
                    errno == ENOENT,
                "cannot remove temporary files");
+}
+
+void beneath_empty_directory(void)
+{
+    beneath_remove_tree(".");
 }
 
 void beneath_sync(void)

@@ -18,6 +18,8 @@ bool beneath_inherit_owner(int directory, int entry_directory, const char *name)
 bool beneath_is_empty(int directory);
 /* Removes a tree of our own below the working directory, if it exists. Exits on failure. */
 void beneath_remove_tree(const char *path);
+/* Removes all that is in the working directory, which is our own. Exits on failure. */
+void beneath_empty_directory(void);
 /* Flushes the volume. Exits on failure. */
 void beneath_sync(void);
 

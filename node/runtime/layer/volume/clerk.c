@@ -12,6 +12,7 @@
 
 #include "node/runtime/layer/volume/tool.h"
 #include "proto/base/bytes.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 #define ARCHIVE "archive"
@@ -24,7 +25,10 @@ enum tag { TAG_BEGIN, TAG_DATA, TAG_COMMIT, TAG_REPORT, TAG_FIRST_REPORT };
 
 struct beginning {
     uint64_t bytes;
+    size_t index;
     char detail[TRASH_DETAIL_SIZE];
+    size_t contents_size;
+    uint8_t contents[TRASH_CONTENTS_BYTES];
 };
 
 static int connection = -1;
@@ -34,7 +38,8 @@ static int connection = -1;
 struct desk {
     struct trash_entry entry; /* without an id: there is none */
     const char *volumes;      /* the directory that has the trash */
-    bool is_sole_copy;        /* the user learns of a failure only through the entry's marker */
+    /* Of a replica, or NULL. The user learns of a failure only through the entry's marker. */
+    const struct trash_entry *choices;
     int trash;
     int archive;
 };
@@ -48,10 +53,17 @@ static void abandon(struct desk *d)
     if (d->entry.id[0] != '\0') {
         char path[TRASH_PATH_SIZE];
         (void)unlinkat(d->trash, trash_path(d->entry.id, ARCHIVE, path), 0);
-        (d->is_sole_copy ? trash_evict_entry : trash_discard)(d->trash, d->entry.id);
+        (d->choices != NULL ? trash_evict_entry : trash_discard)(d->trash, d->entry.id);
         trash_delete_gone(d->trash);
         d->entry.id[0] = '\0';
     }
+}
+
+static bool store_contents(const struct desk *d, const struct beginning *asked)
+{
+    return asked->contents_size == 0 || (asked->contents_size <= sizeof asked->contents &&
+                                         trash_write(d->trash, d->entry.id, TRASH_CONTENTS,
+                                                     asked->contents, asked->contents_size));
 }
 
 static void begin(struct desk *d, const uint8_t *packet)
@@ -61,22 +73,30 @@ static void begin(struct desk *d, const uint8_t *packet)
     struct beginning asked;
 
     memcpy(&asked, packet, sizeof asked);
+    if (d->choices != NULL) {
+        d->entry = d->choices[asked.index % CLERK_ENTRIES];
+    }
     d->entry.bytes = asked.bytes;
     d->entry.deleted_ms = fly_clock_wall_ms();
     memcpy(d->entry.detail, asked.detail, sizeof asked.detail - 1);
     (void)snprintf(path, sizeof path, "%s/" TRASH_DIRECTORY, d->volumes);
     (void)mkdir(path, 0700);
-    d->trash = trash_open(AT_FDCWD, path);
+    d->trash = d->trash >= 0 ? d->trash : trash_open(AT_FDCWD, path);
     if (d->entry.id[0] != '\0' && trash_read(d->trash, d->entry.id, &earlier)) {
-        if (earlier.state == TRASH_KEPT) { /* the run that saved it was interrupted afterwards */
+        /* The run that saved it was interrupted afterwards. A held entry may have more files. */
+        if (earlier.state == TRASH_KEPT && !d->entry.held) {
             d->entry.id[0] = '\0';
             return;
         }
         trash_discard(d->trash, d->entry.id);
         trash_delete_gone(d->trash);
     }
-    const bool fits = tool_make_room(d->trash, asked.bytes);
-    if ((fits || d->is_sole_copy) && trash_begin(d->trash, &d->entry) && fits) {
+    const bool fits = trash_is_expendable(&d->entry)
+                          ? tool_make_room_for_expendable(d->trash, asked.bytes)
+                          : tool_make_room(d->trash, asked.bytes);
+    d->entry.held = d->entry.held && fits;
+    if ((fits || d->choices != NULL) && trash_begin(d->trash, &d->entry) &&
+        store_contents(d, &asked) && fits) {
         d->archive = openat(d->trash, trash_path(d->entry.id, ARCHIVE, path),
                             O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     }
@@ -168,10 +188,9 @@ void clerk_start(const char *image)
     start(&desk, directory);
 }
 
-void clerk_start_for(const struct trash_entry *entry, const char *volumes)
+void clerk_start_for(const struct trash_entry entries[static CLERK_ENTRIES], const char *volumes)
 {
-    struct desk desk = {
-        .entry = *entry, .volumes = volumes, .is_sole_copy = true, .trash = -1, .archive = -1};
+    struct desk desk = {.volumes = volumes, .choices = entries, .trash = -1, .archive = -1};
 
     start(&desk, ".");
 }
@@ -194,14 +213,23 @@ static void call(enum tag tag, const void *bytes, size_t size, char id[static TR
                "cannot reach the trash");
 }
 
-bool clerk_begin(uint64_t bytes, const char *detail)
+bool clerk_begin_entry(size_t index, uint64_t bytes, const char *detail, struct fly_bytes contents)
 {
-    struct beginning asked = {.bytes = bytes};
+    struct beginning asked = {.bytes = bytes, .index = index, .contents_size = contents.size};
     char id[TRASH_ID_SIZE];
 
+    FLY_CHECK(contents.size <= sizeof asked.contents);
+    if (contents.size > 0) {
+        memcpy(asked.contents, contents.data, contents.size);
+    }
     (void)snprintf(asked.detail, sizeof asked.detail, "%s", detail);
     call(TAG_BEGIN, &asked, sizeof asked, id);
     return id[0] != '\0';
+}
+
+bool clerk_begin(uint64_t bytes, const char *detail)
+{
+    return clerk_begin_entry(0, bytes, detail, (struct fly_bytes){.size = 0});
 }
 
 void clerk_write(const void *bytes, size_t size)

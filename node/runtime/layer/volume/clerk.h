@@ -8,16 +8,20 @@
 #define FLY_NODE_RUNTIME_LAYER_VOLUME_CLERK_H
 
 #include "node/runtime/trash/store.h"
+#include "proto/base/bytes.h"
 
-enum { CLERK_PACKET_BYTES = 32 << 10 };
+enum { CLERK_PACKET_BYTES = 32 << 10, CLERK_ENTRIES = 2 };
 
 /* `image` is the volume's image, VOLUMES/OWNER/NAME/disk. Exits on failure. */
 void clerk_start(const char *image);
-/* The same for `entry`, which has an id, a kind, an owner and a name. `volumes` is the directory of
- * all volumes. If the trash cannot take the files, the entry stays as evicted. */
-void clerk_start_for(const struct trash_entry *entry, const char *volumes);
+/* The same for a replica's entries, each with an id, a kind, an owner and a name. `volumes` is the
+ * directory of all volumes. If the trash cannot take the files, the entry stays as evicted. */
+void clerk_start_for(const struct trash_entry entries[static CLERK_ENTRIES], const char *volumes);
 /* Begins an archive of about `bytes`. False: the trash cannot take it. */
 bool clerk_begin(uint64_t bytes, const char *detail);
+/* The same for one of the entries of clerk_start_for, with its file TRASH_CONTENTS. Also false if
+ * an earlier run has saved the entry. */
+bool clerk_begin_entry(size_t index, uint64_t bytes, const char *detail, struct fly_bytes contents);
 /* At most CLERK_PACKET_BYTES. */
 void clerk_write(const void *bytes, size_t size);
 /* Returns when the archive is on the disk. `id` is that of its entry; "": it could not be stored.

@@ -1,5 +1,6 @@
 /*
- * fill - copies a directory of the image into an empty volume, as Docker does.
+ * fill - copies a directory of the image into an empty volume, as Docker does. A volume that awaits
+ * the files of a replica (awaited.h) gets those on top of that copy.
  *
  * The copy is made in `fill.new`, outside the VMs' view, and is renamed to `fill-HASH` when it is
  * on the disk. Its entries then move to the target, which another VM may have mounted already.
@@ -16,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/runtime/layer/volume/awaited.h"
 #include "node/runtime/layer/volume/beneath.h"
 #include "node/runtime/layer/volume/tool.h"
 #include "proto/base/id.h"
@@ -29,9 +31,14 @@ enum { HASH_BYTES = 16 };
 static void copy_source(void)
 {
     const pid_t parent = getpid();
-    const pid_t pid = fork();
+    struct stat source;
     int status = 0;
 
+    if (fstat(STDIN_FILENO, &source) != 0 || !S_ISDIR(source.st_mode)) {
+        tool_check(mkdir(COPY, 0755) == 0, "cannot fill the volume");
+        return;
+    }
+    const pid_t pid = fork();
     if (pid == 0) {
         if (parent_death_signal(parent, SIGKILL)) {
             (void)execlp("cp", "cp", "-a", "/proc/self/fd/0/.", COPY, NULL);
@@ -68,9 +75,8 @@ static void move_entries(const char *ready, int target)
     (void)closedir(list);
 }
 
-void volume_fill(char **arguments)
+static void fill(const char *subpath)
 {
-    const char *subpath = arguments[0];
     const int target = beneath_make_directories(beneath_open_directory("data"), subpath);
     uint8_t hash[HASH_BYTES];
     char ready[sizeof READY + 2 * sizeof hash] = READY;
@@ -87,6 +93,7 @@ void volume_fill(char **arguments)
             return;
         }
         copy_source();
+        awaited_apply(COPY);
         beneath_sync();
         tool_check(rename(COPY, ready) == 0, "cannot fill the volume");
     }
@@ -94,4 +101,15 @@ void volume_fill(char **arguments)
     tool_check(rename(ready, COPY) == 0, "cannot fill the volume");
     beneath_remove_tree(COPY);
     beneath_sync();
+}
+
+void volume_fill(char **arguments)
+{
+    fill(arguments[0]);
+}
+
+void volume_take_over(char **arguments)
+{
+    (void)arguments;
+    fill("");
 }

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/runtime/layer/volume/awaited.h"
 #include "node/runtime/layer/volume/beneath.h"
 #include "node/runtime/layer/volume/clerk.h"
 #include "node/runtime/layer/volume/tool.h"
@@ -55,9 +56,10 @@ void volume_tool_main(int argc, char **argv)
         {"send-tar", volume_send_tar, 1, false},
         {"receive-tar", volume_receive_tar, 1, false},
         {"recover", volume_recover, 1, false},
-        {"list-databases", volume_list_databases, 6, false},
-        {"save-databases", volume_save_databases, 6, false},
+        {"list-written", volume_list_written, 8, false},
+        {"save-written", volume_save_written, 8, false},
         {"fill", volume_fill, 1, true},
+        {"take-over", volume_take_over, 1, true},
         {"seed", volume_seed, 2, true},
         {"seed", volume_seed, 3, true},
     };
@@ -65,7 +67,13 @@ void volume_tool_main(int argc, char **argv)
     (void)umask(022);
     tool_check(sodium_init() >= 0, "cannot initialize libsodium");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(verbs); i++) {
-        if (argc == verbs[i].arguments + 1 && strcmp(argv[0], verbs[i].name) == 0) {
+        const bool takes_more =
+            verbs[i].run == volume_list_written || verbs[i].run == volume_save_written;
+        if ((argc == verbs[i].arguments + 1 || (takes_more && argc > verbs[i].arguments)) &&
+            strcmp(argv[0], verbs[i].name) == 0) {
+            if (verbs[i].run == volume_take_over) {
+                awaited_open(argv[1]);
+            }
             if (verbs[i].run == volume_seed && argc == 4) {
                 clerk_start(argv[3]);
             }

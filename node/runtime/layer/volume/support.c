@@ -51,7 +51,7 @@ void tool_need_space(int fd, uint64_t bytes)
     }
 }
 
-bool tool_make_room(int trash, uint64_t bytes)
+static bool make_room(int trash, uint64_t bytes, bool (*evict)(int trash, uint64_t bytes))
 {
     struct statvfs fs;
 
@@ -62,7 +62,17 @@ bool tool_make_room(int trash, uint64_t bytes)
     const int64_t missing = trash_shortfall(total, 0) +
                             (int64_t)(disk_space_reserve(total) + bytes) -
                             (int64_t)((uint64_t)fs.f_bavail * fs.f_frsize);
-    return missing <= 0 || trash_make_room(trash, (uint64_t)missing);
+    return missing <= 0 || evict(trash, (uint64_t)missing);
+}
+
+bool tool_make_room(int trash, uint64_t bytes)
+{
+    return make_room(trash, bytes, trash_make_room);
+}
+
+bool tool_make_room_for_expendable(int trash, uint64_t bytes)
+{
+    return make_room(trash, bytes, trash_make_room_among_expendable);
 }
 
 bool tool_is_zero(const uint8_t *bytes, size_t size)

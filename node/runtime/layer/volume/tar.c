@@ -170,6 +170,9 @@ static void receive_entry(struct import *im, struct archive_entry *entry)
         (uint64_t)archive_entry_gid(entry) > ID_MAX) {
         tool_fail("%.60s: a VM has only the user and group IDs 0 to %d", path, ID_MAX);
     }
+    if (type == AE_IFCHR && archive_entry_rdev(entry) == 0) { /* a deleted file (written.c) */
+        return;
+    }
     if (type == AE_IFCHR || type == AE_IFBLK) {
         tool_fail("%.60s: a volume cannot hold device files", path);
     }

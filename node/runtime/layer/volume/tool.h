@@ -33,6 +33,8 @@ void tool_need_space(int fd, uint64_t bytes);
 /* Whether the disk has so much space above the mark at which the agent evicts entries of `trash`.
  * Older entries give way if that suffices. */
 bool tool_make_room(int trash, uint64_t bytes);
+/* The same, but only expendable entries give way. */
+bool tool_make_room_for_expendable(int trash, uint64_t bytes);
 bool tool_is_zero(const uint8_t *bytes, size_t size);
 /* Moves *start to the next block that is not zero, and returns the length of the run of such
  * blocks. 0: there is none. */
@@ -83,19 +85,22 @@ void volume_receive_tar(char **arguments);
 /* Runs in a directory on the host's disk. stdin is the archive of an entry of the trash. */
 void volume_recover(char **arguments);
 
-/* --- databases.c: list-databases and save-databases ID OWNER APP PROCESS IDS LAYOUT --- */
+/* --- written.c: list-written and save-written DATABASE-ID FILES-ID VM OWNER APP PROCESS ... --- */
 
-/* Both run in a replica's directory (node/runtime/keeper/fs/visit.h). The first prints a packed
- * fly.v1.TrashReply with the entry that the second would create. */
-void volume_list_databases(char **arguments);
-void volume_save_databases(char **arguments);
+/* Both run in a replica's directory, with the further arguments of node/runtime/keeper/fs/visit.h.
+ * The first prints a packed fly.v1.TrashReply with the entries that the second would create, unless
+ * an entry's id is empty. */
+void volume_list_written(char **arguments);
+void volume_save_written(char **arguments);
 
-/* --- fill.c: fill SUBPATH; seed.c: seed UID GID [IMAGE] --- */
+/* --- fill.c: fill SUBPATH, take-over IMAGE; seed.c: seed UID GID [IMAGE] --- */
 
-/* Both run as the VM's root user, in the root of a nested volume that they have locked. stdin is
+/* All run as the VM's root user, in the root of a nested volume that they have locked. stdin is
  * the source directory, and each line on stdout goes to the VM's log. With IMAGE, a merge
  * puts the files that it removes into the trash (clerk.h). */
 void volume_fill(char **arguments);
+/* A fill with the files that the volume awaits (awaited.h). stdin need not be a directory. */
+void volume_take_over(char **arguments);
 void volume_seed(char **arguments);
 
 #endif

@@ -224,6 +224,21 @@ static void test_the_trash_yields_before_a_thin_disk_stops(void **state)
     assert_int_equal(trash_interval_ms(-INT64_MAX), DISK_SPACE_INTERVAL_MAX_MS);
 }
 
+static void test_written_files_are_evicted_first_and_displace_nothing(void **state)
+{
+    (void)state;
+    (void)add(TRASH_VOLUME, 40, 100);
+    (void)add(TRASH_DATABASE, 30, 100);
+    (void)add(TRASH_WRITTEN, 20, 100);
+    (void)add(TRASH_WRITTEN, 10, 100);
+    assert_false(trash_make_room_among_expendable(trash, 201));
+    assert_string_equal(states(), "KKKK");
+    assert_true(trash_make_room_among_expendable(trash, 100));
+    assert_string_equal(states(), "KKEK");
+    assert_int_equal(trash_evict(trash, 101), 2);
+    assert_string_equal(states(), "EKEE");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +247,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_damaged_entry_hides_no_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_eviction, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_held_entry_outlasts_a_lack_of_space_for_a_day,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_written_files_are_evicted_first_and_displace_nothing,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_eviction_deletes_a_directory, set_up, tear_down),
         cmocka_unit_test(test_the_trash_yields_before_a_thin_disk_stops),

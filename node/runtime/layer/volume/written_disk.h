@@ -1,0 +1,37 @@
+/*
+ * written_disk - a replica's own disk, and the release that lies below it. Shell.
+ *
+ * A stored path is one on the disk, and a visible path is the one under which the VM sees the file.
+ * The replica may still be running.
+ */
+#ifndef FLY_NODE_RUNTIME_LAYER_VOLUME_WRITTEN_DISK_H
+#define FLY_NODE_RUNTIME_LAYER_VOLUME_WRITTEN_DISK_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+/* Confines the process to the disk. `facts` are the arguments that node/runtime/keeper/fs/visit.h
+ * describes. False: the VM has no disk. */
+bool written_disk_enter(char **facts);
+
+/* Both keep a trailing slash. False: the other side has no such path. */
+bool written_disk_visible(const char *stored, char out[static PATH_MAX]);
+bool written_disk_stored(const char *visible, char out[static PATH_MAX]);
+/* Iterates over the values of a fact, such as "kept=". *at begins as 0. NULL: there are no more. */
+const char *written_disk_fact(const char *key, size_t *at);
+/* Whether a visible path is within one of the paths of a fact. */
+bool written_disk_has(const char *key, const char *visible);
+uint32_t written_disk_id_in_vm(uint32_t id);
+
+/* Whether the file's contents are newer than the app's installation. */
+bool written_disk_is_modified(const struct stat *info);
+/* The same, or the program has created the file with an older modification time. */
+bool written_disk_is_written(const char *stored, const struct stat *info);
+/* Whether a volume at this visible directory would cover no code, no mount, and no files of other
+ * programs. */
+bool written_disk_suits_volume(const char *visible);
+
+#endif

@@ -1,0 +1,30 @@
+/*
+ * written_rules - what the path of a file says about it. All paths are absolute, as the VM sees
+ * them, and have no trailing slash. Pure.
+ */
+#ifndef FLY_NODE_RUNTIME_LAYER_VOLUME_WRITTEN_RULES_H
+#define FLY_NODE_RUNTIME_LAYER_VOLUME_WRITTEN_RULES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum written_class {
+    WRITTEN_DATA,
+    /* Logs, temporary files and generated configuration. They are no reason to report a directory,
+     * but are saved with one, because a database's journal may have such a name. */
+    WRITTEN_INCIDENTAL,
+    WRITTEN_CACHE, /* neither reported nor saved */
+};
+
+/* For a regular file. */
+enum written_class written_classify(const char *path);
+/* Whether all files below the directory are WRITTEN_CACHE. */
+bool written_is_cache_directory(const char *path);
+/* Whether several programs keep their files in the directory, so that no volume should cover it. */
+bool written_is_shared_directory(const char *path);
+/* Whether a file of a release is part of the program, and so must not be covered by a volume. */
+bool written_is_code(const char *name, uint64_t size, bool executable);
+/* Whether `path` is `directory` or lies below it. `directory` may have a trailing slash. */
+bool written_is_within(const char *path, const char *directory);
+
+#endif
