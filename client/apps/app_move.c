@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/apps/app_calls.h"
+#include "client/apps/trash/written.h"
 #include "proto/base/clock.h"
 
 struct move {
@@ -156,10 +157,12 @@ int app_move(struct command *command, const Fly__V1__Vm *vm, volume_mover *move_
     struct move move = {
         .vm = vm, .slice = (uint32_t)strtoul(vm->slice, NULL, 16), .progress.command = command};
     struct app_view view = {0};
+    struct rpc_reply written = {0};
 
     why[0] = '\0';
     int code = app_get(command, vm->subject, vm->name, &view);
     const char *volume = code == EXIT_DONE ? find_volume(view.status, vm->id) : NULL;
+    written_find(command, code == EXIT_DONE ? view.status : NULL, &written);
     if (volume != NULL) {
         code = move_volume(command, vm->subject, volume, move.slice, why);
         code = code == EXIT_DONE && why[0] == '\0' ? wait_for_removal(command, &move, &view) : code;
@@ -172,6 +175,12 @@ int app_move(struct command *command, const Fly__V1__Vm *vm, volume_mover *move_
             code = wait_for_move(command, &move, &view, why);
         }
     }
+    if (code == EXIT_DONE && why[0] == '\0') {
+        const struct written_change change = {
+            .status = view.status, .next = view.app->current, .vm = vm->id};
+        written_warn(command, &written, &change);
+    }
+    rpc_reply_fini(&written);
     app_view_fini(&view);
     return code;
 }

@@ -63,7 +63,7 @@ static const struct familiar options[] = {
     {DEPLOY, " -p ", NULL,
      "--port is the program's HTTP port, --publish opens a port to everyone, and --name names the "
      "app"},
-    {DEPLOY, " -v --mount ", NULL, "--volume NAME:/PATH mounts a volume"},
+    {DEPLOY, " -v --mount ", NULL, "--volume NAME:PATH mounts a volume"},
     {DEPLOY, " -d ", NULL,
      "an app always runs in the background; --detach also skips the wait for its health"},
     {DEPLOY, " --remote-only --local-only --dockerfile ", NULL,

@@ -45,6 +45,7 @@ struct deploy_process {
     size_t external_count;
     struct image_paths *image_paths; /* as in AppProcess; deploy_volumes_fit sets these two */
     struct image_paths *detached_paths;
+    const char *takes_files_of; /* the running replica whose files its new volumes await; or NULL */
     const Fly__V1__AppProcess *destroyed; /* what it was, if it returns from the trash */
 };
 

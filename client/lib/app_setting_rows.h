@@ -227,6 +227,12 @@ PROGRAM_SETTING(take_volume, .name = "volume", .example = "data:/store:10MB",
                 .type = SETTING_LIST, .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_BY_APP,
                 .of_launch = true, .toml_key = "mounts", .api_name = "volumes", .has_field = true,
                 .not_for_compose = "set volumes in its file", .removal = "use --unmount NAME")
+PROGRAM_SETTING(take_disposable, .name = "disposable", .value_name = "PATH",
+                .help = "The app can lose the files that it writes there: they cause no warning, "
+                        "and do not go to the trash (repeatable)",
+                .example = "/app/thumbnails", .type = SETTING_LIST,
+                .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
+                .software = SOFTWARE_WRITTEN_FILES)
 
 /* --- the source and its build --- */
 

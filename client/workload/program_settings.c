@@ -1,10 +1,15 @@
 #include "client/workload/program_settings.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "client/cli/arguments.h"
 #include "client/lib/input/nametext.h"
 #include "client/workload/vm_sleep.h"
 #include "client/workload/vm_stop.h"
+#include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/mounts.h"
 #include "proto/model/workload.h"
 
 enum { PORT_MAX = 65535 };
@@ -194,6 +199,43 @@ static void take_disk(struct launch_input *input, const char *value)
 static void take_volume(struct launch_input *input, const char *value)
 {
     vm_volumes_take(&input->program.volumes, value);
+}
+
+/* A workload may outlive its input, so the list lasts until the process ends. */
+static void take_disposable(struct launch_input *input, const char *value)
+{
+    static struct paths {
+        struct paths *previous;
+        char *list[MOUNTS_DISPOSABLE_MAX];
+        char text[WORKLOAD_PATH_MAX + 1];
+    } * last;
+    Fly__V1__Workload *w = &input->program.workload;
+
+    if (value == NULL) {
+        w->n_disposable = 0;
+        return;
+    }
+    if (w->n_disposable == MOUNTS_DISPOSABLE_MAX) {
+        command_usage("--disposable can be repeated at most %d times", MOUNTS_DISPOSABLE_MAX);
+    }
+    struct paths *paths = calloc(1, sizeof *paths);
+    FLY_CHECK(paths != NULL);
+    paths->previous = last;
+    last = paths;
+    char *path = paths->text;
+    const size_t size = strlen(value);
+    if (fly_copy_string(path, sizeof paths->text, value) && size > 1 && path[size - 1] == '/') {
+        path[size - 1] = '\0';
+    }
+    if (size > WORKLOAD_PATH_MAX || !mounts_path_ok(path)) {
+        command_usage("--disposable: '%.80s' is not an absolute path such as /app/thumbnails",
+                      value);
+    }
+    for (size_t i = 0; i < w->n_disposable; i++) {
+        paths->list[i] = w->disposable[i];
+    }
+    paths->list[w->n_disposable++] = path;
+    w->disposable = paths->list;
 }
 
 /* --- the table --- */

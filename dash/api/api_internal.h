@@ -157,6 +157,7 @@ void api_change_volume(struct api *api, struct http_call *call, const char *rest
 void api_change_standby(struct api *api, struct http_call *call, const char *rest);
 void api_list_build_caches(struct api *api, struct http_call *call, const char *rest);
 void api_delete_build_caches(struct api *api, struct http_call *call, const char *rest);
+void api_list_written(struct api *api, struct http_call *call, const char *rest);
 void api_list_trash(struct api *api, struct http_call *call, const char *rest);
 void api_empty_trash(struct api *api, struct http_call *call, const char *rest);
 void api_delete_trash_entry(struct api *api, struct http_call *call, const char *rest);

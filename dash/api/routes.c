@@ -117,6 +117,7 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/apps/{name}/ports", CHANGES_APPS, "setPorts", api_set_ports},
     {HTTP_POST, "/v1/apps/{name}/schedules", CHANGES_APPS, "setSchedules", api_set_schedules},
     {HTTP_POST, "/v1/apps/{name}/mounts", CHANGES_APPS, "setMounts", api_set_mounts},
+    {HTTP_GET, "/v1/apps/{name}/written", TOKEN_SCOPE_READ, "listWrittenFiles", api_list_written},
     {HTTP_GET, "/v1/apps/{name}/volumes", TOKEN_SCOPE_READ, "listVolumes", api_list_volumes},
     {HTTP_POST, "/v1/apps/{name}/volumes", RUNS_APPS, "changeVolume", api_change_volume},
     {HTTP_POST, "/v1/apps/{name}/standby", CHANGES_APPS, "changeStandby", api_change_standby},

@@ -5,6 +5,7 @@
 #include "client/cli/dispatch.h"
 
 command_main apps_destroy_main;
+command_main apps_keep_main;
 command_main apps_outdated_main;
 command_main apps_remote_main;
 command_main apps_set_main;

@@ -229,19 +229,17 @@ COMMAND_MAIN(command_apps)
     static const struct {
         const char *name;
         command_main *run;
-    } subcommands[] = {{"show", show_main},
-                       {"set", apps_set_main},
-                       {"outdated", apps_outdated_main},
-                       {"remote", apps_remote_main},
-                       {"destroy", apps_destroy_main},
-                       {"share", apps_share_main},
-                       {"unshare", apps_unshare_main}};
+    } subcommands[] = {{"show", show_main},          {"set", apps_set_main},
+                       {"keep", apps_keep_main},     {"outdated", apps_outdated_main},
+                       {"remote", apps_remote_main}, {"destroy", apps_destroy_main},
+                       {"share", apps_share_main},   {"unshare", apps_unshare_main}};
     const struct command_spec spec = {
         .name = "flyrpc apps",
         .doc = "Lists apps with their healthy and desired replicas.\v"
                "An app's own databases are indented below it.\n"
                "'flyrpc apps show APP' shows one app in detail.\n"
                "'flyrpc apps set APP OPTION...' changes ports, schedules or volumes.\n"
+               "'flyrpc apps keep APP' moves the files that an app has written into volumes.\n"
                "'flyrpc apps outdated [APP]' checks whether image tags have moved.\n"
                "'flyrpc apps remote APP' shows how to deploy with git push.\n"
                "'flyrpc apps share APP [USER...]' lists or adds collaborators.\n"

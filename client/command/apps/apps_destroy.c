@@ -5,8 +5,8 @@
 #include "client/apps/app_calls.h"
 #include "client/apps/app_databases.h"
 #include "client/apps/app_list.h"
-#include "client/apps/trash/databases.h"
 #include "client/apps/trash/deletion.h"
+#include "client/apps/trash/written.h"
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/confirm.h"
@@ -77,13 +77,13 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct rpc_reply databases = {0};
+    struct rpc_reply written = {0};
 
     warn_of_links(command, status->app);
     if (!deletion_confirm_app(command, deletion, status->app)) {
         return EXIT_ERROR;
     }
-    databases_find(command, deletion->purge ? NULL : status, &databases);
+    written_find(command, deletion->purge ? NULL : status, &written);
     struct app_snapshot *before = app_snapshot_create(status->app);
     app_snapshot_read(before, &command->session);
     request.name = status->app->name;
@@ -98,14 +98,15 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
         command_did(command, "the app %s is destroyed", status->app->name);
         *summary = app_snapshot_compare_destroyed(before, destroyed);
         summary_say(command, *summary);
-        databases_warn(command, &databases, status->app->current, NULL, *summary);
+        written_warn(command, &written,
+                     &(struct written_change){.status = status, .summary = *summary});
         code = wait_for_replicas(command, status);
         if (code == EXIT_DONE && destroyed != NULL) {
             deletion_report_app(command, deletion, destroyed);
         }
     }
     app_snapshot_destroy(before);
-    rpc_reply_fini(&databases);
+    rpc_reply_fini(&written);
     rpc_reply_fini(&reply);
     return code;
 }

@@ -256,20 +256,32 @@ static int share_again(const struct revival *r)
     return code;
 }
 
-static void say_databases(const struct revival *r)
+static void say_written(const struct revival *r)
 {
+    Fly__V1__ListTrashRequest request = FLY__V1__LIST_TRASH_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    const Fly__V1__TrashReply *told =
-        trash_look(r->target.command, r->entry->subject, &reply, NULL);
 
+    request.subject = r->entry->subject;
+    request.with_written = true;
+    const Fly__V1__TrashReply *told =
+        command_try(r->target.command, &rpc_trash_list, &request.base, &reply, NULL) == FLY_OK
+            ? (const Fly__V1__TrashReply *)reply.message
+            : NULL;
     for (size_t i = 0; told != NULL && i < told->n_entries; i++) {
         const Fly__V1__TrashEntry *e = told->entries[i];
-        if (e->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE && e->evicted_ms == 0 &&
-            strcmp(e->name, r->entry->name) == 0) {
+        if (e->evicted_ms != 0 || strcmp(e->name, r->entry->name) != 0) {
+            continue;
+        }
+        if (e->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE) {
             command_say(r->target.command,
                         "warning: the app has started without the database %s, which was in no "
                         "volume. To get it as a volume, run: flyrpc trash restore %s",
                         e->detail, e->id);
+        } else if (e->kind == FLY__V1__TRASH_KIND__TRASH_KIND_WRITTEN) {
+            command_say(r->target.command,
+                        "warning: the app has started without the files that it had written to %s. "
+                        "To bring them back in a volume, run: flyrpc apps keep %s --from %s",
+                        e->detail, e->name, e->id);
         }
     }
     rpc_reply_fini(&reply);
@@ -429,7 +441,7 @@ int trash_restore_app(struct command *command, const Fly__V1__TrashEntry *entry)
     if (code == EXIT_DONE) {
         const bool settled = restore_domains(&r);
         say_entrances(&r);
-        say_databases(&r);
+        say_written(&r);
         say_what_is_left_out(&r);
         if (settled) {
             delete_entry(&r);

@@ -139,6 +139,7 @@ static int list(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     request.subject = in.subject;
+    request.with_written = true;
     const Fly__V1__TrashReply *told =
         trash_call(&command, &rpc_trash_list, &request.base, &reply, &code);
     if (told != NULL) {
@@ -164,22 +165,28 @@ static bool is_meant(const Fly__V1__TrashEntry *e, const char *word, const char 
            (strcmp(e->name, word) == 0 && strcmp(e->subject, owner) == 0 && e->evicted_ms == 0);
 }
 
+/* A name means such an entry only if no other entry has that name. */
+static bool is_secondary(const Fly__V1__TrashEntry *e)
+{
+    return e->kind == FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT ||
+           e->kind == FLY__V1__TRASH_KIND__TRASH_KIND_WRITTEN;
+}
+
 /* `word` is an id, or the name of exactly one entry of `owner`. NULL: *code is the exit code. */
 static const Fly__V1__TrashEntry *find_entry(const struct command *command,
                                              const Fly__V1__TrashReply *told, const char *word,
                                              const char *owner, int *code)
 {
-    const Fly__V1__TrashKind snapshot = FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT;
     const Fly__V1__TrashEntry *found = NULL;
-    bool has_other_kind = false; /* a volume's name then does not mean its snapshots */
+    bool has_other_kind = false;
 
     for (size_t i = 0; i < told->n_entries; i++) {
-        has_other_kind = has_other_kind || (told->entries[i]->kind != snapshot &&
+        has_other_kind = has_other_kind || (!is_secondary(told->entries[i]) &&
                                             is_meant(told->entries[i], word, owner));
     }
     for (size_t i = 0; i < told->n_entries; i++) {
         const Fly__V1__TrashEntry *e = told->entries[i];
-        if (!is_meant(e, word, owner) || (has_other_kind && e->kind == snapshot)) {
+        if (!is_meant(e, word, owner) || (has_other_kind && is_secondary(e))) {
             continue;
         }
         if (found != NULL && strcmp(found->id, e->id) != 0) {
@@ -216,7 +223,8 @@ static int restore_entry(struct command *command, const Fly__V1__TrashEntry *ent
     char generated[CELL_SIZE];
     char line[2 * CELL_SIZE];
 
-    if (name[0] == '\0' && entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE) {
+    if (name[0] == '\0' && (entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE ||
+                            entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_WRITTEN)) {
         (void)snprintf(generated, sizeof generated, "%.40s-%.12s", entry->name, entry->id);
         name = generated;
     }
@@ -264,6 +272,7 @@ static int restore_named(struct command *command, const char *word, const struct
     int code = EXIT_DONE;
 
     request.subject = in->subject;
+    request.with_written = true;
     const Fly__V1__TrashReply *told =
         trash_call(command, &rpc_trash_list, &request.base, &reply, &code);
     const struct token_claims claims = deploy_claims(command);
@@ -392,6 +401,7 @@ static int empty_selected(struct command *command, const struct input *in)
     int code = EXIT_DONE;
 
     request.subject = listing.subject = in->subject;
+    listing.with_written = true;
     request.all_users = in->all_users;
     request.ids = ids;
     const Fly__V1__TrashReply *told =

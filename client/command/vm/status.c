@@ -11,6 +11,7 @@
 #include "client/apps/app_print.h"
 #include "client/apps/app_service.h"
 #include "client/apps/app_word.h"
+#include "client/apps/trash/written.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
@@ -196,6 +197,7 @@ static int put_app_json(struct command *command, const Fly__V1__AppStatus *statu
             vm != NULL ? shape_vm(vm) : json_pack("{s:o}", "name", shape_text(status->app->name));
         (void)json_object_set_new(object, "app",
                                   app_json_with_url(command, status, shape_app_status(status)));
+        (void)json_object_set_new(object, "written_files", written_read(command, status));
         command_put_json(object);
     }
     rpc_reply_fini(&reply);
@@ -215,6 +217,9 @@ static int put_app(struct command *command, const Fly__V1__AppStatus *whole, con
         app_put_replicas((const Fly__V1__AppStatus *const[]){&status}, 1);
     } else {
         app_put_details(command, whole);
+    }
+    if (!command->json) {
+        written_put(command, &status);
     }
     if (code == EXIT_DONE && app_outage_hides_replicas(whole)) {
         (void)fflush(stdout);

@@ -145,7 +145,7 @@ static int list(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc volume list",
         .doc = "Lists your volumes with their usage, machines, attached VMs and snapshots.\v"
-               "Create a volume with 'flyrpc launch --volume NAME:/PATH'. Needs a token with scope "
+               "Create a volume with 'flyrpc launch --volume NAME:PATH'. Needs a token with scope "
                "read; scope admin shows the volumes of all users.",
         .options = options,
         .take = take_subject,

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
-#include "client/deploy/builder/data_note.h"
 #include "client/deploy/builder/local_files.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/kept/file_settings.h"
@@ -333,6 +332,5 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     deploy_source_survey(&plan->source, app, plan->options, plan->build_args,
                          local_files_list(app, plan->source.path), &plan->input.program.variables);
     runtime_generate(&plan->runtime, &inputs);
-    data_note_add(app, plan->source.path, &plan->input, plan->runtime.previous);
     say_notes(plan, command);
 }

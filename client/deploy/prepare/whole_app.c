@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/apps/app_audience.h"
+#include "client/apps/trash/written.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/planned_links.h"
@@ -231,6 +232,7 @@ json_t *deploy_summarise(struct deploy *d, deploy_outline *outline, void *user)
     choose_public(d);
     json_t *summary = deploy_target_summarise_plan(&d->target, outline, user);
     add_audiences(d, summary);
+    written_plan(d->command, d->target.live != NULL ? d->target.view.status : NULL, summary);
     return summary;
 }
 

@@ -289,6 +289,8 @@ static void pack_image(struct deploy_target *t, const struct deploy_plan *plan,
     program->links = from->links;
     program->health.ignore_image = start != NULL;
     w->disk_bytes = from->workload.disk_bytes;
+    w->disposable = from->workload.disposable;
+    w->n_disposable = from->workload.n_disposable;
     w->stop_timeout_ms = from->workload.stop_timeout_ms;
     command->program = (char **)deploy_allocate((WORKLOAD_WORDS_MAX + 1) * sizeof(char *));
     command->program_count = start != NULL ? deploy_plan_split(start, command->program) : 0;
@@ -383,7 +385,8 @@ void deploy_processes_outline(struct deploy_target *t, struct deploy_plan *plan)
     }
 }
 
-/* A further process gets the volumes of its image's paths again. */
+/* A further process gets the volumes of its image's paths again, and those of `flyrpc apps keep`.
+ */
 static void keep_image_volumes(Fly__V1__Workload *w, const Fly__V1__Workload *live)
 {
     Fly__V1__Volume **list = deploy_allocate((w->n_volumes + live->n_volumes + 1) * sizeof(void *));
@@ -393,7 +396,7 @@ static void keep_image_volumes(Fly__V1__Workload *w, const Fly__V1__Workload *li
         list[count] = w->volumes[count];
     }
     for (size_t i = 0; i < live->n_volumes; i++) {
-        if (image_volume_is(live, live->volumes[i]) &&
+        if ((image_volume_is(live, live->volumes[i]) || live->volumes[i]->kept) &&
             image_volume_covering(w, live->volumes[i]->path) == NULL) {
             list[count++] = live->volumes[i];
         }

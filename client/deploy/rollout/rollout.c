@@ -5,10 +5,11 @@
 
 #include "client/apps/app_audience.h"
 #include "client/apps/standby/protect.h"
-#include "client/apps/trash/databases.h"
+#include "client/apps/trash/written.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/deploy/rollout/kept_volumes.h"
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/report.h"
 #include "client/deploy/rollout/snapshots.h"
@@ -135,7 +136,7 @@ static int scale(struct deploy_target *t)
     Fly__V1__AppCount counts[DEPLOY_PROCESSES_MAX];
     Fly__V1__AppCount *list[DEPLOY_PROCESSES_MAX];
     char *scaled[DEPLOY_PROCESSES_MAX];
-    struct rpc_reply databases = {0};
+    struct rpc_reply written = {0};
     struct rpc_reply reply = {0};
     bool refused = false;
 
@@ -169,7 +170,7 @@ static int scale(struct deploy_target *t)
         request.change = FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC;
         request.n_services = 0;
     }
-    databases_find(t->command, request.n_counts > 0 ? t->view.status : NULL, &databases);
+    written_find(t->command, request.n_counts > 0 ? t->view.status : NULL, &written);
     int code = watch_merges(t);
     code = code == EXIT_DONE ? submit(t, &request, &reply, &refused, NULL) : code;
     if (code == EXIT_DONE && request.dry_run) {
@@ -179,11 +180,11 @@ static int scale(struct deploy_target *t)
         t->summary = persistent_hold(
             shape_summary_in_cluster(t->view.app, app, app_is_lan_only(t->view.status)));
         deploy_report_summary(t);
-        databases_warn(t->command, &databases, t->live, app->current, t->summary);
+        kept_volumes_warn(t, &written, app->current);
         code = deploy_watch_scale(t, app);
     }
     t->merges = NULL;
-    rpc_reply_fini(&databases);
+    rpc_reply_fini(&written);
     rpc_reply_fini(&reply);
     return code;
 }
@@ -217,7 +218,7 @@ static int place_and_stage(struct deploy_target *t, Fly__V1__ChangeAppRequest *r
 static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
 {
     struct deploy_staged staged = {.count = 0};
-    struct rpc_reply databases = {0};
+    struct rpc_reply written = {0};
     struct rpc_reply reply = {0};
     bool refused = true;
     int code = place_and_stage(t, request, &staged);
@@ -228,15 +229,15 @@ static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
         request->id = 0;
         request->staged = staged.slices;
         request->n_staged = staged.count;
-        databases_find(t->command, t->view.status, &databases);
+        written_find(t->command, t->view.status, &written);
         deploy_watch_defer_signals();
         code = submit(t, request, &reply, &refused, NULL);
         if (code == EXIT_DONE) {
             const Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
-            databases_warn(t->command, &databases, t->live,
-                           app->rollout != NULL ? app->rollout->release : app->current, t->summary);
+            kept_volumes_warn(t, &written,
+                              app->rollout != NULL ? app->rollout->release : app->current);
         }
-        rpc_reply_fini(&databases);
+        rpc_reply_fini(&written);
         rpc_reply_fini(&reply);
         request->staged = NULL;
         request->n_staged = 0;
@@ -361,6 +362,7 @@ int deploy_rollout_run(struct deploy_target *t)
         return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
                              "another command has just created %s: try again", t->name);
     }
+    kept_volumes_carry(t);
     const bool opens = deploy_target_is_public(t) && !t->view.app->public_ports;
     const int known = opens ? app_audience_require(t->command, "--public") : EXIT_DONE;
     const int fitted = known == EXIT_DONE ? deploy_volumes_fit(t) : known;

@@ -211,6 +211,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->sleep_ms = w->sleep_ms;
     out->subnet = w->subnet;
     out->slice = p->slice;
+    out->takes_files = p->takes_files_of != NULL;
     out->refused_by = p->refused_by;
     out->n_refused_by = p->refusal_count;
     describe_volumes(out, w);

@@ -9,7 +9,7 @@
 
 const char *shape_trash_kind(Fly__V1__TrashKind kind)
 {
-    static const char *const names[] = {"unknown", "volume", "app", "files", "database"};
+    static const char *const names[] = {"unknown", "volume", "app", "files", "database", "written"};
 
     if (kind == FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT) {
         return "snapshot";
@@ -90,4 +90,52 @@ json_t *shape_trash(const ProtobufCMessage *message)
     return json_pack("{s:o,s:o,s:o,s:o}", "entries", shape_trash_entries(reply, false), "evicted",
                      shape_trash_entries(reply, true), "unreachable", unreachable, "outdated",
                      outdated);
+}
+
+static json_t *shape_directory(const Fly__V1__WrittenDirectory *directory)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < directory->n_names; i++) {
+        (void)json_array_append_new(names, shape_text(directory->names[i]));
+    }
+    return json_pack("{s:o,s:I,s:I,s:o}", "path", shape_text(directory->path), "bytes",
+                     (json_int_t)directory->bytes, "files", (json_int_t)directory->file_count,
+                     "names", names);
+}
+
+json_t *shape_written(const Fly__V1__TrashReply *reply)
+{
+    json_t *list = json_array();
+    const char *previous = "";
+
+    for (size_t i = 0; reply != NULL && i < reply->n_entries; i++) {
+        const Fly__V1__WrittenFiles *files = reply->entries[i]->written;
+        if (files == NULL || files->n_directories == 0 || strcmp(files->vm, previous) == 0) {
+            continue;
+        }
+        json_t *directories = json_array();
+        for (size_t k = 0; k < files->n_directories; k++) {
+            (void)json_array_append_new(directories, shape_directory(files->directories[k]));
+        }
+        (void)json_array_append_new(
+            list, json_pack("{s:o,s:o,s:o,s:o,s:I}", "vm", shape_text(files->vm), "process",
+                            files->process[0] != '\0' ? shape_text(files->process) : json_null(),
+                            "trash_id", shape_text(reply->entries[i]->id), "directories",
+                            directories, "omitted", (json_int_t)files->omitted));
+        previous = files->vm;
+    }
+    return list;
+}
+
+json_t *shape_written_reply(const ProtobufCMessage *message)
+{
+    const Fly__V1__TrashReply *reply = (const Fly__V1__TrashReply *)message;
+    json_t *unreachable = json_array();
+
+    for (size_t i = 0; i < reply->n_unreachable; i++) {
+        (void)json_array_append_new(unreachable, shape_text(reply->unreachable[i]));
+    }
+    return json_pack("{s:o,s:o}", "written_files", shape_written(reply), "unreachable",
+                     unreachable);
 }

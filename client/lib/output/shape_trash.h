@@ -13,5 +13,9 @@ const char *shape_trash_kind(Fly__V1__TrashKind kind);
  * or with `evicted` those that every host has evicted. The caller owns it. */
 json_t *shape_trash_entries(const Fly__V1__TrashReply *reply, bool evicted);
 shape_reply shape_trash; /* TrashReply */
+/* What each replica has written outside its volumes, from predicted entries. `reply` may be NULL.
+ */
+json_t *shape_written(const Fly__V1__TrashReply *reply);
+json_t *shape_written_reply(const ProtobufCMessage *message);
 
 #endif

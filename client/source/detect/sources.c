@@ -110,8 +110,7 @@ bool sources_contain(const char *text, const char *parts)
     return false;
 }
 
-/* `form` is a pattern for what follows the name in a line of .gitignore. */
-static bool git_lists(const char *folder, const char *name, const char *form)
+bool sources_git_ignores(const char *folder, const char *name)
 {
     char *text = malloc(APP_FILE_MAX);
     struct fly_error ignored = {0};
@@ -120,7 +119,7 @@ static bool git_lists(const char *folder, const char *name, const char *form)
     bool found = false;
 
     FLY_CHECK(text != NULL);
-    (void)snprintf(pattern, sizeof pattern, "?(/|\\*\\*/)%s%s*([ \t])", name, form);
+    (void)snprintf(pattern, sizeof pattern, "?(/|\\*\\*/)%s?(/)?(\\*|\\*\\*)*([ \t])", name);
     if (app_read(folder, ".gitignore", text, &ignored) == FLY_OK) {
         for (const char *line = strtok_r(text, "\r\n", &rest); line != NULL && !found;
              line = strtok_r(NULL, "\r\n", &rest)) {
@@ -129,16 +128,6 @@ static bool git_lists(const char *folder, const char *name, const char *form)
     }
     free(text);
     return found;
-}
-
-bool sources_git_ignores(const char *folder, const char *name)
-{
-    return git_lists(folder, name, "?(/)?(\\*|\\*\\*)");
-}
-
-bool sources_git_ignores_contents(const char *folder, const char *name)
-{
-    return git_lists(folder, name, "?(/+([!/*]))/\\*?(\\*)");
 }
 
 bool sources_has_placeholder(const char *folder, const char *directory)

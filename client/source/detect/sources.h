@@ -15,8 +15,6 @@ bool sources_contain(const char *text, const char *parts);
 
 /* Whether the app's .gitignore lists the top-level directory `name` as a whole. */
 bool sources_git_ignores(const char *folder, const char *name);
-/* Whether it lists all the entries of that directory, or of a directory in it. */
-bool sources_git_ignores_contents(const char *folder, const char *name);
 /* Whether the directory has a file whose purpose is to keep an empty directory in git. */
 bool sources_has_placeholder(const char *folder, const char *directory);
 

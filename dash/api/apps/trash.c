@@ -4,6 +4,7 @@
 #include "client/lib/output/shape_trash.h"
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/deploys.h"
+#include "dash/api/apps/reading.h"
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
 
@@ -43,7 +44,35 @@ void api_list_trash(struct api *api, struct http_call *call, const char *rest)
     (void)rest;
     if (take_user(call, user)) {
         request.subject = user;
+        request.with_written = true;
         api_forward(api, call, &rpc_trash_list, &request.base, shape_trash);
+    }
+}
+
+static void read_written(struct task *task, struct session *session)
+{
+    struct reading *reading = task->user;
+    Fly__V1__ListTrashRequest request = FLY__V1__LIST_TRASH_REQUEST__INIT;
+    const Fly__V1__App *app = reading_record(task, session);
+
+    if (app == NULL) {
+        if (task->status == FLY_OK) {
+            reading_fail_missing(task, "there is no app with this name");
+        }
+        return;
+    }
+    request.subject = app->owner;
+    request.predict_app = reading->name;
+    request.with_written = true;
+    if (reading_call(task, session, &rpc_trash_list, &request.base)) {
+        reading->result = shape_written_reply(task->reply.message);
+    }
+}
+
+void api_list_written(struct api *api, struct http_call *call, const char *rest)
+{
+    if (input_app_name(call, rest) && api_params(call, NULL, 0)) {
+        reading_start(api, call, rest, NULL, read_written);
     }
 }
 

@@ -72,7 +72,7 @@ wait_for 60 "the host" has_host
 expect_exit 0 flyrpc scale store 0
 expect_text "$err" "the database /data/pg/ outside any volume"
 id=$(announced_id)
-wait_for 60 "the entry" trash_is "map(.id) == [\"$id\"]"
+wait_for 60 "the entry" trash_is "map(select(.kind == \"database\").id) == [\"$id\"] and length == 2"
 expect_exit 0 flyrpc trash restore "$id" --json
 expect_json ".name == \"store-$id\""
 flyrpc volume export "store-$id" </dev/null 2>"$err" >"$tmp/export.tar" || fail "cannot export: $(cat "$err")"

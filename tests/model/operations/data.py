@@ -71,7 +71,7 @@ def restore_from_trash(t):
     is_free, name = entry.name not in (t.model.apps if entry.kind == "app" else volumes), None
     if entry.kind == "files":
         is_free = not is_free and not entry.content.keys() & volumes[entry.name].files.keys()
-    needs_name = entry.kind in ("snapshot", "database") or (entry.kind == "files" and not is_free)
+    needs_name = entry.kind in ("snapshot", "database", "written") or (entry.kind == "files" and not is_free)
     if entry.kind != "app" and (t.chance("new_name", 4) or needs_name):
         name, is_free = t.fresh("copy"), True
     if entry.kind == "app":

@@ -16,6 +16,7 @@
   import Terminal from '../app/Terminal.svelte'
   import Variables from '../app/Variables.svelte'
   import Volumes from '../app/Volumes.svelte'
+  import WrittenFiles from '../app/WrittenFiles.svelte'
   import { live } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
   import Act from '../parts/Act.svelte'
@@ -92,6 +93,7 @@
   {#if app.cause !== '' && app.rollout === 0}<p class="note gap" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
   {#if app.hostLoss !== ''}<p class={app.exposed ? 'note warn gap' : 'muted small gap'} data-host-loss>{app.hostLoss}</p>{/if}
   <MovedTags {page} />
+  {#if page.denied('run') === ''}{#key app.release}<WrittenFiles {page} />{/key}{/if}
   {#if live.who !== null && page.denied('change') !== ''}
     <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>
   {/if}

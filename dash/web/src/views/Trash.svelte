@@ -34,6 +34,7 @@
     snapshot: "The data returns as the newest snapshot of its volume. You can then restore that snapshot on the app's Volumes tab.",
     files: 'The files return to their volume.',
     database: 'The files return as a new volume, which you can then mount.',
+    written: 'The files return as a new volume. To give them back to their app instead, use flyrpc apps keep with --from.',
   }
 
   const trash = new Resource<Trash>(() => '/v1/trash')
@@ -47,7 +48,7 @@
 
   onMount(() => trash.watch(5000))
 
-  const titleOf = (entry: Entry | null): string => `${entry?.kind === 'snapshot' || entry?.kind === 'files' || entry?.kind === 'database' ? `${entry.kind} of` : entry?.kind} ${entry?.name}`
+  const titleOf = (entry: Entry | null): string => `${entry?.kind === 'snapshot' || entry?.kind === 'files' || entry?.kind === 'database' ? `${entry.kind} of` : entry?.kind === 'written' ? 'written files of' : entry?.kind} ${entry?.name}`
 
   function open(question: Question, entry: Entry): void {
     chosen = entry
@@ -61,7 +62,7 @@
     if (typeof end === 'string' || end.code !== 0) {
       return typeof end === 'string' ? end : failureOf(end)
     }
-    const isNew = name !== '' || entry.kind === 'database'
+    const isNew = name !== '' || entry.kind === 'database' || entry.kind === 'written'
     outcome = {
       text: `Restored the ${titleOf(entry)}${isNew ? ` as the volume ${text(end.result, 'name')}` : ''}.`,
       app: entry.kind === 'app' ? entry.name : '',

@@ -11,7 +11,6 @@
 
 #include "client/deploy/builder/hosts.h"
 #include "client/lib/scratch.h"
-#include "client/source/detect/local_data.h"
 #include "client/source/files/context.h"
 #include "client/source/runtime/recipe.h"
 #include "proto/base/check.h"
@@ -315,60 +314,6 @@ static void test_dockerfiles(void **state)
     }
 }
 
-#define SQLITE                                                                                     \
-    {                                                                                              \
-        "app.py", "a = 'sqlite:///a.db'"                                                           \
-    }
-#define WIKI                                                                                       \
-    {"index.php", ""},                                                                             \
-    {                                                                                              \
-        ".gitignore", "/conf/*\n/data/pages/*\n"                                                   \
-    }
-
-static void test_local_data(void **state)
-{
-    static const struct {
-        struct row row; /* "": there is no note */
-        const char *volume;
-        bool has_database_url;
-        bool first;
-    } rows[] = {
-        {.row = {{SQLITE}, "warning: app.py uses SQLite"}},
-        {.row = {{SQLITE}, ""}, .volume = "/data"},
-        {.row = {{SQLITE}, ""}, .has_database_url = true},
-        {.row = {{PYTHON, {"tests/a.py", "sqlite3.connect(a)"}}, ""}},
-        {.row = {{SQLITE, {"Dockerfile", "FROM a\n"}}, "uses SQLite"}},
-        {.row = {{SQLITE, {"Dockerfile", "FROM a\nVOLUME /db"}}, ""}},
-        {.row = {{WIKI}, "with --volume a-data:/app/data --volume a-conf:/app/conf"}},
-        {.row = {{WIKI}, "with --volume a-conf:/app/conf"}, .volume = "/app/data/"},
-        {.row = {{WIKI}, ""}, .volume = "/data"},
-        {.row = {{PYTHON, {"uploads/.gitkeep", ""}}, "written to uploads/;"}},
-        {.row = {{PYTHON, {"data/towns.csv", ""}, {".gitignore", "data/*.tmp\ndatabase"}}, ""}},
-        {.row = {{{"server.js", "fs.writeFile(a)"}}, "server.js writes files"}, .first = true},
-        {.row = {{{"server.js", "fs.writeFile(a)"}}, ""}},
-        {.row = {{{"index.html", ""}, {"data/.gitkeep", ""}}, ""}},
-    };
-    static struct app app;
-    char folder[SCRATCH_PATH_SIZE];
-
-    (void)state;
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
-        const struct local_data given = {"a", &rows[i].volume, rows[i].volume != NULL,
-                                         rows[i].has_database_url, rows[i].first};
-        const char *expected = rows[i].row.expected;
-        app_init(&app);
-        find(&rows[i].row, &app, folder);
-        local_data_note(&app, folder, &given);
-        char *notes = json_dumps(app.notes, 0);
-        if (strstr(notes, expected[0] != '\0' ? expected : "[]") == NULL) {
-            fail_msg("row %zu: expected '%s' in %s", i, expected, notes);
-        }
-        free(notes);
-        app_fini(&app);
-        scratch_remove(folder);
-    }
-}
-
 static void test_django_hosts(void **state)
 {
     static const struct {
@@ -406,9 +351,9 @@ static void test_django_hosts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ranges),     cmocka_unit_test(test_tags),
-        cmocka_unit_test(test_hosts),      cmocka_unit_test(test_dockerfiles),
-        cmocka_unit_test(test_local_data), cmocka_unit_test(test_django_hosts),
+        cmocka_unit_test(test_ranges),       cmocka_unit_test(test_tags),
+        cmocka_unit_test(test_hosts),        cmocka_unit_test(test_dockerfiles),
+        cmocka_unit_test(test_django_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

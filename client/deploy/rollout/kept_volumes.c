@@ -1,0 +1,155 @@
+#include "client/deploy/rollout/kept_volumes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/apps/trash/written.h"
+#include "proto/base/start_script.h"
+
+static bool has_rival(const Fly__V1__Workload *w, const Fly__V1__Volume *volume)
+{
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        if (strcmp(w->volumes[i]->name, volume->name) == 0 ||
+            start_script_path_is(w->volumes[i]->path, volume->path)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void kept_volumes_add(Fly__V1__Workload *w, const Fly__V1__Workload *live)
+{
+    for (size_t i = 0; i < live->n_volumes; i++) {
+        if (!live->volumes[i]->kept || has_rival(w, live->volumes[i])) {
+            continue;
+        }
+        Fly__V1__Volume **list =
+            (Fly__V1__Volume **)deploy_allocate((w->n_volumes + 1) * sizeof(void *));
+        for (size_t k = 0; k < w->n_volumes; k++) {
+            list[k] = w->volumes[k];
+        }
+        list[w->n_volumes++] = live->volumes[i];
+        w->volumes = list;
+    }
+}
+
+static bool lacks_a_volume(const Fly__V1__Workload *w, const Fly__V1__AppProcess *live)
+{
+    for (size_t i = 0; i < live->n_volumes; i++) {
+        bool has = false;
+        for (size_t k = 0; k < w->n_volumes; k++) {
+            has = has || strcmp(w->volumes[k]->name, live->volumes[i]) == 0;
+        }
+        if (!has) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void kept_volumes_carry(struct deploy_target *t)
+{
+    for (size_t i = 0; t->live != NULL && i < t->process_count; i++) {
+        struct deploy_process *p = &t->processes[i];
+        const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
+        const bool is_edit = !p->from_compose && t->of.number == t->live->number;
+        /* The main process of a program keeps all of its volumes (client/deploy/kept/attached.h).
+         */
+        if (is_edit || live == NULL || p->program == NULL ||
+            (i == 0 && p->program->workload.service == NULL) ||
+            !lacks_a_volume(&p->program->workload, live)) {
+            continue;
+        }
+        const Fly__V1__Workload *before = deploy_target_find_workload(t, p->name);
+        if (before != NULL) {
+            kept_volumes_add(&p->program->workload, before);
+        }
+    }
+}
+
+/* --- written files --- */
+
+char *kept_volumes_file(const Fly__V1__WrittenDirectory *directory, size_t index)
+{
+    const size_t size = strlen(directory->path) + strlen(directory->names[index]) + 2;
+    char *path = deploy_allocate(size);
+
+    (void)snprintf(path, size, "%s/%s", strcmp(directory->path, "/") == 0 ? "" : directory->path,
+                   directory->names[index]);
+    return path;
+}
+
+const Fly__V1__Volume *kept_volumes_covering(const Fly__V1__Workload *w,
+                                             const Fly__V1__WrittenDirectory *directory)
+{
+    for (size_t k = 0; k < directory->n_names; k++) {
+        const char *file = kept_volumes_file(directory, k);
+        for (size_t i = 0; i < w->n_volumes; i++) {
+            if (deploy_has_name(w->volumes[i]->linked_files, w->volumes[i]->n_linked_files, file)) {
+                return w->volumes[i];
+            }
+        }
+    }
+    return image_volume_covering(w, directory->path);
+}
+
+static bool is_disposable(const Fly__V1__Workload *w, const char *path)
+{
+    for (size_t i = 0; i < w->n_disposable; i++) {
+        if (start_script_path_is(path, w->disposable[i]) ||
+            start_script_path_below(path, w->disposable[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_all_disposable(const Fly__V1__Workload *w,
+                              const Fly__V1__WrittenDirectory *directory)
+{
+    bool all = directory->n_names > 0 && directory->n_names == directory->file_count;
+
+    for (size_t i = 0; all && i < directory->n_names; i++) {
+        all = is_disposable(w, kept_volumes_file(directory, i));
+    }
+    return all || is_disposable(w, directory->path);
+}
+
+static enum written_fate find_fate(void *user, const char *process,
+                                   const Fly__V1__WrittenFiles *files,
+                                   const Fly__V1__WrittenDirectory *directory)
+{
+    const struct deploy_target *t = user;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        if (strcmp(p->name, process) != 0 || p->program == NULL) {
+            continue;
+        }
+        if (is_all_disposable(&p->program->workload, directory)) {
+            return WRITTEN_SPARED;
+        }
+        const Fly__V1__Volume *volume = kept_volumes_covering(&p->program->workload, directory);
+        const Fly__V1__AppProcess *live = deploy_target_live(t, process);
+        if (volume != NULL) {
+            const bool is_new =
+                live != NULL && !deploy_has_name(live->volumes, live->n_volumes, volume->name);
+            const bool is_source =
+                p->takes_files_of != NULL && strcmp(p->takes_files_of, files->vm) == 0;
+            return is_new && is_source ? WRITTEN_SPARED : WRITTEN_COVERED;
+        }
+    }
+    return WRITTEN_LOST;
+}
+
+void kept_volumes_warn(struct deploy_target *t, const struct rpc_reply *found,
+                       const Fly__V1__AppRelease *next)
+{
+    const struct written_change change = {.status = t->view.status,
+                                          .next = next,
+                                          .summary = t->summary,
+                                          .fate = find_fate,
+                                          .user = t};
+
+    written_warn(t->command, found, &change);
+}

@@ -1,0 +1,123 @@
+#!/bin/bash
+# Hosts report the files that replicas write outside their volumes, and `flyrpc apps keep` moves them into volumes.
+# Labels: slow no-asan
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/run.sh"
+. "$root/tests/e2e/lib/official_images.sh"
+
+call_s=$((10 * call_s))
+scopes=regions,launch,run,read,destroy,exec
+
+has_host() { flyrpc machines --json 2>/dev/null </dev/null | jq -e 'any(.programs)' >/dev/null; }
+trash_has() { flyrpc trash list --json 2>/dev/null </dev/null | jq -e "any($1)" >/dev/null; }
+# inside APP SCRIPT
+inside() { expect_exit 0 flyrpc exec "$1" -- sh -ec "$2"; }
+# expect_written APP 'PATH[:NAME] ...'
+expect_written() {
+    expect_exit 0 flyrpc status "$1" --json
+    expect_equal "$(jq -r '.written_files[].directories[] | [.path] + .names | join(":")' "$out" | LC_ALL=C sort | xargs)" \
+        "$2" "the written directories"
+}
+# advice - the command that the last warning has printed
+advice() { sed -n 's/.*keep them in a volume from now on, run: flyrpc //p' "$err"; }
+
+mirror_registries vfs
+start_node one --host --host-cores 8 --region SIN
+use one "$scopes"
+bob=$(flyrpc token create --state "$tmp/one/state" --subject bob --scope "$scopes")
+wait_for 60 "the host" has_host
+mkdir -p "$tmp"/wiki/{pages/old,public/uploads}
+echo 'worker: sleep 100000' >"$tmp/wiki/Procfile"
+echo shipped | tee "$tmp"/wiki/pages/{start,deleted,old/page} "$tmp/wiki/public/"{site.css,uploads/.gitkeep} >/dev/null
+
+step "temporary files, logs, caches and declared paths cause no warning"
+expect_exit 0 flyrpc deploy "$tmp/wiki" --memory 64MB --stop-signal KILL
+expect_exit 0 flyrpc apps share wiki bob
+inside wiki 'mkdir -p tmp logs var/cache thumbs; chmod 600 pages/start
+    for file in /tmp/a tmp/a logs/a var/cache/a server.log thumbs/a; do echo x >$file; done'
+expect_written wiki /app/thumbs
+expect_exit 64 flyrpc apps set wiki --disposable thumbs
+expect_exit 0 flyrpc apps set wiki --disposable /app/thumbs/
+refuse_text "$err" "outside any volume"
+inside wiki 'mkdir thumbs; echo x >thumbs/a'
+expect_written wiki ""
+expect_exit 1 flyrpc apps keep wiki
+expect_text "$err" "has written no files"
+
+step "a change names the directories, and its advice brings them back from the trash"
+inside wiki 'echo note >pages/new; echo journal >pages/3.log; rm -r pages/deleted pages/old; mkdir pages/old public/uploads/2031
+    echo photo >public/uploads/2031/a.jpg; touch -d 2001-01-01 public/uploads/2031/a.jpg; echo first >users.json'
+expect_written wiki "/app/pages /app/public/uploads /app:users.json"
+expect_exit 0 flyrpc status wiki
+expect_text "$out" "/app/pages (13 B)"
+expect_text "$out" "run: flyrpc apps keep wiki"
+echo two >"$tmp/wiki/version"
+expect_exit 0 flyrpc deploy "$tmp/wiki" --plan --json
+expect_json 'any(.change_summary[]; .action == "removed" and .name == "/app/pages")'
+FLYRPC_TOKEN=$bob expect_exit 0 flyrpc deploy "$tmp/wiki" --json
+expect_json '[.change_summary[] | select(.action == "removed" and .kind == "file")] | length == 3'
+expect_text "$err" "/app/pages (13 B)"
+read -ra keep <<<"$(advice)"
+FLYRPC_TOKEN=$bob expect_exit 77 flyrpc "${keep[@]}"
+expect_exit 1 flyrpc "${keep[@]}" /app/other
+expect_exit 0 flyrpc "${keep[@]}"
+check='echo $(find pages/ public/uploads/ -type f | LC_ALL=C sort) $(cat pages/new users.json)'
+kept="pages/3.log pages/new pages/start public/uploads/.gitkeep public/uploads/2031/a.jpg note"
+inside wiki "$check; echo second >users.json"
+expect_equal "$(cat "$out")" "$kept first" "the restored files"
+expect_exit 1 flyrpc "${keep[@]}"
+expect_text "$err" "already has the files"
+
+step "a deploy and a rollback keep them"
+echo three >"$tmp/wiki/version"
+expect_exit 0 flyrpc deploy "$tmp/wiki"
+refuse_text "$err" "outside any volume"
+expect_exit 0 flyrpc rollback wiki 2
+inside wiki "$check"
+expect_equal "$(cat "$out")" "$kept second" "the files after a rollback"
+
+step "a service's last write and its database reach the volume, although the node restarts meanwhile"
+shell_tree "$tmp/store" sleep
+mkdir "$tmp/store/data"
+chown 33:33 "$tmp/store/data"
+cat >"$tmp/store/run.sh" <<'SH'
+trap 'true >>stopping.tmp; until [ -s stopping.tmp ]; do sleep 0.1; done; echo last >>rows; exit' TERM
+while :; do sleep 0.1; done
+SH
+push_tree "$tmp/store" library/store:1 --config.user www-data --config.workingdir /data --config.cmd sh --config.cmd /run.sh
+mkdir "$tmp/shop"
+printf 'services:\n  store:\n    image: store:1\n    mem_limit: 64m\n    stop_grace_period: 10m\n' >"$tmp/shop/compose.yaml"
+expect_exit 0 flyrpc deploy "$tmp/shop"
+inside shop/store 'echo first >rows; echo table >shop.sqlite; mkdir cache; echo cached >cache/a'
+expect_written shop /data
+expect_exit 0 flyrpc ps shop --json
+old=$(json_get '.[0].id')
+timeout "$call_s" flyrpc apps keep shop >"$tmp/keep.out" 2>&1 </dev/null &
+keeping=$!
+disk=/proc/$(cat "$tmp/one/state/vms/$old/lock")/cwd/data/upper/data
+wait_for 60 "the stop signal" test -e "$disk/stopping.tmp"
+stop_node one
+echo go >>"$disk/stopping.tmp"
+start_node one --host --host-cores 8 --region SIN
+wait "$keeping" || fail "apps keep has failed: $(cat "$tmp/keep.out")"
+refuse_text "$tmp/keep.out" "outside any volume"
+inside shop/store 'echo $(cat rows shop.sqlite cache/a); echo more >>rows; echo new >new'
+expect_equal "$(cat "$out")" "first last table cached" "the service's files"
+
+step "a Compose file that does not declare the volume keeps it"
+echo '    environment: {A: b}' >>"$tmp/shop/compose.yaml"
+expect_exit 0 flyrpc deploy "$tmp/shop" --plan --json
+expect_json 'all(.change_summary[]; .action != "removed")'
+expect_exit 0 flyrpc deploy "$tmp/shop"
+inside shop/store 'echo $(cat rows)'
+expect_equal "$(cat "$out")" "first last more last" "the rows"
+
+step "the name of a destroyed app means the app, and its files return as a volume"
+inside wiki 'mkdir drafts; echo draft >drafts/a'
+expect_exit 0 flyrpc apps destroy wiki
+id=$(sed -n 's/.*as a new volume, run: flyrpc trash restore //p' "$err")
+wait_for 60 "the entry" trash_has ".id == \"$id\" and .kind == \"written\""
+expect_exit 0 flyrpc trash restore wiki
+expect_text "$err" "flyrpc apps keep wiki --from $id"
+expect_exit 0 flyrpc trash restore "$id" --name drafts
+expect_equal "$(flyrpc volume export drafts </dev/null 2>"$err" | tar -xO ./a)" draft "the restored file"
