@@ -33,7 +33,8 @@ check() {
     expect_exit 0 fly_release "$app"
     jq -cs --arg name "$name" '{name: $name, plan: .[0], release: .[1]} |
         del(.release.time_ms, (.release.processes[].workload | .release.time_ms, .env_commitment, .owner),
-            .release.processes[].record.slice, .plan.audiences)' "$tmp/plan" "$out" | sed "s,$tmp,TMP,g" >"$tmp/result"
+            (.release.processes[].record | .slice, .open), .plan.audiences)' "$tmp/plan" "$out" |
+        sed "s,$tmp,TMP,g" >"$tmp/result"
     if [ -n "${FLY_RECORD:-}" ]; then
         cat "$tmp/result" >>"$FLY_RECORD"
     else

@@ -105,7 +105,7 @@ expect_exit 0 ada domains add shop '*.example.net' --no-https --detach
 expect_exit 64 fly domains add blog login.example.net --no-https --token "$bob_token"
 expect_text "$err" "leads to the app shop"
 expect_exit 0 ada domains remove shop '*.example.net'
-expect_exit 0 fly domains add blog login.example.net --no-https --detach --token "$bob_token"
+expect_exit 0 fly domains add blog login.example.net --no-https --token "$bob_token"
 expect_exit 0 admin token revoke --subject bob
 expect_text "$err" "domain login.example.net, added by bob"
 expect_exit 0 ada domains remove blog login.example.net
