@@ -66,6 +66,7 @@ static void describe_plan(struct restoring *r)
         const Fly__V1__App *app = r->plan.apps[i]->record;
         say_age(r, "app", app->name, r->plan.apps[i]->time_ms);
         note_gaps(r, app);
+        restore_note_domains(r, app);
         (void)json_array_append_new(planned, json_sprintf("app %s of %s", app->name, app->owner));
     }
     for (size_t i = 0; i < r->plan.n_volumes; i++) {

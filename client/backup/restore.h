@@ -133,6 +133,8 @@ void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved, 
  * lacks.
  */
 bool restore_lacks_limit(const struct restoring *r);
+/* Names the domains of the backup that the app does not have now. */
+void restore_note_domains(struct restoring *r, const Fly__V1__App *saved);
 void restore_note_settings(struct restoring *r, const Fly__V1__App *saved,
                            const Fly__V1__App *live);
 

@@ -94,6 +94,49 @@ static void note_entrances(struct restoring *r, const Fly__V1__App *saved)
     }
 }
 
+static bool has_domain(const struct restoring *r, const Fly__V1__DomainRecord *domain)
+{
+    for (size_t i = 0; i < r->apps->n_apps; i++) {
+        const Fly__V1__App *app = r->apps->apps[i]->app;
+        const Fly__V1__AppAddress *address = r->apps->apps[i]->address;
+        if (address == NULL || strcmp(app->name, domain->app) != 0 ||
+            strcmp(app->owner, domain->owner) != 0) {
+            continue;
+        }
+        for (size_t k = 0; k < address->n_routes; k++) {
+            if (strcmp(address->routes[k]->domain, domain->name) == 0) {
+                return true;
+            }
+        }
+        return backup_names_include(address->names, address->n_names, domain->name);
+    }
+    return false;
+}
+
+static bool has_open_path(const Fly__V1__DomainRecord *domain)
+{
+    for (size_t i = 0; i < domain->n_routes; i++) {
+        if (domain->routes[i]->user[0] == '\0') {
+            return true;
+        }
+    }
+    return domain->n_routes == 0;
+}
+
+void restore_note_domains(struct restoring *r, const Fly__V1__App *saved)
+{
+    for (size_t i = 0; i < r->manifest->n_domains; i++) {
+        const Fly__V1__DomainRecord *domain = r->manifest->domains[i];
+        if (strcmp(domain->app, saved->name) == 0 && strcmp(domain->owner, saved->owner) == 0 &&
+            !has_domain(r, domain)) {
+            restore_note(
+                r, backup_text(r->job, "app %s gets the domain %s again, %s", saved->name,
+                               domain->name,
+                               has_open_path(domain) ? "without a password" : "with its password"));
+        }
+    }
+}
+
 void restore_note_settings(struct restoring *r, const Fly__V1__App *saved, const Fly__V1__App *live)
 {
     const Fly__V1__App settings = restore_settings(r, saved, live);

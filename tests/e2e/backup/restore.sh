@@ -85,6 +85,7 @@ wait_for 60 "2 hosts" has_hosts 2
 
 step "one command restores everything"
 expect_exit 0 at 5 env RESTIC_PASSWORD=battery-staple flyrpc backup restore "$repository"
+expect_text <(cat "$out" "$err") "app shop gets the domain shop.example.org again, without a password"
 for app in db cache shop; do
     wait_for 120 "$app to run" app_is "$app" '.state == "running" and .app.owner == "ada"'
 done
