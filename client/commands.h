@@ -81,6 +81,7 @@ COMMAND("slice", command_slice, "List, move or forget slices (shards of cluster 
 COMMAND("cordon", command_cordon, "Stop placing new VMs on a node or machine", "beta")
 COMMAND("uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta")
 COMMAND("drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta")
+COMMAND("keys", command_keys, "Show, share or rotate the cluster's keys", NULL)
 
 HEADING("Access:")
 COMMAND("login", command_login, "Sign in with an invite code", "fly-invite-1.…")
@@ -92,4 +93,3 @@ COMMAND("credentials", command_credentials, "Manage logins for private registrie
         NULL)
 COMMAND("join-token", command_join_token, "Manage the tokens that let new nodes join", NULL)
 COMMAND("audience", command_audience, "Limit the automatic ports of apps to the LAN", NULL)
-COMMAND("keys", command_keys, "Show, share or rotate the cluster's keys", NULL)
