@@ -202,7 +202,8 @@ step "domains go with their app"
 expect_exit 0 ada apps destroy shop
 expect_exit 0 bob domains add blog shop.example.org --no-https
 shows 1 http://shop.example.org/ "this is blog" || fail "the domain is not free"
-expect_exit 0 bob apps destroy blog
+expect_exit 0 bob apps destroy blog --purge
+expect_exit 0 ada trash empty shop # the keys stay while the trash could restore the domains
 expect_exit 0 admin domains list --json
 expect_json '. == []'
 for i in 1 2; do
