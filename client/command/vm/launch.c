@@ -262,7 +262,7 @@ static void choose_link_owners(struct command *command, struct vm_links *links)
 {
     static char owners[WORKLOAD_LINKS_MAX][FLY_SUBJECT_SIZE];
 
-    if (links->count == 0 || !cluster_version_reaches(command, SOFTWARE_ENTRANCES)) {
+    if (!cluster_version_reaches(command, SOFTWARE_ENTRANCES)) {
         return;
     }
     for (size_t i = 0; i < links->count; i++) {
@@ -297,8 +297,11 @@ COMMAND_MAIN(command_launch)
                     input.memory);
     }
     input.program.arch = input.arch;
-    choose_link_owners(&command, &input.program.links);
-    const struct fly_bytes workload = program_pack(&input.program, &command);
+    struct fly_bytes workload = program_pack(&input.program, &command);
+    if (input.program.links.count > 0) { /* only now, so that bad input needs no cluster */
+        choose_link_owners(&command, &input.program.links);
+        workload = program_bytes(&input.program);
+    }
     struct launching_spec launch = launch_spec(&input, &command, workload);
     if (input.key_given) {
         int64_t start_ms = fly_clock_boot_ms();
