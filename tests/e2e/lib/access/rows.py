@@ -324,6 +324,7 @@ rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD", "name": "w
                                        "method": "DOMAIN_METHOD_NONE"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_RENEW", "name": "{domain}"}, unmet="certificate")
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE", "name": "{domain}"})
+rpc("Domains/Change", OWNER, NAMED | {"change": "DOMAIN_CHANGE_RESTORE", "name": "{domain}"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD_ROUTE", "name": "r." + DOMAIN, "path": "/admin",
                                        "password": PRIVATE + "-password"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE_ROUTE", "name": "{domain}", "path": "/"})
