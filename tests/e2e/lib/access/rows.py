@@ -245,6 +245,7 @@ change("STANDBY", SHARED, {"standby": {"action": "STANDBY_ACTION_ON", "volume": 
 change("STANDBY", OWNER, {"standby": {"action": "STANDBY_ACTION_OFF", "volume": "cold"}}, unmet="no standby")
 change("PROTECT", SHARED, {"protection": {}}, unmet="host")
 change("PROTECT", OWNER)
+change("FREE_NAME", OWNER)
 change("DESTROY", OWNER, name="{spare}")
 
 VARIABLE = [{"name": "A", "value": "{number}-" + PRIVATE}]
