@@ -1,10 +1,13 @@
 #include "client/cli/usage.h"
 
-#include <setjmp.h>
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "client/cli/advice.h"
 #include "client/cli/familiar.h"
@@ -21,10 +24,7 @@ enum { OPTIONS_MAX = HINT_OPTIONS_MAX };
 static const char *usage_name = "flyrpc";
 static bool usage_json;
 static const char *usage_place;
-static struct {
-    jmp_buf resume;
-    char *refusal; /* NULL: usage_try is not running */
-} trial;
+static char *trial_refusal; /* set only in the child of usage_try, and shared with its parent */
 
 void usage_set(const char *name, bool json)
 {
@@ -45,15 +45,21 @@ void usage_set_place(const char *place)
 bool usage_try(void (*check)(const void *subject), const void *subject,
                char refusal[static RPC_TEXT_SIZE])
 {
-    FLY_CHECK(trial.refusal == NULL);
-    trial.refusal = refusal;
-    if (setjmp(trial.resume) != 0) {
-        trial.refusal = NULL;
-        return false;
+    char *shared =
+        mmap(NULL, RPC_TEXT_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+    FLY_CHECK(shared != MAP_FAILED);
+    const pid_t child = fork();
+    if (child == 0) {
+        trial_refusal = shared;
+        check(subject);
+        _exit(0);
     }
-    check(subject);
-    trial.refusal = NULL;
-    return true;
+    while (child > 0 && waitpid(child, NULL, 0) < 0 && errno == EINTR) {
+    }
+    memcpy(refusal, shared, RPC_TEXT_SIZE);
+    (void)munmap(shared, RPC_TEXT_SIZE);
+    return refusal[0] == '\0';
 }
 
 _Noreturn void command_usage(const char *format, ...)
@@ -68,9 +74,9 @@ _Noreturn void command_usage(const char *format, ...)
     (void)vsnprintf(text + used, sizeof text - used, format, args);
     va_end(args);
     redact(text, sizeof text);
-    if (trial.refusal != NULL) {
-        text_clean(text, trial.refusal, RPC_TEXT_SIZE);
-        longjmp(trial.resume, 1);
+    if (trial_refusal != NULL) {
+        text_clean(text, trial_refusal, RPC_TEXT_SIZE);
+        _exit(EXIT_USAGE);
     }
     advice_fit(text, sizeof text);
     text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);

@@ -14,8 +14,8 @@ void usage_set(const char *name, bool json);
 void usage_set_name(const char *name);
 /* Errors begin with this place in a file, such as "flylight.toml:3: disk", until it is NULL. */
 void usage_set_place(const char *place);
-/* Runs `check`. False: it has called command_usage, whose message is then in `refusal` and was not
- * printed. Whatever `check` allocates must stay reachable. */
+/* Runs `check` in a child process, because command_usage does not return. False: `check` has called
+ * command_usage, whose message is then in `refusal` and was not printed. */
 bool usage_try(void (*check)(const void *subject), const void *subject,
                char refusal[static RPC_TEXT_SIZE]);
 /* Refuses an argument that the command has no place for. */
