@@ -9,7 +9,7 @@
 #include "client/cli/print.h"
 #include "client/command/apps/orders.h"
 #include "client/command/apps/secret_references.h"
-#include "client/command/database/files.h"
+#include "client/command/database/project_files.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/filled.h"

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "client/command/database/commands.h"
-#include "client/command/database/files.h"
 #include "client/command/database/next_image.h"
+#include "client/command/database/project_files.h"
 #include "client/deploy/compose/stack.h"
 
 enum { KEY_TO = 0x200, KEY_IMAGE, KEY_SNAPSHOT, KEY_DOWNTIME };

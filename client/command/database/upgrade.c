@@ -10,8 +10,8 @@
 
 #include "client/cli/print.h"
 #include "client/command/database/commands.h"
-#include "client/command/database/files.h"
 #include "client/command/database/next_image.h"
+#include "client/command/database/project_files.h"
 #include "client/command/database/upgrade_files.h"
 #include "client/command/database/upgrade_volumes.h"
 #include "client/deploy/compose/stack.h"

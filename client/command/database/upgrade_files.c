@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "client/command/database/files.h"
+#include "client/command/database/project_files.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/kept/persistent.h"
 #include "proto/base/check.h"

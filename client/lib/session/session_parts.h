@@ -20,7 +20,7 @@ void session_weigh(struct session *session, struct failure *failure);
 enum fly_status session_count_answer(struct session *session, struct rpc_reply *reply,
                                      struct failure *failure);
 
-/* session_need.c. True: the edge is too old for any request, and `failure` says so. */
+/* session_old_edge.c. True: the edge is too old for any request, and `failure` says so. */
 bool session_refuses_edge(const Fly__V1__HelloReply *hello, struct failure *failure);
 
 #endif

@@ -22,16 +22,6 @@ static bool is_away(const struct app_view *v, uint32_t slice)
     return host->away_ms > 0 || host->forgotten;
 }
 
-bool standbys_have_spare_host(const struct app_view *v, uint32_t primary)
-{
-    for (size_t i = 0; i < v->host_count; i++) {
-        if (v->hosts[i].slice != primary && !is_away(v, v->hosts[i].slice)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A node that has just started does not know the other members yet, so even a departed host gets a
  * moment. */
 static bool needs_new_standby(const struct app_view *v, const Fly__V1__AppStandby *entry)

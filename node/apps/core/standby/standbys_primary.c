@@ -52,3 +52,14 @@ void standbys_keep_copied(Fly__V1__AppStandby *entry, const Fly__V1__StandbyRepo
 
     entry->n_volumes = count > 0 ? count : entry->n_volumes;
 }
+
+bool standbys_have_spare_host(const struct app_view *v, uint32_t primary)
+{
+    for (size_t i = 0; i < v->host_count; i++) {
+        const struct app_host *host = &v->hosts[i];
+        if (host->slice != primary && host->away_ms <= 0 && !host->forgotten) {
+            return true;
+        }
+    }
+    return false;
+}

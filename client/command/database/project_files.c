@@ -1,4 +1,4 @@
-#include "client/command/database/files.h"
+#include "client/command/database/project_files.h"
 
 #include <string.h>
 

@@ -1,12 +1,12 @@
 /*
- * files - the Compose file that a database's release keeps (client/lib/app_source.h), and its
- * redeploy. The release is the only source of the image and the settings.
+ * project_files - the Compose file that a database's release keeps (client/lib/app_source.h), and
+ * its redeploy. The release is the only source of the image and the settings.
  *
  * Each function needs a database that database_open has read. Texts last until the process ends.
  * Functions that return an int return an exit code, and have shown any failure.
  */
-#ifndef FLY_CLIENT_COMMAND_DATABASE_FILES_H
-#define FLY_CLIENT_COMMAND_DATABASE_FILES_H
+#ifndef FLY_CLIENT_COMMAND_DATABASE_PROJECT_FILES_H
+#define FLY_CLIENT_COMMAND_DATABASE_PROJECT_FILES_H
 
 #include "client/command/database/database.h"
 #include "client/deploy/request/request.h"
