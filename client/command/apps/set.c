@@ -453,7 +453,7 @@ int apps_set_main(int argc, char **argv)
         .app = &app_argument,
         .doc = "Changes an app's settings or schedules in a new release, without its source.\v"
                "Later deploys keep the change, but what the app's own files declare returns.",
-        .usual = " publish unpublish schedule unschedule volume link unlink sleep process ",
+        .usual = " publish unpublish schedule unschedule link unlink sleep process ",
         .options = options,
         .take = take,
         .words_min = 1,

@@ -275,8 +275,7 @@ static int restore(int argc, char **argv)
                    "Verifies the data first, and asks before it overwrites anything. An app that "
                    "exists keeps its collaborators, followed branch, stopped services, standby "
                    "settings and volume sizes. A copy from --as has volumes of its own, and no "
-                   "domains, published ports, schedules, links or host paths. --app leaves the "
-                   "app's databases alone, unless you add --with-databases. A partly restored "
+                   "domains, published ports, schedules, links or host paths. A partly restored "
                    "app cannot start. To continue "
                    "an interrupted restore, repeat it with --skip-existing, which also finishes "
                    "such apps, or with --yes, which writes everything again. " REPOSITORY_DOC,

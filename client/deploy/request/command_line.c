@@ -70,7 +70,7 @@ void deploy_options_parse(struct command *command, struct deploy_request *reques
         .name = "flyrpc deploy",
         .args_doc = "[DIR|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
-        .usual = " plan file name memory count port publish secret ",
+        .usual = " plan file name memory count port secret ",
         .words_max = 1,
         .options = options,
         .take = take,
