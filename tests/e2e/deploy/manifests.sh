@@ -1,6 +1,6 @@
 #!/bin/bash
 # Every setting of a manifest changes the plan, or is named with its file and line.
-# Labels: slow
+# Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 export FLYRPC_ADDR=ipc://$tmp/no-cluster
