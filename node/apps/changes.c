@@ -67,6 +67,13 @@ static bool bounds_loss(const Fly__V1__ChangeAppRequest *q)
             q->protection->max_loss_ms != 0);
 }
 
+/* An older coordinator would ignore the time, and does not know the report. */
+static bool needs_project_choices(const Fly__V1__ChangeAppRequest *q)
+{
+    return (q->rollout != NULL && q->rollout->min_uptime_ms != 0) ||
+           q->change == FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE;
+}
+
 static bool is_allowed(struct front *f, const struct front_request *in,
                        const Fly__V1__ChangeAppRequest *q)
 {
@@ -84,6 +91,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
             front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME ||
             front_hosts_agree(f, in->call, SOFTWARE_ENTRANCES)) &&
+           (!needs_project_choices(q) ||
+            front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
            (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
             front_hosts_agree(f, in->call, SOFTWARE_OLDEST_MEMBER));

@@ -107,6 +107,7 @@ static bool is_follow_progress(const Fly__V1__ChangeAppRequest *q)
 bool app_change_is_step(const Fly__V1__ChangeAppRequest *q)
 {
     return is_follow_progress(q) || q->change == FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY ||
+           q->change == FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE ||
            q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME;
 }
 
@@ -177,6 +178,16 @@ static bool unmanage(const struct change *c)
     return true;
 }
 
+static bool report_failure(const struct change *c)
+{
+    Fly__V1__AppEvent *event =
+        draft_event(c->d, FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED, c->v->wall_ms,
+                    c->caller->subject, "a deploy failed: %s", c->q->failure);
+
+    event->unwatched = true;
+    return true;
+}
+
 static const struct rule {
     bool (*apply)(const struct change *c);
     bool owner_only;      /* and admins */
@@ -201,6 +212,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC] = {change_public, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_ROTATE_HOOK] = {rotate_hook, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME] = {free_name, true, false, true},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE] = {report_failure, false, false, false},
 };
 
 static bool permits(const struct change *c, const struct rule *rule)

@@ -227,6 +227,9 @@ bool app_change_check(const Fly__V1__ChangeAppRequest *q, struct app_refusal *re
         return INVALID(refusal, "the summary is missing, or exceeds %d entries or %d bytes",
                        SUMMARY_STORED_MAX, SUMMARY_STORED_BYTES);
     }
+    if (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE && q->failure[0] == '\0') {
+        return INVALID(refusal, "the report of a failure needs its cause");
+    }
     return check_users(q->add, q->n_add, refusal) && check_users(q->remove, q->n_remove, refusal) &&
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY || check_deploy(q, refusal));
 }
