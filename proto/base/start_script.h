@@ -14,6 +14,9 @@
 #define START_SCRIPT_HOME "/data/flylight" /* the working directory is `app` in it */
 #define START_SCRIPT_SOURCE_VIEW "/run/flysource"
 #define START_SCRIPT_HOME_VIEW "/run/flycopy"
+/* In START_SCRIPT_HOME: the files that existed when the script had installed the app. Each entry is
+ * "SIZE SECONDS.FRACTION NAME" and a null byte, where the modification time has ten decimals. */
+#define START_SCRIPT_INSTALLED "/bin/.installed"
 /* Directories in the app's directory: Python's packages, and a package manager. */
 #define START_SCRIPT_PACKAGES ".packages"
 #define START_SCRIPT_TOOLS ".flylight-tools"

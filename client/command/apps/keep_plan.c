@@ -184,15 +184,22 @@ static int plan_directory(struct keep_plan *plan, struct deploy_target *t,
 
     if (present != NULL && present->n_linked_files > 0 && plan->is_live) {
         return deploy_refuse(t->command, REFUSED,
-                             "%s replaces a file in %s instead of writing through its link into "
-                             "volume '%s': configure the app to keep that file in %s",
-                             p->name, directory->path, present->name, present->path);
+                             "the host cannot copy a file of %s into volume '%s': `flyrpc logs %s` "
+                             "says why",
+                             directory->path, present->name, t->name);
     }
     if (present != NULL) {
         return deploy_refuse(t->command, REFUSED,
                              "volume '%s' already has the files of %s: unmount it first, name the "
                              "other directories, or run `flyrpc trash restore %s`",
                              present->name, directory->path, entry->id);
+    }
+    if (directory->n_names > 0 && p->count > 1) {
+        return deploy_refuse(t->command, REFUSED,
+                             "%s has %u replicas, which cannot share the single files of %s: run "
+                             "`flyrpc scale %s %s=1 && flyrpc apps keep %s --from %s`",
+                             p->name, p->count, directory->path, t->name, p->name, t->name,
+                             entry->id);
     }
     if (obstacle != NULL || plan->count == KEEP_VOLUMES_MAX) {
         return deploy_refuse(t->command, REFUSED,

@@ -3,8 +3,6 @@
 #include <errno.h>
 #include <sched.h>
 #include <signal.h>
-#include <stddef.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
@@ -224,6 +222,7 @@ static void on_running(struct run *run)
     const bool wakes = k->sleep.phase == SLEEP_WAKING;
 
     disk_watch(&k->disk);
+    volume_links_watch(&k->root.links);
     memory_watch_begin(&k->memory);
     if (!k->vm.container.host_network) {
         private_links_open(&k->links);
@@ -264,6 +263,7 @@ static void on_ended(struct run *run, struct life_end end, const char *words)
     k->stats.started_ms = 0;
     links_shut(&k->links);
     status_run_ended(k, end);
+    volume_links_finish(&k->root.links);
     disk_rest(&k->disk);
     obey(k, life_ended(&k->life, end, words, fly_clock_boot_ms()));
 }

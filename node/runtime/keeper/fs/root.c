@@ -15,7 +15,6 @@
 #include "node/runtime/keeper/fs/idmap.h"
 #include "node/runtime/keeper/fs/upper.h"
 #include "node/runtime/keeper/fs/volume_bind.h"
-#include "node/runtime/keeper/fs/volume_links.h"
 
 #define MOUNTS "bundle/mounts"
 
@@ -138,6 +137,7 @@ static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error
 
 void root_close(struct root *root)
 {
+    volume_links_stop(&root->links);
     volume_mounts_flush(&root->volumes);
     (void)umount2(MOUNTS, MNT_DETACH);
     volume_mounts_release(&root->volumes);
@@ -223,6 +223,7 @@ enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_err
         return refuse_app(error);
     }
     const char *overlay = vm->layers != NULL ? "bundle/" ROOT_FOLDER : NULL;
-    return status == FLY_OK ? volume_links_make(vm, shared_app ? APP_SHARE_APP : overlay, error)
+    return status == FLY_OK ? volume_links_make(&root->links, vm, &root->volumes,
+                                                shared_app ? APP_SHARE_APP : overlay, error)
                             : status;
 }

@@ -15,6 +15,7 @@
 #define FLY_NODE_RUNTIME_KEEPER_FS_ROOT_H
 
 #include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/fs/volume_links.h"
 #include "node/runtime/keeper/fs/volume_mounts.h"
 #include "proto/base/status.h"
 
@@ -25,6 +26,7 @@
 /* Zero at first, and then volume_mounts_init. */
 struct root {
     struct volume_mounts volumes;
+    struct volume_links links;
     bool exposed; /* the VM can have them */
 };
 

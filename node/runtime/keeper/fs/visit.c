@@ -13,6 +13,7 @@
 #include "node/runtime/keeper/fs/app_share.h"
 #include "node/runtime/keeper/fs/disk.h"
 #include "node/runtime/keeper/fs/volume.h"
+#include "node/runtime/keeper/fs/volume_links.h"
 #include "proto/base/check.h"
 
 enum { TEXT_SIZE = 32, TRIES_MAX = 500, AGAIN_MS = 10 };
@@ -43,6 +44,15 @@ static void add(json_t *list, const char *key, const char *value)
     if (value != NULL) {
         (void)snprintf(text, sizeof text, "%s%s", key, value);
         (void)json_array_append_new(list, json_string_nocheck(text));
+    }
+}
+
+static void add_linked_files(json_t *list, const struct vm *vm)
+{
+    struct volume_link link = {0};
+
+    while (access(VOLUME_LINKS_FAILED, F_OK) != 0 && volume_links_next(vm, &link)) {
+        add(list, "linked=", link.is_read_only ? NULL : link.file);
     }
 }
 
@@ -83,6 +93,9 @@ void visit_disk(const struct vm *vm, pid_t keeper, char *const *argv)
         add(list, "", argv[i]);
     }
     add_facts(list, vm);
+    if (keeper != 0) {
+        add_linked_files(list, vm);
+    }
     const char **all = (const char **)calloc(json_array_size(list) + 1, sizeof *all);
     FLY_CHECK(all != NULL);
     for (size_t i = 0; i < json_array_size(list); i++) {

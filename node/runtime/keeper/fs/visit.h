@@ -7,6 +7,7 @@
  *
  *   layer=PATH        on the host: a layer of the image, or the app's directory
  *   mount=PATH        in the VM: a volume or a mounted file
+ *   linked=PATH       in the VM: a file that the running keeper copies into a volume
  *   disposable=PATH   as in fly.v1.Workload
  *   kept=PATH         a line of VOLUME_KEPT (volume.h)
  */

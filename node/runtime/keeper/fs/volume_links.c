@@ -3,13 +3,217 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/fs/file_copy.h"
 #include "node/runtime/keeper/fs/volume_bind.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/start_script.h"
+
+#define UPPER "data/upper"
+
+enum {
+    VOLUME_LINKS_CHECK_MS = 1000,
+    PAUSE_FACTOR = 10, /* a large file is copied less often */
+    PAUSE_MAX_MS = 60000,
+    TEXT_SIZE = 256
+};
+
+static const char *text_of(const json_t *volume, const char *key)
+{
+    return json_string_value(json_object_get(volume, key));
+}
+
+static void close_keeping_errno(int fd)
+{
+    const int cause = errno;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    errno = cause;
+}
+
+bool volume_links_next(const struct vm *vm, struct volume_link *link)
+{
+    for (; link->volume_index < json_array_size(vm->volumes); link->volume_index++) {
+        link->volume = json_array_get(vm->volumes, link->volume_index);
+        link->is_read_only = json_is_true(json_object_get(link->volume, "read_only"));
+        link->file = json_string_value(
+            json_array_get(json_object_get(link->volume, "linked_files"), link->file_index++));
+        if (link->file != NULL) {
+            return true;
+        }
+        link->file_index = 0;
+    }
+    return false;
+}
+
+/* The file's path from the overlay's root. */
+static const char *path_in_overlay(const struct volume_links *links, const struct volume_link *link)
+{
+    return links->vm->layers != NULL ? link->file : link->file + strlen("/app");
+}
+
+/* --- copying --- */
+
+/* -1: errno. */
+static int open_volume(const struct volume_mounts *mounts, const json_t *volume)
+{
+    char disk[TEXT_SIZE];
+
+    for (size_t i = 0; i < mounts->count; i++) {
+        if (strcmp(mounts->list[i].image, text_of(volume, "source")) == 0) {
+            (void)snprintf(disk, sizeof disk, VOLUME_DISK, i);
+            return volume_open_beneath(disk, mounts->list[i].nested ? "data" : ".",
+                                       O_RDONLY | O_DIRECTORY);
+        }
+    }
+    return open(text_of(volume, "source"), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+/* False: the program has put no regular file in the link's place. */
+static bool open_replacement(const struct volume_links *links, const struct volume_link *link,
+                             struct file_copy *out)
+{
+    const char *path = path_in_overlay(links, link);
+    const char *name = strrchr(path, '/') + 1;
+    char directory[PATH_MAX];
+    struct stat info;
+
+    (void)snprintf(directory, sizeof directory, ".%.*s", (int)(name - path), path);
+    const int from = volume_open_beneath(UPPER, directory, O_RDONLY | O_DIRECTORY);
+    if (link->is_read_only || fstatat(from, name, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(info.st_mode)) {
+        close_keeping_errno(from);
+        return false;
+    }
+    *out = (struct file_copy){.from = from,
+                              .to = open_volume(links->mounts, link->volume),
+                              .name = name,
+                              .ids = links->vm->ids};
+    return true;
+}
+
+static void close_replacement(const struct file_copy *copy)
+{
+    close_keeping_errno(copy->from);
+    close_keeping_errno(copy->to);
+}
+
+static bool has_outdated_copy(const struct volume_links *links)
+{
+    struct volume_link link = {0};
+    struct file_copy copy;
+    bool found = false;
+
+    while (!found && volume_links_next(links->vm, &link)) {
+        if (open_replacement(links, &link, &copy)) {
+            found = file_copy_is_outdated(&copy);
+            close_replacement(&copy);
+        }
+    }
+    return found;
+}
+
+/* Returns 0, or an errno as in file_copy_run. */
+static int update_copies(const struct volume_links *links)
+{
+    struct volume_link link = {0};
+    struct file_copy copy;
+    int cause = 0;
+
+    while (volume_links_next(links->vm, &link)) {
+        if (!open_replacement(links, &link, &copy)) {
+            continue;
+        }
+        if (file_copy_is_outdated(&copy) && !file_copy_run(&copy) &&
+            (cause == 0 || cause == EAGAIN)) {
+            cause = errno;
+        }
+        close_replacement(&copy);
+    }
+    return cause;
+}
+
+/* `cause` is an errno, or 0. */
+static void record_result(const struct volume_links *links, int cause)
+{
+    char text[TEXT_SIZE];
+
+    if (cause == 0) {
+        (void)unlink(VOLUME_LINKS_FAILED);
+    } else if (mknod(VOLUME_LINKS_FAILED, S_IFREG | 0600, 0) == 0) {
+        (void)snprintf(text, sizeof text, "cannot copy a kept file into its volume: %s",
+                       strerror(cause));
+        output_say(links->mounts->setup.output, text);
+    }
+}
+
+static void on_copied(struct child *child, int status)
+{
+    struct volume_links *links = FLY_CONTAINER(child, struct volume_links, copier);
+    const int cause = WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
+    const int64_t pause_ms = PAUSE_FACTOR * (fly_clock_boot_ms() - links->copy_began_ms);
+
+    if (cause != EAGAIN) {
+        record_result(links, cause);
+    }
+    loop_set(links->mounts->loop, &links->check,
+             pause_ms < VOLUME_LINKS_CHECK_MS ? VOLUME_LINKS_CHECK_MS
+             : pause_ms > PAUSE_MAX_MS        ? PAUSE_MAX_MS
+                                              : pause_ms);
+}
+
+/* The copy may block, for example while a backup has frozen the volume. */
+static void on_check(struct loop_timer *timer)
+{
+    struct volume_links *links = FLY_CONTAINER(timer, struct volume_links, check);
+    const pid_t pid = has_outdated_copy(links) ? fork() : -1;
+
+    if (pid == 0) {
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        (void)close_range(STDERR_FILENO + 1, ~0U, 0);
+        _exit(update_copies(links));
+    }
+    links->copy_began_ms = fly_clock_boot_ms();
+    links->copier.ended = on_copied;
+    if (!child_adopt(links->mounts->setup.children, &links->copier, pid)) {
+        loop_set(links->mounts->loop, timer, VOLUME_LINKS_CHECK_MS);
+    }
+}
+
+void volume_links_watch(struct volume_links *links)
+{
+    struct volume_link link = {0};
+
+    if (links->vm != NULL && !links->is_watching && volume_links_next(links->vm, &link)) {
+        links->is_watching = true;
+        links->check.due = on_check;
+        loop_set(links->mounts->loop, &links->check, VOLUME_LINKS_CHECK_MS);
+    }
+}
+
+void volume_links_stop(struct volume_links *links)
+{
+    links->is_watching = false;
+    loop_unset(&links->check);
+    if (links->copier.pid != 0) {
+        (void)kill(links->copier.pid, SIGKILL);
+        (void)waitpid(links->copier.pid, NULL, 0);
+        fly_list_drop(&links->copier.link);
+        links->copier.pid = 0;
+    }
+}
+
+/* --- linking --- */
 
 /* Opens the directory of `path`, and creates what a later release lacks of it. -1: errno. */
 static int open_parent(int top, const char *path, uint32_t ids)
@@ -30,68 +234,93 @@ static int open_parent(int top, const char *path, uint32_t ids)
     return parent;
 }
 
-/* `path` begins at the overlay's root. False: errno. */
-static bool make_link(int top, const char *path, const char *volume, uint32_t ids)
+/* Replaces whatever the overlay has at the file's path. False: errno. */
+static bool put_link(const struct volume_links *links, const struct volume_link *link)
 {
-    const char *name = strrchr(path, '/') + 1;
-    char text[PATH_MAX];
-    struct stat info;
+    const char *name = strrchr(link->file, '/') + 1;
+    const uint32_t ids = links->vm->ids;
+    const int top = open(links->overlay, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int parent = top >= 0 ? open_parent(top, path_in_overlay(links, link), ids) : -1;
+    char target[PATH_MAX];
 
-    (void)snprintf(text, sizeof text, "data/upper%s", path);
-    if (lstat(text, &info) == 0) {
-        return true;
-    }
-    const int parent = open_parent(top, path, ids);
+    close_keeping_errno(top);
     if (parent < 0) {
         return false;
     }
-    (void)snprintf(text, sizeof text, "%s/%s", volume, name);
+    (void)snprintf(target, sizeof target, "%s/%s", text_of(link->volume, "path"), name);
     (void)unlinkat(parent, ".flylight-link", 0);
-    const bool made = symlinkat(text, parent, ".flylight-link") == 0 &&
+    const bool made = symlinkat(target, parent, ".flylight-link") == 0 &&
                       fchownat(parent, ".flylight-link", ids, ids, AT_SYMLINK_NOFOLLOW) == 0 &&
                       renameat(parent, ".flylight-link", parent, name) == 0;
-    const int cause = errno;
-    (void)close(parent);
-    errno = cause;
+    if (made) {
+        file_copy_delete_journals(parent, name);
+    }
+    close_keeping_errno(parent);
     return made;
 }
 
-static enum fly_status link_file(const struct vm *vm, const char *overlay, const char *file,
-                                 const char *volume, struct fly_error *error)
+/* No program may be running. */
+static void move_replacements(const struct volume_links *links)
 {
-    const bool is_image = vm->layers != NULL;
+    struct volume_link link = {0};
+    struct file_copy copy;
+    int cause = 0;
 
-    if (overlay == NULL || file == NULL || file[0] != '/' ||
-        !(is_image || start_script_path_below(file, "/app"))) {
+    while (volume_links_next(links->vm, &link)) {
+        if (open_replacement(links, &link, &copy)) {
+            cause = file_copy_run(&copy) && put_link(links, &link) ? cause : errno;
+            close_replacement(&copy);
+        }
+    }
+    record_result(links, cause);
+}
+
+void volume_links_finish(struct volume_links *links)
+{
+    if (links->is_watching) {
+        volume_links_stop(links);
+        move_replacements(links);
+    }
+}
+
+static enum fly_status link_file(const struct volume_links *links, const struct volume_link *link,
+                                 struct fly_error *error)
+{
+    const char *volume = text_of(link->volume, "path");
+    char stored[PATH_MAX];
+    struct stat info;
+
+    if (links->overlay == NULL || link->file[0] != '/' ||
+        !(links->vm->layers != NULL || start_script_path_below(link->file, "/app"))) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "cannot link a file into the volume at %s: that needs an image, or a "
                              "file in /app and Linux 5.19",
                              volume);
     }
-    const int top = open(overlay, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    enum fly_status status = FLY_OK;
-    if (top < 0 || !make_link(top, is_image ? file : file + strlen("/app"), volume, vm->ids)) {
-        status = fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "cannot link %s into the volume at %s: %s", file, volume,
-                               strerror(errno));
+    (void)snprintf(stored, sizeof stored, UPPER "%s", path_in_overlay(links, link));
+    if (lstat(stored, &info) != 0 && !put_link(links, link)) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "cannot link %s into the volume at %s: %s", link->file, volume,
+                             strerror(errno));
     }
-    if (top >= 0) {
-        (void)close(top);
-    }
-    return status;
+    return FLY_OK;
 }
 
-enum fly_status volume_links_make(const struct vm *vm, const char *overlay, struct fly_error *error)
+enum fly_status volume_links_make(struct volume_links *links, const struct vm *vm,
+                                  const struct volume_mounts *mounts, const char *overlay,
+                                  struct fly_error *error)
 {
-    enum fly_status status = FLY_OK;
+    struct volume_link link = {0};
 
-    for (size_t i = 0; i < json_array_size(vm->volumes); i++) {
-        const json_t *volume = json_array_get(vm->volumes, i);
-        const json_t *files = json_object_get(volume, "linked_files");
-        for (size_t k = 0; k < json_array_size(files) && status == FLY_OK; k++) {
-            status = link_file(vm, overlay, json_string_value(json_array_get(files, k)),
-                               json_string_value(json_object_get(volume, "path")), error);
+    volume_links_stop(links); /* after a refused start */
+    links->vm = vm;
+    links->mounts = mounts;
+    links->overlay = overlay;
+    while (volume_links_next(vm, &link)) {
+        if (link_file(links, &link, error) != FLY_OK) {
+            return error->status;
         }
     }
-    return status;
+    move_replacements(links); /* the previous keeper may have been killed */
+    return FLY_OK;
 }

@@ -1,17 +1,53 @@
 /*
- * volume_links - replaces files among a release's code by symbolic links into a volume, for the
- * member "linked_files" of a volume in vm.json. Shell.
+ * volume_links - keeps single files among a release's code in a volume, for the member
+ * "linked_files" of a volume in vm.json. Shell.
  *
- * Unlike a mounted file, a link also leads SQLite to put its journal into the volume.
+ * Each file is a symbolic link into the volume. Unlike a mounted file, a link leads SQLite to put
+ * its journal into the volume, and lets a program save by renaming a new file over the old one.
+ * That new file is on the VM's own disk, so the keeper copies it into the volume after each change,
+ * and restores the link when the program has ended. All functions run in the keeper's directory.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_LINKS_H
 #define FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_LINKS_H
 
+#include "node/runtime/keeper/base/child.h"
 #include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/fs/volume_mounts.h"
 
-/* `overlay` is the mount of the image, or of the app's directory; NULL: the VM has neither. What
- * the program has put at such a path stays. */
-enum fly_status volume_links_make(const struct vm *vm, const char *overlay,
+/* Exists while the last copy has failed. */
+#define VOLUME_LINKS_FAILED "links-failed"
+
+/* Zero at first. */
+struct volume_links {
+    const struct vm *vm;
+    const struct volume_mounts *mounts;
+    const char *overlay;
+    bool is_watching;
+    struct loop_timer check;
+    struct child copier;
+    int64_t copy_began_ms;
+};
+
+struct volume_link {
+    const char *file;     /* in the VM */
+    const json_t *volume; /* its entry in vm.json */
+    bool is_read_only;
+    size_t volume_index, file_index; /* of the next link */
+};
+
+/* Iterates over the linked files. *link begins as zero. False: there are no more. */
+bool volume_links_next(const struct vm *vm, struct volume_link *link);
+/* Before each start. `overlay` is the mount of the image, or of the app's directory; NULL: the VM
+ * has neither. A file that cannot be copied stays in the place of its link. */
+enum fly_status volume_links_make(struct volume_links *links, const struct vm *vm,
+                                  const struct volume_mounts *mounts, const char *overlay,
                                   struct fly_error *error);
+/* When the program starts. */
+void volume_links_watch(struct volume_links *links);
+/* When the program has ended. Blocks until the volume has the files, so that no snapshot or
+ * successor sees an earlier version. */
+void volume_links_finish(struct volume_links *links);
+/* Before the volumes are unmounted. */
+void volume_links_stop(struct volume_links *links);
 
 #endif

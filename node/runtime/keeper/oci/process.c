@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 
 #include "node/runtime/guest/user.h"
+#include "node/runtime/keeper/fs/installed.h"
 #include "node/runtime/keeper/oci/shares.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
@@ -239,11 +240,18 @@ static json_t *arguments(const struct vm *vm, const json_t *command, uint64_t su
         add_container_options(args, &vm->container, surplus);
     }
     (void)json_array_extend(args, (json_t *)command);
+    if (vm->layers != NULL || json_array_size(command) < 3) {
+        return args;
+    }
+    const size_t script = json_array_size(args) - json_array_size(command) + 2;
     /* stored releases and old clients still bring a copy step that would erase volumes */
-    const char *rest = start_script_after_old_copy(json_string_value(json_array_get(command, 2)));
-    if (rest != NULL && vm->layers == NULL) {
-        (void)json_array_set_new(args, json_array_size(args) - json_array_size(command) + 2,
-                                 json_sprintf("%s%s", start_script_copy, rest));
+    const char *rest = start_script_after_old_copy(json_string_value(json_array_get(args, script)));
+    if (rest != NULL) {
+        (void)json_array_set_new(args, script, json_sprintf("%s%s", start_script_copy, rest));
+    }
+    json_t *listing = installed_add_listing(vm, json_string_value(json_array_get(args, script)));
+    if (listing != NULL) {
+        (void)json_array_set_new(args, script, listing);
     }
     return args;
 }

@@ -3,21 +3,31 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "node/runtime/layer/confine/confine.h"
 #include "node/runtime/layer/volume/beneath.h"
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_rules.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/start_script.h"
 
 enum { IDS, LAYOUT, FIRST_FACT };
 enum { ID_MAX = 65535, LAYERS_MAX = 256, DEPTH_MAX = 32 };
+enum { INSTALLED_MAX = 1 << 21, ENTRY_SIZE = NAME_MAX + 80 };
+
+enum installation {
+    INSTALLATION_NONE,       /* the VM has no start script */
+    INSTALLATION_UNFINISHED, /* the program has not run */
+    INSTALLATION_LISTED,     /* START_SCRIPT_INSTALLED */
+    INSTALLATION_UNLISTED,   /* a keeper before 0.15.0 started the VM, so only times are known */
+};
 
 /* The first row that matches applies. */
 static const struct {
@@ -35,7 +45,10 @@ static struct {
     char **facts;
     const char *layout;
     uint32_t ids;
-    struct timespec since; /* older files came with the release, or from its installation */
+    enum installation installation;
+    struct timespec installed_at;
+    uint64_t *installed; /* the sorted hashes of the list's entries */
+    size_t installed_count;
     int layers[LAYERS_MAX];
     size_t layer_count;
     char with_code[PATH_MAX]; /* the last directory in which code was found */
@@ -102,55 +115,122 @@ uint32_t written_disk_id_in_vm(uint32_t id)
     return id >= disk.ids && id - disk.ids <= ID_MAX ? id - disk.ids : 0;
 }
 
-/* --- times --- */
+/* --- the release's files, and those of its installation --- */
 
-static bool is_recent(int64_t seconds, long nanoseconds)
+static uint64_t hash_entry(const char *entry)
 {
-    return seconds > disk.since.tv_sec ||
-           (seconds == disk.since.tv_sec && nanoseconds >= disk.since.tv_nsec);
+    static const uint8_t key[crypto_shorthash_KEYBYTES];
+    uint8_t hash[crypto_shorthash_BYTES];
+
+    (void)crypto_shorthash(hash, (const uint8_t *)entry, strlen(entry), key);
+    return fly_load_u64(hash);
 }
 
-bool written_disk_is_modified(const struct stat *info)
+static int by_value(const void *x, const void *y)
 {
-    return is_recent(info->st_mtim.tv_sec, info->st_mtim.tv_nsec);
-}
+    const uint64_t a = *(const uint64_t *)x;
+    const uint64_t b = *(const uint64_t *)y;
 
-bool written_disk_is_written(const char *stored, const struct stat *info)
-{
-    struct statx times;
-
-    if (written_disk_is_modified(info)) {
-        return true;
+    if (a == b) {
+        return 0;
     }
-    if (!is_image() && !is_recent(info->st_ctim.tv_sec, info->st_ctim.tv_nsec)) {
+    return a < b ? -1 : 1;
+}
+
+/* The program may have replaced the list with anything. False: there is none. */
+static bool read_installed(void)
+{
+    const int fd = beneath_open(AT_FDCWD, "flylight" START_SCRIPT_INSTALLED, O_RDONLY | O_NONBLOCK);
+    FILE *list = fd >= 0 ? fdopen(fd, "r") : NULL;
+    char entry[ENTRY_SIZE];
+    size_t size = 0;
+
+    if (list == NULL) {
         return false;
     }
-    /* overlayfs also copies a file of the release when only its owner or mode changes. */
-    if (lgetxattr(stored, "trusted.overlay.origin", NULL, 0) >= 0) {
-        return false;
+    disk.installed = calloc(INSTALLED_MAX, sizeof disk.installed[0]);
+    tool_check(disk.installed != NULL, "cannot list the written files");
+    for (int c;
+         size < sizeof entry && disk.installed_count < INSTALLED_MAX && (c = getc(list)) != EOF;) {
+        entry[size++] = (char)c;
+        if (c == '\0') {
+            disk.installed[disk.installed_count++] = hash_entry(entry);
+            size = 0;
+        }
     }
-    return is_image() || (statx(AT_FDCWD, stored, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &times) == 0 &&
-                          (times.stx_mask & STATX_BTIME) != 0 &&
-                          is_recent(times.stx_btime.tv_sec, times.stx_btime.tv_nsec));
+    (void)fclose(list);
+    qsort(disk.installed, disk.installed_count, sizeof disk.installed[0], by_value);
+    return true;
 }
 
-/* A deployed directory's start script writes `vm` when it has installed the app. Until then, the
- * program has not run. */
-static struct timespec first_start(void)
+/* A deployed directory's start script writes `vm` when it has installed the app. */
+static enum installation find_installation(void)
 {
-    struct statx root;
     struct stat info;
 
-    if (!is_image() && lstat("/flylight/vm", &info) == 0) {
-        return info.st_mtim;
+    if (is_image()) {
+        return INSTALLATION_NONE;
     }
-    if (!is_image() && lstat("/flylight/bin", &info) == 0) {
-        return (struct timespec){.tv_sec = INT64_MAX};
+    if (lstat("/flylight/vm", &info) != 0) {
+        return lstat("/flylight/bin", &info) == 0 ? INSTALLATION_UNFINISHED : INSTALLATION_NONE;
     }
-    if (statx(AT_FDCWD, "/", 0, STATX_BTIME, &root) == 0 && (root.stx_mask & STATX_BTIME) != 0) {
-        return (struct timespec){.tv_sec = root.stx_btime.tv_sec};
+    disk.installed_at = info.st_mtim;
+    return read_installed() ? INSTALLATION_LISTED : INSTALLATION_UNLISTED;
+}
+
+static bool is_installed(const char *name, const struct stat *info)
+{
+    char entry[ENTRY_SIZE];
+
+    switch (disk.installation) {
+    case INSTALLATION_NONE:
+        return false;
+    case INSTALLATION_UNFINISHED:
+        return true;
+    case INSTALLATION_UNLISTED:
+        return info->st_ctim.tv_sec != disk.installed_at.tv_sec
+                   ? info->st_ctim.tv_sec < disk.installed_at.tv_sec
+                   : info->st_ctim.tv_nsec < disk.installed_at.tv_nsec;
+    case INSTALLATION_LISTED:
+        break;
     }
-    return (struct timespec){.tv_sec = 0};
+    (void)snprintf(entry, sizeof entry, "%lld %lld.%09ld0 %.255s", (long long)info->st_size,
+                   (long long)info->st_mtim.tv_sec, info->st_mtim.tv_nsec, name);
+    const uint64_t hash = hash_entry(entry);
+    return bsearch(&hash, disk.installed, disk.installed_count, sizeof hash, by_value) != NULL;
+}
+
+/* NULL: the path is outside the release. */
+static const char *path_in_layers(const char *visible)
+{
+    const char *top = is_image() ? "/" : "/app/";
+
+    return strncmp(visible, top, strlen(top)) == 0 ? visible + strlen(top) : NULL;
+}
+
+/* overlayfs also copies a file of the release when only its owner or mode changes. */
+static bool is_copy_of_release(const char *visible, const struct stat *info)
+{
+    const char *path = path_in_layers(visible);
+    bool found = false;
+
+    for (size_t i = 0; path != NULL && i < disk.layer_count && !found; i++) {
+        const int fd = beneath_open(disk.layers[i], path, O_PATH);
+        struct stat original;
+        if (fd < 0) {
+            continue;
+        }
+        found = fstat(fd, &original) == 0 && original.st_size == info->st_size &&
+                original.st_mtim.tv_sec == info->st_mtim.tv_sec &&
+                original.st_mtim.tv_nsec == info->st_mtim.tv_nsec;
+        (void)close(fd);
+    }
+    return found;
+}
+
+bool written_disk_is_written(const char *visible, const struct stat *info)
+{
+    return !is_installed(strrchr(visible, '/') + 1, info) && !is_copy_of_release(visible, info);
 }
 
 /* --- code --- */
@@ -173,7 +253,7 @@ static bool contains_code(int directory, bool is_on_disk, int depth)
             found = contains_code(beneath_open(directory, name, O_RDONLY | O_DIRECTORY), is_on_disk,
                                   depth + 1);
         } else if (S_ISREG(info.st_mode)) {
-            found = !(is_on_disk && is_recent(info.st_ctim.tv_sec, info.st_ctim.tv_nsec)) &&
+            found = (!is_on_disk || is_installed(name, &info)) &&
                     written_is_code(name, (uint64_t)info.st_size, (info.st_mode & S_IXUSR) != 0);
         }
     }
@@ -185,16 +265,14 @@ static bool contains_code(int directory, bool is_on_disk, int depth)
 
 static bool has_code(const char *visible)
 {
-    const char *top = is_image() ? "/" : "/app/";
+    const char *path = path_in_layers(visible);
     char stored[PATH_MAX];
 
-    if (strncmp(visible, top, strlen(top)) != 0) {
+    if (path == NULL) {
         return false;
     }
     for (size_t i = 0; i < disk.layer_count; i++) {
-        if (contains_code(
-                beneath_open(disk.layers[i], visible + strlen(top), O_RDONLY | O_DIRECTORY), false,
-                0)) {
+        if (contains_code(beneath_open(disk.layers[i], path, O_RDONLY | O_DIRECTORY), false, 0)) {
             return true;
         }
     }
@@ -255,6 +333,6 @@ bool written_disk_enter(char **facts)
         return false;
     }
     tool_check(confine(), "cannot enter the VM's disk");
-    disk.since = first_start();
+    disk.installation = find_installation();
     return true;
 }

@@ -26,10 +26,8 @@ const char *written_disk_fact(const char *key, size_t *at);
 bool written_disk_has(const char *key, const char *visible);
 uint32_t written_disk_id_in_vm(uint32_t id);
 
-/* Whether the file's contents are newer than the app's installation. */
-bool written_disk_is_modified(const struct stat *info);
-/* The same, or the program has created the file with an older modification time. */
-bool written_disk_is_written(const char *stored, const struct stat *info);
+/* Whether a regular file is neither the release's nor from the app's installation. */
+bool written_disk_is_written(const char *visible, const struct stat *info);
 /* Whether a volume at this visible directory would cover no code, no mount, and no files of other
  * programs. */
 bool written_disk_suits_volume(const char *visible);

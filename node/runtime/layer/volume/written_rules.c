@@ -21,8 +21,8 @@ static const char incidental_names[] = "tmp temp .tmp *_temp log logs node_modul
 static const char incidental_paths[] =
     "/etc/nginx /etc/apache2 /etc/php /etc/ssl/certs /etc/alternatives /usr/local/etc";
 static const char incidental_files[] =
-    "*.log *.log.[0-9]* *.pid *.lock *.tmp *.pyc *.swp .*_history .lesshst .viminfo .wget-hsts "
-    "nohup.out";
+    "*.log *.log.[0-9]* *.pid *.lock *.tmp .~* *.pyc *.swp .*_history .lesshst .viminfo "
+    ".wget-hsts nohup.out";
 /* Entrypoints generate these in /etc from environment variables. */
 static const char configuration_files[] = "*.conf *.cnf *.ini";
 

@@ -97,6 +97,21 @@ static bool is_declared_disposable(const char *visible)
     return written_disk_has("disposable=", visible) && !written_disk_has("kept=", visible);
 }
 
+/* The keeper copies such a file into its volume. */
+static bool is_linked(const char *visible)
+{
+    char path[PATH_MAX];
+    size_t at = 0;
+
+    (void)snprintf(path, sizeof path, "%.*s", (int)merge_main_file(visible), visible);
+    for (const char *linked; (linked = written_disk_fact("linked=", &at)) != NULL;) {
+        if (strcmp(linked, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- visiting one item --- */
 
 static int visit_entry(const char *stored, const struct stat *info, int type, struct FTW *position)
@@ -176,11 +191,10 @@ static uint64_t archived_size(const struct stat *info)
 static void measure_database(const char *stored, const char *visible, const struct stat *info)
 {
     (void)stored;
-    (void)visible;
     count_file(info);
     sum.archive_bytes += archived_size(info);
     sum.has_modified_file = sum.has_modified_file || (S_ISREG(info->st_mode) && info->st_size > 0 &&
-                                                      written_disk_is_modified(info));
+                                                      written_disk_is_written(visible, info));
 }
 
 static void measure_file(const char *stored, const char *visible, const struct stat *info)
@@ -195,15 +209,21 @@ static void measure_file(const char *stored, const char *visible, const struct s
 
 /* --- finding --- */
 
+static bool is_in_last_item(const char *visible)
+{
+    const struct written_set *files = &scan.files;
+
+    return files->count > 0 && !written_is_within(visible, SCRIPT_HOME) &&
+           written_is_within(visible, files->items[files->count - 1].path);
+}
+
 /* Adds the topmost directory above the path that a volume could keep, or else the path itself. */
 static void add_data(const char *visible)
 {
-    const struct written_set *files = &scan.files;
-    const char *last = files->count > 0 ? files->items[files->count - 1].path : NULL;
     const bool is_in_home = written_is_within(visible, SCRIPT_HOME);
     char directory[PATH_MAX];
 
-    if (last != NULL && !is_in_home && written_is_within(visible, last)) {
+    if (is_in_last_item(visible)) {
         return;
     }
     const char *slash = visible + (is_in_home ? strlen(SCRIPT_HOME) : 0);
@@ -290,15 +310,15 @@ static int look_at(const char *stored, const struct stat *info, int type, struct
     if (type == FTW_D && is_database_directory(stored) && add_database(visible, "/")) {
         return FTW_SKIP_SUBTREE;
     }
-    if (type != FTW_F || !S_ISREG(info->st_mode)) {
+    if (type != FTW_F || !S_ISREG(info->st_mode) || is_linked(visible)) {
         return FTW_CONTINUE;
     }
     if (merge_main_file(stored) == strlen(stored) && is_database_file(stored, info) &&
         add_database(visible, "")) {
         return FTW_CONTINUE;
     }
-    if (info->st_size > 0 && written_disk_is_written(stored, info) &&
-        written_classify(visible) == WRITTEN_DATA) {
+    if (info->st_size > 0 && !is_in_last_item(visible) &&
+        written_classify(visible) == WRITTEN_DATA && written_disk_is_written(visible, info)) {
         add_data(visible);
     }
     return FTW_CONTINUE;
