@@ -91,6 +91,7 @@ struct deploy_target {
     Fly__V1__AppPublic public_ports;
     char what[64];        /* for the history: "secrets changed" */
     bool record_changes;  /* the kept options need a release, even if no service changes */
+    bool edits_additions; /* the command has recorded them itself (rollout/additions.h) */
     bool replaces_commit; /* a forced push needs a release, which later pushes are compared with */
     bool secrets_change;  /* two hosts must store the release before it starts */
     bool installs;        /* each replica installs packages, and needs more time to start */

@@ -224,7 +224,7 @@ bool mounts_concern_written_files(const Fly__V1__Workload *w)
     bool concern = w->n_disposable > 0;
 
     for (size_t i = 0; i < w->n_volumes; i++) {
-        concern = concern || w->volumes[i]->kept || w->volumes[i]->n_linked_files > 0;
+        concern = concern || w->volumes[i]->n_linked_files > 0;
     }
     return concern;
 }

@@ -9,6 +9,7 @@
 #include "client/command/apps/app_commands.h"
 #include "client/command/apps/keep_plan.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/deploy/rollout/additions.h"
 #include "client/deploy/rollout/kept_volumes.h"
 #include "client/deploy/rollout/rollout.h"
 #include "client/lib/output/progress.h"
@@ -127,15 +128,17 @@ static int mount_volume(struct deploy_target *t, struct keep_addition *a)
                              "another command has changed %s meanwhile: try again", t->name);
     }
     Fly__V1__Workload *w = &p->program->workload;
+    const Fly__V1__Workload before = *w;
     Fly__V1__Volume **list =
         (Fly__V1__Volume **)deploy_allocate((w->n_volumes + 1) * sizeof(void *));
     for (size_t i = 0; i < w->n_volumes; i++) {
         list[i] = w->volumes[i];
     }
-    a->volume.concurrent = w->service != NULL;
-    a->volume.kept = w->service != NULL || p != &t->processes[0];
+    /* Replicas that replace a linked file would overwrite each other's versions. */
+    a->volume.concurrent = w->service != NULL && a->volume.n_linked_files == 0;
     list[w->n_volumes++] = &a->volume;
     w->volumes = list;
+    additions_record(t, p, &before);
     p->takes_files_of = keep.plan.is_live ? a->entry->written->vm : NULL;
     deploy_release_mix(&t->of, a->volume.name, strlen(a->volume.name));
     return EXIT_DONE;

@@ -19,6 +19,7 @@
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/request/command_line.h"
 #include "client/deploy/request/node_order.h"
+#include "client/deploy/rollout/additions.h"
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/rollout.h"
 #include "proto/base/check.h"
@@ -346,8 +347,8 @@ static int apply(struct deploy_target *t, void *user)
     if (mounts) {
         change_mounts(p);
     }
-    if ((ports || mounts) && before.service != NULL) {
-        set_record_additions(t, p, &before);
+    if (ports || mounts) {
+        additions_record(t, p, &before);
     }
     if (network) {
         deploy_network_switch(t);

@@ -10,7 +10,6 @@
 #include "client/deploy/kept/edit.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
-#include "client/deploy/kept/service_additions.h"
 #include "client/deploy/plan/deploy_plan.h"
 #include "client/deploy/prepare/whole_app.h"
 
@@ -270,24 +269,6 @@ bool set_options(struct deploy *d, const struct deploy_process *chosen)
     t->record_changes = !json_equal(before, options);
     set_write_record(t, record);
     return true;
-}
-
-void set_record_additions(struct deploy_target *t, const struct deploy_process *p,
-                          const Fly__V1__Workload *before)
-{
-    json_t *record = record_read(&t->processes[0].program->variables);
-    json_t *project = json_object_get(json_object_get(record, "options"), RECORD_COMPOSE);
-
-    if (json_is_object(project)) {
-        json_t *added = member(project, RECORD_ADDED);
-        json_t *entry = service_additions_update(json_object_get(added, p->name), before,
-                                                 &p->program->workload);
-        (void)json_object_del(added, p->name);
-        (void)json_object_set_new(added, p->name, entry);
-        drop_if_empty(project, RECORD_ADDED);
-        set_write_record(t, record);
-    }
-    json_decref(record);
 }
 
 /* --- what the release itself keeps --- */

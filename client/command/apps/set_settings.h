@@ -14,9 +14,6 @@ bool set_options(struct deploy *d, const struct deploy_process *chosen);
 bool set_links(struct deploy *d);
 /* The count, the size, the regions and the failover. */
 bool set_placement(struct deploy *d, struct deploy_process *chosen);
-/* Records the volumes and ports that a service has gained, which later deploys then keep. */
-void set_record_additions(struct deploy_target *t, const struct deploy_process *p,
-                          const Fly__V1__Workload *before);
 /* Stores `record` in the main process. */
 void set_write_record(struct deploy_target *t, const json_t *record);
 

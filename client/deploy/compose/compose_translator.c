@@ -333,8 +333,6 @@ static int make_plan(struct deploy *d, struct plan_report *report)
         sources_check(&job->stack.services[i], d->target.live);
     }
     release_keep_links(&job->stack, d, d->plan.kept);
-    (void)release_keep_additions(&job->stack, &d->target, recorded(job, RECORD_COMPOSE),
-                                 d->plan.kept);
     stack_settings_describe_kept(&job->stack, d->plan.kept);
     secrets_choose(&job->stack, d);
     json_t *summary = job->looked_up ? stack_summarise(&job->stack, d) : deploy_summary_unknown();
@@ -421,13 +419,6 @@ static int translate(struct deploy *d)
     }
     refuse_findings(job, stack->missing);
     release_keep_links(stack, d, first ? d->plan.kept : NULL);
-    json_t *added = release_keep_additions(stack, &d->target, recorded(job, RECORD_COMPOSE),
-                                           first ? d->plan.kept : NULL);
-    if (added == NULL) {
-        return deploy_refuse(
-            d->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
-            "cannot read the volumes and ports that 'flyrpc apps set' has added: try again");
-    }
     job->has_translated = true;
     if (first) {
         stack_settings_describe_kept(stack, d->plan.kept);
@@ -435,7 +426,7 @@ static int translate(struct deploy *d)
         say_all(d->command, "", stack->notes);
     }
     code = release_keep_sizes(stack, &d->target, recorded(job, RECORD_COMPOSE));
-    return code == EXIT_DONE ? release_make(stack, d, job->selection, added) : code;
+    return code == EXIT_DONE ? release_make(stack, d, job->selection) : code;
 }
 
 /* Refuses what it can before any image is built. */

@@ -6,9 +6,7 @@
 #include "client/deploy/compose/used_files.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/attached.h"
-#include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
-#include "client/deploy/kept/service_additions.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/lib/output/shape_summary.h"
@@ -86,28 +84,6 @@ void release_keep_links(struct stack *stack, struct deploy *d, json_t *kept)
     }
 }
 
-json_t *release_keep_additions(struct stack *stack, struct deploy_target *t, const json_t *earlier,
-                               json_t *kept)
-{
-    json_t *added = persistent_hold(json_object());
-
-    for (size_t i = 0; i < stack->count; i++) {
-        struct stack_service *service = &stack->services[i];
-        const json_t *entry =
-            json_object_get(json_object_get(earlier, RECORD_ADDED), service->name);
-        const Fly__V1__Workload *live =
-            entry != NULL ? deploy_target_find_workload(t, service->name) : NULL;
-        if (live != NULL) {
-            (void)json_object_set_new(
-                added, service->name,
-                service_additions_keep(entry, live, stack_workload(service), kept));
-        } else if (entry != NULL && deploy_target_live(t, service->name) != NULL) {
-            return NULL;
-        }
-    }
-    return added;
-}
-
 /* --- the release --- */
 
 /* Returns the previous digest. */
@@ -140,8 +116,7 @@ static void identify(const struct stack *stack, struct deploy_release *of)
     }
 }
 
-static void write_record(const struct stack *stack, struct deploy *d, const json_t *selection,
-                         json_t *added)
+static void write_record(const struct stack *stack, struct deploy *d, const json_t *selection)
 {
     json_t *own = json_deep_copy(selection);
     json_t *memory = json_object();
@@ -155,9 +130,6 @@ static void write_record(const struct stack *stack, struct deploy *d, const json
     }
     (void)json_object_set_new(own, STATED_MEMORY, memory);
     (void)json_object_set_new(own, STATED_COUNT, count);
-    if (json_object_size(added) > 0) {
-        (void)json_object_set(own, RECORD_ADDED, added);
-    }
     if (json_object_size(stack->options) > 0) {
         (void)json_object_set(own, RECORD_SERVICES, stack->options);
     }
@@ -189,8 +161,7 @@ static json_t *describe_files(const struct stack *stack, const struct deploy *d)
                : NULL;
 }
 
-int release_make(const struct stack *stack, struct deploy *d, const json_t *selection,
-                 json_t *added)
+int release_make(const struct stack *stack, struct deploy *d, const json_t *selection)
 {
     struct deploy_target *t = &d->target;
 
@@ -201,7 +172,7 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
         t->processes[i] = stack->services[i].process;
         t->processes[i].count = d->request->without_replicas ? 0 : t->processes[i].count;
     }
-    write_record(stack, d, selection, added);
+    write_record(stack, d, selection);
     secrets_give(stack, d);
     shape_summary_extend(t->ignored, stack->ignored);
     return redeploy_keep_files(d, describe_files(stack, d));

@@ -10,13 +10,8 @@
 int release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier);
 /* Fills d->target from the packed services, and records the selection. Returns an exit code, and
  * has shown any failure. */
-int release_make(const struct stack *stack, struct deploy *d, const json_t *selection,
-                 json_t *added);
+int release_make(const struct stack *stack, struct deploy *d, const json_t *selection);
 /* Gives every service the app's links, as --link and --unlink change them. `kept` may be NULL. */
 void release_keep_links(struct stack *stack, struct deploy *d, json_t *kept);
-/* Keeps the volumes and ports that `flyrpc apps set` has added. Returns their record for
- * release_make, or NULL if the live workload of such a service cannot be read. */
-json_t *release_keep_additions(struct stack *stack, struct deploy_target *t, const json_t *earlier,
-                               json_t *kept);
 
 #endif

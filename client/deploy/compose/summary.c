@@ -8,7 +8,6 @@
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/outline.h"
 #include "client/deploy/prepare/whole_app.h"
-#include "client/deploy/rollout/kept_volumes.h"
 #include "client/lib/output/shape_summary.h"
 
 /* Adds the live volumes that the service has only because its image declares their paths. */
@@ -44,7 +43,6 @@ static void outline(void *user, size_t index, struct summary_process *planned,
 
     outline_service(o, planned, live, image, limits);
     keep_image_volumes(service, &o->workload, live->workload);
-    kept_volumes_add(&o->workload, live->workload);
 }
 
 static bool is_seeded(const struct stack_service *service, const char *volume)

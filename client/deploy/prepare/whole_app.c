@@ -1,4 +1,5 @@
 #include "client/deploy/prepare/whole_app.h"
+#include "client/deploy/rollout/additions.h"
 
 #include <string.h>
 
@@ -230,6 +231,7 @@ json_t *deploy_summarise(struct deploy *d, deploy_outline *outline, void *user)
     deploy_network_choose(&d->target);
     take_failover(d);
     choose_public(d);
+    (void)additions_keep(&d->target, d->plan.kept);
     json_t *summary = deploy_target_summarise_plan(&d->target, outline, user);
     add_audiences(d, summary);
     written_plan(d->command, d->target.live != NULL ? d->target.view.status : NULL, summary);

@@ -385,8 +385,7 @@ void deploy_processes_outline(struct deploy_target *t, struct deploy_plan *plan)
     }
 }
 
-/* A further process gets the volumes of its image's paths again, and those of `flyrpc apps keep`.
- */
+/* A further process gets the volumes of its image's paths again. */
 static void keep_image_volumes(Fly__V1__Workload *w, const Fly__V1__Workload *live)
 {
     Fly__V1__Volume **list = deploy_allocate((w->n_volumes + live->n_volumes + 1) * sizeof(void *));
@@ -396,7 +395,7 @@ static void keep_image_volumes(Fly__V1__Workload *w, const Fly__V1__Workload *li
         list[count] = w->volumes[count];
     }
     for (size_t i = 0; i < live->n_volumes; i++) {
-        if ((image_volume_is(live, live->volumes[i]) || live->volumes[i]->kept) &&
+        if (image_volume_is(live, live->volumes[i]) &&
             image_volume_covering(w, live->volumes[i]->path) == NULL) {
             list[count++] = live->volumes[i];
         }

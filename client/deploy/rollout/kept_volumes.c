@@ -6,69 +6,6 @@
 #include "client/apps/trash/written.h"
 #include "proto/base/start_script.h"
 
-static bool has_rival(const Fly__V1__Workload *w, const Fly__V1__Volume *volume)
-{
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        if (strcmp(w->volumes[i]->name, volume->name) == 0 ||
-            start_script_path_is(w->volumes[i]->path, volume->path)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void kept_volumes_add(Fly__V1__Workload *w, const Fly__V1__Workload *live)
-{
-    for (size_t i = 0; i < live->n_volumes; i++) {
-        if (!live->volumes[i]->kept || has_rival(w, live->volumes[i])) {
-            continue;
-        }
-        Fly__V1__Volume **list =
-            (Fly__V1__Volume **)deploy_allocate((w->n_volumes + 1) * sizeof(void *));
-        for (size_t k = 0; k < w->n_volumes; k++) {
-            list[k] = w->volumes[k];
-        }
-        list[w->n_volumes++] = live->volumes[i];
-        w->volumes = list;
-    }
-}
-
-static bool lacks_a_volume(const Fly__V1__Workload *w, const Fly__V1__AppProcess *live)
-{
-    for (size_t i = 0; i < live->n_volumes; i++) {
-        bool has = false;
-        for (size_t k = 0; k < w->n_volumes; k++) {
-            has = has || strcmp(w->volumes[k]->name, live->volumes[i]) == 0;
-        }
-        if (!has) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void kept_volumes_carry(struct deploy_target *t)
-{
-    for (size_t i = 0; t->live != NULL && i < t->process_count; i++) {
-        struct deploy_process *p = &t->processes[i];
-        const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
-        const bool is_edit = !p->from_compose && t->of.number == t->live->number;
-        /* The main process of a program keeps all of its volumes (client/deploy/kept/attached.h).
-         */
-        if (is_edit || live == NULL || p->program == NULL ||
-            (i == 0 && p->program->workload.service == NULL) ||
-            !lacks_a_volume(&p->program->workload, live)) {
-            continue;
-        }
-        const Fly__V1__Workload *before = deploy_target_find_workload(t, p->name);
-        if (before != NULL) {
-            kept_volumes_add(&p->program->workload, before);
-        }
-    }
-}
-
-/* --- written files --- */
-
 char *kept_volumes_file(const Fly__V1__WrittenDirectory *directory, size_t index)
 {
     const size_t size = strlen(directory->path) + strlen(directory->names[index]) + 2;

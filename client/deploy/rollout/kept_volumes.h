@@ -1,14 +1,10 @@
-/* kept_volumes - what a new release does about the volumes of `flyrpc apps keep`. */
+/* kept_volumes - which written files the volumes of a new release keep. */
 #ifndef FLY_CLIENT_DEPLOY_ROLLOUT_KEPT_VOLUMES_H
 #define FLY_CLIENT_DEPLOY_ROLLOUT_KEPT_VOLUMES_H
 
 #include "client/deploy/deploy_target.h"
 #include "fly/v1/trash.pb-c.h"
 
-/* Gives a workload those of `live`, unless it has a volume with the same name or path. */
-void kept_volumes_add(Fly__V1__Workload *w, const Fly__V1__Workload *live);
-/* The same for each process of a release that is not an edit of the live one. */
-void kept_volumes_carry(struct deploy_target *t);
 /* The volume that already lies at or above a directory, or has a link for one of its named files.
  * NULL: there is none. */
 const Fly__V1__Volume *kept_volumes_covering(const Fly__V1__Workload *w,

@@ -1,4 +1,5 @@
 #include "client/deploy/rollout/rollout.h"
+#include "client/deploy/rollout/additions.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -295,6 +296,16 @@ static int deploy(struct deploy_target *t)
     return code;
 }
 
+static bool has_linked_files(const struct deploy_process *p)
+{
+    for (size_t i = 0; p->program != NULL && i < p->program->workload.n_volumes; i++) {
+        if (p->program->workload.volumes[i]->n_linked_files > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void refuse_volume_conflicts(const struct deploy_target *t)
 {
     for (size_t i = 0; i < t->process_count; i++) {
@@ -303,7 +314,7 @@ static void refuse_volume_conflicts(const struct deploy_target *t)
             p->program != NULL ? p->program->workload.n_volumes : t->live->processes[i]->n_volumes;
         const bool is_service = p->program != NULL ? p->program->workload.service != NULL
                                                    : app_service_is_project(t->live);
-        if (volumes > 0 && p->count > 1 && !is_service) {
+        if (volumes > 0 && p->count > 1 && (!is_service || has_linked_files(p))) {
             command_usage("%s%s has a volume and is limited to one replica: replicas cannot share "
                           "a volume",
                           i > 0 ? "the process " : "", i > 0 ? p->name : t->name);
@@ -362,7 +373,15 @@ int deploy_rollout_run(struct deploy_target *t)
         return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
                              "another command has just created %s: try again", t->name);
     }
-    kept_volumes_carry(t);
+    json_t *kept = persistent_hold(json_array());
+    if (!additions_keep(t, kept)) {
+        return deploy_refuse(t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
+                             "cannot read the volumes and ports that were added to %s: try again",
+                             t->name);
+    }
+    for (size_t i = 0; i < json_array_size(kept); i++) {
+        command_say(t->command, "keeping %s", json_string_value(json_array_get(kept, i)));
+    }
     const bool opens = deploy_target_is_public(t) && !t->view.app->public_ports;
     const int known = opens ? app_audience_require(t->command, "--public") : EXIT_DONE;
     const int fitted = known == EXIT_DONE ? deploy_volumes_fit(t) : known;

@@ -301,7 +301,7 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
     }
     if (software < SOFTWARE_WRITTEN_FILES) {
         w->n_disposable = 0;
-        if (mounts_concern_written_files(w)) { /* such a client would lose the kept volumes */
+        if (mounts_concern_written_files(w)) { /* such a client would lose the linked files */
             return false;
         }
     }

@@ -21,8 +21,20 @@ expect_written() {
 # advice - the command that the last warning has printed
 advice() { sed -n 's/.*keep them in a volume from now on, run: flyrpc //p' "$err"; }
 
+# holds APP FILE TEXT
+holds() { [ "$(flyrpc exec "$1" -- cat "$2" 2>/dev/null </dev/null)" = "$3" ]; }
+is_link() { flyrpc exec "$1" -- test -L "$2" 2>/dev/null </dev/null; }
+push_wiki() (
+    cd "$tmp/wiki" && git init -q && git add -A &&
+        git -c user.name=t -c user.email=t@example.com commit -q --allow-empty -m change &&
+        git push "http://git:$FLYRPC_TOKEN@$dashboard/git/wiki.git" HEAD:main
+)
+
+needs git
 mirror_registries vfs
-start_node one --host --host-cores 8 --region SIN
+free_port
+dashboard=127.0.0.1:$port
+start_node one --host --host-cores 8 --region SIN --http "$dashboard"
 use one "$scopes"
 bob=$(flyrpc token create --state "$tmp/one/state" --subject bob --scope "$scopes")
 wait_for 60 "the host" has_host
@@ -45,7 +57,8 @@ expect_exit 1 flyrpc apps keep wiki
 expect_text "$err" "has written no files"
 
 step "a change names the directories, and its advice brings them back from the trash"
-inside wiki 'echo note >pages/new; echo journal >pages/3.log; rm -r pages/deleted pages/old; mkdir pages/old public/uploads/2031
+# The app seems to have been installed in the future, as after a step back of the clock.
+inside wiki 'touch -d 2099-01-01 /data/flylight/vm; echo note >pages/new; echo journal >pages/3.log; rm -r pages/deleted pages/old; mkdir pages/old public/uploads/2031
     echo photo >public/uploads/2031/a.jpg; touch -d 2001-01-01 public/uploads/2031/a.jpg; echo first >users.json'
 expect_written wiki "/app/pages /app/public/uploads /app:users.json"
 expect_exit 0 flyrpc status wiki
@@ -68,13 +81,36 @@ expect_equal "$(cat "$out")" "$kept first" "the restored files"
 expect_exit 1 flyrpc "${keep[@]}"
 expect_text "$err" "already has the files"
 
+step "a file that the program replaces by a rename reaches its volume, at once and when the program ends"
+inside wiki 'echo third >users.new; mv users.new users.json'
+wait_for 60 "the copy" holds wiki /kept/wiki-files/users.json third
+expect_written wiki ""
+expect_exit 0 flyrpc restart wiki
+wait_for 60 "the link" is_link wiki users.json
+inside wiki 'sed -i s/third/fourth/ users.json; test ! -L users.json'
+
 step "a deploy and a rollback keep them"
 echo three >"$tmp/wiki/version"
 expect_exit 0 flyrpc deploy "$tmp/wiki"
 refuse_text "$err" "outside any volume"
 expect_exit 0 flyrpc rollback wiki 2
 inside wiki "$check"
-expect_equal "$(cat "$out")" "$kept second" "the files after a rollback"
+expect_equal "$(cat "$out")" "$kept fourth" "the files after a rollback"
+
+step "git push names the files of a further process, and later pushes keep its volume"
+echo 'mailer: sleep 100000' >>"$tmp/wiki/Procfile"
+expect_exit 0 push_wiki
+inside wiki/mailer 'mkdir outbox; echo letter >outbox/a'
+echo four >"$tmp/wiki/version"
+expect_exit 0 push_wiki
+expect_text "$err" "/app/outbox (7 B)"
+read -ra keep <<<"$(advice)"
+expect_exit 0 flyrpc "${keep[@]}"
+echo five >"$tmp/wiki/version"
+expect_exit 0 push_wiki
+expect_text "$err" "keeping --volume wiki-mailer-outbox:/app/outbox for mailer"
+holds wiki/mailer outbox/a letter || fail "the letter is lost"
+holds wiki users.json fourth || fail "the users are lost"
 
 step "a service's last write and its database reach the volume, although the node restarts meanwhile"
 shell_tree "$tmp/store" sleep
@@ -98,7 +134,7 @@ disk=/proc/$(cat "$tmp/one/state/vms/$old/lock")/cwd/data/upper/data
 wait_for 60 "the stop signal" test -e "$disk/stopping.tmp"
 stop_node one
 echo go >>"$disk/stopping.tmp"
-start_node one --host --host-cores 8 --region SIN
+start_node one --host --host-cores 8 --region SIN --http "$dashboard"
 wait "$keeping" || fail "apps keep has failed: $(cat "$tmp/keep.out")"
 refuse_text "$tmp/keep.out" "outside any volume"
 inside shop/store 'echo $(cat rows shop.sqlite cache/a); echo more >>rows; echo new >new'
@@ -111,6 +147,10 @@ expect_json 'all(.change_summary[]; .action != "removed")'
 expect_exit 0 flyrpc deploy "$tmp/shop"
 inside shop/store 'echo $(cat rows)'
 expect_equal "$(cat "$out")" "first last more last" "the rows"
+expect_exit 0 flyrpc rollback shop/store 1
+expect_text "$err" "keeping --volume shop-data:/data for store"
+expect_exit 0 flyrpc deploy "$tmp/shop" --plan --json
+expect_json 'all(.change_summary[]; .kind != "volume")'
 
 step "the name of a destroyed app means the app, and its files return as a volume"
 inside wiki 'mkdir drafts; echo draft >drafts/a'
