@@ -114,8 +114,8 @@ static void describe_volume(const struct deploy_target *t, struct keep_addition 
     volume->linked_files = (char **)deploy_allocate(directory->n_names * sizeof(char *));
     for (size_t i = 0; i < directory->n_names; i++) {
         volume->linked_files[volume->n_linked_files++] = kept_volumes_file(directory, i);
-        command_say(t->command, "volume '%s' gets %s, which becomes a symbolic link into %s",
-                    volume->name, volume->linked_files[i], volume->path);
+        command_say(t->command, "volume '%s' gets %s, and keeps that file in %s", volume->name,
+                    volume->linked_files[i], volume->path);
     }
 }
 

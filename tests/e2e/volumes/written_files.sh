@@ -100,16 +100,18 @@ expect_equal "$(cat "$out")" "$kept fourth" "the files after a rollback"
 step "git push names the files of a further process, and later pushes keep its volume"
 echo 'mailer: sleep 100000' >>"$tmp/wiki/Procfile"
 expect_exit 0 push_wiki
-inside wiki/mailer 'mkdir outbox; echo letter >outbox/a'
+inside wiki/mailer 'mkdir outbox; echo letter >outbox/a; echo installed >config.php'
 echo four >"$tmp/wiki/version"
 expect_exit 0 push_wiki
 expect_text "$err" "/app/outbox (7 B)"
 read -ra keep <<<"$(advice)"
 expect_exit 0 flyrpc "${keep[@]}"
+inside wiki/mailer 'test ! -L config.php; echo changed >>config.php'
 echo five >"$tmp/wiki/version"
 expect_exit 0 push_wiki
 expect_text "$err" "keeping --volume wiki-mailer-outbox:/app/outbox for mailer"
 holds wiki/mailer outbox/a letter || fail "the letter is lost"
+holds wiki/mailer config.php $'installed\nchanged' || fail "the script is lost"
 holds wiki users.json fourth || fail "the users are lost"
 
 step "a service's last write and its database reach the volume, although the node restarts meanwhile"

@@ -3,10 +3,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "proto/base/bytes.h"
 
 enum { MAIN_PART, PARTS = 5, NAME_SIZE = NAME_MAX + 16, ID_MAX = 65535 };
 
@@ -22,7 +25,7 @@ static const char *part_name(const char *name, size_t part, char out[static NAME
 static const char *temporary_name(const struct file_copy *copy, size_t part,
                                   char out[static NAME_SIZE])
 {
-    (void)snprintf(out, NAME_SIZE, ".flylight-copy-%u%s", copy->ids, suffixes[part]);
+    (void)snprintf(out, NAME_SIZE, ".flylight-copy-%u%s", copy->from_ids, suffixes[part]);
     return out;
 }
 
@@ -45,16 +48,21 @@ static bool is_same(const struct stat *a, const struct stat *b)
            a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-bool file_copy_is_outdated(const struct file_copy *copy)
+uint64_t file_copy_version(int directory, const char *name)
 {
+    static const uint8_t key[crypto_shorthash_KEYBYTES];
+    uint8_t hash[crypto_shorthash_BYTES];
+    uint64_t facts[PARTS][4];
+
     for (size_t part = 0; part < PARTS; part++) {
-        const struct stat source = look_at(copy->from, copy->name, part);
-        const struct stat target = look_at(copy->to, copy->name, part);
-        if (!is_same(&source, &target)) {
-            return true;
-        }
+        const struct stat info = look_at(directory, name, part);
+        facts[part][0] = info.st_ino;
+        facts[part][1] = (uint64_t)info.st_size;
+        facts[part][2] = (uint64_t)info.st_mtim.tv_sec;
+        facts[part][3] = (uint64_t)info.st_mtim.tv_nsec;
     }
-    return false;
+    (void)crypto_shorthash(hash, (const uint8_t *)facts, sizeof facts, key);
+    return fly_load_u64(hash);
 }
 
 /* Leaves holes as they are. False: errno. */
@@ -73,9 +81,11 @@ static bool copy_contents(int from, int to, off_t size)
     return ftruncate(to, size) == 0;
 }
 
-static uint32_t id_in_vm(const struct file_copy *copy, uint32_t id)
+static uint32_t translate_id(const struct file_copy *copy, uint32_t id)
 {
-    return id >= copy->ids && id - copy->ids <= ID_MAX ? id - copy->ids : 0;
+    const bool is_of_vm = id >= copy->from_ids && id - copy->from_ids <= ID_MAX;
+
+    return copy->to_ids + (is_of_vm ? id - copy->from_ids : 0);
 }
 
 /* False: errno. */
@@ -90,10 +100,10 @@ static bool write_temporary(const struct file_copy *copy, size_t part, int from,
     if (to < 0) {
         return false;
     }
-    const bool ok = copy_contents(from, to, info->st_size) &&
-                    fchown(to, id_in_vm(copy, info->st_uid), id_in_vm(copy, info->st_gid)) == 0 &&
-                    fchmod(to, info->st_mode & ACCESSPERMS) == 0 && futimens(to, times) == 0 &&
-                    fsync(to) == 0;
+    const bool ok =
+        copy_contents(from, to, info->st_size) &&
+        fchown(to, translate_id(copy, info->st_uid), translate_id(copy, info->st_gid)) == 0 &&
+        fchmod(to, info->st_mode & ACCESSPERMS) == 0 && futimens(to, times) == 0 && fsync(to) == 0;
     const int cause = errno;
     (void)close(to);
     errno = cause;

@@ -1,5 +1,5 @@
 /*
- * file_copy - copies a file with its database journals from a VM's disk into a volume. Shell.
+ * file_copy - copies a file with its database journals between a VM's disk and a volume. Shell.
  *
  * The VM may change both directories meanwhile, so no function follows a symbolic link.
  */
@@ -12,11 +12,12 @@
 struct file_copy {
     int from, to;     /* directories */
     const char *name; /* in both */
-    uint32_t ids; /* the host's ID of the VM's user 0; a volume has the IDs as the VM sees them */
+    /* The ID of the VM's user 0 in each directory. That of a volume is 0. */
+    uint32_t from_ids, to_ids;
 };
 
-/* Whether a size or a modification time differs between the directories. */
-bool file_copy_is_outdated(const struct file_copy *copy);
+/* Changes whenever the file or one of its journals does. */
+uint64_t file_copy_version(int directory, const char *name);
 /* Replaces the earlier copy atomically. False: errno; EAGAIN: the file has changed meanwhile. */
 bool file_copy_run(const struct file_copy *copy);
 void file_copy_delete_journals(int directory, const char *name);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@ enum {
     VOLUME_LINKS_CHECK_MS = 1000,
     PAUSE_FACTOR = 10, /* a large file is copied less often */
     PAUSE_MAX_MS = 60000,
+    VERSION_SIZE = 64,
     TEXT_SIZE = 256
 };
 
@@ -98,7 +100,7 @@ static bool open_replacement(const struct volume_links *links, const struct volu
     *out = (struct file_copy){.from = from,
                               .to = open_volume(links->mounts, link->volume),
                               .name = name,
-                              .ids = links->vm->ids};
+                              .from_ids = links->vm->ids};
     return true;
 }
 
@@ -106,6 +108,54 @@ static void close_replacement(const struct file_copy *copy)
 {
     close_keeping_errno(copy->from);
     close_keeping_errno(copy->to);
+}
+
+/* A symbolic link in the keeper's directory records the version that the volume has got. */
+struct version {
+    char record[VERSION_SIZE];
+    char text[VERSION_SIZE];
+};
+
+static struct version find_version(const struct volume_link *link, const struct file_copy *copy)
+{
+    struct version version;
+
+    (void)snprintf(version.record, sizeof version.record, "copied-%zu-%zu", link->volume_index,
+                   link->file_index);
+    (void)snprintf(version.text, sizeof version.text, "%" PRIx64,
+                   file_copy_version(copy->from, copy->name));
+    return version;
+}
+
+static void record_version(const struct version *version)
+{
+    (void)unlink(version->record);
+    (void)!symlink(version->text, version->record);
+}
+
+/* An unchanged file must not overwrite what a restore or another VM has put into the volume. */
+static bool is_outdated(const struct version *version, const struct file_copy *copy)
+{
+    char recorded[VERSION_SIZE] = "";
+
+    return readlink(version->record, recorded, sizeof recorded - 1) < 0 ||
+           strcmp(recorded, version->text) != 0 ||
+           faccessat(copy->to, copy->name, F_OK, AT_SYMLINK_NOFOLLOW) != 0;
+}
+
+/* False: errno, as in file_copy_run. */
+static bool update_copy(const struct volume_link *link, const struct file_copy *copy)
+{
+    const struct version version = find_version(link, copy);
+
+    if (!is_outdated(&version, copy)) {
+        return true;
+    }
+    if (!file_copy_run(copy)) {
+        return false;
+    }
+    record_version(&version);
+    return true;
 }
 
 static bool has_outdated_copy(const struct volume_links *links)
@@ -116,7 +166,8 @@ static bool has_outdated_copy(const struct volume_links *links)
 
     while (!found && volume_links_next(links->vm, &link)) {
         if (open_replacement(links, &link, &copy)) {
-            found = file_copy_is_outdated(&copy);
+            const struct version version = find_version(&link, &copy);
+            found = is_outdated(&version, &copy);
             close_replacement(&copy);
         }
     }
@@ -134,8 +185,7 @@ static int update_copies(const struct volume_links *links)
         if (!open_replacement(links, &link, &copy)) {
             continue;
         }
-        if (file_copy_is_outdated(&copy) && !file_copy_run(&copy) &&
-            (cause == 0 || cause == EAGAIN)) {
+        if (!update_copy(&link, &copy) && (cause == 0 || cause == EAGAIN)) {
             cause = errno;
         }
         close_replacement(&copy);
@@ -234,16 +284,25 @@ static int open_parent(int top, const char *path, uint32_t ids)
     return parent;
 }
 
+/* The file's directory in the overlay. -1: errno. */
+static int open_directory(const struct volume_links *links, const struct volume_link *link)
+{
+    const int top = open(links->overlay, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int parent =
+        top >= 0 ? open_parent(top, path_in_overlay(links, link), links->vm->ids) : -1;
+
+    close_keeping_errno(top);
+    return parent;
+}
+
 /* Replaces whatever the overlay has at the file's path. False: errno. */
 static bool put_link(const struct volume_links *links, const struct volume_link *link)
 {
     const char *name = strrchr(link->file, '/') + 1;
     const uint32_t ids = links->vm->ids;
-    const int top = open(links->overlay, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const int parent = top >= 0 ? open_parent(top, path_in_overlay(links, link), ids) : -1;
+    const int parent = open_directory(links, link);
     char target[PATH_MAX];
 
-    close_keeping_errno(top);
     if (parent < 0) {
         return false;
     }
@@ -268,7 +327,7 @@ static void move_replacements(const struct volume_links *links)
 
     while (volume_links_next(links->vm, &link)) {
         if (open_replacement(links, &link, &copy)) {
-            cause = file_copy_run(&copy) && put_link(links, &link) ? cause : errno;
+            cause = update_copy(&link, &copy) && put_link(links, &link) ? cause : errno;
             close_replacement(&copy);
         }
     }
@@ -281,6 +340,39 @@ void volume_links_finish(struct volume_links *links)
         volume_links_stop(links);
         move_replacements(links);
     }
+}
+
+static bool is_script(const char *file)
+{
+    static const char *const extensions[] = {".php", ".inc", ".js", ".cjs", ".mjs", ".ts",
+                                             ".py",  ".rb",  ".pl", ".lua", ".sh"};
+    const char *extension = strrchr(file, '.');
+
+    for (size_t i = 0; extension != NULL && i < FLY_ARRAY_COUNT(extensions); i++) {
+        if (strcmp(extension, extensions[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An interpreter resolves links, and a script would then seek its neighbours in the volume. */
+static void replace_link_by_copy(const struct volume_links *links, const struct volume_link *link)
+{
+    const struct file_copy inward = {.from = open_volume(links->mounts, link->volume),
+                                     .to = open_directory(links, link),
+                                     .name = strrchr(link->file, '/') + 1,
+                                     .to_ids = links->vm->ids};
+    struct file_copy outward;
+    struct stat info;
+
+    if (fstatat(inward.to, inward.name, &info, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(info.st_mode) &&
+        file_copy_run(&inward) && open_replacement(links, link, &outward)) {
+        const struct version version = find_version(link, &outward);
+        record_version(&version);
+        close_replacement(&outward);
+    }
+    close_replacement(&inward);
 }
 
 static enum fly_status link_file(const struct volume_links *links, const struct volume_link *link,
@@ -322,5 +414,10 @@ enum fly_status volume_links_make(struct volume_links *links, const struct vm *v
         }
     }
     move_replacements(links); /* the previous keeper may have been killed */
+    for (link = (struct volume_link){0}; volume_links_next(vm, &link);) {
+        if (is_script(link.file) && !link.is_read_only) {
+            replace_link_by_copy(links, &link);
+        }
+    }
     return FLY_OK;
 }

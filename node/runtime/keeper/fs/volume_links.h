@@ -5,7 +5,8 @@
  * Each file is a symbolic link into the volume. Unlike a mounted file, a link leads SQLite to put
  * its journal into the volume, and lets a program save by renaming a new file over the old one.
  * That new file is on the VM's own disk, so the keeper copies it into the volume after each change,
- * and restores the link when the program has ended. All functions run in the keeper's directory.
+ * and restores the link when the program has ended. A script begins as such a file. All functions
+ * run in the keeper's directory.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_LINKS_H
 #define FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_LINKS_H
