@@ -3,7 +3,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/apps/app_calls.h"
+#include "client/apps/trash/written.h"
 #include "client/backup/restore.h"
+#include "client/lib/output/shape_summary.h"
 #include "fly/v1/apps.rpc.h"
 #include "proto/model/region_list.h"
 
@@ -245,12 +248,51 @@ static bool prepare(struct app_restore *a)
     return plan != NULL && restore_volumes(a, plan);
 }
 
+static void warn_of_written_files(const struct app_restore *a, const struct rpc_reply *found,
+                                  const Fly__V1__AppStatus *before, const Fly__V1__App *after)
+{
+    json_t *summary = shape_summary_empty();
+    const json_t *entries = json_object_get(summary, SUMMARY_KEY);
+    const struct written_change change = {.status = before,
+                                          .next = after->rollout != NULL ? after->rollout->release
+                                                                         : after->current,
+                                          .summary = summary};
+
+    written_warn(a->r->job->command, found, &change);
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        (void)json_object_set_new(json_array_get(entries, i), "app", json_string(a->app->name));
+    }
+    shape_summary_extend(a->r->job->result, summary);
+    json_decref(summary);
+}
+
+static bool replace_release(struct app_restore *a)
+{
+    struct command *command = a->r->job->command;
+    struct rpc_reply written = {0};
+    struct failure failure = {0};
+    struct app_view before = {0};
+
+    if (a->existed &&
+        app_try_get(command, a->app->owner, a->app->name, &before, &failure) == FLY_OK) {
+        written_find(command, before.status, &written);
+    }
+    const Fly__V1__ChangeAppReply *accepted = submit(a, false);
+    if (accepted != NULL && accepted->app != NULL && before.status != NULL) {
+        warn_of_written_files(a, &written, before.status, accepted->app);
+    }
+    rpc_reply_fini(&written);
+    failure_fini(&failure);
+    app_view_fini(&before);
+    return accepted != NULL;
+}
+
 static bool restore_record(struct app_restore *a)
 {
     struct backup_job *job = a->r->job;
 
     a->lost = lost_volume(a);
-    if (!stage(a, a->plan) || submit(a, false) == NULL) {
+    if (!stage(a, a->plan) || !replace_release(a)) {
         return false;
     }
     if (a->hold != NULL) {

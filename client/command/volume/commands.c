@@ -5,8 +5,10 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "client/apps/app_calls.h"
 #include "client/apps/standby/group.h"
 #include "client/apps/standby/options.h"
+#include "client/apps/trash/written.h"
 #include "client/cli/print.h"
 #include "client/lib/output/shape_standby.h"
 #include "proto/base/time.h"
@@ -100,6 +102,31 @@ static void put_summary(const struct group_view *view, const char *did)
         (void)snprintf(text, sizeof text, "%g s", (double)g->max_loss_ms / 1000);
         command_put_line("max loss", text);
     }
+}
+
+/* Replicas on the new primary replace those that mount the group's volumes. */
+static int change_primary(struct group_view *view, Fly__V1__StandbyChange *change)
+{
+    const Fly__V1__VolumeGroup *g = view->group;
+    struct rpc_reply written = {0};
+    struct failure failure = {0};
+    struct app_view app = {0};
+
+    if (g->reachable && app_try_get(view->command, g->owner, g->app, &app, &failure) == FLY_OK) {
+        written_find(view->command, app.status, &written);
+    }
+    const int code = group_change(view, change);
+    if (code == EXIT_DONE && app.status != NULL) {
+        written_warn(view->command, &written,
+                     &(struct written_change){.status = app.status,
+                                              .next = app.app->current,
+                                              .moved_volumes = g->volumes,
+                                              .moved_volume_count = g->n_volumes});
+    }
+    rpc_reply_fini(&written);
+    failure_fini(&failure);
+    app_view_fini(&app);
+    return code;
 }
 
 static int end(struct group_view *view, int code, const char *did)
@@ -255,7 +282,9 @@ int standby_move_command(int argc, char **argv)
     if (code == EXIT_DONE && !in.ends) {
         group_say_snapshots(&view);
     }
-    code = code == EXIT_DONE ? group_change(&view, &in.change) : code;
+    if (code == EXIT_DONE) {
+        code = in.ends ? group_change(&view, &in.change) : change_primary(&view, &in.change);
+    }
     if (code == EXIT_DONE) {
         code = in.ends || in.no_wait ? group_read(&view)
                                      : group_await_primary(&view, view.accepted_epoch);
@@ -394,7 +423,7 @@ int standby_promote_command(int argc, char **argv)
         code = standby_require_version(&command, "--force");
     }
     code = code == EXIT_DONE ? prepare_promotion(&view, &in) : code;
-    code = code == EXIT_DONE ? group_change(&view, &in.change) : code;
+    code = code == EXIT_DONE ? change_primary(&view, &in.change) : code;
     code = code == EXIT_DONE ? group_await_primary(&view, epoch) : code;
     return end(&view, code, "promoted");
 }

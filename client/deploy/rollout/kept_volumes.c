@@ -90,3 +90,12 @@ void kept_volumes_warn(struct deploy_target *t, const struct rpc_reply *found,
 
     written_warn(t->command, found, &change);
 }
+
+void kept_volumes_review(struct deploy_target *t, const struct rpc_reply *found,
+                         const Fly__V1__AppRelease *next)
+{
+    const struct written_change change = {
+        .status = t->view.status, .next = next, .fate = find_fate, .user = t};
+
+    written_review(t->command, found, &change);
+}

@@ -14,5 +14,8 @@ char *kept_volumes_file(const Fly__V1__WrittenDirectory *directory, size_t index
 /* written_warn for the change to `next`, which the cluster has accepted. */
 void kept_volumes_warn(struct deploy_target *t, const struct rpc_reply *found,
                        const Fly__V1__AppRelease *next);
+/* written_review, after that change. */
+void kept_volumes_review(struct deploy_target *t, const struct rpc_reply *found,
+                         const Fly__V1__AppRelease *next);
 
 #endif

@@ -215,12 +215,19 @@ static int place_and_stage(struct deploy_target *t, Fly__V1__ChangeAppRequest *r
     return code;
 }
 
-/* Checks the release, stores it on hosts, and starts the rollout. */
-static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
+static const Fly__V1__AppRelease *accepted_release(const struct rpc_reply *reply)
+{
+    const Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply->message)->app;
+
+    return app->rollout != NULL ? app->rollout->release : app->current;
+}
+
+/* Checks the release, stores it on hosts, and starts the rollout. The caller finishes both replies.
+ */
+static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request,
+                 struct rpc_reply *written, struct rpc_reply *reply)
 {
     struct deploy_staged staged = {.count = 0};
-    struct rpc_reply written = {0};
-    struct rpc_reply reply = {0};
     bool refused = true;
     int code = place_and_stage(t, request, &staged);
 
@@ -230,16 +237,12 @@ static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
         request->id = 0;
         request->staged = staged.slices;
         request->n_staged = staged.count;
-        written_find(t->command, t->view.status, &written);
+        written_find(t->command, t->view.status, written);
         deploy_watch_defer_signals();
-        code = submit(t, request, &reply, &refused, NULL);
+        code = submit(t, request, reply, &refused, NULL);
         if (code == EXIT_DONE) {
-            const Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
-            kept_volumes_warn(t, &written,
-                              app->rollout != NULL ? app->rollout->release : app->current);
+            kept_volumes_warn(t, written, accepted_release(reply));
         }
-        rpc_reply_fini(&written);
-        rpc_reply_fini(&reply);
         request->staged = NULL;
         request->n_staged = 0;
         if (code != EXIT_DONE) {
@@ -272,6 +275,8 @@ static void summarise(struct deploy_target *t, Fly__V1__ChangeAppRequest *reques
 static int deploy(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
+    struct rpc_reply written = {0};
+    struct rpc_reply reply = {0};
     int code = deploy_network_is_routed(t) ? app_audience_require(t->command, "the routed network")
                                            : EXIT_DONE;
 
@@ -286,13 +291,18 @@ static int deploy(struct deploy_target *t)
         leave_out_resting(t, &request);
         summarise(t, &request);
         t->merges = persistent_hold(merges_before(&merges));
-        code = start(t, &request);
+        code = start(t, &request, &written, &reply);
     }
     if (code == EXIT_DONE) {
         code = deploy_watch_rollout(t, request.id);
         deploy_report_files(t);
     }
+    if (code == EXIT_DONE && !t->detaches) {
+        kept_volumes_review(t, &written, accepted_release(&reply));
+    }
     t->merges = NULL;
+    rpc_reply_fini(&written);
+    rpc_reply_fini(&reply);
     return code;
 }
 

@@ -91,6 +91,7 @@ expect_exit 0 flyrpc apps unshare shop bob
 expect_exit 0 flyrpc apps share shop eve
 expect_exit 0 bash -c 'deploy :40MB'
 write_day friday
+expect_exit 0 flyrpc exec shop -- sh -c 'mkdir pages; echo note >pages/a'
 breaks a 'exit 1' 1 --from "$monday" --yes
 expect_days "friday friday"
 
@@ -114,6 +115,8 @@ step "the restore continues with its own backup, and keeps today's access and si
 expect_exit 0 flyrpc backup restore --app shop --skip-existing --json
 expect_json ".backup == \"$monday\" and .restored == [\"volume b of admin\", \"app shop of admin\"]"
 expect_json '.notes | any(startswith("bob was a collaborator"))'
+expect_json 'any(.change_summary[]; .app == "shop" and .kind == "file" and .name == "/app/pages")'
+expect_text "$err" "flyrpc apps keep shop --from"
 expect_days "monday monday"
 expect_exit 0 flyrpc apps share shop
 expect_text "$out" eve

@@ -125,9 +125,12 @@ doctor_reports_old_copy() {
 }
 wait_for 60 "doctor's finding" doctor_reports_old_copy
 
-step "a move names the volumes whose snapshots stay behind"
+step "a move names the snapshots and the written files that stay behind"
 await_current
+wait_for 90 "a write" inside writer 'echo note >/note'
 expect_exit 0 fly volume snapshot box_own
 expect_exit 0 fly volume move box_shared
 expect_text "$err" "the snapshots of volume 'box_own' stay on host$primary"
 refuse_text "$err" "the snapshots of volume 'box_shared'"
+expect_text "$err" "writer has written files outside any volume: / (5 B: note)"
+expect_text "$err" "run: flyrpc trash restore"
