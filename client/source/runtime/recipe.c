@@ -243,18 +243,23 @@ static void put_runner(const struct recipe *r, const struct recipe_language *l, 
                    "echo 'import site; site.addsitedir(\"/app/" APP_PYTHON_PACKAGES "\")' "
                    ">\"$(python3 -c 'import site; print(site.getsitepackages()[0])')/app.pth\"");
     }
-    (void)fprintf(out, "COPY --from=build%s%s /app /app\nWORKDIR /app\n",
-                  l->owner != NULL ? " --chown=" : "", l->owner != NULL ? l->owner : "");
-    (void)fputs("ENV HOME=/data NODE_ENV=production PYTHONUNBUFFERED=1 \\\n"
+    (void)fputs("WORKDIR /app\n"
+                "ENV HOME=/data NODE_ENV=production PYTHONUNBUFFERED=1 \\\n"
                 "    PATH=/app/node_modules/.bin:/app/" APP_PYTHON_PACKAGES "/bin:/app/" APP_TOOLS
                 "/bin:$PATH\n",
                 out);
-    if (l->finish != NULL) {
-        l->finish(r, out);
+    if (l->prepare != NULL) {
+        l->prepare(r, out);
     }
     (void)fprintf(out, "ENTRYPOINT [\"%s\"]\n", l->entrypoint != NULL ? l->entrypoint : "env");
     app_image_script(r->app, r->app->start, script);
     recipe_put_shell(out, "CMD", APP_IMAGE_SHELL, script);
+    /* The builder's cache keeps the steps above when the app's files change. */
+    (void)fprintf(out, "COPY --from=build%s%s /app /app\n", l->owner != NULL ? " --chown=" : "",
+                  l->owner != NULL ? l->owner : "");
+    if (l->finish != NULL) {
+        l->finish(r, out);
+    }
 }
 
 char *recipe_write(const struct recipe *r)

@@ -14,6 +14,7 @@ struct recipe_language {
     recipe_part *install;   /* before the steps for Node.js and Python */
     recipe_part *build;     /* after them; a site generator writes to /site */
     recipe_part *runner;    /* names the image that runs the app; NULL: the stage `base` */
+    recipe_part *prepare;   /* before the build's result is copied, so that edits keep these layers */
     recipe_part *finish;    /* after the build's result is copied */
     const char *owner;      /* of the app's files; NULL: root */
     const char *entrypoint; /* a program that runs its arguments; NULL: env */

@@ -231,7 +231,7 @@ static void php_install(const struct recipe *r, FILE *out)
 
 /* A new volume would hide the files that the app ships in its data directory, such as the .htaccess
  * that protects the data. The entry point therefore copies them into an empty volume. */
-static void put_volumes(const struct recipe *r, FILE *out)
+static void php_prepare(const struct recipe *r, FILE *out)
 {
     static const char *const script[] = {
         "#!/bin/bash",
@@ -245,10 +245,18 @@ static void put_volumes(const struct recipe *r, FILE *out)
         "  fi",
         "done",
         "exec env \"$@\""};
+
+    (void)r;
+    put_lines(out, script, FLY_ARRAY_COUNT(script),
+              ENTRYPOINT " && chmod 755 " ENTRYPOINT " && chown www-data: /app /data");
+    (void)fputs("STOPSIGNAL SIGTERM\n", out);
+}
+
+static void put_volumes(const struct recipe *r, FILE *out)
+{
     char commands[2 * APP_TEXT_SIZE];
     char word[APP_TEXT_SIZE / 4];
 
-    put_lines(out, script, FLY_ARRAY_COUNT(script), ENTRYPOINT " && chmod 755 " ENTRYPOINT);
     for (size_t i = 0; i < json_array_size(r->volumes); i++) {
         const char *path = json_string_value(json_array_get(r->volumes, i));
         if (!detect_quote(path, word, sizeof word)) {
@@ -270,14 +278,14 @@ static void put_volumes(const struct recipe *r, FILE *out)
 /* Apache does not serve as root, so all the app's commands run as www-data. */
 static void php_finish(const struct recipe *r, FILE *out)
 {
-    recipe_run(out, "chown www-data: /app /data");
     put_volumes(r, out);
-    (void)fputs("USER www-data\nSTOPSIGNAL SIGTERM\n", out);
+    (void)fputs("USER www-data\n", out);
 }
 
 const struct recipe_language recipe_php = {.base = php_base,
                                            .early = php_early,
                                            .install = php_install,
+                                           .prepare = php_prepare,
                                            .finish = php_finish,
                                            .owner = "www-data:www-data",
                                            .entrypoint = ENTRYPOINT};
