@@ -48,6 +48,8 @@ enum fly_status node_find_start(struct app *app, const char *folder, const json_
                                 struct fly_error *error);
 /* Takes `main`, or a file with a usual name. */
 void node_find_file(struct app *app, const char *folder, const json_t *package);
+/* Takes a file with a usual name in a subdirectory, if that file starts a server. */
+void node_find_nested_server(struct app *app, const char *folder);
 /* Writes the steps that install and build, once the start command is known. */
 enum fly_status node_find_steps(struct app *app, const char *folder, const json_t *package,
                                 struct fly_error *error);

@@ -185,6 +185,9 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
     if (python_find_file(app, folder, error) != FLY_OK) {
         return FLY_NOT_FOUND;
     }
+    if (server && package != NULL) {
+        node_find_nested_server(app, folder);
+    }
     status = app->kind == APP_UNKNOWN && !server ? find_site(app, folder, error) : FLY_OK;
     /* Documentation is the last guess, because it often accompanies something else. */
     if (app->kind == APP_UNKNOWN && !server && app->command == NULL &&

@@ -41,11 +41,45 @@ static void take_heroku_php(struct app *app, const char *folder)
     (void)snprintf(app->start, sizeof app->start, "apache2-foreground");
 }
 
+/* The directory of Composer's packages, without slashes at its ends. */
+static void find_vendor(const char *folder, char out[static APP_WORD_SIZE])
+{
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error ignored = {0};
+
+    FLY_CHECK(text != NULL);
+    json_t *manifest = app_read(folder, "composer.json", text, &ignored) == FLY_OK
+                           ? json_loads(text, 0, NULL)
+                           : NULL;
+    const char *name =
+        json_string_value(json_object_get(json_object_get(manifest, "config"), "vendor-dir"));
+    if (name != NULL && strncmp(name, "./", 2) == 0) {
+        name += 2;
+    }
+    if (name == NULL || strspn(name, PLAIN) == 0 || name[strspn(name, PLAIN "/")] != '\0') {
+        name = "vendor";
+    }
+    size_t size = strlen(name);
+    while (name[size - 1] == '/') {
+        size--;
+    }
+    (void)snprintf(out, APP_WORD_SIZE, "%.*s", (int)size, name);
+    json_decref(manifest);
+    free(text);
+}
+
 bool language_uses_composer(const char *folder)
 {
+    char vendor[APP_WORD_SIZE];
+    char loader[2 * APP_WORD_SIZE];
+
+    find_vendor(folder, vendor);
+    (void)snprintf(loader, sizeof loader, "%s/autoload.php", vendor);
+    const char *slash = strrchr(vendor, '/');
     return app_has(folder, "composer.json") &&
-           (!app_has(folder, "vendor/autoload.php") || !app_has(folder, ".gitignore") ||
-            sources_git_ignores(folder, "vendor"));
+           (!app_has(folder, loader) || !app_has(folder, ".gitignore") ||
+            sources_git_ignores(folder, vendor) ||
+            (slash != NULL && sources_git_ignores(folder, slash + 1)));
 }
 
 static void start_php(struct app *app, const char *folder, const char *why)
@@ -60,7 +94,9 @@ static void start_php(struct app *app, const char *folder, const char *why)
                        (int)strcspn(page, "/"), page);
     }
     if (app_has(folder, "composer.json") && !language_uses_composer(folder)) {
-        note(app, "vendor", "Composer does not run, because .gitignore does not list vendor");
+        char vendor[APP_WORD_SIZE];
+        find_vendor(folder, vendor);
+        note(app, vendor, "Composer does not run, because .gitignore does not list this directory");
     }
     if (strstr(app->start, "heroku-php") != NULL) {
         take_heroku_php(app, folder);

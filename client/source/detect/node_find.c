@@ -265,3 +265,16 @@ void node_find_file(struct app *app, const char *folder, const json_t *package)
         }
     }
 }
+
+void node_find_nested_server(struct app *app, const char *folder)
+{
+    static const char *const files[] = {"src/server.js",   "src/app.js",       "src/main.js",
+                                        "src/index.js",    "server/server.js", "server/app.js",
+                                        "server/index.js", "bin/www"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
+        if (detect_contains(folder, files[i], ".listen(")) {
+            app_start(app, files[i], "node %s", files[i]);
+        }
+    }
+}

@@ -8,15 +8,15 @@ typedef void recipe_part(const struct recipe *recipe, FILE *out);
 
 /* Each function may be NULL. They are called in this order. */
 struct recipe_language {
-    recipe_part *builder;   /* names the image that builds; NULL: the runtime's own */
-    recipe_part *base;      /* instructions for the build and for the app */
-    recipe_part *early;     /* before the app's files are copied, so that edits keep these layers */
-    recipe_part *install;   /* before the steps for Node.js and Python */
-    recipe_part *build;     /* after them; a site generator writes to /site */
-    recipe_part *runner;    /* names the image that runs the app; NULL: the stage `base` */
-    recipe_part *prepare;   /* before the build's result is copied, so that edits keep these layers */
-    recipe_part *finish;    /* after the build's result is copied */
-    const char *owner;      /* of the app's files; NULL: root */
+    recipe_part *builder; /* names the image that builds; NULL: the runtime's own */
+    recipe_part *base;    /* instructions for the build and for the app */
+    recipe_part *early;   /* before the app's files are copied, so that edits keep these layers */
+    recipe_part *install; /* before the steps for Node.js and Python */
+    recipe_part *build;   /* after them; a site generator writes to /site */
+    recipe_part *runner;  /* names the image that runs the app; NULL: the stage `base` */
+    recipe_part *prepare; /* before the build's result is copied, so that edits keep these layers */
+    recipe_part *finish;  /* after the build's result is copied */
+    const char *owner;    /* of the app's files; NULL: root */
     const char *entrypoint; /* a program that runs its arguments; NULL: env */
 };
 

@@ -151,6 +151,11 @@ static void test_only_manifests_are_cached(void **state)
     check(rows, FLY_ARRAY_COUNT(rows));
 }
 
+#define EXPRESS                                                                                    \
+    {                                                                                              \
+        "package.json", "{\"dependencies\": {\"express\": \"4\"}}"                                 \
+    }
+
 static void test_start(void **state)
 {
     static const struct row rows[] = {
@@ -189,6 +194,10 @@ static void test_start(void **state)
         {{{"package.json",
            "{\"scripts\": {\"docs:build\": \"b\"}, \"dependencies\": {\"vitepress\": \"1\"}}"}},
          "run npm run docs:build"},
+        {{EXPRESS, {"src/app.js", "module.exports = app"}, {"src/index.js", "app.listen(3000)"}},
+         "[node src/index.js]"},
+        {{EXPRESS, {"src/index.js", "render(page)"}}, "refused: cannot"},
+        {{{"package.json", "{}"}, {"src/index.js", "history.listen(f)"}}, "refused: cannot"},
         {{{"Staticfile", ""}, {"config.PHP", ""}}, "refused: config.PHP is server code"},
         {{{"requirements.txt", "Flask"}, {"shop.py", ""}, {"index.html", ""}}, "refused: cannot"},
     };

@@ -229,6 +229,12 @@ static char *generate(const struct row *row, struct app *app)
         "vendor/autoload.php", ""                                                                  \
     }
 
+#define OWN_VENDOR                                                                                 \
+    {"index.php", ""}, {"composer.json", "{\"config\": {\"vendor-dir\": \"./lib/packages/\"}}"},   \
+    {                                                                                              \
+        "lib/packages/autoload.php", ""                                                            \
+    }
+
 static void test_dockerfiles(void **state)
 {
     static const struct row rows[] = {
@@ -273,6 +279,10 @@ static void test_dockerfiles(void **state)
         {{COMPOSER, {".gitignore", "vendor/bin/*\n"}}, "Composer does not run"},
         {{COMPOSER, {".gitignore", "a\r\n/vendor/\r\n"}}, "composer install"},
         {{COMPOSER}, "composer install"},
+        {{OWN_VENDOR, {".gitignore", "/cache\n"}}, "lib/packages: Composer does not run"},
+        {{OWN_VENDOR, {".gitignore", "/lib/packages/\n"}}, "composer install"},
+        {{OWN_VENDOR, {".gitignore", "packages\n"}}, "composer install"},
+        {{{"index.php", ""}}, "apache2-foreground\"]\nCOPY --from=build --chown=www-data"},
         {{COMPOSER}, "|| { apt-get update"},
         {{{"index.php", ""}, {"composer.json", "{\"require\": {\"php\": \"^7.4\"}}"}},
          "archive.debian.org"},
