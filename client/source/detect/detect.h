@@ -110,6 +110,8 @@ enum fly_status languages_find(struct app *app, const char *folder, struct fly_e
 void language_find_start(struct app *app, const char *folder, const char *why);
 /* Whether Composer installs a PHP app's packages. It does not if the repository includes them. */
 bool language_uses_composer(const char *folder);
+/* Whether .htaccess names a PHP file of the directory as its first page, in place of index.php. */
+bool language_has_directory_index(const char *folder);
 /* Whether a Rack app starts with a Puma that its Gemfile lacks. */
 bool language_lacks_puma(const struct app *app, const char *folder);
 /* Recognizes a package.json that needs Bun. */

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "client/source/detect/detect.h"
 #include "client/source/detect/sources.h"
@@ -82,6 +83,73 @@ bool language_uses_composer(const char *folder)
             (slash != NULL && sources_git_ignores(folder, slash + 1)));
 }
 
+bool language_has_directory_index(const char *folder)
+{
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error ignored = {0};
+    char *lines = NULL;
+    bool found = false;
+
+    FLY_CHECK(text != NULL);
+    if (app_read(folder, ".htaccess", text, &ignored) != FLY_OK) {
+        text[0] = '\0';
+    }
+    for (char *line = strtok_r(text, "\r\n", &lines); line != NULL && !found;
+         line = strtok_r(NULL, "\r\n", &lines)) {
+        char *words = NULL;
+        const char *word = strtok_r(line, " \t", &words);
+        if (word == NULL || strcasecmp(word, "DirectoryIndex") != 0) {
+            continue;
+        }
+        while (!found && (word = strtok_r(NULL, " \t", &words)) != NULL) {
+            found = strcmp(word + strspn(word, PLAIN), ".php") == 0 && app_has(folder, word);
+        }
+    }
+    free(text);
+    return found;
+}
+
+struct removed_call {
+    const char *name; /* NULL: none was found */
+    char path[APP_WORD_SIZE];
+};
+
+/* A file that tests for the function or for PHP's version probably runs on both. */
+static void find_removed_call(void *user, const char *path, const char *text)
+{
+    static const char *const names[] = {"get_magic_quotes_gpc", "get_magic_quotes_runtime",
+                                        "create_function"};
+    struct removed_call *found = user;
+    char part[APP_WORD_SIZE];
+
+    for (size_t i = 0; text != NULL && found->name == NULL && i < FLY_ARRAY_COUNT(names); i++) {
+        (void)snprintf(part, sizeof part, "%s(", names[i]);
+        if (strstr(text, part) == NULL) {
+            continue;
+        }
+        (void)snprintf(part, sizeof part, "'%s'|\"%s\"|PHP_VERSION|phpversion(", names[i],
+                       names[i]);
+        if (!sources_contain(text, part)) {
+            found->name = names[i];
+            (void)snprintf(found->path, sizeof found->path, "%s", path);
+        }
+    }
+}
+
+/* PHP 7 gets no security updates, so only the user chooses it. */
+static void note_removed_call(struct app *app, const char *folder)
+{
+    struct removed_call found = {0};
+
+    sources_walk(folder, ".php", find_removed_call, &found);
+    if (found.name != NULL) {
+        app_note(&(struct app_file){.app = app, .name = found.path}, 0,
+                 "PHP 8 has no function %s: if the app fails, choose PHP 7.4 with a composer.json "
+                 "that contains {\"require\": {\"php\": \"^7.4\"}}",
+                 found.name);
+    }
+}
+
 static void start_php(struct app *app, const char *folder, const char *why)
 {
     static const char *const pages[] = {
@@ -98,9 +166,13 @@ static void start_php(struct app *app, const char *folder, const char *why)
         find_vendor(folder, vendor);
         note(app, vendor, "Composer does not run, because .gitignore does not list this directory");
     }
+    if (!app_has(folder, "composer.json")) {
+        note_removed_call(app, folder);
+    }
     if (strstr(app->start, "heroku-php") != NULL) {
         take_heroku_php(app, folder);
-    } else if (app->kind == APP_UNKNOWN && (page != NULL || app->states_root)) {
+    } else if (app->kind == APP_UNKNOWN &&
+               (page != NULL || app->states_root || language_has_directory_index(folder))) {
         app_start(app, why, "apache2-foreground");
     }
 }

@@ -72,8 +72,15 @@ static bool has_match(const char *folder, const char *pattern, char name[static 
 static bool has_stated_page(const struct app *app, const char *folder, const struct language *l,
                             char name[static NAME_MAX + 1])
 {
-    (void)snprintf(name, NAME_MAX + 1, "%.200s/index.php", app->document_root);
-    return l->language == APP_PHP && app->document_root[0] != '\0' && app_has(folder, name);
+    if (l->language != APP_PHP) {
+        return false;
+    }
+    if (app->document_root[0] != '\0') {
+        (void)snprintf(name, NAME_MAX + 1, "%.200s/index.php", app->document_root);
+        return app_has(folder, name);
+    }
+    (void)snprintf(name, NAME_MAX + 1, ".htaccess");
+    return !app_has(folder, "index.php") && language_has_directory_index(folder);
 }
 
 static enum fly_status require(struct app *app, const char *folder, const struct language *l,

@@ -198,6 +198,11 @@ static void test_start(void **state)
          "[node src/index.js]"},
         {{EXPRESS, {"src/index.js", "render(page)"}}, "refused: cannot"},
         {{{"package.json", "{}"}, {"src/index.js", "history.listen(f)"}}, "refused: cannot"},
+        {{{".htaccess", "Options -Indexes\r\n\tDirectoryIndex index.html a.php\r\n"},
+          {"a.php", ""}},
+         "[apache2-foreground]"},
+        {{{".htaccess", "# DirectoryIndex a.php"}, {"a.php", ""}}, "refused: cannot"},
+        {{{".htaccess", "DirectoryIndex index.php"}, {"index.html", ""}}, "site []"},
         {{{"Staticfile", ""}, {"config.PHP", ""}}, "refused: config.PHP is server code"},
         {{{"requirements.txt", "Flask"}, {"shop.py", ""}, {"index.html", ""}}, "refused: cannot"},
     };
