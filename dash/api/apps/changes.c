@@ -239,7 +239,8 @@ static struct edit **find_place(struct changes *changes)
     return running < EDITS_RUNNING_MAX ? best : NULL;
 }
 
-void changes_edit(struct api *api, struct http_call *call, const Fly__V1__ChangeAppRequest *request)
+void changes_edit_unit(struct api *api, struct http_call *call,
+                       const Fly__V1__ChangeAppRequest *request, bool with_databases)
 {
     struct edit **place = find_place(api->changes);
 
@@ -255,9 +256,14 @@ void changes_edit(struct api *api, struct http_call *call, const Fly__V1__Change
     if (*place != NULL) {
         edit_destroy(*place);
     }
-    *place = edit_create(api, call, request);
+    *place = edit_create(api, call, request, with_databases);
     edit_tick(*place);
     wait_for(api->changes, call, edit_id(*place));
+}
+
+void changes_edit(struct api *api, struct http_call *call, const Fly__V1__ChangeAppRequest *request)
+{
+    changes_edit_unit(api, call, request, false);
 }
 
 /* --- routes --- */
@@ -324,6 +330,7 @@ void changes_tick(struct changes *changes)
         struct edit *edit = changes->edits[i];
         if (edit != NULL && edit_ended_ms(edit) == 0) {
             edit_tick(edit);
+            edit_databases_tick(edit);
         } else if (edit != NULL && fly_clock_boot_ms() - edit_ended_ms(edit) > KEPT_MS) {
             edit_destroy(edit);
             changes->edits[i] = NULL;

@@ -22,5 +22,8 @@ void changes_started(struct api *api, struct http_call *call, const char *id);
 /* Starts an edit, and responds like changes_started. */
 void changes_edit(struct api *api, struct http_call *call,
                   const Fly__V1__ChangeAppRequest *request);
+/* The same for a change that may include the app's own databases. */
+void changes_edit_unit(struct api *api, struct http_call *call,
+                       const Fly__V1__ChangeAppRequest *request, bool with_databases);
 
 #endif

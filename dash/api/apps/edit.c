@@ -12,6 +12,7 @@
 #include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_summary.h"
 #include "dash/api/apps/edit_facts.h"
+#include "dash/api/apps/edit_parts.h"
 #include "dash/api/apps/progress.h"
 #include "dash/api/task.h"
 #include "fly/v1/apps.rpc.h"
@@ -27,42 +28,6 @@ enum {
     LINES_MAX = 50,
 };
 
-enum step {
-    STEP_READ,
-    STEP_DESCRIBE,
-    STEP_SEND,
-    STEP_WATCH,
-    STEP_TRASH,
-    STEP_DELEGATE,
-    STEP_FOLLOW
-};
-
-struct edit {
-    struct api *api;
-    char id[EDIT_ID_SIZE];
-    char subject[TOKEN_SUBJECT_SIZE];
-    char token[TOKEN_TEXT_MAX + 1];
-    Fly__V1__ChangeAppRequest *request;
-    enum step step;
-    bool calling; /* a task is in progress */
-    bool cancelled;
-    int64_t began_ms;
-    int64_t deadline_ms;
-    struct rpc_reply before;       /* of Apps.Get */
-    struct app_snapshot *snapshot; /* of `before`, for a destroy; else NULL */
-    json_t *summary;
-    int64_t destroyed_ms;
-    uint64_t generation; /* of the record after the change */
-    uint64_t revision;
-    char deploy[EDIT_ID_SIZE]; /* that carries the change out, from STEP_FOLLOW on */
-
-    Fly__V1__DeployState state;
-    int64_t ended_ms;
-    int exit_code;
-    json_t *said;
-    json_t *result;
-};
-
 static const Fly__V1__AppStatus *status_in(const struct rpc_reply *reply)
 {
     const Fly__V1__GetAppReply *got = (const Fly__V1__GetAppReply *)reply->message;
@@ -70,7 +35,12 @@ static const Fly__V1__AppStatus *status_in(const struct rpc_reply *reply)
     return got != NULL && got->status != NULL && got->status->app != NULL ? got->status : NULL;
 }
 
-static void say(struct edit *edit, const char *text)
+const Fly__V1__AppStatus *edit_before(const struct edit *edit)
+{
+    return status_in(&edit->before);
+}
+
+void edit_say(struct edit *edit, const char *text)
 {
     json_t *line = shape_text(text);
 
@@ -84,8 +54,12 @@ static void say(struct edit *edit, const char *text)
     (void)json_array_append_new(edit->said, line);
 }
 
-static void end(struct edit *edit, int code, json_t *result)
+void edit_end(struct edit *edit, int code, json_t *result)
 {
+    if (edit->revision != 0) {
+        facts_say_databases_left(edit->request, edit_before(edit), edit->databases_done,
+                                 edit->with_databases, edit->said);
+    }
     edit->state = code == EXIT_DONE          ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED
                   : code == EXIT_INTERRUPTED ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_CANCELLED
                                              : FLY__V1__DEPLOY_STATE__DEPLOY_STATE_FAILED;
@@ -99,8 +73,8 @@ static void end(struct edit *edit, int code, json_t *result)
 
 static void fail(struct edit *edit, int code, const struct failure *failure)
 {
-    say(edit, failure->message);
-    end(edit, code, shape_error(failure));
+    edit_say(edit, failure->message);
+    edit_end(edit, code, shape_error(failure));
 }
 
 static void fail_text(struct edit *edit, int code, enum fly_status status, const char *message)
@@ -135,11 +109,11 @@ static void fail_call(struct edit *edit, const struct failure *failure)
 
 static json_t *result_of(const struct edit *edit, const Fly__V1__AppStatus *after)
 {
-    const Fly__V1__AppStatus *before = status_in(&edit->before);
+    const Fly__V1__AppStatus *before = edit_before(edit);
 
     if (edit->request->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY) {
-        return json_pack("{s:s,s:i,s:n}", "name", edit->request->name, "destroyed",
-                         facts_count_only_in(before, after), "trash_id");
+        return json_pack("{s:s,s:i,s:n,s:[]}", "name", edit->request->name, "destroyed",
+                         facts_count_only_in(before, after), "trash_id", "databases");
     }
     return api_merge(shape_app_summary(after),
                      json_pack("{s:i,s:i,s:I}", "started", facts_count_only_in(after, before),
@@ -156,16 +130,24 @@ static void give_up(struct edit *edit, int code, enum fly_status status, const c
     fail_text(edit, code, status, message);
 }
 
+/* The app's own change is complete, and `edit->result` describes it. */
+static void succeed(struct edit *edit)
+{
+    if (edit->with_databases) {
+        edit->step = STEP_DATABASES;
+    } else {
+        edit_end(edit, EXIT_DONE, json_incref(edit->result));
+    }
+}
+
 static void finish(struct edit *edit, const Fly__V1__AppStatus *status)
 {
-    json_t *result = shape_summary_into(result_of(edit, status), edit->summary);
-
+    edit->result = shape_summary_into(result_of(edit, status), edit->summary);
     if (edit->destroyed_ms != 0) {
-        edit->result = result; /* edit_progress withholds it until the end */
         edit->deadline_ms = fly_clock_boot_ms() + TRASH_MS;
         edit->step = STEP_TRASH;
     } else {
-        end(edit, EXIT_DONE, result);
+        succeed(edit);
     }
 }
 
@@ -180,9 +162,9 @@ static void on_trash(struct edit *edit, const struct task *task)
     } else if (told != NULL && fly_clock_boot_ms() < edit->deadline_ms) {
         return;
     } else {
-        say(edit, facts_trash_lack(told));
+        edit_say(edit, facts_trash_lack(told));
     }
-    end(edit, EXIT_DONE, json_incref(edit->result));
+    succeed(edit);
 }
 
 static void on_watched(struct edit *edit, const struct task *task)
@@ -211,13 +193,13 @@ static void on_watched(struct edit *edit, const struct task *task)
         for (size_t i = 0; i < status->n_unreachable; i++) {
             (void)snprintf(line, sizeof line, "%s is unreachable, and applies the change later",
                            status->unreachable[i]);
-            say(edit, line);
+            edit_say(edit, line);
         }
         finish(edit, status);
     } else if (late || (settled && strcmp(status->state, "failed") == 0)) {
         give_up(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, line);
     } else {
-        say(edit, line);
+        edit_say(edit, line);
     }
 }
 
@@ -255,7 +237,7 @@ static void on_deploy(struct edit *edit, const struct task *task)
     (void)json_array_clear(edit->said);
     (void)json_array_extend(edit->said, json_object_get(progress, "said"));
     if (progress_ended(progress)) {
-        end(edit, (int)deploy->exit_code, json_incref(json_object_get(progress, "result")));
+        edit_end(edit, (int)deploy->exit_code, json_incref(json_object_get(progress, "result")));
     }
     json_decref(progress);
 }
@@ -265,14 +247,14 @@ static void on_deploy(struct edit *edit, const struct task *task)
 static void summarise(struct edit *edit, const Fly__V1__App *after)
 {
     if (edit->snapshot == NULL) {
-        edit->summary = shape_summary_of_records(status_in(&edit->before)->app, after);
+        edit->summary = shape_summary_of_records(edit_before(edit)->app, after);
         return;
     }
     edit->summary = app_snapshot_compare_destroyed(edit->snapshot, after);
     if (!edit->request->purge && facts_trash_is_asked(after)) {
         edit->destroyed_ms = after->destroyed_ms;
     } else if (!edit->request->purge) {
-        say(edit, "the app is not in the trash: GET /v1/trash names nodes older than 0.14.0");
+        edit_say(edit, "the app is not in the trash: GET /v1/trash names nodes older than 0.14.0");
     }
 }
 
@@ -326,6 +308,7 @@ static void on_read(struct edit *edit, struct task *task)
                        change == FLY__V1__APP_CHANGE__APP_CHANGE_START;
     const char *remounts =
         status != NULL ? facts_need_release(edit->request, status->app->current) : NULL;
+    char line[RPC_TEXT_SIZE];
 
     if (edit->cancelled) {
         fail_text(edit, EXIT_INTERRUPTED, FLY_CANCELLED, "the change was cancelled");
@@ -333,13 +316,19 @@ static void on_read(struct edit *edit, struct task *task)
         fail_call(edit, &task->failure);
     } else if (status == NULL || (status->app->current == NULL && !rolling)) {
         fail_text(edit, EXIT_ERROR, FLY_NOT_FOUND, "there is no app with this name");
+    } else if (edit->is_part && change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY &&
+               status->n_database_users > 0) {
+        (void)snprintf(line, sizeof line, "the database %s stays, because %s uses it now",
+                       edit->request->name, status->database_users[0]);
+        edit_say(edit, line);
+        edit_end(edit, EXIT_DONE, NULL);
     } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling && !may_change) {
         fail_text(edit, exit_code(FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING),
                   FLY_PERMISSION_DENIED, "the app belongs to another user");
     } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling) {
         fail_text(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, "the app has no rollout in progress");
     } else if (waits && rolling && may_change && fly_clock_boot_ms() < edit->deadline_ms) {
-        say(edit, "waiting for the rollout that is in progress");
+        edit_say(edit, "waiting for the rollout that is in progress");
     } else if (remounts != NULL && edit->request->n_counts > 1 && may_change) {
         refuse_counts(edit, remounts);
     } else {
@@ -380,7 +369,7 @@ static void on_task(struct task *task)
 
 static struct task *next_task(const struct edit *edit)
 {
-    const Fly__V1__AppStatus *before = status_in(&edit->before);
+    const Fly__V1__AppStatus *before = edit_before(edit);
     Fly__V1__GetAppRequest get = FLY__V1__GET_APP_REQUEST__INIT;
     Fly__V1__ChangeAppRequest change = *edit->request;
 
@@ -398,6 +387,7 @@ static struct task *next_task(const struct edit *edit)
         return task_create(edit->api, edit->token, &rpc_trash_list, &list.base, on_task);
     }
     get.name = change.name;
+    get.owner = change.owner;
     if (before != NULL) {
         get.owner = change.owner = before->app->owner;
     }
@@ -412,7 +402,7 @@ static struct task *next_task(const struct edit *edit)
 
 void edit_tick(struct edit *edit)
 {
-    if (edit->calling || edit->ended_ms != 0) {
+    if (edit->calling || edit->ended_ms != 0 || edit->step == STEP_DATABASES) {
         return;
     }
     if (edit->cancelled && (edit->step == STEP_SEND || edit->step == STEP_DELEGATE)) {
@@ -426,8 +416,8 @@ void edit_tick(struct edit *edit)
     }
 }
 
-struct edit *edit_create(struct api *api, const struct http_call *call,
-                         const Fly__V1__ChangeAppRequest *request)
+struct edit *edit_allocate(struct api *api, const char *subject, const char *token,
+                           const Fly__V1__ChangeAppRequest *request)
 {
     struct edit *edit = calloc(1, sizeof *edit);
     uint8_t *packed = malloc(fly__v1__change_app_request__get_packed_size(request) + 1);
@@ -442,17 +432,26 @@ struct edit *edit_create(struct api *api, const struct http_call *call,
     randombytes_buf(&edit->request->id, sizeof edit->request->id);
     edit->request->id |= 1; /* never 0 */
     (void)snprintf(edit->id, sizeof edit->id, "%016" PRIx64, edit->request->id);
-    (void)fly_copy_string(edit->subject, sizeof edit->subject, http_who(call)->subject);
-    (void)fly_copy_string(edit->token, sizeof edit->token, http_token(call));
+    (void)fly_copy_string(edit->subject, sizeof edit->subject, subject);
+    (void)fly_copy_string(edit->token, sizeof edit->token, token);
     edit->api = api;
     edit->state = FLY__V1__DEPLOY_STATE__DEPLOY_STATE_RUNNING;
     edit->began_ms = fly_clock_boot_ms();
     edit->deadline_ms = edit->began_ms + BUSY_MS;
+    return edit;
+}
+
+struct edit *edit_create(struct api *api, const struct http_call *call,
+                         const Fly__V1__ChangeAppRequest *request, bool with_databases)
+{
+    struct edit *edit = edit_allocate(api, http_who(call)->subject, http_token(call), request);
+
+    edit->with_databases = with_databases;
     edit_tick(edit);
     return edit;
 }
 
-void edit_destroy(struct edit *edit)
+static void free_edit(struct edit *edit)
 {
     explicit_bzero(edit->token, sizeof edit->token);
     fly__v1__change_app_request__free_unpacked(edit->request, NULL);
@@ -464,34 +463,10 @@ void edit_destroy(struct edit *edit)
     free(edit);
 }
 
-void edit_cancel(struct edit *edit)
+void edit_destroy(struct edit *edit)
 {
-    edit->cancelled = true;
-}
-
-bool edit_is_decided(const struct edit *edit)
-{
-    return edit->ended_ms != 0 || edit->step == STEP_WATCH || edit->step == STEP_TRASH ||
-           edit->step == STEP_FOLLOW || json_array_size(edit->said) > 0;
-}
-
-const char *edit_id(const struct edit *edit)
-{
-    return edit->id;
-}
-
-const char *edit_subject(const struct edit *edit)
-{
-    return edit->subject;
-}
-
-int64_t edit_ended_ms(const struct edit *edit)
-{
-    return edit->ended_ms;
-}
-
-json_t *edit_progress(const struct edit *edit)
-{
-    return progress_json(edit->id, edit->state, edit->exit_code, json_incref(edit->said),
-                         edit->ended_ms != 0 ? json_incref(edit->result) : NULL);
+    if (edit->part != NULL) {
+        free_edit(edit->part);
+    }
+    free_edit(edit);
 }

@@ -13,12 +13,15 @@ enum { EDIT_ID_SIZE = 17 };
 
 struct edit;
 
-/* Starts an edit for the caller. It copies the request, and fills in its id, owner and release. */
+/* Starts an edit for the caller. It copies the request, and fills in its id, owner and release.
+ * `with_databases` repeats a destroy or a change of collaborators for the app's own databases. */
 struct edit *edit_create(struct api *api, const struct http_call *call,
-                         const Fly__V1__ChangeAppRequest *request);
+                         const Fly__V1__ChangeAppRequest *request, bool with_databases);
 /* Only after the edit has ended, or after actions_destroy. */
 void edit_destroy(struct edit *edit);
 void edit_tick(struct edit *edit);
+/* After each edit_tick: changes the databases, once their app has changed. */
+void edit_databases_tick(struct edit *edit);
 /* Ends an edit that the cluster has not accepted yet. Other edits continue. */
 void edit_cancel(struct edit *edit);
 

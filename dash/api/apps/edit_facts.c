@@ -84,3 +84,25 @@ const char *facts_trash_lack(const Fly__V1__TrashReply *told)
                : "warning: the app cannot be restored, because no host has put it into its trash; "
                  "their disks may be full";
 }
+
+void facts_say_databases_left(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppStatus *app,
+                              size_t done, bool with_databases, json_t *said)
+{
+    const bool destroys = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
+    const char *outcome = destroys ? "was not destroyed" : "keeps its collaborators";
+    const char *advice =
+        with_databases ? "send a request for that app" : "with_databases includes it";
+
+    if (app == NULL || (!destroys && q->change != FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS)) {
+        return;
+    }
+    for (size_t i = done; i < app->n_databases; i++) {
+        (void)json_array_append_new(
+            said, json_sprintf("the database %s %s: %s", app->databases[i], outcome, advice));
+    }
+    for (size_t i = 0; i < app->n_shared_databases; i++) {
+        (void)json_array_append_new(
+            said, json_sprintf("the database %s %s, because another app also uses it",
+                               app->shared_databases[i], outcome));
+    }
+}

@@ -2,6 +2,7 @@
 #ifndef FLY_DASH_APPS_EDIT_FACTS_H
 #define FLY_DASH_APPS_EDIT_FACTS_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 #include "fly/v1/apps.pb-c.h"
@@ -16,6 +17,10 @@ const char *facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1
 void facts_describe(const Fly__V1__AppStatus *status, char *out, size_t size);
 /* The longest one of the live processes. `app` may be NULL. */
 int64_t facts_start_period_ms(const Fly__V1__App *app);
+/* After a destroy or a change of collaborators: appends a line to `said` for each database that the
+ * change has not reached. It has reached the first `done` of the app's own. `app` may be NULL. */
+void facts_say_databases_left(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppStatus *app,
+                              size_t done, bool with_databases, json_t *said);
 
 /* Whether the record of a destroyed app asks the hosts to keep the app. */
 bool facts_trash_is_asked(const Fly__V1__App *app);

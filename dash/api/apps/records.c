@@ -48,13 +48,15 @@ void api_rotate_hook(struct api *api, struct http_call *call, const char *app)
 
 void api_destroy_app(struct api *api, struct http_call *call, const char *rest)
 {
-    static const struct input_field fields[] = {{"purge", .type = INPUT_BOOLEAN}};
+    static const struct input_field fields[] = {{"purge", .type = INPUT_BOOLEAN},
+                                                {"with_databases", .type = INPUT_BOOLEAN}};
     Fly__V1__ChangeAppRequest request = request_for(rest, FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY);
     json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
 
     if (body != NULL) {
         request.purge = json_is_true(json_object_get(body, "purge"));
-        changes_edit(api, call, &request);
+        changes_edit_unit(api, call, &request,
+                          json_is_true(json_object_get(body, "with_databases")));
     }
     json_decref(body);
 }
@@ -89,7 +91,8 @@ void api_protect_app(struct api *api, struct http_call *call, const char *rest)
 void api_share_app(struct api *api, struct http_call *call, const char *rest)
 {
     static const struct input_field fields[] = {{"add", .type = INPUT_TEXTS},
-                                                {"remove", .type = INPUT_TEXTS}};
+                                                {"remove", .type = INPUT_TEXTS},
+                                                {"with_databases", .type = INPUT_BOOLEAN}};
     Fly__V1__ChangeAppRequest request =
         request_for(rest, FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS);
     json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
@@ -107,7 +110,8 @@ void api_share_app(struct api *api, struct http_call *call, const char *rest)
         api_refuse_input(call, "for example {\"add\":[\"ci\"]}",
                          "the body must name at least one user in add or remove");
     } else {
-        changes_edit(api, call, &request);
+        changes_edit_unit(api, call, &request,
+                          json_is_true(json_object_get(body, "with_databases")));
     }
     json_decref(body);
 }

@@ -1,4 +1,4 @@
-"""An app with its own database: `share`, `backup restore` and `apps destroy`, with and without --with-databases."""
+"""An app with its own database: a failover, and the commands that have the option --with-databases."""
 import json
 
 from failure import NotYet, Violation, eventually
@@ -6,6 +6,7 @@ from model import DATABASE
 from observer import program
 from operations.backups import restore_app, save
 from operations.apps import destroy, share_or_unshare
+from operations.protection import force_promotion, group_of
 from turn import operation
 
 ROW = "/var/lib/postgresql/data/row"
@@ -24,7 +25,13 @@ def pick_unit(t):
 def run_with(t, other_operation, options):
     """Runs another operation for the app and the user of this step, and adds the options to its command."""
     send, random = t.send, t.random
-    t.send = lambda words, request=None, allowed=True: send([*words, *options], None, allowed)
+
+    def send_with_options(words, request=None, allowed=True):
+        if request and "--with-databases" in options:
+            request.body["with_databases"] = True
+        return send([*words, *options], request, allowed)
+    t.chance("http", 3)
+    t.send = send_with_options
     t.step["app"], t.random = t.app.name, None
     try:
         other_operation(t)
@@ -123,4 +130,21 @@ def destroy_unit(t):
         t.driver.output(app.owner, "trash", "restore", database)
     elif not t.refused:
         expect_named(t, database)
+    expect_row(t, database, t.fresh("kept"))
+
+
+@operation(weight=0)
+def fail_over_unit(t):
+    """A promotion of the app's volume takes the database to the same host, with its data."""
+    app, database = pick_unit(t)
+    t.require(app.protection_s and not app.stopped)
+
+    def has_one_group():
+        groups = [group_of(t, volume) for volume in [*app.volumes(), database + "_data"]]
+        if not all(groups) or len({(group["primary"], group["machine"]) for group in groups}) != 1:
+            raise NotYet("an app and its database have different primaries or standbys", json.dumps(groups))
+    eventually(has_one_group, 120)
+    write_row(t, database, t.fresh("kept"))
+    run_with(t, force_promotion, [])
+    eventually(has_one_group, 120)
     expect_row(t, database, t.fresh("kept"))

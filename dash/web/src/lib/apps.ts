@@ -36,6 +36,9 @@ export interface App {
   readonly exposed: boolean
   /** Of a database: the app that it belongs to. Otherwise empty. */
   readonly databaseOf: string
+  /** Its own databases, and those that other apps use too. */
+  readonly databases: readonly string[]
+  readonly sharedDatabases: readonly string[]
 }
 
 function hostLossOf(from: Json): string {
@@ -129,6 +132,8 @@ export function appOf(from: Json): App {
     replicaNames: replicaNamesOf(from),
     hostLoss: hostLossOf(from),
     databaseOf: text(from, 'database_of'),
+    databases: listOf(from, 'databases').map(String),
+    sharedDatabases: listOf(from, 'shared_databases').map(String),
     exposed: isObject(from['protection']) && isObject(from['host_loss']) && from['host_loss']['survives'] !== true,
   }
 }

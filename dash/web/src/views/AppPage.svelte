@@ -47,6 +47,12 @@
   let heading: HTMLElement
   let destroying: Question
   let logs: Logs | undefined = $state()
+  let withDatabases = $state(false)
+
+  function askToDestroy(): void {
+    withDatabases = false
+    destroying.open()
+  }
 
   onMount(() => page.watch())
   $effect(() => {
@@ -75,7 +81,7 @@
       <span class="muted numbers">release {app.release}, {app.healthy} of {app.desired} healthy, owned by {app.owner}</span>
     </p>
     <div class="tools">
-      <Act class="danger" denied={page.denied('destroy')} onpress={() => destroying.open()} data-destroy>Destroy…</Act>
+      <Act class="danger" denied={page.denied('destroy')} onpress={askToDestroy} data-destroy>Destroy…</Act>
       <Act denied={page.blocked('run')} onpress={() => void page.run('Restarting replicas one at a time…', 'POST', `${page.path}/restart`)} data-restart>Restart</Act>
       <StopStart {app} denied={page.blocked('run')} onchange={(action) => void page.run(`${action === 'stop' ? 'Stopping' : 'Starting'} ${name}…`, 'POST', `${page.path}/${action}`)} />
       <Act class="main" denied={page.denied('deploy')} onpress={() => route.go(`/app/${name}?tab=source&review=1`, true)} data-redeploy>Redeploy…</Act>
@@ -119,8 +125,12 @@
 {/if}
 <p class="same">Command line: <code>flyrpc {tab.commands[0]} {name}</code>, <code>flyrpc {tab.commands[1]} {name}</code></p>
 
-<Question bind:this={destroying} title="Destroy {name}?" verb="Destroy {name}" danger submit={() => page.change(`Destroying ${name}…`, 'DELETE', page.path)}>
+<Question bind:this={destroying} title="Destroy {name}?" verb="Destroy {name}" danger submit={() => page.change(`Destroying ${name}…`, 'DELETE', page.path, withDatabases ? { with_databases: true } : undefined)}>
   <p>This destroys all replicas. The last release and its secrets stay in the trash for up to seven days, and are then deleted. Volumes are kept.</p>
+  {#if app !== null && app.databases.length > 0}
+    <label class="check"><input type="checkbox" bind:checked={withDatabases} data-with-databases /> Also destroy its own databases: {app.databases.join(', ')}</label>
+  {/if}
+  {#if app !== null && app.sharedDatabases.length > 0}<p class="muted small">These databases stay, because other apps use them too: {app.sharedDatabases.join(', ')}</p>{/if}
 </Question>
 
 <style>
