@@ -30,17 +30,22 @@ static const struct {
 
 #define SEEDS "/usr/local/share/volumes"
 #define ENTRYPOINT "/usr/local/bin/fill-volumes"
+#define PECL_REDIS(version)                                                                        \
+    "pecl install redis" version " </dev/null && docker-php-ext-enable redis"
 #define APT_INSTALL "apt-get update && apt-get install -y --no-install-recommends"
 #define APT_FROM_ARCHIVE                                                                           \
     ". /etc/os-release && echo \"deb http://archive.debian.org/debian $VERSION_CODENAME main\" "   \
     ">/etc/apt/sources.list && "
 
-/* The images before PHP 8.1 have a release of Debian whose packages have left the usual mirrors. */
+static bool is_retired(const struct recipe *r)
+{
+    return version_matches("<8.1", VERSION_COMPOSER, r->tags[APP_PHP]) == VERSION_YES;
+}
+
+/* The image of a retired PHP has a release of Debian whose packages have left the usual mirrors. */
 static const char *apt_install(const struct recipe *r)
 {
-    return version_matches("<8.1", VERSION_COMPOSER, r->tags[APP_PHP]) == VERSION_YES
-               ? APT_FROM_ARCHIVE APT_INSTALL
-               : APT_INSTALL;
+    return is_retired(r) ? APT_FROM_ARCHIVE APT_INSTALL : APT_INSTALL;
 }
 
 static json_t *load(const struct recipe *r, const char *name)
@@ -104,7 +109,8 @@ static void put_extensions(const struct recipe *r, FILE *out)
     }
     /* Frameworks do not declare the drivers for the databases of `flyrpc add`. */
     (void)fprintf(out, "RUN docker-php-ext-install pgsql pdo_pgsql mysqli pdo_mysql%s\n", names);
-    recipe_run(out, "pecl install redis </dev/null && docker-php-ext-enable redis");
+    /* pecl takes the newest release, and fails once that no longer supports the image's PHP. */
+    recipe_run(out, is_retired(r) ? PECL_REDIS("-6.1.0") : PECL_REDIS(""));
     if (json_object_get(required, "ext-zend-opcache") != NULL) { /* newer images include it */
         recipe_run(out, "php -m | grep OPcache || docker-php-ext-install opcache");
     }

@@ -289,6 +289,8 @@ static void test_dockerfiles(void **state)
         {{COMPOSER}, "|| { apt-get update"},
         {{{"index.php", ""}, {"composer.json", "{\"require\": {\"php\": \"^7.4\"}}"}},
          "archive.debian.org"},
+        {{{"index.php", ""}, {"composer.json", "{\"require\": {\"php\": \"^7.4\"}}"}},
+         "pecl install redis-6.1.0 "},
         {{{"index.md", ""}, {"_config.yml", "title: a"}}, "--config /data/url.yml,_config.yml"},
         {{{"index.md", ""}, {"_config.yml", "title: a\nurl: https://example.org"}},
          "jekyll build --baseurl"},
