@@ -18,7 +18,7 @@ SOURCES = {"git_push": 8, "deploy_repository": 2, "follow_branch": 5, "commit_to
            "rollback": 6, "restore_app": 5, "restore_copy": 1, "share_or_unshare": 4, "restart_node": 3, "stop": 1,
            "destroy": 2, "restore_from_trash": 3, "scale": 1, "set_secret": 2, "deploy_project": 2, "deploy_image": 2,
            "deploy_directory": 2, "back_up": 2, "update_database": 2, "change_database_password": 2,
-           "share_unit": 3, "restore_unit": 3, "copy_unit": 2, "destroy_unit": 2}
+           "share_unit": 3, "restore_unit": 3, "copy_unit": 2, "destroy_unit": 2, "upgrade_database": 1}
 ENTRANCES = {"take_name": 10, "link_or_unlink": 10, "open_or_close": 6, "publish_or_hide": 3, "roll_neighbor_back": 5,
              "share_neighbor": 5, "destroy_neighbor": 5, "purge_neighbor": 3, "restore_neighbor": 3, "restart_node": 2,
              "set_audience": 1}
@@ -40,7 +40,7 @@ VARIANTS = {
     "outages": Variant({**COMMON, "break_service": 5, "block_path": 2, "lose_node": 2, "let_app_sleep": 3,
                         "wake_app": 1, "add_http_check": 3}, edge_holds_keys=True, has_agent=True),
     "hosts": Variant({**COMMON, "write_file": 6, "protect": 8, "unprotect": 1, "restore_copy": 2, "edit_mounts": 1,
-                      "force_promotion": 4}, hosts=3, edge_holds_keys=True),
+                      "force_promotion": 4, "add_database": 2, "fail_over_unit": 4}, hosts=3, edge_holds_keys=True),
     "clocks": Variant(COMMON | CLOCKS, shifts_clocks=True),
     "host-clocks": Variant(COMMON | CLOCKS | {"protect": 3}, hosts=3, edge_holds_keys=True, shifts_clocks=True),
 }

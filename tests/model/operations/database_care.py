@@ -1,6 +1,7 @@
 """`flyrpc database`. The model does not know a database's own app, so these operations check it themselves."""
 from failure import Violation
 from model import DATABASE
+from operations.units import expect_row, write_row
 from registry import ADDRESS
 from turn import operation
 
@@ -34,3 +35,14 @@ def change_database_password(t):
     result = t.send(["database", "password", name])
     if describe(t, name, "--print-url") == before or f'"{t.app.name}"' not in result.text:
         raise Violation("a new password does not reach the database and its app", result.text)
+
+
+@operation(weight=0)
+def upgrade_database(t):
+    """The stand-in cannot copy its data, so each major upgrade fails, and must leave the old version running."""
+    name = pick_database(t)
+    write_row(t, name, t.fresh("kept"))
+    t.send(["database", "upgrade", name, "--to", "2"], allowed=False)
+    if "the old version runs again" not in t.result.text:
+        raise Violation("a failed upgrade does not bring the old version back", t.result.text)
+    expect_row(t, name, t.fresh("kept"))
