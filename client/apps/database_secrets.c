@@ -9,15 +9,42 @@
 
 enum { USERS_SIZE = 256 };
 
-static const struct {
+static const struct password {
     const char *kind;
     const char *name;
-    const char *effect;
+    bool is_in_data; /* otherwise the server reads the secret at each start */
 } passwords[] = {
-    {"postgres", "POSTGRES_PASSWORD", "the server keeps its old password"},
-    {"mariadb", "MARIADB_PASSWORD", "the server keeps its old password"},
-    {"redis", "REDIS_PASSWORD", "the apps that use the database keep the old password"},
+    {"postgres", "POSTGRES_PASSWORD", true},
+    {"mariadb", "MARIADB_PASSWORD", true},
+    {"redis", "REDIS_PASSWORD", false},
 };
+
+/* NULL: the app is not a database. */
+static const struct password *password_of(const Fly__V1__App *app)
+{
+    const char *kind = databases_kind(app);
+
+    for (size_t i = 0; kind != NULL && i < FLY_ARRAY_COUNT(passwords); i++) {
+        if (strcmp(kind, passwords[i].kind) == 0) {
+            return &passwords[i];
+        }
+    }
+    return NULL;
+}
+
+const char *database_secrets_password(const Fly__V1__App *app)
+{
+    const struct password *password = password_of(app);
+
+    return password != NULL ? password->name : NULL;
+}
+
+bool database_secrets_are_in_data(const Fly__V1__App *app)
+{
+    const struct password *password = password_of(app);
+
+    return password != NULL && password->is_in_data;
+}
 
 enum fly_status database_secrets_list_users(struct command *command, const Fly__V1__App *database,
                                             json_t *names, struct failure *failure)
@@ -58,18 +85,56 @@ static void warn_of_password(struct command *command, const Fly__V1__App *app, c
 
 void database_secrets_warn(struct command *command, const Fly__V1__App *app, const char *name)
 {
-    const char *kind = databases_kind(app);
+    const struct password *password = password_of(app);
 
-    if (kind == NULL) {
+    if (password == NULL) {
         return;
     }
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(passwords); i++) {
-        if (strcmp(kind, passwords[i].kind) == 0 && strcmp(name, passwords[i].name) == 0) {
-            warn_of_password(command, app, passwords[i].effect);
-        }
+    if (strcmp(name, password->name) == 0) {
+        warn_of_password(command, app,
+                         password->is_in_data
+                             ? "the server keeps its old password"
+                             : "the apps that use the database keep the old password");
     }
-    if (strcmp(kind, "mariadb") == 0 && strcmp(name, "MARIADB_ROOT_PASSWORD") == 0) {
+    if (strcmp(password->kind, "mariadb") == 0 && strcmp(name, "MARIADB_ROOT_PASSWORD") == 0) {
         command_say(command, "warning: only the secret changes: the server keeps root's old "
                              "password until you run ALTER USER");
+    }
+}
+
+void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__App *app,
+                                       int64_t time_ms)
+{
+    for (size_t i = 0; database_secrets_are_in_data(app) && i < app->n_history; i++) {
+        const Fly__V1__AppEvent *event = app->history[i];
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED &&
+            event->time_ms > time_ms && strstr(event->text, DATABASE_PASSWORD_EVENT) != NULL) {
+            command_say(command,
+                        "warning: the snapshot has an earlier password of %s, so its apps cannot "
+                        "sign in until you run `flyrpc database password %s`",
+                        app->name, app->name);
+            return;
+        }
+    }
+}
+
+void database_secrets_warn_of_volume(struct command *command, const Fly__V1__HostVolume *volume,
+                                     uint32_t snapshot)
+{
+    const Fly__V1__VolumeSnapshot *chosen = NULL;
+
+    for (size_t i = 0; i < volume->n_snapshots; i++) {
+        if (snapshot == 0 || volume->snapshots[i]->number == snapshot) {
+            chosen = volume->snapshots[i];
+        }
+    }
+    for (size_t i = 0; chosen != NULL && i < volume->n_apps; i++) {
+        struct app_view view = {0};
+        struct failure failure = {0};
+        if (app_try_get(command, volume->subject, volume->apps[i], &view, &failure) == FLY_OK) {
+            database_secrets_warn_of_snapshot(command, view.app, chosen->time_ms);
+        }
+        failure_fini(&failure);
+        app_view_fini(&view);
     }
 }

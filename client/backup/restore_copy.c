@@ -221,6 +221,9 @@ static Fly__V1__AppRelease *copy_release(struct copying *c)
         for (size_t k = 0; k < p->n_volumes; k++) {
             p->volumes[k] = rename_volume(c, p->volumes[k], p->name, "");
         }
+        for (size_t k = 0; k < p->n_read_only_volumes; k++) {
+            p->read_only_volumes[k] = rename_volume(c, p->read_only_volumes[k], p->name, "");
+        }
         redirect_process(c, p);
         p->n_publish = p->n_refused_by = 0;
         p->host_bound = p->host_network = p->open = false;

@@ -1,6 +1,8 @@
 /* restore_summary - what a restore changes in the apps and volumes that it is about. */
 #include <string.h>
 
+#include "client/apps/app_list.h"
+#include "client/apps/database_secrets.h"
 #include "client/backup/restore.h"
 #include "client/cli/summary_print.h"
 #include "client/lib/app_snapshot.h"
@@ -90,6 +92,69 @@ static bool is_of_planned_app(const struct restoring *r, const Fly__V1__SavedVol
     return false;
 }
 
+/* --- passwords of databases --- */
+
+/* NULL: the server's variables are unknown, or lack it. */
+static const char *find_password(const struct summary_app *database)
+{
+    const char *name = database_secrets_password(database->record);
+    const struct summary_process *server = &database->processes[0];
+
+    for (size_t i = 0; name != NULL && i < server->env_count; i++) {
+        if (strcmp(server->env[i]->name, name) == 0) {
+            return server->env[i]->value;
+        }
+    }
+    return NULL;
+}
+
+/* The password is in the database's secrets, in those of its apps, and perhaps in its data. */
+static bool restores_password(const struct restoring *r, const Fly__V1__App *database)
+{
+    for (size_t i = 0; i < r->plan.n_apps; i++) {
+        const Fly__V1__App *app = r->plan.apps[i]->record;
+        if (app == database ||
+            (strcmp(app->owner, database->owner) == 0 && app_links_to(app, database->name))) {
+            return true;
+        }
+    }
+    for (size_t i = 0; database_secrets_are_in_data(database) && i < r->plan.n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
+        if (backup_volume_user(database, v->owner, v->name) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void note_password(struct restoring *r, const Fly__V1__SavedApp *saved)
+{
+    const Fly__V1__App *database = saved->record;
+    const Fly__V1__App *live = restore_find_app(r, database->owner, database->name);
+
+    if (live == NULL || live->current == NULL || database_secrets_password(database) == NULL ||
+        !restores_password(r, database)) {
+        return;
+    }
+    struct app_snapshot *today = app_snapshot_create(live);
+    struct summary_app *then = backup_alloc(r->job, sizeof *then);
+    summary_describe(then, database, database->current);
+    take_workloads(r->job, saved, then);
+    app_snapshot_read(today, &r->job->command->session);
+    const char *old = find_password(then);
+    const char *present = find_password(&today->app);
+    if (old != NULL && present != NULL && strcmp(old, present) != 0) {
+        restore_note(r, backup_text(r->job,
+                                    "the backup has another password of the database %s, with "
+                                    "which its apps may be unable to sign in: after the restore, "
+                                    "run `flyrpc database password %s`",
+                                    database->name, database->name));
+    }
+    app_snapshot_destroy(today);
+}
+
+/* --- the whole plan --- */
+
 void restore_summarise(struct restoring *r)
 {
     json_t *all = shape_summary_empty();
@@ -116,6 +181,9 @@ void restore_summarise(struct restoring *r)
         }
     }
     summary_say(r->job->command, shown);
+    for (size_t i = 0; i < r->manifest->n_apps; i++) {
+        note_password(r, r->manifest->apps[i]);
+    }
     (void)shape_summary_into(r->job->result, all);
     json_decref(shown);
     json_decref(all);

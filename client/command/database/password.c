@@ -16,6 +16,7 @@
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
+#include "proto/base/check.h"
 
 #define EARLIER_SECRET "EARLIER_PASSWORDS" /* a JSON array, the newest first */
 
@@ -27,7 +28,7 @@ struct rotation {
     bool allow_single_host;
     bool allow_downtime;
     struct password_change change;
-    const char *earlier[EARLIER_MAX];
+    const char *earlier[2 * EARLIER_MAX]; /* the database's, and then those in the apps' URLs */
     struct secrets_process processes[DEPLOY_PROCESSES_MAX];
     struct service_secrets secrets;
 };
@@ -78,7 +79,7 @@ static int roll_out(struct rotation *r, const char *name,
     t->secrets_change = t->hides_result = true;
     t->allow_single_host = r->allow_single_host;
     t->allow_downtime = r->allow_downtime;
-    (void)snprintf(t->what, sizeof t->what, "database password changed");
+    (void)snprintf(t->what, sizeof t->what, DATABASE_PASSWORD_EVENT);
     return deploy_rollout_change(t, apply, r);
 }
 
@@ -189,6 +190,19 @@ static bool change_process(const struct rotation *r, const struct deploy_target 
     return json_object_size(values) > 0;
 }
 
+/* A database that was restored from a backup does not know the passwords that it had later. */
+static void learn_passwords(struct rotation *r, const struct variables *v)
+{
+    for (size_t i = 0; i < v->count && r->change.earlier_count < FLY_ARRAY_COUNT(r->earlier); i++) {
+        const char *password = password_in_url(&r->change, v->list[i]->value);
+        if (password != NULL && !persistent_is_internal(v->list[i]->name) &&
+            !deploy_has_name((char *const *)(uintptr_t)r->earlier, r->change.earlier_count,
+                             password)) {
+            r->earlier[r->change.earlier_count++] = password;
+        }
+    }
+}
+
 static int change_app(struct deploy_target *t, void *user)
 {
     struct rotation *r = user;
@@ -198,6 +212,9 @@ static int change_app(struct deploy_target *t, void *user)
 
     if (code != EXIT_DONE) {
         return code;
+    }
+    for (size_t i = 0; i < t->process_count; i++) {
+        learn_passwords(r, &t->processes[i].program->variables);
     }
     bool changed = change_kept(r, r->secrets.defaults);
     json_object_foreach(r->secrets.removed, service, entry)

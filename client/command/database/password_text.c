@@ -30,18 +30,39 @@ static const char *splice_password(const struct password_change *change, const c
     return stack_format("%.*s%s%s", (int)start, value, change->password, value + start + size);
 }
 
-static const char *replace_in_urls(const struct password_change *change, const char *value)
+/* Finds the next URL of the database and its user. `start`, where the search begins, becomes the
+ * position of the URL's password. */
+static bool find_in_url(const struct password_change *change, const char *value, size_t *start,
+                        size_t *size)
 {
-    for (size_t from = 0; strstr(value + from, "://") != NULL;) {
-        const char *user = strstr(value + from, "://") + strlen("://");
+    for (const char *user = value + *start; (user = strstr(user, "://")) != NULL;) {
+        user += strlen("://");
         const char *colon = user + strcspn(user, ":@/ ");
         const char *at = colon + strcspn(colon, "@/ ");
-        from = (size_t)(user - value);
         if (*colon == ':' && *at == '@' && is_user(change, user, (size_t)(colon - user)) &&
             is_database_host(change, at + 1)) {
-            value = splice_password(change, value, (size_t)(colon + 1 - value),
-                                    (size_t)(at - colon - 1));
+            *start = (size_t)(colon + 1 - value);
+            *size = (size_t)(at - colon - 1);
+            return true;
         }
+    }
+    return false;
+}
+
+const char *password_in_url(const struct password_change *change, const char *value)
+{
+    size_t start = 0;
+    size_t size = 0;
+
+    return find_in_url(change, value, &start, &size) && size >= UNIQUE_SIZE_MIN
+               ? stack_format("%.*s", (int)size, value + start)
+               : NULL;
+}
+
+static const char *replace_in_urls(const struct password_change *change, const char *value)
+{
+    for (size_t start = 0, size = 0; find_in_url(change, value, &start, &size);) {
+        value = splice_password(change, value, start, size);
     }
     return value;
 }

@@ -12,6 +12,9 @@ struct password_change {
     size_t earlier_count;
 };
 
+/* The password in the value's URL of the database, if it is long enough to be recognized in other
+ * values; otherwise NULL. */
+const char *password_in_url(const struct password_change *change, const char *value);
 /* The value with the new password, which lasts until the process ends; NULL: it has no old one. In
  * a URL of the database and its user, any password counts. Elsewhere only an earlier one does. */
 char *password_replace(const struct password_change *change, const char *name, const char *value);

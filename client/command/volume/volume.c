@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/database_secrets.h"
 #include "client/apps/trash/deletion.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
@@ -342,6 +343,9 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
     (void)fly_copy_string(machine, sizeof machine, (*v)->machine);
     q->machine = machine;
     q->change = wanted;
+    if (wanted == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE) {
+        database_secrets_warn_of_volume(command, *v, q->snapshot);
+    }
     if ((wanted == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE &&
          !stranded_allow_restore(command, *v, q->snapshot)) ||
         !deletion_confirm_volume(command, deletion, *v, q)) {

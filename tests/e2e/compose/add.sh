@@ -2,13 +2,13 @@
 # `flyrpc add` gives a program and a Compose project working databases, and is safe to repeat. The images have Debian's
 # servers, and entry points that take the same variables as the official images.
 # Labels: long
-# shellcheck disable=SC2154
+# shellcheck disable=SC2016,SC2154
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/servers.sh"
-needs "$postgres_bin/psql" redis-check-rdb redis-cli
+needs "$postgres_bin/psql" redis-check-rdb redis-cli restic
 
 # image_name KIND - as the template has it
-image_name() { flyrpc add "$1" --print-compose | sed -n 's/^ *image: //p'; }
+image_name() { flyrpc add "$1" --print-compose 2>/dev/null | sed -n 's/^ *image: //p'; }
 
 push_postgres() {
     postgres_tree_from_debian
@@ -129,8 +129,10 @@ expect_exit 0 fly add mariadb --to api --variable SECOND_URL
 expect_answer mysql api 'echo "${SECOND_URL%%:*}"'
 expect_exit 0 fly exec api -- printenv SECOND_URL
 IFS=':@/' read -r _ _ _ user password host port name <"$out"
-expect_exit 0 fly launch --region SIN --cores 1 --memory 200MB --link api-mariadb --image "$(image_name mariadb)" \
-    --entrypoint mariadb --rm -- -u"$user" -p"$password" -h"$host" -P"$port" "$name" -e 'create table t (a int)'
+expect_equal "$host" api-mariadb.internal "the host"
+# in_mariadb CODE PASSWORD STATEMENT - as the URL's user, over TCP
+in_mariadb() { expect_exit "$1" fly exec api-mariadb -- mariadb -u"$user" -p"$2" -h127.0.0.1 -P"$port" "$name" -e "$3"; }
+in_mariadb 0 "$password" 'create table t (a int)'
 
 step "one service of a project keeps its database through a deploy and rollbacks"
 expect_exit 0 fly add redis --to shop/web
@@ -181,16 +183,49 @@ has_order api
 expect_answer 42 api "$postgres_bin/psql -h api-postgres.internal -U app -tAc 'select * from orders'"
 expect_exit 2 fly exec api -- "$postgres_bin/psql" "$url" -c 'select 1'
 expect_text "$err" "password authentication failed"
-# signs_in CODE PASSWORD - to MariaDB
-signs_in() {
-    expect_exit "$1" fly launch --region SIN --cores 1 --memory 200MB --link api-mariadb --image "$(image_name mariadb)" \
-        --entrypoint mariadb --rm -- -u"$user" -p"$2" -h"$host" -P"$port" "$name" -e 'select * from t'
-}
 expect_exit 0 fly database password api-mariadb
-signs_in 1 "$password"
+in_mariadb 1 "$password" 'select * from t'
+expect_text "$err" "Access denied"
 expect_exit 0 fly exec api -- printenv SECOND_URL
-signs_in 0 "$(sed -E 's,.*:(\w+)@.*,\1,' "$out")"
+in_mariadb 0 "$(sed -E 's,.*:(\w+)@.*,\1,' "$out")" 'select * from t'
+old_url=$(fly add redis --name shop-redis --print-url)
 expect_exit 0 fly database password shop-redis --json
 expect_json '.apps == ["api", "shop"]'
+run fly exec api -- redis-cli -u "$old_url" get key
+expect_text "$err" WRONGPASS
 has_key api
 has_key shop/web
+
+step "a restore of only one side names the password, and one command repairs it"
+has_order_by_variable() { expect_answer 42 api "$postgres_bin/psql -h api-postgres.internal -U app -tAc 'select * from orders'"; }
+expect_exit 0 at 1 flyrpc invite ada --scope regions,launch,run,exec,read,destroy,watch,admin
+expect_exit 0 fly login "$(cat "$out")"
+expect_exit 0 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" staple
+echo staple >"$tmp/backup-password"
+expect_exit 0 fly backup setup "$tmp/repository" --password-file "$tmp/backup-password"
+expect_exit 0 fly backup now
+for restored in api-postgres api; do
+    expect_exit 0 fly database password api-postgres
+    expect_exit 0 fly backup restore --app "$restored" --yes
+    expect_text "$err" "flyrpc database password api-postgres"
+    refuse_text "$err" "flyrpc database password api-mariadb"
+    wait_for 120 "the restored app" stack_runs "$restored"
+    expect_exit 2 fly exec api -- sh -c "$postgres_bin/psql \"\$DATABASE_URL\" -c 'select 1'"
+    expect_exit 0 fly database password api-postgres
+    has_order api
+    has_order_by_variable
+done
+
+step "a copy has its own database, and the end of the copy leaves the original alone"
+expect_exit 0 fly backup now
+expect_exit 0 fly backup restore --app api --as trial --with-databases
+wait_for 120 "the copy's database" stack_runs trial-postgres
+has_order trial
+expect_answer made trial "$postgres_bin/psql \"\$DATABASE_URL\" -qc 'delete from orders' && echo made"
+expect_exit 0 fly database update trial-postgres
+expect_exit 0 fly database password trial-postgres --json
+expect_json '.apps == ["trial"]'
+expect_exit 0 fly apps destroy trial --with-databases --json
+expect_json '.databases | map(.name) | sort == ["trial-mariadb", "trial-postgres"]'
+has_order api
+has_key api

@@ -95,3 +95,7 @@ refuse_text "$err" "$password"
 expect_output "${url%\?*} $password" api 'echo $DATABASE_URL $DB_PASSWORD'
 expect_exit 0 flyrpc exec db -- sh -c 'cat $PGDATA/statements'
 expect_text "$out" "password '$password'"
+
+step "a return to older data names the earlier password"
+expect_exit 0 flyrpc rollback db 2 --with-data --yes
+expect_text "$err" "cannot sign in until you run \`flyrpc database password db\`"
