@@ -1,9 +1,10 @@
 /*
  * flyrpc database upgrade - moves PostgreSQL to a new major version in two releases.
  *
- * The first release copies the data into a new volume (templates/upgrade.sh). It serves nobody and
- * only reads the old volume, so the old version takes over if it fails. The second release serves
- * the new volume. Each run does what the live release calls for, and so continues an earlier run.
+ * The first release copies the data into a new volume (templates/upgrade.sh). During its rollout it
+ * serves nobody and only reads the old volume, so the old version takes over if it fails. Once it
+ * is live, it serves the new volume until the second release, an ordinary one, replaces it. Each
+ * run does what the live release calls for, and so continues an earlier run.
  */
 #include <string.h>
 #include <unistd.h>
@@ -26,8 +27,9 @@ struct upgrade {
     bool allow_downtime;
     struct upgrade_plan plan;
     struct deploy_request request;
-    uint32_t number;              /* of the release that copies */
-    char replica[VMID_TEXT_SIZE]; /* in which flyrpc follows the copy; "": none runs */
+    const struct deploy_target *deployed; /* of the redeploy */
+    uint32_t number;                      /* of the release that copies */
+    char replica[VMID_TEXT_SIZE];         /* in which flyrpc follows the copy; "": none runs */
 };
 
 static bool mounts(const Fly__V1__Workload *w, const char *volume)
@@ -43,7 +45,7 @@ static bool mounts(const Fly__V1__Workload *w, const char *volume)
 /* The file was edited as text, so what counts is how the deploy has understood it. */
 static int approve(const struct deploy_target *t, void *user)
 {
-    const struct upgrade *u = user;
+    struct upgrade *u = user;
     const struct program *server = t->processes[0].program;
     const char *data = upgrade_data_volume(server);
     const bool copies = !database_is_upgrading(&u->database);
@@ -61,6 +63,7 @@ static int approve(const struct deploy_target *t, void *user)
                              "was changed",
                              t->name);
     }
+    u->deployed = t;
     return EXIT_DONE;
 }
 
@@ -97,10 +100,9 @@ static bool finds_replica(void *user, const Fly__V1__AppStatus *status)
     const Fly__V1__AppRollout *rollout = status->app->rollout;
 
     u->replica[0] = '\0';
-    if (rollout == NULL || (u->number != 0 && rollout->release->number != u->number)) {
+    if (rollout == NULL || rollout->release->number != u->number) {
         return true;
     }
-    u->number = rollout->release->number;
     for (size_t i = 0; i < status->n_replicas; i++) {
         const Fly__V1__AppReplica *r = status->replicas[i];
         if (r->release == u->number && strcmp(r->process, DATABASE_UPGRADE_SERVICE) == 0 &&
@@ -147,18 +149,31 @@ static bool runs_again(void *user, const Fly__V1__AppStatus *status)
     return status->settled && strcmp(status->state, "running") == 0;
 }
 
+/* NULL: the history does not say that the release has failed. */
+static const Fly__V1__AppEvent *find_failure(const Fly__V1__App *app, uint32_t number)
+{
+    for (size_t i = 0; i < app->n_history; i++) {
+        const Fly__V1__AppEvent *event = app->history[i];
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED && event->release == number) {
+            return event;
+        }
+    }
+    return NULL;
+}
+
 static int report_failure(struct upgrade *u, struct app_view *view)
 {
     const struct deploy_target *t = &u->database.app;
     const struct app_wait wait = {.done = runs_again, .timeout_ms = app_start_limit_ms(view->app)};
+    const Fly__V1__AppEvent *failure = find_failure(view->app, u->number);
 
-    for (size_t i = 0; i < view->app->n_history; i++) {
-        const Fly__V1__AppEvent *event = view->app->history[i];
-        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED) {
-            command_say(&u->command, "%s", event->text);
-            break;
-        }
+    if (failure == NULL) { /* the copy may have served clients, so its volume stays */
+        return command_fail_text(
+            &u->command,
+            stack_format("another change of %s has ended the upgrade: see `flyrpc releases %s`",
+                         t->name, t->name));
     }
+    command_say(&u->command, "%s", failure->text);
     const bool runs = app_wait(&u->command, t->owner, t->name, &wait, view) == EXIT_DONE;
     if (runs) {
         const bool json = u->command.json;
@@ -197,12 +212,13 @@ static int copy(struct upgrade *u)
     if (code != EXIT_DONE) {
         return code;
     }
+    u->number = u->deployed->of.number;
     code = follow_copy(u, &view);
     if (code != EXIT_DONE) {
         command_say(
             &u->command,
-            "the upgrade was interrupted, and no data is lost. An unfinished copy ends, and "
-            "the old version returns; to finish the upgrade, repeat this command");
+            "the upgrade was interrupted, and no data is lost. The old version returns, or the "
+            "new one starts if the copy was complete; to finish the upgrade, repeat this command");
     } else if (view.app->current == NULL) {
         code = command_fail_text(&u->command, "the database was destroyed meanwhile");
     } else if (database_release_is_upgrade(view.app->current)) {
@@ -244,8 +260,10 @@ static int serve(struct upgrade *u)
     u->request.edits = upgrade_files_remove();
     code = code == EXIT_DONE ? redeploy(u, text) : code;
     if (code != EXIT_DONE) {
-        command_say(&u->command, "%s has all its data, but serves nobody: repeat this command",
-                    u->database.app.name);
+        command_say(&u->command,
+                    "the upgrade is unfinished: repeat this command. %s has all its data in "
+                    "PostgreSQL %u, which starts by itself within a minute",
+                    u->database.app.name, u->plan.major);
         return code;
     }
     return finish(u);

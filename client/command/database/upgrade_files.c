@@ -2,10 +2,12 @@
 
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/command/database/project_files.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/kept/persistent.h"
 #include "proto/base/check.h"
+#include "proto/model/app_cron.h"
 
 #define SCRIPT_FILE "flylight-upgrade.sh"
 #define SCRIPT_MOUNT "./" SCRIPT_FILE ":" UPGRADE_SCRIPT ":ro"
@@ -41,14 +43,31 @@ static json_t *server_command(const Fly__V1__Workload *w)
     return words;
 }
 
+/* The cluster runs a schedule only in the live release, which tells the script that it may serve.
+ * NULL: the names are too long for a schedule's queue. */
+static const char *describe_schedule(const struct database *d)
+{
+    if (strlen(stack_format(APP_CRON_QUEUE "%s.%s", d->app.owner, d->app.name)) >= APP_QUEUE_SIZE) {
+        command_say(d->app.command,
+                    "warning: the name of %s is too long for a schedule, so the database stays "
+                    "down if this command is interrupted after the copy: repeat it then",
+                    d->app.name);
+        return NULL;
+    }
+    return "# * * * * *\nsh " UPGRADE_SCRIPT " live";
+}
+
 static json_t *describe_target(const struct database *d, const struct upgrade_plan *plan,
                                json_t *mounts)
 {
-    return json_pack(
-        "{s:[s,s,s],s:o,s:{s:s},s:O,s:{s:[s,s,s,s],s:s,s:s}}", "entrypoint", "sh", UPGRADE_SCRIPT,
-        "target", "command", server_command(&d->app.previous->workload), "environment",
-        "NEW_VERSION", stack_format("%u", plan->major), "volumes", mounts, "healthcheck", "test",
-        "CMD", "sh", "-c", "test -e /work/ready", "interval", "2s", "start_period", "23h");
+    json_t *environment = json_pack("{s:s,s:s*}", "NEW_VERSION", stack_format("%u", plan->major),
+                                    APP_CRON_VARIABLE "upgrade", describe_schedule(d));
+
+    return json_pack("{s:[s,s,s],s:o,s:o,s:O,s:{s:[s,s,s,s],s:s,s:s}}", "entrypoint", "sh",
+                     UPGRADE_SCRIPT, "target", "command",
+                     server_command(&d->app.previous->workload), "environment", environment,
+                     "volumes", mounts, "healthcheck", "test", "CMD", "sh", UPGRADE_SCRIPT,
+                     "health", "interval", "2s", "start_period", "23h");
 }
 
 static json_t *describe_source(const struct database *d, json_t *mounts)

@@ -120,6 +120,24 @@ static const char *find_upgraded(const struct deploy_target *t, const struct dep
     return NULL;
 }
 
+void missing_volume_warn_of_upgrade(const struct deploy_target *t, const struct deploy_process *p,
+                                    const Fly__V1__Volume *wanted)
+{
+    const char *upgraded = find_upgraded(t, p, wanted->name);
+
+    for (size_t i = 0; upgraded != NULL && i < p->program->workload.n_volumes; i++) {
+        if (strcmp(p->program->workload.volumes[i]->name, upgraded) == 0) {
+            return;
+        }
+    }
+    if (upgraded != NULL) {
+        command_say(t->command,
+                    "warning: %s returns to its data from before the major upgrade, in volume "
+                    "'%s': all later rows stay behind in '%s'",
+                    t->name, wanted->name, upgraded);
+    }
+}
+
 int missing_volume_check(const struct deploy_target *t, const struct deploy_process *p,
                          const Fly__V1__Volume *wanted)
 {

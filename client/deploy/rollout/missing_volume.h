@@ -10,6 +10,9 @@
 /* Says that the volume starts empty, or refuses. The exit code; a refusal was shown. */
 int missing_volume_check(const struct deploy_target *t, const struct deploy_process *p,
                          const Fly__V1__Volume *wanted);
+/* For a volume that exists: warns if the process goes back to it from a later version's volume. */
+void missing_volume_warn_of_upgrade(const struct deploy_target *t, const struct deploy_process *p,
+                                    const Fly__V1__Volume *wanted);
 /* The cluster places a volume anew only if the slice of its host was forgotten. `otherwise` is the
  * answer if the edge does not tell. */
 bool missing_volume_host_is_forgotten(struct command *command, uint32_t slice, bool otherwise);

@@ -139,6 +139,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
         if (has != NULL) {
             code = check_volume(t, p, wanted, has);
             warn_about_sharing(t, wanted, has);
+            missing_volume_warn_of_upgrade(t, p, wanted);
             say_inherited(t, p, wanted);
             p->slice = has->slice;
             p->volumes_held = p->volumes_held || is_held_by_app(t, has);

@@ -43,7 +43,7 @@ push_images() {
     ldd "$conda"/bin/{postgres,psql} | grep -oP "=> \K$conda/\S+" | xargs realpath -s | sort -u |
         xargs cp -L -t "$tree$conda/lib"
     for program in initdb vacuumdb; do add_hold "$program" "$conda/bin/$program"; done
-    push_postgres_tree "postgres:$new-test" "$conda/bin"
+    push_postgres_tree "postgres:$new-test" "$conda/bin" /var/lib/postgresql # as in the official images from 18 on
 }
 
 sql() { fly exec db/postgres -- psql -qAtc "$1" 2>"$err" </dev/null; }
@@ -144,10 +144,28 @@ kill_client
 expect_exit 0 fly exec "$replica" -- touch /work/go
 expect_whole "$old"
 
-step "flyrpc is killed between the two releases, and again before the old volume is removed"
-expect_exit 0 fly exec db -- sh -c 'rm $PGDATA/hold'
-upgrade_until "the second release" says "starting PostgreSQL $new"
+step "flyrpc is killed between the two releases, and the new version serves without it, also after a power cut"
+upgrade_until_hold vacuumdb
 kill_client
+expect_exit 0 fly exec "$replica" -- touch /work/go
+# This is the last thing that flyrpc does before the second release.
+confirms() { fly exec "$replica" -- sh /flylight-upgrade.sh follow >/dev/null 2>&1 </dev/null; }
+wait_for 120 "the complete copy" confirms
+expect_whole "$new"
+stack_is db '.app.current.processes | length == 2' || fail "the second release has started"
+power_off 1
+power_on 1
+expect_whole "$new"
+expect_exit 1 fly database password db
+expect_text "$err" "flyrpc database upgrade db --to $new"
+
+step "the second release is cancelled, and the new version keeps serving"
+upgrade_until "the second release" stack_is db '.app.rollout != null'
+kill -INT "$client"
+wait "$client"
+expect_whole "$new"
+
+step "flyrpc is killed before the old volume is removed"
 upgrade_until "the removal" says "removing the volume db_data"
 kill_client
 expect_exit 0 fly database upgrade db --to "$new" --json
@@ -171,5 +189,6 @@ step "the old volume returns from the trash, with the old version"
 expect_exit 0 fly trash list --json
 expect_exit 0 fly trash restore "$(json_get '.[] | select(.name == "db_data" and .kind == "volume") | .id')"
 stack_deploy "$tmp/stale" --name db
+expect_text "$err" "all later rows stay behind in 'db_data-pg$new'"
 wait_for 120 "the old version" runs_version "$old"
 expect_equal "$(sql 'select text from notes')" "CREATE ROLE app;" "the old data"

@@ -5,9 +5,11 @@
 #   follow               for flyrpc: shows the progress, and proves that flyrpc is still there. It
 #                        exits 0 when the copy is complete, 3 when it has failed, and soon 4 otherwise.
 #   abandon              for flyrpc: ends the copy
+#   live                 for the release's schedule, which runs only once the rollout has succeeded
+#   health               the health check of the new image
 #
-# Nothing writes to the old data in /old, and no client reaches either server. So the old version can
-# take over again at any moment. The three parts talk through files in /work, which starts empty.
+# Nothing writes to the old data in /old, and no client reaches either server during the rollout. So the
+# old version can take over again at any moment. The parts talk through files in /work, which starts empty.
 # shellcheck shell=sh disable=SC2015,SC2016,SC2154
 set -u
 patience_s=60
@@ -42,8 +44,8 @@ as_owner() {
     fi
 }
 
-# await COMMAND... - until it succeeds, or another part fails. Only flyrpc opens the new version to
-# clients, so without flyrpc the old version must return.
+# await COMMAND... - until it succeeds, or another part fails. A copy that nobody watches must not keep
+# the database down, so without flyrpc the old version returns.
 await() {
     beat='' silent=0
     until "$@"; do
@@ -136,6 +138,7 @@ dump_data() {
 }
 
 run_source() {
+    [ ! -e /work/confirmed ] || return 0
     export PGHOST=/tmp
     in_background dump_data /work/dumped
     sleep 2 # flyrpc's `follow` runs in this container
@@ -191,15 +194,29 @@ run_target() {
         : >/work/started
         in_background restore_data /work/restored "$@"
     fi
+    sync -f /work "$PGDATA" || sync # the live release must find its copy after a power cut
     : >/work/ready
-    sleep $((2 * patience_s)) &
-    wait $!
-    rm /work/ready # the health check now tells that nobody is served
-    echo "the upgrade is unfinished: repeat flyrpc database upgrade"
-    while :; do
-        sleep 3600 &
-        wait $!
+    await_live
+    echo "the upgrade is unfinished, and keeps the old volume: repeat flyrpc database upgrade"
+    unset PGHOST
+    exec "$@"
+}
+
+# Before its release is live, the server must accept no write: the rollout may still fall back to the
+# old data. Usually flyrpc replaces this release sooner.
+await_live() {
+    waited=0
+    until [ -e /work/live ]; do
+        if [ $((waited += 1)) = $((3 * patience_s)) ]; then
+            rm /work/ready # the health check now tells that nobody is served
+            echo "the server still waits for its release to be live: repeat flyrpc database upgrade"
+        fi
+        sleep 1
     done
+}
+
+is_healthy() {
+    if [ -e /work/live ]; then pg_isready -q -h 127.0.0.1; else [ -e /work/ready ]; fi
 }
 
 abandon() {
@@ -236,4 +253,6 @@ source) run_source ;;
 target) run_target "$@" ;;
 follow) follow ;;
 abandon) abandon ;;
+live) : >/work/live ;;
+health) is_healthy ;;
 esac

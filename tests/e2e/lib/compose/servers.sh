@@ -24,7 +24,7 @@ postgres_tree_from_debian() {
     mkdir -p "$tree/usr/share/zoneinfo"
 }
 
-# push_postgres_tree NAME:TAG BIN-DIRECTORY
+# push_postgres_tree NAME:TAG BIN-DIRECTORY [VOLUME]
 push_postgres_tree() {
     image_add /usr/bin/{cksum,stat,tail}
     image_entrypoint postgres /var/lib/postgresql/data <<'SH'
@@ -37,7 +37,7 @@ fi
 exec "$@" -h '*'
 SH
     image_push "$1" --config.env "PATH=/usr/local/bin:/usr/bin:$2" \
-        --config.entrypoint entrypoint --config.cmd postgres --config.volume /var/lib/postgresql/data \
+        --config.entrypoint entrypoint --config.cmd postgres --config.volume "${3:-/var/lib/postgresql/data}" \
         --config.exposedports 5432/tcp --config.stopsignal SIGINT
 }
 
