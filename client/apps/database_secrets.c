@@ -118,23 +118,40 @@ void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__A
     }
 }
 
+static bool stores_password_in(const Fly__V1__App *app, const Fly__V1__HostVolume *volume)
+{
+    if (app->current == NULL || !database_secrets_are_in_data(app) ||
+        strcmp(app->owner, volume->subject) != 0) {
+        return false;
+    }
+    const Fly__V1__AppProcess *server = app->current->processes[0];
+    for (size_t i = 0; i < server->n_volumes; i++) {
+        if (strcmp(server->volumes[i], volume->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void database_secrets_warn_of_volume(struct command *command, const Fly__V1__HostVolume *volume,
                                      uint32_t snapshot)
 {
     const Fly__V1__VolumeSnapshot *chosen = NULL;
+    struct app_list list = {0};
+    struct failure failure = {0};
 
     for (size_t i = 0; i < volume->n_snapshots; i++) {
         if (snapshot == 0 || volume->snapshots[i]->number == snapshot) {
             chosen = volume->snapshots[i];
         }
     }
-    for (size_t i = 0; chosen != NULL && i < volume->n_apps; i++) {
-        struct app_view view = {0};
-        struct failure failure = {0};
-        if (app_try_get(command, volume->subject, volume->apps[i], &view, &failure) == FLY_OK) {
-            database_secrets_warn_of_snapshot(command, view.app, chosen->time_ms);
+    if (chosen != NULL && app_list_records(command, &list, &failure) == FLY_OK) {
+        for (size_t i = 0; i < list.count; i++) {
+            if (stores_password_in(list.apps[i]->app, volume)) {
+                database_secrets_warn_of_snapshot(command, list.apps[i]->app, chosen->time_ms);
+            }
         }
-        failure_fini(&failure);
-        app_view_fini(&view);
     }
+    failure_fini(&failure);
+    app_list_fini(&list);
 }

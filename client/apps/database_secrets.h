@@ -22,7 +22,7 @@ void database_secrets_warn(struct command *command, const Fly__V1__App *app, con
 /* Before the app's data returns to that time: warns if that brings an earlier password back. */
 void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__App *app,
                                        int64_t time_ms);
-/* The same for each app of the volume. `snapshot` 0: the latest. */
+/* The same for the database that mounts the volume. `snapshot` 0: the latest. */
 void database_secrets_warn_of_volume(struct command *command, const Fly__V1__HostVolume *volume,
                                      uint32_t snapshot);
 

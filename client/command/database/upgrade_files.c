@@ -92,7 +92,7 @@ static json_t *describe_copy(const struct database *d, const struct upgrade_plan
     const char *old = key_of(d, plan->old_volume);
     const char *work = key_of(d, plan->work_volume);
     json_t *mounts = persistent_hold(json_pack("[s,s,s]", stack_format("%s:/old:ro", old),
-                                               stack_format("%s:/work", work), SCRIPT_MOUNT));
+                                               stack_format("%s:/upgrade", work), SCRIPT_MOUNT));
     json_t *override = persistent_hold(json_pack(
         "{s:{s:o,s:o},s:{s:{},s:{}}}", "services", d->kind->name, describe_target(d, plan, mounts),
         DATABASE_UPGRADE_SERVICE, describe_source(d, mounts), "volumes", old, work));

@@ -131,7 +131,9 @@ expect_exit 0 fly exec api -- printenv SECOND_URL
 IFS=':@/' read -r _ _ _ user password host port name <"$out"
 expect_equal "$host" api-mariadb.internal "the host"
 # in_mariadb CODE PASSWORD STATEMENT - as the URL's user, over TCP
-in_mariadb() { expect_exit "$1" fly exec api-mariadb -- mariadb -u"$user" -p"$2" -h127.0.0.1 -P"$port" "$name" -e "$3"; }
+in_mariadb() {
+    expect_exit "$1" fly exec api-mariadb -- mariadb -u"$user" -p"$2" -h127.0.0.1 -P"$port" "$name" -e "$3"
+}
 in_mariadb 0 "$password" 'create table t (a int)'
 
 step "one service of a project keeps its database through a deploy and rollbacks"
@@ -197,7 +199,6 @@ has_key api
 has_key shop/web
 
 step "a restore of only one side names the password, and one command repairs it"
-has_order_by_variable() { expect_answer 42 api "$postgres_bin/psql -h api-postgres.internal -U app -tAc 'select * from orders'"; }
 expect_exit 0 at 1 flyrpc invite ada --scope regions,launch,run,exec,read,destroy,watch,admin
 expect_exit 0 fly login "$(cat "$out")"
 expect_exit 0 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" staple
@@ -213,7 +214,7 @@ for restored in api-postgres api; do
     expect_exit 2 fly exec api -- sh -c "$postgres_bin/psql \"\$DATABASE_URL\" -c 'select 1'"
     expect_exit 0 fly database password api-postgres
     has_order api
-    has_order_by_variable
+    expect_answer 42 api "$postgres_bin/psql -h api-postgres.internal -U app -tAc 'select * from orders'"
 done
 
 step "a copy has its own database, and the end of the copy leaves the original alone"

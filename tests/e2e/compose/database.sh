@@ -76,6 +76,7 @@ expect_exit 0 flyrpc apps share db bob
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --subject bob --scope "$scopes") \
     expect_exit 77 flyrpc database password db
 expect_exit 0 flyrpc exec db -- busybox rm /tmp/broken
+expect_exit 0 flyrpc volume snapshot db_data
 
 step "a change that is killed before it reaches the app is repaired by the next one"
 flyrpc database password db >"$tmp/killed" 2>&1 </dev/null &
@@ -97,5 +98,7 @@ expect_exit 0 flyrpc exec db -- sh -c 'cat $PGDATA/statements'
 expect_text "$out" "password '$password'"
 
 step "a return to older data names the earlier password"
+expect_exit 1 flyrpc volume restore db_data --yes # the warning precedes the refusal of a volume in use
+expect_text "$err" "the snapshot has an earlier password of db"
 expect_exit 0 flyrpc rollback db 2 --with-data --yes
 expect_text "$err" "cannot sign in until you run \`flyrpc database password db\`"

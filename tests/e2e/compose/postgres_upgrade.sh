@@ -21,8 +21,8 @@ add_hold() {
 #!/bin/sh
 if [ "\$(cat /old/hold 2>/dev/null)" = $1 ]; then
     echo "holding $1" >/tmp/holds
-    until [ -e /work/go ]; do sleep 1; done
-    [ ! -s /work/go ] || exit 1
+    until [ -e /upgrade/go ]; do sleep 1; done
+    [ ! -s /upgrade/go ] || exit 1
 fi
 exec $2 "\$@"
 SH
@@ -127,7 +127,7 @@ expect_whole "$old"
 
 step "the dump fails"
 upgrade_until_hold pg_dumpall
-expect_exit 0 fly exec "$replica" -- sh -c 'echo fail >/work/go'
+expect_exit 0 fly exec "$replica" -- sh -c 'echo fail >/upgrade/go'
 expect_client_fails "the old version runs again"
 expect_text "$tmp/upgrade" "the dump has failed"
 expect_whole "$old"
@@ -141,13 +141,13 @@ expect_whole "$old"
 step "flyrpc is killed just before the copy is complete"
 upgrade_until_hold vacuumdb
 kill_client
-expect_exit 0 fly exec "$replica" -- touch /work/go
+expect_exit 0 fly exec "$replica" -- touch /upgrade/go
 expect_whole "$old"
 
 step "flyrpc is killed between the two releases, and the new version serves without it, also after a power cut"
 upgrade_until_hold vacuumdb
 kill_client
-expect_exit 0 fly exec "$replica" -- touch /work/go
+expect_exit 0 fly exec "$replica" -- touch /upgrade/go
 # This is the last thing that flyrpc does before the second release.
 confirms() { fly exec "$replica" -- sh /flylight-upgrade.sh follow >/dev/null 2>&1 </dev/null; }
 wait_for 120 "the complete copy" confirms

@@ -9,23 +9,23 @@
 #   health               the health check of the new image
 #
 # Nothing writes to the old data in /old, and no client reaches either server during the rollout. So the
-# old version can take over again at any moment. The parts talk through files in /work, which starts empty.
+# old version can take over again at any moment. The parts talk through files in /upgrade, which starts empty.
 # shellcheck shell=sh disable=SC2015,SC2016,SC2154
 set -u
 patience_s=60
 
-say() { echo "$*" && echo "$*" >>/work/log; }
+say() { echo "$*" && echo "$*" >>/upgrade/log; }
 
 fail() {
-    [ -e /work/failed ] || say "$*"
-    : >/work/failed
+    [ -e /upgrade/failed ] || say "$*"
+    : >/upgrade/failed
     give_up
 }
 
 # The containers end with the rollout, so flyrpc gets some time to show the cause.
 give_up() {
     for _ in 1 2 3 4 5 6 7 8 9 10; do
-        [ -e /work/shown-failure ] || sleep 1
+        [ -e /upgrade/shown-failure ] || sleep 1
     done
     sleep 1
     exit 1
@@ -49,8 +49,8 @@ as_owner() {
 await() {
     beat='' silent=0
     until "$@"; do
-        [ ! -e /work/failed ] || give_up
-        last=$beat beat=$(cat /work/beat 2>/dev/null)
+        [ ! -e /upgrade/failed ] || give_up
+        last=$beat beat=$(cat /upgrade/beat 2>/dev/null)
         if [ "$beat" = "$last" ]; then silent=$((silent + 1)); else silent=0; fi
         [ "$silent" -lt "$patience_s" ] || fail "flyrpc was interrupted"
         sleep 1
@@ -69,7 +69,7 @@ in_background() {
 
 is_confirmed() {
     kill -0 "$worker" 2>/dev/null || [ -e "$result" ] || fail "the copy was interrupted"
-    [ -e /work/confirmed ]
+    [ -e /upgrade/confirmed ]
 }
 
 sql() { psql -XqAt -v ON_ERROR_STOP=1 "$@"; }
@@ -83,7 +83,7 @@ is_up() {
 # count_rows - of each table in each database
 count_rows() {
     sql -d postgres -c "select datname from pg_database where datallowconn order by datname collate \"C\"" \
-        >/work/databases || return
+        >/upgrade/databases || return
     while IFS= read -r PGDATABASE; do
         export PGDATABASE
         sql <<'SQL' || return
@@ -94,7 +94,7 @@ where relkind = 'r' and relpersistence <> 't' and nspname not in ('pg_catalog', 
 order by nspname collate "C", relname collate "C" \gexec
 select current_database(), 'large objects', count(*) from pg_largeobject_metadata;
 SQL
-    done </work/databases
+    done </upgrade/databases
 }
 
 # stop_server DIRECTORY PID
@@ -113,34 +113,34 @@ old_has_stopped() {
 # Only the old image's pg_dump is certain to know all that its server stores.
 dump_data() {
     waited=0
-    await test -e /work/started
+    await test -e /upgrade/started
     await old_has_stopped
     say "copying the files of PostgreSQL $(cat /old/PG_VERSION)"
-    mkdir /work/data || fail "the upgrade was interrupted"
-    chown "$owner" /work/data
-    cksum </old/global/pg_control >/work/control &&
-        as_owner cp -a /old/. /work/data 2>/work/source.log && as_owner chmod 700 /work/data ||
-        fail "cannot copy the data: $(tail -n 1 /work/source.log)"
-    echo 'local all all trust' >/work/hba.conf
-    as_owner postgres -D /work/data -c listen_addresses= -c unix_socket_directories=/tmp -p "$PGPORT" \
-        -c hba_file=/work/hba.conf -c archive_mode=off -c autovacuum=off >/work/source.log 2>&1 &
+    mkdir /upgrade/data || fail "the upgrade was interrupted"
+    chown "$owner" /upgrade/data
+    cksum </old/global/pg_control >/upgrade/control &&
+        as_owner cp -a /old/. /upgrade/data 2>/upgrade/source.log && as_owner chmod 700 /upgrade/data ||
+        fail "cannot copy the data: $(tail -n 1 /upgrade/source.log)"
+    echo 'local all all trust' >/upgrade/hba.conf
+    as_owner postgres -D /upgrade/data -c listen_addresses= -c unix_socket_directories=/tmp -p "$PGPORT" \
+        -c hba_file=/upgrade/hba.conf -c archive_mode=off -c autovacuum=off >/upgrade/source.log 2>&1 &
     server=$!
-    await is_up "$server" /work/source.log
+    await is_up "$server" /upgrade/source.log
     say "dumping the databases"
-    pg_dumpall >/work/dump.sql 2>/work/dump.log || fail "the dump has failed: $(tail -n 3 /work/dump.log)"
-    (count_rows) >/work/rows 2>&1 || fail "cannot count the old rows: $(tail -n 1 /work/rows)"
+    pg_dumpall >/upgrade/dump.sql 2>/upgrade/dump.log || fail "the dump has failed: $(tail -n 3 /upgrade/dump.log)"
+    (count_rows) >/upgrade/rows 2>&1 || fail "cannot count the old rows: $(tail -n 1 /upgrade/rows)"
     sql -d postgres -c "select '--encoding=' || pg_encoding_to_char(encoding) || ' --lc-collate=' || datcollate ||
-        ' --lc-ctype=' || datctype from pg_database where datname = 'template1'" >/work/locale ||
+        ' --lc-ctype=' || datctype from pg_database where datname = 'template1'" >/upgrade/locale ||
         fail "cannot read the locale"
-    stop_server /work/data "$server"
-    rm -rf /work/data
-    : >/work/dumped
+    stop_server /upgrade/data "$server"
+    rm -rf /upgrade/data
+    : >/upgrade/dumped
 }
 
 run_source() {
-    [ ! -e /work/confirmed ] || return 0
+    [ ! -e /upgrade/confirmed ] || return 0
     export PGHOST=/tmp
-    in_background dump_data /work/dumped
+    in_background dump_data /upgrade/dumped
     sleep 2 # flyrpc's `follow` runs in this container
 }
 
@@ -151,8 +151,8 @@ create_target() {
     [ -z "$(ls -A "$PGDATA")" ] || fail "the new volume is not empty"
     chown "$owner" "$PGDATA" && as_owner chmod 700 "$PGDATA" || fail "cannot write to the new volume"
     # shellcheck disable=SC2046,SC2086
-    as_owner initdb -U "$PGUSER" ${POSTGRES_INITDB_ARGS:-} --auth trust $(cat /work/locale) \
-        >/work/target.log 2>&1 || fail "initdb has failed: $(tail -n 3 /work/target.log)"
+    as_owner initdb -U "$PGUSER" ${POSTGRES_INITDB_ARGS:-} --auth trust $(cat /upgrade/locale) \
+        >/upgrade/target.log 2>&1 || fail "initdb has failed: $(tail -n 3 /upgrade/target.log)"
     read -r version <"$PGDATA/PG_VERSION"
     [ "$version" = "$NEW_VERSION" ] || fail "the image has PostgreSQL $version, not $NEW_VERSION"
     as_owner cp /old/postgresql.conf /old/postgresql.auto.conf /old/pg_ident.conf "$PGDATA" ||
@@ -161,41 +161,41 @@ create_target() {
 
 # The superuser exists already. Its statement comes before the first database.
 restore_dump() {
-    LC_ALL=C sed "1,/^\\\\connect /{/^CREATE ROLE \"\\{0,1\\}$PGUSER\"\\{0,1\\};\$/d;}" /work/dump.sql \
-        2>/work/read.log | sql -d postgres >/dev/null 2>/work/restore.log && [ ! -s /work/read.log ] ||
-        fail "the restore has failed: $(cat /work/read.log /work/restore.log | tail -n 3)"
+    LC_ALL=C sed "1,/^\\\\connect /{/^CREATE ROLE \"\\{0,1\\}$PGUSER\"\\{0,1\\};\$/d;}" /upgrade/dump.sql \
+        2>/upgrade/read.log | sql -d postgres >/dev/null 2>/upgrade/restore.log && [ ! -s /upgrade/read.log ] ||
+        fail "the restore has failed: $(cat /upgrade/read.log /upgrade/restore.log | tail -n 3)"
 }
 
 restore_data() {
-    await test -e /work/dumped
+    await test -e /upgrade/dumped
     create_target
-    "$@" >/work/target.log 2>&1 &
+    "$@" >/upgrade/target.log 2>&1 &
     server=$!
-    await is_up "$server" /work/target.log
+    await is_up "$server" /upgrade/target.log
     say "restoring the dump in PostgreSQL $version"
     restore_dump
     say "comparing the numbers of rows"
     rows=$(count_rows 2>&1) || fail "cannot count the new rows: $rows"
-    [ "$rows" = "$(cat /work/rows)" ] || fail "the new database has other numbers of rows than the old one"
+    [ "$rows" = "$(cat /upgrade/rows)" ] || fail "the new database has other numbers of rows than the old one"
     vacuumdb -q --all --analyze-only || say "warning: cannot collect the planner's statistics"
     as_owner cp /old/pg_hba.conf "$PGDATA" || fail "cannot copy pg_hba.conf"
     errors=$(sql -d postgres -c 'select error from pg_hba_file_rules where error is not null' 2>&1)
     [ -z "$errors" ] || fail "the new version cannot read pg_hba.conf: $errors"
     stop_server "$PGDATA" "$server" || fail "the new server has not shut down cleanly"
-    [ ! -e /old/postmaster.pid ] && [ "$(cksum </old/global/pg_control)" = "$(cat /work/control)" ] ||
+    [ ! -e /old/postmaster.pid ] && [ "$(cksum </old/global/pg_control)" = "$(cat /upgrade/control)" ] ||
         fail "the old server has run during the copy"
-    : >/work/restored
+    : >/upgrade/restored
 }
 
 run_target() {
     export PGHOST=127.0.0.1
-    if [ ! -e /work/confirmed ]; then
-        [ ! -e /work/started ] || fail "the upgrade was interrupted"
-        : >/work/started
-        in_background restore_data /work/restored "$@"
+    if [ ! -e /upgrade/confirmed ]; then
+        [ ! -e /upgrade/started ] || fail "the upgrade was interrupted"
+        : >/upgrade/started
+        in_background restore_data /upgrade/restored "$@"
     fi
-    sync -f /work "$PGDATA" || sync # the live release must find its copy after a power cut
-    : >/work/ready
+    sync -f /upgrade "$PGDATA" || sync # the live release must find its copy after a power cut
+    : >/upgrade/ready
     await_live
     echo "the upgrade is unfinished, and keeps the old volume: repeat flyrpc database upgrade"
     unset PGHOST
@@ -206,9 +206,9 @@ run_target() {
 # old data. Usually flyrpc replaces this release sooner.
 await_live() {
     waited=0
-    until [ -e /work/live ]; do
+    until [ -e /upgrade/live ]; do
         if [ $((waited += 1)) = $((3 * patience_s)) ]; then
-            rm /work/ready # the health check now tells that nobody is served
+            rm /upgrade/ready # the health check now tells that nobody is served
             echo "the server still waits for its release to be live: repeat flyrpc database upgrade"
         fi
         sleep 1
@@ -216,11 +216,11 @@ await_live() {
 }
 
 is_healthy() {
-    if [ -e /work/live ]; then pg_isready -q -h 127.0.0.1; else [ -e /work/ready ]; fi
+    if [ -e /upgrade/live ]; then pg_isready -q -h 127.0.0.1; else [ -e /upgrade/ready ]; fi
 }
 
 abandon() {
-    : >/work/shown-failure
+    : >/upgrade/shown-failure
     fail "the upgrade was interrupted"
 }
 
@@ -228,16 +228,16 @@ follow() {
     trap abandon INT
     for beat in 1 2 3 4 5; do
         state=working
-        [ ! -e /work/restored ] || state=restored
-        [ ! -e /work/failed ] || state=failed
-        shown=$(cat /work/shown 2>/dev/null) lines=$(sed -n '$=' /work/log 2>/dev/null)
-        [ "${lines:-0}" -le "${shown:=0}" ] || sed -n "$((shown + 1)),${lines}s/^/  /p" /work/log >&2
-        echo "${lines:-0}" >/work/shown
+        [ ! -e /upgrade/restored ] || state=restored
+        [ ! -e /upgrade/failed ] || state=failed
+        shown=$(cat /upgrade/shown 2>/dev/null) lines=$(sed -n '$=' /upgrade/log 2>/dev/null)
+        [ "${lines:-0}" -le "${shown:=0}" ] || sed -n "$((shown + 1)),${lines}s/^/  /p" /upgrade/log >&2
+        echo "${lines:-0}" >/upgrade/shown
         case $state in
-        failed) : >/work/shown-failure && exit 3 ;;
-        restored) : >/work/confirmed && exit ;;
+        failed) : >/upgrade/shown-failure && exit 3 ;;
+        restored) : >/upgrade/confirmed && exit ;;
         esac
-        echo "$$ $beat" >/work/beat
+        echo "$$ $beat" >/upgrade/beat
         sleep 1
     done
     exit 4
@@ -253,6 +253,6 @@ source) run_source ;;
 target) run_target "$@" ;;
 follow) follow ;;
 abandon) abandon ;;
-live) : >/work/live ;;
+live) : >/upgrade/live ;;
 health) is_healthy ;;
 esac
