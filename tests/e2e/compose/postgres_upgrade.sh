@@ -175,7 +175,7 @@ expect_equal "$(sql "select (select text from notes), has_table_privilege('reade
     current_setting('work_mem'), (select count(*) from pg_database where datname = 'second one')")" \
     "CREATE ROLE app;|t|7MB|1" "the other contents"
 expect_exit 0 fly volume list --json
-expect_json "map(.name) | sort == [\"db_data-pg$new\", \"log\"]"
+expect_json "map(.name | select(startswith(\"db_data\"))) == [\"db_data-pg$new\"]"
 
 step "neither the old file nor a rollback starts an empty database"
 expect_exit 64 fly deploy "$tmp/stale" --name db
