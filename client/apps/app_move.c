@@ -7,6 +7,8 @@
 #include "client/apps/app_calls.h"
 #include "client/apps/trash/written.h"
 #include "proto/base/clock.h"
+#include "proto/model/host_tie.h"
+#include "proto/model/service.h"
 
 struct move {
     const Fly__V1__Vm *vm;
@@ -26,16 +28,46 @@ static const Fly__V1__AppReplica *find_replica(const Fly__V1__AppStatus *status,
     return NULL;
 }
 
-/* The first volume of the replica's process; NULL: it has none. */
-static const char *find_volume(const Fly__V1__AppStatus *status, const char *id)
+/* NULL: the live release does not have the replica's process. */
+static const Fly__V1__AppProcess *find_process(const Fly__V1__AppStatus *status, const char *id)
 {
     const Fly__V1__AppReplica *replica = find_replica(status, id);
     const Fly__V1__AppRelease *release = status->app->current;
 
     for (size_t i = 0; replica != NULL && release != NULL && i < release->n_processes; i++) {
         const Fly__V1__AppProcess *process = release->processes[i];
-        if (strcmp(process->digest, replica->digest) == 0 && process->n_volumes > 0) {
-            return process->volumes[0];
+        if (strcmp(process->digest, replica->digest) == 0) {
+            return process;
+        }
+    }
+    return NULL;
+}
+
+/* False: nothing but volumes ties the process to its host. */
+static bool explain_tie(const Fly__V1__AppProcess *p, bool moves_with_volume,
+                        char why[static RPC_TEXT_SIZE])
+{
+    char tie[HOST_TIE_SIZE];
+
+    if ((p->machine[0] != '\0' || !moves_with_volume) && host_tie_describe(p, tie) != NULL) {
+        (void)snprintf(why, RPC_TEXT_SIZE, "%s: %s", tie,
+                       p->machine[0] != '\0'
+                           ? "change or unset that setting with 'flyrpc apps set'"
+                           : "choose another host with 'flyrpc apps set --machine'");
+    }
+    return why[0] != '\0';
+}
+
+/* A service moves with the volumes of any service whose network it shares. NULL: there is none. */
+static const char *find_volume(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p)
+{
+    if (p->n_volumes > 0) {
+        return p->volumes[0];
+    }
+    for (size_t i = 0; i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *other = release->processes[i];
+        if (other->n_volumes > 0 && service_share_a_network(p->service, other->service)) {
+            return other->volumes[0];
         }
     }
     return NULL;
@@ -49,8 +81,9 @@ static bool is_assigned(const Fly__V1__App *app, uint32_t slice)
         bool pinned = false;
         for (size_t k = 0; app->current != NULL && k < app->current->n_processes; k++) {
             const Fly__V1__AppProcess *process = app->current->processes[k];
-            pinned =
-                pinned || (process->n_volumes > 0 && strcmp(process->digest, slot->digest) == 0);
+            const bool is_tied =
+                process->n_volumes > 0 || process->host_bound || process->machine[0] != '\0';
+            pinned = pinned || (is_tied && strcmp(process->digest, slot->digest) == 0);
         }
         if (slot->slice == slice && slot->state != FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST &&
             !pinned) {
@@ -161,7 +194,13 @@ int app_move(struct command *command, const Fly__V1__Vm *vm, volume_mover *move_
 
     why[0] = '\0';
     int code = app_get(command, vm->subject, vm->name, &view);
-    const char *volume = code == EXIT_DONE ? find_volume(view.status, vm->id) : NULL;
+    const Fly__V1__AppProcess *process =
+        code == EXIT_DONE ? find_process(view.status, vm->id) : NULL;
+    const char *volume = process != NULL ? find_volume(view.status->app->current, process) : NULL;
+    if (process != NULL && explain_tie(process, volume != NULL, why)) {
+        app_view_fini(&view);
+        return EXIT_DONE;
+    }
     written_find(command, code == EXIT_DONE ? view.status : NULL, &written);
     if (volume != NULL) {
         code = move_volume(command, vm->subject, volume, move.slice, why);

@@ -207,9 +207,17 @@ static void put_settings(const Fly__V1__App *app)
     vm_sleep_put_line(release != NULL && release->n_processes > 0 ? release->processes[0]->sleep_ms
                                                                   : 0);
     for (size_t i = 0; release != NULL && i < release->n_schedules; i++) {
-        (void)snprintf(line, sizeof line, "%s: %s", release->schedules[i]->name,
-                       release->schedules[i]->times);
+        (void)snprintf(line, sizeof line, "%s: %s (%s)", release->schedules[i]->name,
+                       release->schedules[i]->times,
+                       release->time_zone[0] != '\0' ? release->time_zone : "UTC");
         command_put_line("cron", line);
+    }
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (p->machine[0] != '\0') {
+            (void)snprintf(line, sizeof line, "%s runs only on %s", p->name, p->machine);
+            command_put_line("machine", line);
+        }
     }
     if (app->follow != NULL) {
         (void)snprintf(line, sizeof line, "%s %s", app->follow->url, app->follow->branch);

@@ -40,6 +40,39 @@ static bool has_host_in(const struct restoring *r, const char *regions)
     return regions[0] == '\0';
 }
 
+static bool lacks_machine(const struct restoring *r, const char *name)
+{
+    for (size_t i = 0; i < r->hosts->n_machines; i++) {
+        if (strcmp(r->hosts->machines[i]->name, name) == 0) {
+            return false;
+        }
+    }
+    return name[0] != '\0';
+}
+
+/* The kept option stays, so the next deploy makes the user decide. */
+static void drop_missing_machines(const struct app_restore *a)
+{
+    struct backup_job *job = a->r->job;
+
+    for (size_t i = 0; i < a->app->current->n_processes; i++) {
+        Fly__V1__AppProcess *p = a->app->current->processes[i];
+        if (lacks_machine(a->r, p->machine)) {
+            restore_note(a->r,
+                         backup_text(job,
+                                     "no host is named %s, so %s/%s may now run on any machine: "
+                                     "choose one with 'flyrpc apps set %s --machine NAME'",
+                                     p->machine, a->app->name, p->name, a->app->name));
+            p->machine = backup_text(job, "%s", "");
+        }
+    }
+    for (size_t i = 0; i < a->n_workloads; i++) {
+        if (lacks_machine(a->r, a->workloads[i]->machine)) {
+            a->workloads[i]->machine = backup_text(job, "%s", "");
+        }
+    }
+}
+
 /* In a cluster that has used the release's number, or has destroyed the app since, the current
  * release becomes a new one. Otherwise the earlier releases return too. */
 static bool adapt_releases(struct app_restore *a, const Fly__V1__App *live)
@@ -79,6 +112,7 @@ static bool adapt_releases(struct app_restore *a, const Fly__V1__App *live)
     for (size_t i = 0; i < release->n_processes; i++) {
         release->processes[i]->release = number;
     }
+    drop_missing_machines(a);
     return true;
 }
 

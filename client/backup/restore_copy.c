@@ -9,6 +9,7 @@
 #include "client/deploy/kept/record.h"
 #include "proto/base/id.h"
 #include "proto/model/copy_names.h"
+#include "proto/model/service.h"
 
 struct renamed {
     const char *from;
@@ -226,7 +227,8 @@ static Fly__V1__AppRelease *copy_release(struct copying *c)
         }
         redirect_process(c, p);
         p->n_publish = p->n_refused_by = 0;
-        p->host_bound = p->host_network = p->open = false;
+        p->host_bound = service_has_shared_network(p->service);
+        p->host_network = p->open = false;
         if (p->service != NULL) {
             isolate_service(c, p->service);
         }

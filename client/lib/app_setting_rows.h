@@ -45,6 +45,10 @@ PROGRAM_SETTING(take_arch, .name = "arch", .value_name = "ARCH",
                 .help = "Host architecture, such as arm64", .example = "amd64",
                 .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
                 .needs_source = true)
+PROGRAM_SETTING(take_machine, .name = "machine", .value_name = "NAME",
+                .help = "Run only on this machine, for its GPU or disks; no other host takes over",
+                .example = "nas", .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
+                .software = SOFTWARE_PROJECT_CHOICES)
 PROGRAM_SETTING(take_spread, .name = "spread",
                 .help = "Spread the replicas over the hosts, as the cluster does anyway",
                 .type = SETTING_FLAG, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION,
@@ -110,6 +114,10 @@ PROGRAM_SETTING(
         "The signal that asks the program to exit (default: the image's STOPSIGNAL, or SIGTERM)",
     .example = "SIGINT", .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION,
     .of_launch = true, .toml_key = "kill_signal", .compose_key = "stop_signal")
+PROGRAM_SETTING(take_time_zone, .name = "time-zone", .value_name = "ZONE",
+                .help = "Time zone of the app's schedules, such as Europe/Berlin (default UTC)",
+                .example = "Europe/Berlin", .scope = SETTING_OF_MAIN_PROCESS,
+                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROJECT_CHOICES)
 
 /* --- the port and its health check --- */
 

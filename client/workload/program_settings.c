@@ -8,7 +8,9 @@
 #include "client/workload/vm_sleep.h"
 #include "client/workload/vm_stop.h"
 #include "proto/base/check.h"
+#include "proto/base/id.h"
 #include "proto/base/time.h"
+#include "proto/base/time_zone.h"
 #include "proto/model/mounts.h"
 #include "proto/model/workload.h"
 
@@ -58,6 +60,14 @@ static void take_arch(struct launch_input *input, const char *value)
     input->arch = value;
 }
 
+static void take_machine(struct launch_input *input, const char *value)
+{
+    if (value != NULL && !fly_name_ok(value)) {
+        command_usage("--machine: '%.80s' is not a name that 'flyrpc machines' lists", value);
+    }
+    input->program.workload.machine = (char *)(uintptr_t)(value != NULL ? value : "");
+}
+
 static void take_spread(struct launch_input *input, const char *value)
 {
     (void)value;
@@ -99,6 +109,20 @@ static void take_stop_signal(struct launch_input *input, const char *value)
     if (value != NULL) {
         vm_stop_take_signal(&input->program.workload, value);
     }
+}
+
+static void take_time_zone(struct launch_input *input, const char *value)
+{
+    struct zone_offsets offsets;
+
+    if (value != NULL && !time_zone_offsets(value, 0, &offsets)) {
+        command_usage("--time-zone: %s", time_zone_offsets("Etc/UTC", 0, &offsets)
+                                             ? "unknown zone: give a name such as Europe/Berlin, "
+                                               "which 'timedatectl list-timezones' lists"
+                                             : "the computer that deploys has no time zone "
+                                               "database: install the package tzdata there");
+    }
+    input->program.workload.time_zone = (char *)(uintptr_t)(value != NULL ? value : "");
 }
 
 static void take_sleep(struct launch_input *input, const char *value)

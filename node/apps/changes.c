@@ -19,6 +19,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/region_list.h"
+#include "proto/model/service.h"
 #include "proto/model/software.h"
 #include "proto/model/workload.h"
 
@@ -59,6 +60,20 @@ static bool deploys_routed(const Fly__V1__ChangeAppRequest *q)
     return routed;
 }
 
+/* An older node would ignore a machine, and could not read a plan with a time zone. */
+static bool deploys_project_choices(const Fly__V1__ChangeAppRequest *q)
+{
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        return false;
+    }
+    bool found = q->rollout->release->time_zone[0] != '\0';
+    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = q->rollout->release->processes[i];
+        found = found || p->machine[0] != '\0' || service_has_shared_network(p->service);
+    }
+    return found;
+}
+
 /* An older coordinator would ignore these settings. */
 static bool bounds_loss(const Fly__V1__ChangeAppRequest *q)
 {
@@ -92,6 +107,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME ||
             front_hosts_agree(f, in->call, SOFTWARE_ENTRANCES)) &&
            (!needs_project_choices(q) ||
+            front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
+           (!deploys_project_choices(q) ||
             front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
            (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||

@@ -271,6 +271,7 @@ static void add_health(const struct builder *b, const struct app_entry *entry,
             schedule_runs_report(slice_work(owner_state(owner)), r->led[i].tag, b->pool, report);
         }
     }
+    schedule_runs_check_zone(release, r->f->config.node_name, report);
     add_returns(b, report);
     add_run_ages(b, report);
     add_failing_requests(b, release, report);

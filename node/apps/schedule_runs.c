@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "node/apps/schedules.h"
+#include "proto/base/clock.h"
 #include "proto/base/text.h"
-#include "proto/model/cron.h"
+#include "proto/base/time_zone.h"
+#include "proto/model/local_cron.h"
 #include "proto/model/vmid.h"
 
 enum { RECENT_JOBS = 1024, ERROR_SIZE = 256, MINUTE_MS = 60000 };
@@ -48,14 +50,14 @@ static bool is_previous_run(const struct work *work, const struct work_queue *qu
     const int64_t kept_ms = (int64_t)work_settings_of(queue).results_s * 1000;
     char name[WORK_NAME_SIZE];
     char times[WORK_NAME_SIZE] = "";
-    struct cron cron;
+    struct local_cron cron;
 
     if (work_read_who(work, plan->result, plan->result_size, name) < sizeof times) {
         work_read(work, plan->result, plan->result_size, (uint8_t *)times);
     }
     return last->put_ms - failed->changed_ms < kept_ms / 2 ||
-           (cron_parse(times, &cron) &&
-            cron_next(&cron, failed->put_ms) > last->put_ms - MINUTE_MS);
+           (local_cron_parse(times, &cron) &&
+            local_cron_next(&cron, failed->put_ms) > last->put_ms - MINUTE_MS);
 }
 
 /* NULL: the last run that has ended did not fail. */
@@ -131,5 +133,19 @@ void schedule_runs_report(const struct work *work, uint32_t slice, struct pool *
             describe_failure(work, slice, failed, pool, one);
         }
         report->schedules[report->n_schedules++] = one;
+    }
+}
+
+void schedule_runs_check_zone(const Fly__V1__AppRelease *release, const char *node,
+                              Fly__V1__AppReport *report)
+{
+    struct zone_offsets offsets;
+
+    if (report->n_schedules == 0 || release->time_zone[0] == '\0' ||
+        time_zone_offsets(release->time_zone, fly_clock_wall_ms(), &offsets)) {
+        return;
+    }
+    for (size_t i = 0; i < report->n_schedules; i++) {
+        report->schedules[i]->lacks_time_zone = (char *)(uintptr_t)node;
     }
 }

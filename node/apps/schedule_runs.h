@@ -11,5 +11,9 @@
 /* Adds the plans that this slice stores for the report's app. */
 void schedule_runs_report(const struct work *work, uint32_t slice, struct pool *pool,
                           Fly__V1__AppReport *report);
+/* Marks the reported schedules if this node cannot read their time zone. The report borrows `node`.
+ */
+void schedule_runs_check_zone(const Fly__V1__AppRelease *release, const char *node,
+                              Fly__V1__AppReport *report);
 
 #endif

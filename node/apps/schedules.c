@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/slice/core/queue/work.h"
-#include "proto/model/cron.h"
+#include "proto/model/local_cron.h"
 
 bool schedules_queue(const char *owner, const char *app, char out[static APP_QUEUE_SIZE])
 {
@@ -26,6 +26,10 @@ enum fly_status schedules_check(const char *owner, const char *app,
                              "%zu characters in total",
                              APP_QUEUE_SIZE - sizeof APP_CRON_QUEUE - 1);
     }
+    if (release->time_zone[0] != '\0' && !zone_name_ok(release->time_zone)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a time zone must be a name such as Europe/Berlin");
+    }
     for (size_t i = 0; i < release->n_schedules; i++) {
         const Fly__V1__AppSchedule *s = release->schedules[i];
         if (!app_cron_name_ok(s->name)) {
@@ -35,6 +39,12 @@ enum fly_status schedules_check(const char *owner, const char *app,
         if (strlen(s->times) >= WORK_NAME_SIZE || !cron_parse(s->times, &cron)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
                                  "schedule %s has an invalid cron expression", s->name);
+        }
+        if (release->time_zone[0] != '\0' && strlen(s->times) > LOCAL_CRON_EXPRESSION_MAX) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "with a time zone, the cron expression of schedule %s is limited "
+                                 "to %d characters",
+                                 s->name, LOCAL_CRON_EXPRESSION_MAX);
         }
         for (size_t j = 0; j < i; j++) {
             if (strcmp(release->schedules[j]->name, s->name) == 0) {
@@ -70,6 +80,22 @@ const char *schedules_times(const Fly__V1__App *app, const char *name)
         }
     }
     return NULL;
+}
+
+struct zone_offsets schedules_guess_offsets(const Fly__V1__AppRelease *release, const char *stored,
+                                            int64_t wall_ms)
+{
+    struct zone_offsets deployed;
+    struct local_cron plan;
+    const bool has_plan =
+        local_cron_parse(stored, &plan) && stored[local_cron_expression_size(stored)] != '\0';
+
+    if (!local_cron_parse_offsets(release->zone_offsets, &deployed)) {
+        return has_plan ? plan.offsets : (struct zone_offsets){0};
+    }
+    const bool is_outdated =
+        deployed.change_s != 0 && deployed.change_s + ZONE_CHANGE_KEPT_S < wall_ms / 1000;
+    return is_outdated && has_plan ? plan.offsets : deployed;
 }
 
 /* The part that ran last has no waiting job for a time that the other part has already run. If

@@ -9,6 +9,7 @@
 
 #include "fly/v1/apps.pb-c.h"
 #include "proto/base/status.h"
+#include "proto/base/zone_data.h"
 #include "proto/model/app_cron.h"
 
 /* What one reachable slice stores of an app's queue. */
@@ -48,6 +49,10 @@ bool schedules_active(const Fly__V1__App *app);
 size_t schedules_count(const Fly__V1__App *app);
 /* The times of the plan that the app should have under this name; NULL: it should have none. */
 const char *schedules_times(const Fly__V1__App *app, const char *name);
+/* For a node that lacks the release's time zone: the offsets from the deploy, or once those are
+ * outdated, the offsets in the times of the `stored` plan. That is "" if there is none. */
+struct zone_offsets schedules_guess_offsets(const Fly__V1__AppRelease *release, const char *stored,
+                                            int64_t wall_ms);
 enum schedules_action schedules_decide(const Fly__V1__App *app, const struct schedules_view *view,
                                        uint32_t slice);
 

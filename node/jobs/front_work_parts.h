@@ -15,6 +15,7 @@
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/slice/core/queue/home.h"
+#include "proto/model/local_cron.h"
 
 enum {
     WORK_CALLS_MAX = 8192,
@@ -209,6 +210,7 @@ struct work_job_message {
     char queue[WORK_NAME_SIZE];
     char user[WORK_NAME_SIZE];
     char worker[WORK_NAME_SIZE];
+    char utc_offset[LOCAL_CRON_OFFSET_SIZE];
     uint8_t *data; /* owned */
     uint8_t *result;
     bool data_away; /* `data` is the ref of its file */

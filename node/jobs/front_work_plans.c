@@ -7,7 +7,9 @@
 #include "node/apps/apps.h"
 #include "node/jobs/front_work_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/time_zone.h"
 #include "proto/base/timeline.h"
+#include "proto/model/local_cron.h"
 
 enum {
     RECENT_JOBS = 32
@@ -122,10 +124,35 @@ static bool stores(const struct work *work, uint32_t blocks, uint32_t size, cons
     return memcmp(stored, text, strlen(text)) == 0;
 }
 
+/* Appends the offsets of the release's time zone to a cron expression. */
+static void add_offsets(const struct work *work, const struct work_job *plan,
+                        const Fly__V1__AppRelease *release, char times[static WORK_NAME_SIZE])
+{
+    const int64_t wall_ms = host_now().wall_ms;
+    const size_t size = strlen(times);
+    char name[WORK_NAME_SIZE];
+    char stored[WORK_NAME_SIZE] = "";
+    char text[LOCAL_CRON_OFFSETS_SIZE];
+    struct zone_offsets offsets;
+
+    if (!time_zone_offsets(release->time_zone, wall_ms, &offsets)) {
+        if (plan->number != 0 &&
+            work_read_who(work, plan->result, plan->result_size, name) < sizeof stored) {
+            work_read(work, plan->result, plan->result_size, (uint8_t *)stored);
+        }
+        offsets = schedules_guess_offsets(release, stored, wall_ms);
+    }
+    local_cron_format_offsets(&offsets, text);
+    FLY_CHECK(size + 1 + strlen(text) < WORK_NAME_SIZE); /* see schedules_check */
+    times[size] = ' ';
+    memcpy(times + size + 1, text, strlen(text) + 1);
+}
+
 /* A run has one attempt: a leader that lost sight of it cannot tell whether it has ended. */
-static uint32_t write_plan(struct owner *owner, const char *user, const char *queue,
+static uint32_t write_plan(struct owner *owner, const Fly__V1__App *app, const char *queue,
                            const Fly__V1__AppSchedule *schedule)
 {
+    const char *user = app->owner;
     const struct work *work = slice_work(owner_state(owner));
     Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
     struct work_command c = {.type = WORK_PLAN,
@@ -141,6 +168,9 @@ static uint32_t write_plan(struct owner *owner, const char *user, const char *qu
     q.queue = c.queue;
     q.plan = c.plan;
     const struct work_job *plan = work_job_at(work, work_find_keyed(work, user, &q));
+    if (app->current->time_zone[0] != '\0') {
+        add_offsets(work, plan, app->current, c.times);
+    }
     if (plan->number != 0 && plan->attempts_max == 1 &&
         stores(work, plan->data, plan->data_size, user, c.plan) &&
         stores(work, plan->result, plan->result_size, c.plan, c.times)) {
@@ -173,7 +203,7 @@ uint32_t work_plans_write(struct owner *owner, const Fly__V1__App *app, const ch
         }
     }
     for (size_t i = 0; i < schedules_count(app); i++) {
-        commands += write_plan(owner, app->owner, queue, app->current->schedules[i]);
+        commands += write_plan(owner, app, queue, app->current->schedules[i]);
     }
     return commands;
 }

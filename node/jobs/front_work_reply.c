@@ -32,6 +32,20 @@ static uint8_t *read_bytes(const struct work *work, uint32_t blocks, uint32_t si
     return out;
 }
 
+/* Clients get a plain cron expression. */
+static void set_times(struct work_job_message *m, char *times, int64_t wall_ms)
+{
+    const size_t size = local_cron_expression_size(times);
+    struct local_cron local;
+
+    if (times[size] != '\0' && local_cron_parse(times, &local)) {
+        local_cron_format_offset(&local.offsets, wall_ms, m->utc_offset);
+        m->pb.utc_offset = m->utc_offset;
+        times[size] = '\0';
+    }
+    m->pb.times = times;
+}
+
 void work_job_fill(struct work_job_message *m, struct owner *owner, uint32_t slot,
                    struct owner_now now, bool whole)
 {
@@ -74,7 +88,7 @@ void work_job_fill(struct work_job_message *m, struct owner *owner, uint32_t slo
         m->result = read_bytes(work, job->result, job->result_size, result);
         m->pb.plan = m->worker;
         m->pb.worker = (char *)(uintptr_t)protobuf_c_empty_string;
-        m->pb.times = (char *)m->result;
+        set_times(m, (char *)m->result, now.wall_ms);
         m->pb.ends_in_ms = job->put_ms > now.wall_ms ? (uint64_t)(job->put_ms - now.wall_ms) : 0;
     } else if (result > 0 && (whole || job->place != WORK_WORKED)) {
         m->result = read_bytes(work, job->result, job->result_size, result);

@@ -115,6 +115,7 @@ static void notice_records(struct work_schedules *s, int64_t now_ms)
         for (size_t j = 0; j < schedules_count(app); j++) {
             const Fly__V1__AppSchedule *schedule = app->current->schedules[j];
             digest = mix(mix(digest, schedule->name), schedule->times);
+            digest = mix(digest, app->current->time_zone);
             s->wants_plans = true;
         }
     }

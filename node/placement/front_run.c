@@ -40,6 +40,9 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
         }
         needs->software =
             mounts_concern_written_files(workload) ? SOFTWARE_WRITTEN_FILES : needs->software;
+        if (workload_has_project_choices(workload)) {
+            needs->software = SOFTWARE_PROJECT_CHOICES;
+        }
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =
@@ -48,6 +51,58 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
     }
     front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
                     error.text);
+    return false;
+}
+
+/* --- with a machine --- */
+
+static void launch_only_at(struct launch_spec *spec, uint32_t slice, const char *code)
+{
+    struct launch_region region = {.candidates = {slice}, .candidate_count = 1};
+
+    (void)fly_copy_string(region.code, sizeof region.code, code);
+    spec->only = slice;
+    spec->regions[0] = region;
+    spec->region_count = 1;
+}
+
+static bool allows_region(const struct launch_spec *spec, const char *code)
+{
+    for (uint32_t i = 0; i < spec->region_count; i++) {
+        if (strcmp(spec->regions[i].code, code) == 0) {
+            return true;
+        }
+    }
+    return spec->any;
+}
+
+/* False: refused here. */
+static bool choose_hosts(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                         const struct front_needs *needs)
+{
+    const char *machine = needs->workload->machine;
+    char name[FLY_NAME_SIZE];
+    uint32_t count = 0;
+    const struct host_facts *hosts = hosts_all(f->config.hosts, &count);
+
+    if (machine[0] == '\0') {
+        front_hosts_choose(f, spec, needs->program);
+        return true;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t slice = hosts[i].slice;
+        const struct gossip_member *m = directory_host(f->config.directory, slice);
+        const char *region = m != NULL ? m->meta.region : f->config.region;
+        if ((m != NULL || slice == f->config.tag) && allows_region(spec, region) &&
+            (strcmp(hosts[i].machine, machine) == 0 ||
+             strcmp(front_host_name(f, slice, name), machine) == 0)) {
+            launch_only_at(spec, slice, region);
+            return true;
+        }
+    }
+    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false,
+                    "`flyrpc machines` lists the hosts; change or unset the setting machine",
+                    "the program must run on machine %s, which is not an available host", machine);
     return false;
 }
 
@@ -68,10 +123,7 @@ static bool place_by_volumes(struct launch_spec *spec, const Fly__V1__Workload *
             continue;
         }
         if (spec->only != 0 && !launch_named(spec)) {
-            struct launch_region region = {.candidates = {spec->only}, .candidate_count = 1};
-            (void)fly_copy_string(region.code, sizeof region.code, code);
-            spec->regions[0] = region;
-            spec->region_count = 1;
+            launch_only_at(spec, spec->only, code);
         }
         return true;
     }
@@ -95,10 +147,9 @@ static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMe
         return;
     }
     if (place_by_volumes(spec, needs.workload, (const Fly__V1__VolumesReply *)all, &error)) {
-        if (spec->only == 0) {
-            front_hosts_choose(f, spec, needs.program);
+        if (spec->only != 0 || choose_hosts(f, call, spec, &needs)) {
+            front_launch_begin(f, call, spec, host_now());
         }
-        front_launch_begin(f, call, spec, host_now());
     } else {
         front_volumes_refuse(call, &error);
     }
@@ -201,7 +252,8 @@ void front_run(struct front *f, const struct front_request *in)
             front_volumes_of(f, in->call, in->user->subject, on_volumes, copy_spec(&spec));
             return;
         }
-        front_hosts_choose(f, &spec, needs.program);
-        front_launch_begin(f, in->call, &spec, in->now);
+        if (choose_hosts(f, in->call, &spec, &needs)) {
+            front_launch_begin(f, in->call, &spec, in->now);
+        }
     }
 }

@@ -1,7 +1,7 @@
 /*
  * cron - when something is to be done again and again, as crontab(5) says it: minute, hour, day of
- * the month, month, day of the week; or @hourly, @daily, @weekly, @monthly. All times are UTC, so
- * that no day has an hour twice, or not at all. Pure.
+ * the month, month, day of the week; or @hourly, @daily, @weekly, @monthly. All times are UTC;
+ * local_cron.h adds a time zone. Pure.
  */
 #ifndef FLY_WIRE_CRON_H
 #define FLY_WIRE_CRON_H

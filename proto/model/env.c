@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "proto/model/service.h"
 #include "proto/wire/validate.h"
 
 static const ProtobufCMessageDescriptor *const type = &fly__v1__workload__descriptor;
@@ -140,7 +141,8 @@ enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *l
     if (w == NULL) {
         return error->status;
     }
-    const bool owned = w->n_volumes > 0 || w->release != NULL || w->builder;
+    const bool owned = w->n_volumes > 0 || w->release != NULL || w->builder ||
+                       service_has_shared_network(w->service);
     if (w->n_env == 0 && w->env_commitment.len == 0 && !owned) {
         return FLY_OK;
     }

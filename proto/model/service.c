@@ -42,6 +42,9 @@ static const char *find_invalid_name(const Fly__V1__Service *s)
 {
     const char *found = service_process_name_ok(s->process) ? NULL : s->process;
 
+    if (service_joins_network(s) && !service_process_name_ok(s->network_of)) {
+        found = s->network_of;
+    }
     for (size_t i = 0; i < s->n_depends_on; i++) {
         const char *name = s->depends_on[i]->process;
         found = service_process_name_ok(name) ? found : name;
@@ -95,6 +98,27 @@ enum fly_status service_check(const Fly__V1__Service *s, struct fly_error *error
                              SERVICE_NAME_MAX);
     }
     return FLY_OK;
+}
+
+bool service_joins_network(const Fly__V1__Service *s)
+{
+    return s != NULL && s->network_of[0] != '\0';
+}
+
+bool service_has_shared_network(const Fly__V1__Service *s)
+{
+    return s != NULL && (s->shares_network || service_joins_network(s));
+}
+
+const char *service_network_owner(const Fly__V1__Service *s)
+{
+    return service_joins_network(s) ? s->network_of : s->process;
+}
+
+bool service_share_a_network(const Fly__V1__Service *a, const Fly__V1__Service *b)
+{
+    return service_has_shared_network(a) && service_has_shared_network(b) &&
+           strcmp(service_network_owner(a), service_network_owner(b)) == 0;
 }
 
 bool service_has_network(const Fly__V1__Service *s, const char *network)

@@ -24,5 +24,13 @@ bool service_is_named(const Fly__V1__Service *asker, const Fly__V1__Service *tar
                       const char *name);
 /* The process to which a link of the service leads; NULL: it has no such link. */
 const char *service_link(const Fly__V1__Service *s, const char *alias);
+/* Whether it runs in the network namespace of another service. `s` may be NULL. */
+bool service_joins_network(const Fly__V1__Service *s);
+/* The same, or another service runs in its own. */
+bool service_has_shared_network(const Fly__V1__Service *s);
+/* The service that owns the namespace in which it runs, perhaps itself. */
+const char *service_network_owner(const Fly__V1__Service *s);
+/* Whether both run in one shared network namespace. Each may be NULL. */
+bool service_share_a_network(const Fly__V1__Service *a, const Fly__V1__Service *b);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "proto/base/id.h"
 #include "proto/base/private_subnet.h"
+#include "proto/base/zone_data.h"
 #include "proto/model/container/container.h"
 #include "proto/model/health_settings.h"
 #include "proto/model/mounts.h"
@@ -51,13 +52,20 @@ void workload_make_useless(Fly__V1__Workload *w)
     w->remove = 1;
 }
 
+bool workload_has_project_choices(const Fly__V1__Workload *w)
+{
+    return w->machine[0] != '\0' || w->time_zone[0] != '\0' ||
+           service_has_shared_network(w->service);
+}
+
 bool workload_is_demo(const Fly__V1__Workload *w)
 {
     return w->useless != 0 && w->remove != 0 && w->restart != FLY__V1__RESTART__RESTART_ALWAYS &&
            w->n_env == 0 && w->env_commitment.len == 0 && w->folder.len == 0 &&
            w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0 &&
            w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL && w->sleep_ms == 0 &&
-           w->n_disposable == 0 && w->subnet == 0 && !w->builder;
+           w->n_disposable == 0 && w->subnet == 0 && !w->builder &&
+           !workload_has_project_choices(w);
 }
 
 static bool health_ok(const char *health)
@@ -326,6 +334,36 @@ static enum fly_status check_subnet(const Fly__V1__Workload *w, struct fly_error
     return FLY_OK;
 }
 
+static enum fly_status check_project_choices(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    const bool has_host_network = w->container != NULL && w->container->host_network;
+
+    if (w->machine[0] != '\0' && !fly_name_ok(w->machine)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid machine name '%.64s'",
+                             w->machine);
+    }
+    if (w->time_zone[0] != '\0' && !zone_name_ok(w->time_zone)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid time zone '%.64s'",
+                             w->time_zone);
+    }
+    if (service_has_shared_network(w->service) &&
+        (w->container == NULL || has_host_network || w->sleep_ms != 0)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "service %.64s shares a network with another service, so it cannot "
+                             "sleep or use the host's network",
+                             w->service->process);
+    }
+    if (service_joins_network(w->service) &&
+        (w->port != 0 || w->n_publish > 0 || w->subnet != 0 || w->service->n_networks > 0 ||
+         w->service->shares_network)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "service %.64s uses the network of %.64s: give its ports and networks "
+                             "to that service",
+                             w->service->process, w->service->network_of);
+    }
+    return FLY_OK;
+}
+
 /* A builder may mount, so it gets nothing that a read-only mount protects. */
 static enum fly_status check_builder(const Fly__V1__Workload *w, struct fly_error *error)
 {
@@ -401,6 +439,7 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     status = status == FLY_OK && w->service != NULL ? service_check(w->service, error) : status;
     status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;
     status = status == FLY_OK && w->subnet != 0 ? check_subnet(w, error) : status;
+    status = status == FLY_OK ? check_project_choices(w, error) : status;
     status = status == FLY_OK && w->builder ? check_builder(w, error) : status;
     if (status == FLY_OK && digest != NULL) {
         (void)crypto_generichash(digest->bytes, sizeof digest->bytes, packed.data, packed.size,

@@ -46,6 +46,8 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
                                struct fly_error *error);
 /* Its folder is served as it is: there is no command. */
 bool workload_is_site(const Fly__V1__Workload *w);
+/* Whether it needs SOFTWARE_PROJECT_CHOICES. */
+bool workload_has_project_choices(const Fly__V1__Workload *w);
 /* Makes it the useless machine: in one way everywhere, so that whoever has a launch's key can
  * settle it. */
 void workload_make_useless(Fly__V1__Workload *w);

@@ -56,6 +56,7 @@ class Release:
     step: int = 0  # that made it
     memory: dict = empty()  # a service that returns with a rollback has its size again
     network: str = "routed"
+    choices: dict = empty()  # the settings `machine` and `time_zone` of a program
     has_database: bool = False
     sources: object = None  # the project's files, if the release keeps them
 
@@ -196,9 +197,9 @@ class App:
         self.counts = {name: self.counts.get(name, 1) for name in new}
         self.memory = {name: (self if name in self.services else release).memory.get(name) for name in new}
         self.stopped, self.upgrade = set(), ()
-        network = (release if rolls_back else self.release).network
+        kept = release if rolls_back else self.release
         self.release = deepcopy(release)
-        self.release.network = network
+        self.release.network, self.release.choices = kept.network, dict(kept.choices)
         for name, service in self.services.items():
             for variable in self.variables[name if self.is_project else WHOLE_APP]:
                 service.environment.pop(variable, None)
@@ -321,6 +322,8 @@ class Model:
                 own = {("service", "image"): service.image, ("setting", "replicas"): app.counts[name],
                        ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name),
                        ("setting", "network"): app.release.network}
+                own.update({("setting", key): value for key, value in app.release.choices.items()
+                            if key == "machine" or name == "web"})
                 own.update({("database", "link"): app.reaches_database} if app.has_database else {})
                 own.update({("mount", path): volume for path, volume in app.mounts(name).items()})
                 own.update({("port", port): audience for port, audience in service.ports.items()})

@@ -107,6 +107,8 @@ class Observer:
         if app["protection"]:
             seen.facts["protection", name, "", "interval"] = app["protection"]["interval_ms"] // 1000
             seen.facts["protection", name, "", "max_loss"] = (app["protection"]["max_loss_ms"] or 0) // 1000
+        if app["time_zone"] != "UTC":
+            seen.facts["setting", name, "web", "time_zone"] = app["time_zone"]
         settings = {each["name"]: each for each in config["processes"]}
         for process in app["processes"]:
             own = self.read_service(seen, name, process, settings[process["name"]])
@@ -119,6 +121,7 @@ class Observer:
                ("setting", "replicas"): process["count"], ("setting", "running"): process["desired"] > 0,
                ("setting", "memory"): process["memory_bytes"] // 10**6 if stated else None,
                ("setting", "network"): process["network"]}
+        own.update({("setting", "machine"): process["machine"]} if process["machine"] else {})
         own.update({("mount", each["path"]): each["volume"] for each in config["mounts"]})
         variables = {each["name"]: each["value"] for each in config["env"]} | dict.fromkeys(config["secrets"], UNSEEN)
         if process["desired"]:

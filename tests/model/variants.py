@@ -11,7 +11,8 @@ CLOCKS = {"set_clocks": 6, "correct_clocks": 8, "keep_wrong_clocks": 1, "let_yea
 COMMON = {"deploy_project": 3, "deploy_image": 4, "deploy_directory": 4, "edit_image": 1, "rename_service": 1,
           "set_secret": 1, "write_file": 3, "rollback": 1, "back_up": 3, "restore_app": 1, "share_or_unshare": 2,
           "start": 10, "restart_node": 1}
-SOURCES = {"git_push": 8, "deploy_repository": 2, "follow_branch": 5, "commit_to_branch": 20, "rotate_webhook": 5,
+SOURCES = {"set_machine_or_zone": 3,
+           "git_push": 8, "deploy_repository": 2, "follow_branch": 5, "commit_to_branch": 20, "rotate_webhook": 5,
            "forge_webhook": 2, "stop_following": 1, "set_credential": 7, "remove_credential": 2,
            "deploy_private_image": 6, "check_images": 2, "edit_kept_files": 7, "add_database": 2, "add_route": 3,
            "remove_route": 1, "exec_with_options": 1, "copy_out": 1, "forward_port": 1, "invite_user": 1,

@@ -11,6 +11,7 @@
 #include "client/deploy/deploy_target.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/run_label.h"
+#include "proto/model/service.h"
 
 /* A refusal speaks of regions, but only the host with the volumes can run the VM. */
 static void explain_cordon(const struct deploy_target *t)
@@ -57,6 +58,20 @@ static int run_as_job(const struct deploy_target *t, const struct launch_input *
     return code == EXIT_DONE ? ended : code;
 }
 
+/* The machine of the service whose network the workload joins; "": that service has no replica. */
+static char *find_network_host(const struct deploy_target *t, const Fly__V1__Workload *w)
+{
+    const Fly__V1__AppStatus *status = t->view.status;
+
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__AppReplica *replica = status->replicas[i];
+        if (replica->vm != NULL && strcmp(replica->process, w->service->network_of) == 0) {
+            return replica->vm->machine;
+        }
+    }
+    return (char *)(uintptr_t) "";
+}
+
 /* Makes `input` like the chosen process of the app. */
 static int read_app(struct deploy_target *t, struct launch_input *input)
 {
@@ -75,6 +90,9 @@ static int read_app(struct deploy_target *t, struct launch_input *input)
     if (code == EXIT_DONE) {
         const struct deploy_process *p = deploy_target_chosen(t);
         input->program = *p->program;
+        if (service_joins_network(input->program.workload.service)) {
+            input->program.workload.machine = find_network_host(t, &input->program.workload);
+        }
         input->cores = p->cores;
         input->memory = "";
         input->memory_bytes = p->memory_bytes;

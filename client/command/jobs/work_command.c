@@ -25,6 +25,9 @@ static void put_job(const Fly__V1__WorkJob *job)
     if (job->plan[0] != '\0') {
         command_put_line("schedule", job->plan);
         command_put_line("times", job->times);
+        if (job->utc_offset[0] != '\0') {
+            command_put_line("offset", job->utc_offset);
+        }
     }
     if (job->plan[0] == '\0') {
         (void)snprintf(attempts, sizeof attempts, "%u of %u", job->attempts, job->attempts_max);

@@ -17,12 +17,15 @@ static void put_plans(const struct command *command, const Fly__V1__WorkReply *t
     for (size_t i = 0; i < told->n_jobs; i++) {
         const Fly__V1__WorkJob *plan = told->jobs[i];
         char next[FLY_TIME_TEXT_SIZE];
+        char times[RPC_TEXT_SIZE];
         fly_time_format(plan->put_at_ms, next);
+        (void)snprintf(times, sizeof times, "%s%s%s", plan->times,
+                       plan->utc_offset[0] != '\0' ? " at UTC" : "", plan->utc_offset);
         if (command->json) {
             command_put_json_element(shape_job(plan), i);
         }
-        FLY_CHECK(table_add(
-            table, (const char *const[]){plan->id, plan->queue, plan->plan, plan->times, next}));
+        FLY_CHECK(table_add(table,
+                            (const char *const[]){plan->id, plan->queue, plan->plan, times, next}));
     }
     if (command->json) {
         command_end_json_elements(told->n_jobs);

@@ -168,11 +168,36 @@ static json_t *choose_options(struct stack *stack, const char *service)
     return options;
 }
 
+/* The schedules follow the main service, and their time zone must follow them. */
+static void hand_over_time_zone(const struct stack *stack)
+{
+    const char *main_name = stack->services[0].name;
+    json_t *zone = NULL;
+    const char *name = NULL;
+    json_t *options = NULL;
+
+    json_object_foreach(stack->kept_options, name, options)
+    {
+        if (zone == NULL && strcmp(name, main_name) != 0) {
+            zone = json_incref(json_object_get(options, "time-zone"));
+            (void)json_object_del(options, "time-zone");
+        }
+    }
+    if (zone != NULL && json_object_get(stack->kept_options, main_name) == NULL) {
+        (void)json_object_set_new(stack->kept_options, main_name, json_object());
+    }
+    if (zone != NULL) {
+        (void)json_object_set_new(json_object_get(stack->kept_options, main_name), "time-zone",
+                                  zone);
+    }
+}
+
 void stack_settings_apply_options(struct stack *stack)
 {
     const char *name = NULL;
     const json_t *unused = NULL;
 
+    hand_over_time_zone(stack);
     stack->options = persistent_hold(json_object());
     json_object_foreach(stack->kept_options, name, unused)
     {

@@ -2,9 +2,11 @@
 
 #include <string.h>
 
+#include "client/deploy/compose/docker_helpers.h"
 #include "client/deploy/compose/keys.h"
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/service_settings.h"
+#include "client/deploy/compose/static_addresses.h"
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/isolation.h"
@@ -146,6 +148,8 @@ void stack_translate(struct stack *stack)
         translate_service(&stack->services[i]);
         translate_mounts(&stack->services[i]);
     }
+    static_addresses_check(stack);
+    docker_helpers_advise(stack);
     struct stack_service *web = translate_ports(stack);
     const struct stack_service first = *web;
     memmove(stack->services + 1, stack->services, (size_t)(web - stack->services) * sizeof *web);

@@ -10,6 +10,8 @@ void translate_program(struct stack_service *service);
 void translate_container(struct stack_service *service);
 /* Workload.service and the restart policy. */
 void translate_service(struct stack_service *service);
+/* A part of that step. Returns whether the service uses the network of another one. */
+bool translate_sharing(const struct stack_service *service, Fly__V1__Service *out);
 /* Volumes and file mounts, once every service has its `mounts`. */
 void translate_mounts(struct stack_service *service);
 /* Publishes the ports of all services. Returns the service that gets the app's address. */

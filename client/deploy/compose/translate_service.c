@@ -52,8 +52,8 @@ static void take_network_mode(const struct stack_service *service, Fly__V1__Serv
         add_network(service, out, stack_format("%s_bridge", service->stack->app), NULL);
     } else if (!value_is_one_of(mode, "host none")) {
         stack_refuse(SERVICE_KEY(service, "network_mode"),
-                     "'%.80s' is not host, none or bridge: services cannot share a network "
-                     "namespace, and reach each other by name",
+                     "'%.80s' is not host, none, bridge or service:NAME: a service cannot share a "
+                     "network namespace with a container outside its project",
                      mode);
     }
 }
@@ -200,7 +200,9 @@ void translate_service(struct stack_service *service)
     fly__v1__service__init(out);
     out->app = (char *)(uintptr_t)service->stack->app;
     out->process = (char *)(uintptr_t)service->name;
-    take_networks(service, out);
+    if (!translate_sharing(service, out)) {
+        take_networks(service, out);
+    }
     take_links(service, out);
     take_link_ports(service, out);
     take_dependencies(service, out);

@@ -101,6 +101,8 @@ void outline_program(struct outline *o, struct summary_process *planned,
     w->open = known->open;
     w->sleep_ms = known->sleep_ms;
     w->subnet = known->subnet;
+    w->machine = known->machine;
+    w->time_zone = known->time_zone;
     take_variables(o, planned, live, image.exists ? NULL : "");
     planned->workload = w;
     shape_summary_limit(limits, "a plan reads no images and packs no files, so it does not compare "

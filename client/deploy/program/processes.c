@@ -289,6 +289,7 @@ static void pack_image(struct deploy_target *t, const struct deploy_plan *plan,
     program->links = from->links;
     program->health.ignore_image = start != NULL;
     w->disk_bytes = from->workload.disk_bytes;
+    w->machine = from->workload.machine;
     w->disposable = from->workload.disposable;
     w->n_disposable = from->workload.n_disposable;
     w->stop_timeout_ms = from->workload.stop_timeout_ms;

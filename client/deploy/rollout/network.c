@@ -4,11 +4,19 @@
 
 #include "client/cli/cluster_version.h"
 #include "proto/model/ports/subnet.h"
+#include "proto/model/service.h"
 #include "proto/model/software.h"
 
-static bool uses_host_network(const Fly__V1__Workload *w)
+/* It uses the network of its host, or of another service. */
+static bool borrows_network(const Fly__V1__Workload *w)
 {
-    return w->container != NULL && w->container->host_network;
+    return (w->container != NULL && w->container->host_network) ||
+           service_joins_network(w->service);
+}
+
+static bool has_own_network(const Fly__V1__AppProcess *p)
+{
+    return !p->host_network && !service_joins_network(p->service);
 }
 
 bool deploy_network_is_routed(const struct deploy_target *t)
@@ -36,7 +44,7 @@ static uint32_t subnet_of_app(const struct deploy_target *t)
         if (t->live->processes[i]->subnet != 0) {
             return t->live->processes[i]->subnet;
         }
-        relayed = relayed || !t->live->processes[i]->host_network;
+        relayed = relayed || has_own_network(t->live->processes[i]);
     }
     return !relayed && cluster_version_reaches(t->command, SOFTWARE_ADDRESSES) ? PRIVATE_SUBNET : 0;
 }
@@ -49,10 +57,11 @@ static void set_subnets(struct deploy_target *t)
 
     for (size_t i = 0; i < t->process_count; i++) {
         const Fly__V1__AppProcess *live = deploy_target_live(t, t->processes[i].name);
-        const bool keeps = t->network == DEPLOY_NETWORK_KEEP && live != NULL && !live->host_network;
+        const bool keeps =
+            t->network == DEPLOY_NETWORK_KEEP && live != NULL && has_own_network(live);
         Fly__V1__Workload *w = &t->processes[i].program->workload;
-        w->subnet = uses_host_network(w) ? 0 : keeps ? live->subnet : of_app;
-        applies = applies || !uses_host_network(w);
+        w->subnet = borrows_network(w) ? 0 : keeps ? live->subnet : of_app;
+        applies = applies || !borrows_network(w);
     }
     if (t->release_command.program != NULL) {
         t->release_command.program->workload.subnet = t->processes[0].program->workload.subnet;

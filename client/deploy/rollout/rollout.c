@@ -367,6 +367,7 @@ static bool is_live(struct deploy_target *t)
         const struct deploy_process *p = &t->processes[i];
         const Fly__V1__AppProcess *live = find_live(t, i);
         same = live != NULL && strcmp(live->digest, p->digest) == 0 &&
+               strcmp(live->machine, p->program->workload.machine) == 0 && /* a restore drops it */
                (!p->from_compose || p->one_off == (live->one_off != 0)) &&
                same_dependencies(live->service, p->program->workload.service);
     }

@@ -10,8 +10,11 @@
 #include "client/deploy/kept/publishing.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/time_zone.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/container/host_access.h"
+#include "proto/model/local_cron.h"
+#include "proto/model/service.h"
 
 enum {
     HOST_NAME_SIZE = 256,
@@ -126,7 +129,8 @@ bool deploy_spec_is_host_bound(const Fly__V1__Workload *w)
     paths.n_host_paths = w->container->n_host_paths;
     paths.devices = w->container->devices;
     paths.n_devices = w->container->n_devices;
-    return w->container->host_network || deploy_spec_needs_permission(&paths);
+    return w->container->host_network || service_has_shared_network(w->service) ||
+           deploy_spec_needs_permission(&paths);
 }
 
 /* A rollout waits for a service as long as Docker would wait to call it unhealthy. */
@@ -210,6 +214,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->web = w->port != 0;
     out->sleep_ms = w->sleep_ms;
     out->subnet = w->subnet;
+    out->machine = w->machine;
     out->slice = p->slice;
     out->takes_files = p->takes_files_of != NULL;
     out->refused_by = p->refused_by;
@@ -320,6 +325,30 @@ static void describe_schedules(Fly__V1__AppRelease *out, const struct variables 
     }
 }
 
+/* A Compose file may state the zone in any service, since it does not name the main one. */
+static void describe_time_zone(Fly__V1__AppRelease *out, const struct deploy_target *t)
+{
+    struct zone_offsets offsets;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        const Fly__V1__Workload *w = &t->processes[i].program->workload;
+        if (w->time_zone[0] == '\0' || (i > 0 && w->service == NULL)) {
+            continue;
+        }
+        if (out->time_zone[0] != '\0' && strcmp(out->time_zone, w->time_zone) != 0) {
+            command_usage("the schedules of an app have one time zone, but the service %s has %s, "
+                          "and another has %s",
+                          t->processes[i].name, w->time_zone, out->time_zone);
+        }
+        out->time_zone = w->time_zone;
+    }
+    if (out->time_zone[0] != '\0' &&
+        time_zone_offsets(out->time_zone, session_wall_ms(&t->command->session), &offsets)) {
+        out->zone_offsets = deploy_allocate(LOCAL_CRON_OFFSETS_SIZE);
+        local_cron_format_offsets(&offsets, out->zone_offsets);
+    }
+}
+
 static Fly__V1__AppRelease *describe_release(struct deploy_target *t)
 {
     Fly__V1__AppRelease *out = deploy_allocate(sizeof *out);
@@ -337,6 +366,7 @@ static Fly__V1__AppRelease *describe_release(struct deploy_target *t)
     }
     out->external_volumes = deploy_spec_external(t, &out->n_external_volumes);
     describe_schedules(out, &t->processes[0].program->variables);
+    describe_time_zone(out, t);
     return out;
 }
 

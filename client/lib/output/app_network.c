@@ -2,10 +2,14 @@
 
 #include <string.h>
 
+#include "proto/model/service.h"
 #include "proto/model/vmid.h"
 
 const char *app_network_of_process(const Fly__V1__AppProcess *process)
 {
+    if (service_joins_network(process->service)) {
+        return "shared";
+    }
     return process->host_network ? "host" : process->subnet != 0 ? "routed" : "relayed";
 }
 
@@ -20,7 +24,8 @@ const char *app_network_of_release(const Fly__V1__AppRelease *release)
     for (size_t i = 0; i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
         routed = routed || p->subnet != 0;
-        relayed = relayed || (p->subnet == 0 && !p->host_network);
+        relayed =
+            relayed || (p->subnet == 0 && !p->host_network && !service_joins_network(p->service));
     }
     return routed && relayed ? "mixed" : routed ? "routed" : relayed ? "relayed" : "host";
 }

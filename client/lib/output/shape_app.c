@@ -161,6 +161,7 @@ static json_t *process_of(const Fly__V1__App *app, const Fly__V1__AppProcess *pr
         "private_address", text_or_null(app_network_name_address(app, process, address)));
 
     (void)shape_reservation(object, RESERVATION_OF(process));
+    (void)json_object_set_new(object, "machine", text_or_null(process->machine));
     return object;
 }
 
@@ -236,7 +237,7 @@ static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *stat
     const Fly__V1__AppRelease *release =
         shape_app_release(app) != NULL ? shape_app_release(app) : &none;
     return json_pack(
-        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s?,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s?}", "name",
+        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s?,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s?,s:o}", "name",
         shape_text(app->name), "owner", shape_text(app->owner), "release", number(release->number),
         "revision", number(app->revision), "stopped", app->stopped, "source",
         text_or_null(release->source), "region", text_or_null(release->region), "failover",
@@ -246,7 +247,8 @@ static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *stat
         rollout_of(app->rollout), "collaborators", texts(app->collaborators, app->n_collaborators),
         "follow", follow_of(app->follow), "protection",
         protection_of(status != NULL ? shape_app_protection(status) : app->protection), "network",
-        app_network_of_release(release));
+        app_network_of_release(release), "time_zone",
+        shape_text(release->time_zone[0] != '\0' ? release->time_zone : "UTC"));
 }
 
 static json_t *url_of(const Fly__V1__AppStatus *status)
@@ -269,8 +271,9 @@ static json_t *url_of(const Fly__V1__AppStatus *status)
 
 static json_t *problems_of(const Fly__V1__AppHealth *health)
 {
-    static const char *const kinds[] = {"unknown", "replicas", "path",    "restarts", "disk",
-                                        "memory",  "schedule", "stopped", "flapping", "requests"};
+    static const char *const kinds[] = {"unknown",  "replicas", "path",     "restarts",
+                                        "disk",     "memory",   "schedule", "stopped",
+                                        "flapping", "requests", "machine"};
     json_t *array = json_array();
 
     for (size_t i = 0; health != NULL && i < health->n_problems; i++) {

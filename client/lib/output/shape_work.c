@@ -65,6 +65,9 @@ json_t *shape_job(const Fly__V1__WorkJob *job)
         FLY_CHECK(json_object_set_new(object, "plan", shape_text(job->plan)) == 0 &&
                   json_object_set_new(object, "times", shape_text(job->times)) == 0);
     }
+    if (job->utc_offset[0] != '\0') {
+        FLY_CHECK(json_object_set_new(object, "utc_offset", shape_text(job->utc_offset)) == 0);
+    }
     if (job->data.len > 0) {
         set_bytes(object, "data", job->data);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/apps/core/machine.h"
 #include "node/apps/core/unit.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
@@ -105,7 +106,7 @@ const char *place_missing_runtime(const struct app_view *v, const Fly__V1__AppPr
 
 /* The later an obstacle, the nearer the host is to taking the replica. */
 enum obstacle {
-    OBSTACLE_OTHER_HOST, /* the volumes are elsewhere, or the host's region is excluded */
+    OBSTACLE_OTHER_HOST, /* the volumes or the machine are elsewhere, or the region is excluded */
     OBSTACLE_ARCH,
     OBSTACLE_RUNTIME,
     OBSTACLE_ACCESS,
@@ -125,9 +126,14 @@ static enum obstacle obstacle_of(const Fly__V1__App *app, const struct app_view 
     if (p->slice != 0 ? p->slice != host->slice : host->forgotten) {
         return OBSTACLE_OTHER_HOST;
     }
+    const bool follows_volumes = p->slice != 0 && app_release_of(app, p) == app->current;
+    if (!follows_volumes && !machine_allows(p, host) && (up != NULL || p->slice == 0)) {
+        return OBSTACLE_OTHER_HOST;
+    }
     if (up == NULL) {
-        return p->slice != 0 || host->away_ms < APP_HEAL_MS ? OBSTACLE_UNREACHABLE
-                                                            : OBSTACLE_OTHER_HOST;
+        return p->slice != 0 || p->machine[0] != '\0' || host->away_ms < APP_HEAL_MS
+                   ? OBSTACLE_UNREACHABLE
+                   : OBSTACLE_OTHER_HOST;
     }
     if (place_region_rank(app_release_of(app, p)->region, up->region) == PLACE_NO_REGION) {
         return OBSTACLE_OTHER_HOST;
@@ -318,6 +324,14 @@ static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
             "request a smaller replica, or destroy another VM on that machine",
             "machine %s has the app's volume and only %s for it, not %s", host->name, most, asked);
     }
+    if (p->machine[0] != '\0') {
+        return app_refuse(out, too_small ? FLY_FAILED_PRECONDITION : FLY_RESOURCE_EXHAUSTED,
+                          too_small ? FLY__V1__REASON__REASON_TOO_LARGE
+                                    : FLY__V1__REASON__REASON_REGION_FULL,
+                          "request less, or free capacity on that machine",
+                          "%s must run on machine %s, which has only %s left, not %s", p->name,
+                          p->machine, most, asked);
+    }
     if (too_small) {
         return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE,
                           "request smaller replicas",
@@ -357,6 +371,29 @@ static const struct app_host *nearest(const Fly__V1__App *app, const struct app_
     return found;
 }
 
+static bool explain_machine(const struct app_view *v, const Fly__V1__AppProcess *p,
+                            const char *region, struct app_refusal *out)
+{
+    const Fly__V1__Reason full = FLY__V1__REASON__REASON_REGION_FULL;
+    const struct app_host *host = machine_find(v, p->machine);
+
+    if (host == NULL) {
+        return app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                          "`flyrpc machines` lists the hosts; change or unset the setting machine",
+                          "%s must run on machine %s, which is not an available host", p->name,
+                          p->machine);
+    }
+    if (p->slice != 0 && p->slice != host->slice) {
+        return app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                          "unset the setting machine, use `flyrpc volume move`, and set it again",
+                          "%s must run on machine %s, but the volumes that it needs are on %s",
+                          p->name, p->machine, view_host(v, p->slice)->name);
+    }
+    return app_refuse(out, FLY_FAILED_PRECONDITION, full, "change the region, or the machine",
+                      "%s must run on machine %s, which is not in region %s", p->name, p->machine,
+                      region);
+}
+
 bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
                    struct app_refusal *out)
 {
@@ -366,6 +403,9 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
 
     switch (host != NULL ? obstacle_of(app, v, p, host) : OBSTACLE_OTHER_HOST) {
     case OBSTACLE_OTHER_HOST:
+        if (p->machine[0] != '\0') {
+            return explain_machine(v, p, region, out);
+        }
         if (p->slice != 0) {
             return app_refuse(out, FLY_FAILED_PRECONDITION, full,
                               "`flyrpc volume list` shows where volumes are",
@@ -437,6 +477,11 @@ void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
         (void)snprintf(out, size,
                        "host %s is unreachable, and may have run the release command in part",
                        host->name);
+        return;
+    }
+    if (p->machine[0] != '\0' && p->n_volumes == 0) {
+        (void)snprintf(out, size, "host %s is unreachable, and is the machine of %s", host->name,
+                       p->name);
         return;
     }
     if (!app_is_pinned(p) && !stays && place_choose(app, v, p, host->slice) == 0) {

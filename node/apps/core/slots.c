@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/apps/core/machine.h"
 #include "node/apps/core/place.h"
 #include "node/apps/core/snapshots.h"
 
@@ -390,8 +391,10 @@ bool slots_vacate(struct app_draft *d, const struct app_view *v, const Fly__V1__
                   uint32_t slice)
 {
     const struct work w = work_of(d, v, p, 0);
+    const bool stays =
+        app_is_pinned(p) || (p->machine[0] != '\0' && machine_allows(p, view_host(v, slice)));
 
-    for (size_t i = d->app.n_slots; i-- > 0 && !app_is_pinned(p);) {
+    for (size_t i = d->app.n_slots; i-- > 0 && !stays;) {
         if (is_its(&w, i) && d->slots[i].slice == slice && d->slots[i].state == ACTIVE &&
             !move(&w, i, LEAVING, "its host is being drained")) {
             return false;

@@ -8,6 +8,7 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/service.h"
 
 /* Users and groups from here on are nobody's on most hosts. */
 #define IDS_MIN UINT32_C(0x70000000)
@@ -73,13 +74,13 @@ enum fly_status allot_port(struct local *l, struct fly_error *error)
 }
 
 /* The kernel shows a Unix socket's peer by its host ID, so services that can meet at a socket in a
- * volume or a host path need the same range. */
+ * volume or a host path need the same range. So do those that share a network namespace. */
 static void join_app(struct local *l, const Fly__V1__Workload *w)
 {
     const bool mounts =
         w->n_volumes > 0 || (w->container != NULL && w->container->n_host_paths > 0);
 
-    if (w->service == NULL || !mounts) {
+    if (w->service == NULL || !(mounts || service_has_shared_network(w->service))) {
         return;
     }
     const char *app = w->release != NULL ? w->release->app : w->service->app;

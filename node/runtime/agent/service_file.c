@@ -1,7 +1,10 @@
 #include "node/runtime/agent/service_file.h"
 
 #include <ctype.h>
+#include <sodium.h>
+#include <string.h>
 
+#include "proto/base/id.h"
 #include "proto/model/service.h"
 
 static const char *lower(const char *name, char out[static SERVICE_NAME_MAX + 1])
@@ -31,6 +34,29 @@ static json_t *encode_networks(const Fly__V1__Service *s)
     return networks;
 }
 
+/* For node/runtime/keeper/net/shared_network.h. The key tells apart users, apps and namespaces. */
+static void add_shared_network(json_t *vm, const Fly__V1__Workload *w)
+{
+    const Fly__V1__Service *s = w->service;
+    const char *const parts[] = {w->owner, s->app, service_network_owner(s)};
+    json_t *service = json_object_get(vm, "service");
+    uint8_t hash[crypto_generichash_BYTES_MIN];
+    char key[2 * sizeof hash + 1];
+    crypto_generichash_state state;
+
+    (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        (void)crypto_generichash_update(&state, (const uint8_t *)parts[i], strlen(parts[i]) + 1);
+    }
+    (void)crypto_generichash_final(&state, hash, sizeof hash);
+    fly_hex_encode(hash, sizeof hash, key);
+    (void)json_object_set_new(service, "network_key", json_string(key));
+    if (service_joins_network(s)) {
+        (void)json_object_set_new(service, "network_of", json_string(s->network_of));
+        (void)json_object_set_new(json_object_get(vm, "container"), "joins_network", json_true());
+    }
+}
+
 void service_file_add(json_t *vm, const Fly__V1__Workload *w)
 {
     const Fly__V1__Service *s = w->service;
@@ -49,6 +75,9 @@ void service_file_add(json_t *vm, const Fly__V1__Workload *w)
                                         "replica", w->release != NULL, "max_restarts",
                                         (json_int_t)s->max_restarts, "networks", encode_networks(s),
                                         "links", links));
+    if (service_has_shared_network(s)) {
+        add_shared_network(vm, w);
+    }
     if (s->n_depends_on > 0) { /* for stop-vms */
         (void)json_object_set_new(vm, "dependent", json_true());
     }

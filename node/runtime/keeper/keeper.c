@@ -12,6 +12,7 @@
 #include "node/runtime/keeper/private_net/name_files.h"
 #include "node/runtime/keeper/private_net/service_life.h"
 #include "node/runtime/keeper/requests.h"
+#include "node/runtime/keeper/sharing.h"
 #include "node/runtime/keeper/status.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -185,7 +186,7 @@ static void on_disk(struct disk *disk, const char *words)
     struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
     struct fly_error error;
 
-    enum fly_status status = ethernet_claim(&k->run.ethernet, &error);
+    enum fly_status status = run_claim_network(&k->run, &error);
     status = status == FLY_OK ? root_open(&k->root, &k->vm, &error) : status;
     if (status == FLY_ABORTED) {
         life_health(&k->life, false, error.text);
@@ -224,7 +225,7 @@ static void on_running(struct run *run)
     disk_watch(&k->disk);
     volume_links_watch(&k->root.links);
     memory_watch_begin(&k->memory);
-    if (!k->vm.container.host_network) {
+    if (!vm_container_borrows_network(&k->vm.container)) {
         private_links_open(&k->links);
     }
     k->stats.started_ms = fly_clock_wall_ms();
@@ -299,11 +300,6 @@ static void dial_in(struct relay *relay, struct dial *dial, int caller)
 static bool vm_lives(const struct ctl *ctl)
 {
     return run_lives(&FLY_CONTAINER(ctl, struct keeper, ctl)->run);
-}
-
-static const char *tell_state(struct ctl *ctl)
-{
-    return FLY_CONTAINER(ctl, struct keeper, ctl)->line;
 }
 
 static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64_t turn)
@@ -398,6 +394,7 @@ static bool open_parts(struct keeper *k)
                           .refused = on_refused,
                           .ended = on_ended,
                           .cleaned = on_cleaned};
+    sharing_init(k);
     health_init(&k->health, &k->run, on_health);
     k->ctl = (struct ctl){.loop = &k->loop,
                           .children = &k->children,
@@ -411,7 +408,7 @@ static bool open_parts(struct keeper *k)
                           .lease = &k->lease,
                           .inbound = &k->links.inbound,
                           .vm_lives = vm_lives,
-                          .state = tell_state,
+                          .state = status_line,
                           .want = on_want};
     k->stats = (struct stats){.loop = &k->loop,
                               .children = &k->children,

@@ -5,6 +5,7 @@
  *
  *   lock        locked while a keeper lives, with its pid for people; free means that none does
  *   ctl         the socket for commands (ctl.h)
+ *   network.KEY the socket at which other services get its network (shared_network.h)
  *   state.json  the VM's state (state.h)
  *   start       whether the starting program writes to its volumes (start_watch.h)
  *   log.0 log.1 what the VM printed, and what the keeper did (ring.h)

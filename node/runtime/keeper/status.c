@@ -205,3 +205,8 @@ void status_init(struct keeper *k)
                                     .cgroup = &k->cgroup};
     start_watch_init(&k->start);
 }
+
+const char *status_line(struct ctl *ctl)
+{
+    return FLY_CONTAINER(ctl, struct keeper, ctl)->line;
+}

@@ -18,5 +18,7 @@ void status_check_limits_soon(struct keeper *k);
 void status_disk_blocked(struct disk *disk, bool restart);
 /* Takes a last look at the limits. The caller publishes the state. */
 void status_run_ended(struct keeper *k, struct life_end end);
+/* The present state, for the keeper that has this `ctl`. */
+const char *status_line(struct ctl *ctl);
 
 #endif

@@ -30,6 +30,9 @@ def flyrpc(*words, code=0):
     return done.stdout if code == 0 else done.stderr
 
 
+MACHINE = json.loads(flyrpc("machines", "--json"))[0]["name"]
+
+
 def http(path, body=None, status=200):
     """Bytes are an upload."""
     uploads = isinstance(body, bytes)
@@ -49,6 +52,8 @@ def http(path, body=None, status=200):
 def example(row):
     if row["name"] == "arch":
         return {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
+    if row["name"] == "machine":
+        return MACHINE
     return row["example"] or {"choice": (row["value_name"] or "").split("|")[0], "variables": "A=b"}.get(row["type"], "x")
 
 

@@ -1,4 +1,5 @@
 """Deploys the image app and the directory app, and changes their ports, mounts and schedules."""
+import json
 from copy import deepcopy
 
 from driver import Request
@@ -141,3 +142,18 @@ def set_schedule(t):
         app.schedules[name] = f"{t.step['id'] % 60} 3 29 2 *"
         line = app.schedules[name] + " true"
         reconfigure(t, "schedule", f"{name}={line}", "schedules", {"set": {name: line}})
+
+
+@operation(weight=0)
+def set_machine_or_zone(t):
+    """Several hosts would need a model of placement."""
+    t.require(len(t.cluster.hosts) == 1)
+    app, key = t.pick_app("cache", "site"), t.pick("setting", ["machine", "time_zone"])
+    option, choices = key.replace("_", "-"), app.release.choices
+    if key in choices:
+        del choices[key]
+        reconfigure(t, "unset", option, "settings", {"unset": [key]})
+        return
+    machines = json.loads(t.driver.output("admin", "machines", "--json"))
+    choices[key] = machines[0]["name"] if key == "machine" else t.pick("zone", ["Europe/Berlin", "Asia/Kathmandu"])
+    reconfigure(t, option, choices[key], "settings", {key: choices[key]})

@@ -28,7 +28,7 @@
 <section class="sect" aria-labelledby="schedules-title" data-list="schedules">
   <div class="bar">
     <h2 id="schedules-title">Schedules</h2>
-    <span class="muted small">times are in UTC; <a href="/work">Queues</a> lists the runs</span>
+    <span class="muted small">times are in {page.detail?.time_zone ?? 'UTC'}; <a href="/work">Queues</a> lists the runs</span>
     <Act class="slim end" denied={blocked} onpress={() => ask(setting)} data-add>Add a schedule…</Act>
   </div>
   <ul class="items">

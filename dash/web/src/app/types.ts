@@ -63,6 +63,7 @@ export interface Detail {
   readonly processes: readonly Process[]
   readonly replicas: readonly Replica[]
   readonly schedules: readonly { readonly name: string; readonly times: string }[]
+  readonly time_zone: string
   readonly rollout: { readonly release: number; readonly phase: string; readonly by: string | null } | null
   readonly history: readonly AppEvent[]
   readonly published: readonly Published[]

@@ -70,7 +70,7 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
     if (!reservation_ok(p->cores, p->memory_bytes, RESERVATION_OF(p))) {
         return INVALID(refusal, "the reservation of process %s does not match its size", p->name);
     }
-    if (!is_short_line(p->arch) || !is_short_line(p->probe_host) ||
+    if (!is_short_line(p->arch) || !is_short_line(p->machine) || !is_short_line(p->probe_host) ||
         !are_short_lines(p->volumes, p->n_volumes, WORKLOAD_VOLUMES_MAX) ||
         !are_short_lines(p->read_only_volumes, p->n_read_only_volumes, WORKLOAD_VOLUMES_MAX) ||
         !are_short_lines(p->links, p->n_links, WORKLOAD_LINKS_MAX) ||
@@ -116,6 +116,25 @@ static bool check_service(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
            INVALID(refusal, "the service of process %s names another app or process", p->name);
 }
 
+static bool check_shared_network(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p,
+                                 struct app_refusal *refusal)
+{
+    if (!service_has_shared_network(p->service)) {
+        return true;
+    }
+    const char *name = service_network_owner(p->service);
+    const Fly__V1__AppProcess *owner = app_process_named(release, name);
+    if (!p->host_bound || owner == NULL || owner->service == NULL ||
+        !owner->service->shares_network) {
+        return INVALID(refusal,
+                       "%s uses the network of %s, which does not share it in this release",
+                       p->name, name);
+    }
+    return owner->count <= 1 ||
+           INVALID(refusal, "%s is limited to one replica, because other services use its network",
+                   name);
+}
+
 static bool check_processes(const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal)
 {
     const Fly__V1__AppRelease *release = q->rollout->release;
@@ -124,7 +143,8 @@ static bool check_processes(const Fly__V1__ChangeAppRequest *q, struct app_refus
 
     for (size_t i = 0; i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
-        if (!check_process(q, p, refusal) || !check_service(q, p, refusal)) {
+        if (!check_process(q, p, refusal) || !check_service(q, p, refusal) ||
+            !check_shared_network(release, p, refusal)) {
             return false;
         }
         count += p->count;

@@ -6,6 +6,7 @@
 #include "node/apps/core/decide/change_parts.h"
 #include "node/apps/core/decide/rollout.h"
 #include "node/apps/core/in_place.h"
+#include "node/apps/core/machine.h"
 #include "node/apps/core/services/depends.h"
 #include "node/apps/core/services/services.h"
 #include "node/apps/core/services/volume_group.h"
@@ -86,13 +87,26 @@ static bool restrict_region(const struct change *c)
     return true;
 }
 
+/* The services that use their host stay together, so the machine of one decides for all. */
+static bool wants_other_machine(const struct change *c, uint32_t slice)
+{
+    for (size_t i = 0; i < c->d->next.pb.n_processes; i++) {
+        const Fly__V1__AppProcess *p = &c->d->next.processes[i];
+        if (p->host_bound && !machine_allows(p, view_host(c->v, slice))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A volume that a release already uses stays on its host, whatever the request says. */
 static void inherit_host(const struct change *c, Fly__V1__AppProcess *p,
                          const Fly__V1__AppRelease *from)
 {
     for (size_t i = 0; from != NULL && i < from->n_processes; i++) {
         const Fly__V1__AppProcess *other = from->processes[i];
-        const bool may_leave = p->n_volumes == 0 && app_is_refused_by(p, other->slice);
+        const bool may_leave = p->n_volumes == 0 && (app_is_refused_by(p, other->slice) ||
+                                                     wants_other_machine(c, other->slice));
         const bool is_lost = c->q->restore != NULL ? change_host_is_given_up(c, other->slice)
                                                    : view_host(c->v, other->slice)->forgotten;
         if (other->slice != 0 && app_share_a_volume(p, other) && !may_leave && !is_lost) {
@@ -308,6 +322,11 @@ static bool set_count(const struct change *c, const Fly__V1__AppCount *count)
             c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, NULL,
             "%s has a volume and is limited to one replica: replicas cannot share a volume",
             d->app.name);
+    }
+    if (named->service != NULL && named->service->shares_network && count->count > 1) {
+        return app_refuse(
+            c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, NULL,
+            "%s is limited to one replica, because other services use its network", named->name);
     }
     d->current.processes[named - d->current.processes].count = count->count;
     return true;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/core/decide/change_protect.h"
+#include "node/apps/core/machine.h"
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/standby/hosts.h"
 #include "node/apps/core/standby/members.h"
@@ -24,17 +25,11 @@
 
 /* --- hosts --- */
 
-static bool has_name(const struct app_host *host, const char *name)
-{
-    return strcmp(host->name, name) == 0 ||
-           (host->up != NULL && strcmp(host->up->machine, name) == 0);
-}
-
 /* NULL after a refusal. */
 static const struct app_host *find_host(const struct change *c, const char *name)
 {
     for (size_t i = 0; i < c->v->host_count; i++) {
-        if (has_name(&c->v->hosts[i], name)) {
+        if (machine_has_name(&c->v->hosts[i], name)) {
             return &c->v->hosts[i];
         }
     }
@@ -86,11 +81,12 @@ static Fly__V1__AppStandby *entry_to_join(const struct change *c, const struct v
     const Fly__V1__StandbyChange *q = c->q->standby;
     const Fly__V1__AppRelease *release = c->d->app.current;
     Fly__V1__AppStandby *entry = regroup_entry_on(c->d, group->slice);
-    bool joins = q->action == ACTION(ON) && c->v->may_regroup && entry != NULL &&
-                 view_host(c->v, group->slice)->up != NULL &&
-                 entry->n_volumes + group->count <= STANDBY_VOLUMES_MAX &&
-                 !(q->no_failover && entry->failover_s != 0) &&
-                 (q->machine[0] == '\0' || has_name(view_host(c->v, entry->standby), q->machine));
+    bool joins =
+        q->action == ACTION(ON) && c->v->may_regroup && entry != NULL &&
+        view_host(c->v, group->slice)->up != NULL &&
+        entry->n_volumes + group->count <= STANDBY_VOLUMES_MAX &&
+        !(q->no_failover && entry->failover_s != 0) &&
+        (q->machine[0] == '\0' || machine_has_name(view_host(c->v, entry->standby), q->machine));
 
     for (size_t i = 0; joins && i < group->count; i++) {
         joins = false;
@@ -298,9 +294,15 @@ static bool move_to(const struct change *c, Fly__V1__AppStandby *entry, const ch
 {
     const struct app_host *host = is_settled(c, entry) ? choose_host(c, entry, name, true) : NULL;
     const char *left = members_left_behind(&c->d->app, c->v, entry, entry->n_volumes);
+    const Fly__V1__AppProcess *tied = members_find_tied(&c->d->app, c->v, entry);
 
     if (host == NULL) {
         return false;
+    }
+    if (tied != NULL && !machine_allows(tied, host)) {
+        return REFUSE(c, "first use `flyrpc apps set APP --unset machine`",
+                      "volume '%s' cannot move, because %s must run on machine %s",
+                      c->q->standby->volume, tied->name, tied->machine);
     }
     if (left != NULL) {
         return REFUSE(c, "run `flyrpc protect` first", "volume '%s' has not joined the standby yet",

@@ -163,7 +163,9 @@ static const char *find_obstacle(const Fly__V1__App *app, const struct app_view 
     if (app->rollout->command != NULL && snapshot_is_mounted_by(snapshot, app->rollout->command)) {
         return "the release command has run beside the previous release";
     }
-    return users->host_bound ? "the service uses paths, devices or the network of its host" : NULL;
+    return users->host_bound
+               ? "the service uses paths, devices or the network of its host, or shares a network"
+               : NULL;
 }
 
 /* Returns whether the snapshot's host is asked to restore it. */

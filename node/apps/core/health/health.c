@@ -4,9 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/core/machine.h"
 #include "node/apps/core/ports.h"
 #include "node/apps/core/services/depends.h"
-#include "proto/model/cron.h"
+#include "proto/model/local_cron.h"
 
 #define KIND(name) FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_##name
 #define REASON(name) FLY__V1__VM_REASON__VM_REASON_##name
@@ -318,12 +319,20 @@ static void judge_replica(struct judge *j, const Fly__V1__AppReplica *r)
 
 /* --- schedules and stopped services --- */
 
-static bool is_stuck(const Fly__V1__AppSchedule *schedule, uint32_t running_s, int64_t wall_ms)
+static bool is_stuck(const struct judge *j, const Fly__V1__AppSchedule *schedule,
+                     uint32_t running_s)
 {
-    struct cron cron;
+    const int64_t wall_ms = j->v->wall_ms;
+    struct local_cron cron;
 
-    return running_s >= APP_RUN_LIMIT_S && cron_parse(schedule->times, &cron) &&
-           cron_next(&cron, wall_ms - (int64_t)running_s * 1000) <= wall_ms;
+    if (running_s < APP_RUN_LIMIT_S || !local_cron_parse(schedule->times, &cron)) {
+        return false;
+    }
+    /* These offsets are from the deploy, and may be wrong by an hour. */
+    (void)local_cron_parse_offsets(j->app->current->zone_offsets, &cron.offsets);
+    const int64_t slack_ms = cron.offsets.change_s != 0 ? 3600000 : 0;
+    return local_cron_next(&cron, wall_ms - (int64_t)running_s * 1000 + slack_ms) + slack_ms <=
+           wall_ms;
 }
 
 static void judge_schedule(struct judge *j, const Fly__V1__AppSchedule *schedule)
@@ -340,7 +349,7 @@ static void judge_schedule(struct judge *j, const Fly__V1__AppSchedule *schedule
     }
     if (found == NULL) {
         j->out->pb.knows_schedules = false;
-    } else if (is_stuck(schedule, found->running_s, j->v->wall_ms)) {
+    } else if (is_stuck(j, schedule, found->running_s)) {
         describe(add(j, KIND(SCHEDULE), WARNING, true), "to end the run: flyrpc restart",
                  j->app->name, "a run of the schedule %s has not ended after %u hours",
                  schedule->name, found->running_s / 3600);
@@ -348,6 +357,12 @@ static void judge_schedule(struct judge *j, const Fly__V1__AppSchedule *schedule
         describe(add(j, KIND(SCHEDULE), WARNING, !found->interrupted),
                  "fix the command; to run it again now: flyrpc work retry", found->failed_job,
                  "the last run of the schedule %s failed: %s", schedule->name, found->error);
+    } else if (found->lacks_time_zone[0] != '\0') {
+        describe(add(j, KIND(SCHEDULE), WARNING, true), "install or update the package tzdata on",
+                 found->lacks_time_zone,
+                 "the schedule %s may miss a change of daylight saving time: node %s lacks the "
+                 "time zone %s",
+                 schedule->name, found->lacks_time_zone, j->app->current->time_zone);
     }
 }
 
@@ -359,6 +374,17 @@ static void judge_stopped(struct judge *j, const Fly__V1__AppProcess *p)
         (void)snprintf(service, sizeof service, "%s/%s, or scale it to 0", j->app->name, p->name);
         describe(add(j, KIND(STOPPED), WARNING, false), "flyrpc start", service,
                  "the service %s is stopped", p->name);
+    }
+}
+
+static void judge_machine(struct judge *j, const Fly__V1__AppProcess *p)
+{
+    const struct app_host *host = machine_find_other(j->app, j->v, p);
+
+    if (host != NULL) {
+        describe(add(j, KIND(MACHINE), WARNING, false),
+                 "move its volumes back, or change the setting with flyrpc apps set", j->app->name,
+                 "%s runs on %s, although its machine is %s", p->name, host->name, p->machine);
     }
 }
 
@@ -375,6 +401,7 @@ static void judge_release(struct judge *j, const enum app_replica_state *states)
         if (j->status->desired > 0) {
             judge_stopped(j, release->processes[i]);
         }
+        judge_machine(j, release->processes[i]);
     }
     for (size_t i = 0; i < v->replica_count; i++) {
         const Fly__V1__AppReplica *r = v->replicas[i];

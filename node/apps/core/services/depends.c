@@ -290,8 +290,8 @@ static bool is_stranded(const Fly__V1__App *app, const struct app_view *v,
         const struct app_host *host = &v->hosts[i];
         lost += host->away_ms >= APP_HEAL_MS ? app_slots(app, p, host->slice, SLOTS_ACTIVE) : 0;
     }
-    return lost >= p->count &&
-           (p->host_bound || app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
+    return lost >= p->count && (p->host_bound || p->machine[0] != '\0' ||
+                                app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
 }
 
 static struct depends_wait judge(const Fly__V1__App *app, const struct app_view *v,

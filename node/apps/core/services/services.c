@@ -21,8 +21,8 @@ static const Fly__V1__AppProcess *find_same(const struct app_draft *d, const Fly
         strcmp(old->digest, p->digest) != 0) {
         return NULL;
     }
-    return old->slice == p->slice && old->cores == p->cores &&
-                   old->memory_bytes == p->memory_bytes &&
+    return old->slice == p->slice && strcmp(old->machine, p->machine) == 0 &&
+                   old->cores == p->cores && old->memory_bytes == p->memory_bytes &&
                    RESERVED_PB(old).millicores == RESERVED_PB(p).millicores &&
                    RESERVED_PB(old).memory_bytes == RESERVED_PB(p).memory_bytes &&
                    d->current.pb.failover == d->next.pb.failover &&

@@ -107,8 +107,8 @@ static bool choose_host(const struct group *g, const Fly__V1__AppProcess *first,
     if (chosen == 0 && place_choose(&g->d->app, g->v, barred, 0) != 0) {
         return app_refuse(refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL,
                           "`flyrpc machines` lists the hosts",
-                          "%s shares a volume or host access with other services, and no single "
-                          "host can run them all",
+                          "%s shares a volume, a network or host access with other services, and "
+                          "no single host can run them all",
                           barred->name);
     }
     set_host(g, chosen);

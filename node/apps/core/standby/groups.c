@@ -1,4 +1,5 @@
 #include "node/apps/core/standby/groups.h"
+#include "proto/model/service.h"
 
 static bool has_any(const Fly__V1__AppProcess *p, char *const *names, size_t count)
 {
@@ -8,6 +9,19 @@ static bool has_any(const Fly__V1__AppProcess *p, char *const *names, size_t cou
         }
     }
     return false;
+}
+
+/* Services that share a network need each other's host. */
+static bool needs_any(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p,
+                      char *const *names, size_t count)
+{
+    for (size_t i = 0; service_has_shared_network(p->service) && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *other = release->processes[i];
+        if (service_share_a_network(p->service, other->service) && has_any(other, names, count)) {
+            return true;
+        }
+    }
+    return has_any(p, names, count);
 }
 
 bool groups_add_name(struct volume_names *names, char *volume)
@@ -42,7 +56,7 @@ bool groups_find(const Fly__V1__AppRelease *release, const char *volume, struct 
         for (size_t i = 0; i < release->n_processes; i++) {
             const Fly__V1__AppProcess *p = release->processes[i];
             if ((app_names_include(p->volumes, p->n_volumes, volume) ||
-                 has_any(p, out->names, out->count)) &&
+                 needs_any(release, p, out->names, out->count)) &&
                 !add_volumes(p, out)) {
                 return false;
             }
@@ -78,7 +92,8 @@ static const char *left_behind(const Fly__V1__AppRelease *release, char *const *
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
         for (size_t k = 0; k < p->n_volumes && p->count > 0; k++) {
-            if (!app_names_include(volumes, count, p->volumes[k]) && has_any(p, volumes, count)) {
+            if (!app_names_include(volumes, count, p->volumes[k]) &&
+                needs_any(release, p, volumes, count)) {
                 return p->volumes[k];
             }
         }
@@ -119,6 +134,13 @@ const Fly__V1__AppStandby *groups_entry(const Fly__V1__App *app, uint64_t id)
 bool groups_include(const Fly__V1__AppStandby *entry, const Fly__V1__AppProcess *p)
 {
     return has_any(p, entry->volumes, entry->n_volumes);
+}
+
+bool groups_carry(const Fly__V1__AppRelease *release, const Fly__V1__AppStandby *entry,
+                  const Fly__V1__AppProcess *p)
+{
+    return p->n_volumes > 0 ? groups_include(entry, p)
+                            : needs_any(release, p, entry->volumes, entry->n_volumes);
 }
 
 bool groups_stand_by(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice)

@@ -31,6 +31,9 @@ bool groups_add_name(struct volume_names *names, char *volume);
 /* NULL is allowed for the app, and returned if it has no such entry. */
 const Fly__V1__AppStandby *groups_entry(const Fly__V1__App *app, uint64_t id);
 bool groups_include(const Fly__V1__AppStandby *entry, const Fly__V1__AppProcess *p);
+/* The same, or the process has no volumes and shares its network with one that is included. */
+bool groups_carry(const Fly__V1__AppRelease *release, const Fly__V1__AppStandby *entry,
+                  const Fly__V1__AppProcess *p);
 /* Whether the host has a standby of the process's volumes. */
 bool groups_stand_by(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice);
 /* Whether the group moves to its standby when its primary shuts down. */

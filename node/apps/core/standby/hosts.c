@@ -35,6 +35,7 @@ static const char *obstacle_for(const struct host_search *s, const Fly__V1__App 
         needs->millicores += (uint64_t)RESERVED_PB(&p).millicores * p.count;
         needs->memory_bytes += RESERVED_PB(&p).memory_bytes * p.count;
         p.slice = 0;
+        p.machine = (char *)(uintptr_t) ""; /* a copy protects the data on any host */
         if (s->needs_capacity && p.count > 0 && !place_fits(app, s->v, &p, host)) {
             return "has no capacity for the app, or cannot run it";
         }

@@ -7,6 +7,7 @@
 #include "node/apps/core/standby/standbys.h"
 #include "node/apps/core/unit.h"
 #include "proto/base/check.h"
+#include "proto/model/service.h"
 
 static const Fly__V1__App *database_of(const Fly__V1__App *app, const struct app_view *v,
                                        const Fly__V1__StandbyMember *member)
@@ -141,6 +142,37 @@ const char *members_left_behind(const Fly__V1__App *app, const struct app_view *
         volume = database != NULL ? groups_left_behind(database, entry, count) : NULL;
     }
     return volume;
+}
+
+static const Fly__V1__AppProcess *find_tied(const Fly__V1__App *app,
+                                            const Fly__V1__AppStandby *entry)
+{
+    const Fly__V1__AppRelease *release = app != NULL ? app_target(app) : NULL;
+    const Fly__V1__AppProcess *found = NULL;
+
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (!groups_carry(release, entry, p)) {
+            continue;
+        }
+        if (p->machine[0] != '\0') {
+            return p;
+        }
+        found = service_has_shared_network(p->service) ? p : found;
+    }
+    return found;
+}
+
+const Fly__V1__AppProcess *members_find_tied(const Fly__V1__App *app, const struct app_view *v,
+                                             const Fly__V1__AppStandby *entry)
+{
+    for (size_t i = 0; i < entry->n_members; i++) {
+        const Fly__V1__AppProcess *p = find_tied(database_of(app, v, entry->members[i]), entry);
+        if (p != NULL) {
+            return p;
+        }
+    }
+    return find_tied(app, entry);
 }
 
 /* --- leaving --- */

@@ -22,6 +22,10 @@ void members_record(struct app_draft *d, const struct app_view *v, Fly__V1__AppS
 /* As groups_left_behind, for the app and its databases. */
 const char *members_left_behind(const Fly__V1__App *app, const struct app_view *v,
                                 const Fly__V1__AppStandby *entry, size_t count);
+/* A process of the group that only a user may send to the standby's host, because of its machine
+ * or its shared network. One with a machine comes first. NULL: there is none. */
+const Fly__V1__AppProcess *members_find_tied(const Fly__V1__App *app, const struct app_view *v,
+                                             const Fly__V1__AppStandby *entry);
 
 bool members_are_steady(const Fly__V1__App *app, const struct app_view *v);
 /* Notes that the members have followed a new primary, and drops those that no longer belong. */

@@ -31,6 +31,9 @@ static enum promotion_obstacle find_obstacle(const Fly__V1__App *app, const stru
     if (members_left_behind(app, v, entry, groups_copied(entry, report)) != NULL) {
         return PROMOTION_LACKS_VOLUME;
     }
+    if (members_find_tied(app, v, entry) != NULL) {
+        return PROMOTION_TIED;
+    }
     if (entry->failover_s == 0) {
         return PROMOTION_NO_FAILOVER;
     }
@@ -62,6 +65,13 @@ struct promotion_verdict promotion_judge(const Fly__V1__App *app, const struct a
         return (struct promotion_verdict){PROMOTION_CLEAR, loss};
     }
     return (struct promotion_verdict){find_obstacle(app, v, entry, report, loss.verdict), loss};
+}
+
+bool promotion_obstacle_lasts(const Fly__V1__App *app, enum promotion_obstacle obstacle)
+{
+    const bool is_protected = app->protection != NULL && !app->protection->paused;
+
+    return obstacle == PROMOTION_TIED || (obstacle == PROMOTION_NO_FAILOVER && !is_protected);
 }
 
 /* --- texts --- */
@@ -151,6 +161,8 @@ void promotion_explain(const struct app_view *v, const Fly__V1__AppStandby *entr
         [PROMOTION_CLEAR] = "can fail over",
         [PROMOTION_NO_COPY] = "has no complete copy on another host that answers",
         [PROMOTION_LACKS_VOLUME] = "has a standby that lacks a volume of the same process",
+        [PROMOTION_TIED] =
+            "does not fail over, because its process has the setting machine or a shared network",
         [PROMOTION_NO_FAILOVER] = "has a standby without failover",
         [PROMOTION_SUSPENDED] = "cannot fail over until three nodes use etcd",
         [PROMOTION_NO_LEASE] = "is on a host that has no lease yet",

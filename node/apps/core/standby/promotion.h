@@ -16,6 +16,7 @@ enum promotion_obstacle {
     PROMOTION_CLEAR,
     PROMOTION_NO_COPY,      /* the standby's host does not answer, or has no complete copy */
     PROMOTION_LACKS_VOLUME, /* a process would start without one of its volumes */
+    PROMOTION_TIED,         /* see members_find_tied */
     PROMOTION_NO_FAILOVER,
     PROMOTION_SUSPENDED,
     PROMOTION_NO_LEASE, /* the primary has not confirmed one yet */
@@ -33,6 +34,8 @@ struct promotion_verdict {
  * promotion also needs a quorum without the primary, which this does not check. */
 struct promotion_verdict promotion_judge(const Fly__V1__App *app, const struct app_view *v,
                                          const Fly__V1__AppStandby *entry);
+/* Whether the obstacle stays until a user changes a setting. */
+bool promotion_obstacle_lasts(const Fly__V1__App *app, enum promotion_obstacle obstacle);
 /* Says why the verdict is not PROMOTION_CLEAR. If the primary is lost and a user could promote the
  * copy, the text has the amount and the command. */
 void promotion_explain(const struct app_view *v, const Fly__V1__AppStandby *entry,

@@ -91,6 +91,7 @@ static bool evacuates(const struct app_draft *d, const struct app_view *v,
            !standby->up->evacuating && report != NULL && entry_can_promote(entry, report) &&
            recent_failures(&d->app, v, entry) < EVACUATION_TRIES &&
            unit_deploying_member(v, &d->app, entry) == NULL &&
+           members_find_tied(&d->app, v, entry) == NULL &&
            members_left_behind(&d->app, v, entry, entry->n_volumes) == NULL;
 }
 

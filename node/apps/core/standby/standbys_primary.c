@@ -15,7 +15,7 @@ const Fly__V1__StandbyReport *standbys_report(const struct app_host *host, uint6
 
 static void repoint(struct app_draft *d, const Fly__V1__AppStandby *entry, Fly__V1__AppProcess *p)
 {
-    if (!groups_include(entry, p)) {
+    if (!groups_carry(app_release_of(&d->app, p), entry, p)) {
         return;
     }
     p->slice = entry->primary;
@@ -33,7 +33,7 @@ void standbys_repoint(struct app_draft *d, const Fly__V1__AppStandby *entry)
     for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
         Fly__V1__AppProcess *p = &d->current.processes[i];
         repoint(d, entry, p);
-        if (groups_include(entry, p)) {
+        if (groups_carry(app->current, entry, p)) {
             services_hold(d, p);
         }
     }

@@ -10,6 +10,7 @@
 #include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
+#include "proto/model/host_tie.h"
 
 enum { QUORUM_PEERS = 3 };
 
@@ -110,8 +111,7 @@ static void explain_verdict(const struct judge *j, const Fly__V1__AppStandby *en
 {
     const Fly__V1__StandbyReport *own = standbys_report(view_host(j->v, entry->primary), entry->id);
     const char *failure = own != NULL ? own->cause : "";
-    const bool is_protected = j->app->protection != NULL && !j->app->protection->paused;
-    const bool lasts = verdict->obstacle == PROMOTION_NO_FAILOVER && !is_protected;
+    const bool lasts = promotion_obstacle_lasts(j->app, verdict->obstacle);
     char text[APP_TEXT_SIZE];
 
     promotion_explain(j->v, entry, verdict, text);
@@ -334,6 +334,7 @@ static bool judge_process(const struct judge *j, const Fly__V1__AppProcess *p)
 {
     struct trial *t = &j->round->trial;
     const bool keeps_lease = !app_is_leased(j->app, p) || t->has_quorum;
+    char tie[HOST_TIE_SIZE];
 
     if (!app_is_pinned(p) &&
         (p->completed || (keeps_lease && find_runner(j->app, &t->view, p) != 0))) {
@@ -345,8 +346,8 @@ static bool judge_process(const struct judge *j, const Fly__V1__AppProcess *p)
         return true;
     }
     explain_volumes(j, p);
-    if (p->host_bound) {
-        object(j->out, RANK_REPLICA, "%s uses paths, devices or the network of its host", p->name);
+    if (host_tie_describe(p, tie) != NULL) {
+        object(j->out, RANK_REPLICA, "%s", tie);
     } else if (p->n_volumes == 0) {
         explain_replica(j, p);
     }

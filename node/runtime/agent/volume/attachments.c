@@ -13,6 +13,7 @@
 #include "node/runtime/keeper/fs/volume_image.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/service.h"
 #include "proto/model/workload.h"
 
 #define CONCURRENT "with-"
@@ -176,7 +177,8 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
     struct volume_holder holder;
     enum fly_status status = workload_check(description, &arena, &w, NULL, error);
 
-    if (status != FLY_OK || (w->n_volumes == 0 && w->release == NULL && !w->builder)) {
+    if (status != FLY_OK || (w->n_volumes == 0 && w->release == NULL && !w->builder &&
+                             !service_has_shared_network(w->service))) {
         return status;
     }
     if (strcmp(w->owner, subject) != 0) {

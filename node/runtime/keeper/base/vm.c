@@ -186,7 +186,7 @@ static enum fly_status unpack_container(struct vm *vm, struct fly_error *error)
     c->hostname = c->hostname[0] != '\0' ? c->hostname : vm->name;
     vm->processes_max = c->pids_limit > 0 ? (uint32_t)c->pids_limit : vm->processes_max;
     vm->ids = c->host_ids ? 0 : vm->ids;
-    vm->out = vm->out && !c->host_network;
+    vm->out = vm->out && !vm_container_borrows_network(c);
     vm->builder = json == NULL && json_object_get(vm->json, "builds_for") != NULL;
     c->no_new_privileges = c->no_new_privileges && !vm->builder; /* a RUN step may use sudo */
     return status;

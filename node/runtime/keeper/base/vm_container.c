@@ -49,6 +49,7 @@ enum fly_status vm_container_unpack(json_t *json, struct vm_container *out, stru
         .port_variable = json == NULL || is_set(json, "port_variable"),
         .privileged = is_set(json, "privileged"),
         .host_network = is_set(json, "host_network"),
+        .joins_network = is_set(json, "joins_network"),
         .host_ids = is_set(json, "host_ids"),
         .limit_millicores = (uint32_t)json_integer_value(json_object_get(json, "limit_millicores")),
         .dns = json_object_get(json, "dns"),

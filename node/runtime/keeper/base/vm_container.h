@@ -7,6 +7,7 @@
  *   "capabilities": ["CAP_CHOWN"]          the final set
  *   "ulimits": {"nofile": [1024, 4096]}    soft and hard
  *   "host_ids": true                       the VM has no user namespace
+ *   "joins_network": true                  it runs in another service's network namespace
  *   "host_paths", "devices": [{"source": "/srv/a", "path": "/a", "read_only": false,
  *                              "mapped": true, "create": true, "harmless": false}]
  */
@@ -29,6 +30,7 @@ struct vm_container {
     bool port_variable;
     bool privileged;
     bool host_network;
+    bool joins_network;
     bool host_ids;
     const char *hostname;
     json_int_t shm_bytes;
@@ -46,6 +48,12 @@ struct vm_container {
     const json_t *host_paths;
     const json_t *devices;
 };
+
+/* Whether the network belongs to the host or to another VM, so that the keeper leaves it alone. */
+static inline bool vm_container_borrows_network(const struct vm_container *c)
+{
+    return c->host_network || c->joins_network;
+}
 
 /* With a NULL `json`, *out describes a VM without these settings. */
 enum fly_status vm_container_unpack(json_t *json, struct vm_container *out,

@@ -24,7 +24,7 @@ struct inside {
     int home;               /* the keeper's namespace */
     int vm;                 /* -1: the VM has none now */
     bool ipv6;              /* replies from ::1 are routed (routes.h) */
-    bool on_host;           /* the VM uses the host's network, which must stay as it is */
+    bool on_host;           /* the network is the host's or another VM's, and must stay as it is */
     struct gate *gate;      /* that callers pass; or NULL */
     uint32_t address;       /* of eth0, in host byte order; 0: the VM has none */
     bool private_localhost; /* callers do not reach what listens only on localhost */

@@ -297,8 +297,9 @@ static json_t *ids(const struct vm *vm)
                      VM_IDS);
 }
 
-static json_t *namespaces(const struct vm *vm)
+static json_t *namespaces(const struct vm *vm, const struct bundle_host *host)
 {
+    const json_t *joined = json_object_get(host->access, "namespaces");
     const char *const types[] = {"pid",
                                  "ipc",
                                  "uts",
@@ -310,7 +311,8 @@ static json_t *namespaces(const struct vm *vm)
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(types); i++) {
         if (types[i] != NULL) {
-            (void)json_array_append_new(list, json_pack("{s:s}", "type", types[i]));
+            (void)json_array_append_new(list, json_pack("{s:s, s:O*}", "type", types[i], "path",
+                                                        json_object_get(joined, types[i])));
         }
     }
     return list;
@@ -319,7 +321,7 @@ static json_t *namespaces(const struct vm *vm)
 /* In the VM's own network, port 80 and ping need no capability. */
 static json_t *sysctls(const struct vm *vm)
 {
-    json_t *all = vm->container.host_network
+    json_t *all = vm_container_borrows_network(&vm->container)
                       ? json_object()
                       : json_pack("{s:s, s:s}", "net.ipv4.ip_unprivileged_port_start", "0",
                                   "net.ipv4.ping_group_range", "0 65535");
@@ -361,8 +363,9 @@ static json_t *confinement(const struct vm *vm)
 
 static json_t *linux_part(const struct vm *vm, const struct bundle_host *host)
 {
-    json_t *all = json_pack("{s:o, s:s, s:o, s:o}", "namespaces", namespaces(vm), "cgroupsPath",
-                            host->cgroup, "resources", resources(vm, host), "sysctl", sysctls(vm));
+    json_t *all =
+        json_pack("{s:o, s:s, s:o, s:o}", "namespaces", namespaces(vm, host), "cgroupsPath",
+                  host->cgroup, "resources", resources(vm, host), "sysctl", sysctls(vm));
 
     if (!vm->container.host_ids) {
         (void)json_object_update_new(

@@ -26,7 +26,7 @@ struct bundle_host {
     struct cgroup_limits limits;
     const char *cgroup;   /* as cgroupsPath has it */
     bool v2;              /* of cgroups */
-    const json_t *access; /* from host_mounts_open, or NULL */
+    const json_t *access; /* from host_mounts_open, with "namespaces" to join; or NULL */
     bool private_home;    /* from app_mounts_choose */
     bool shared_app;      /* from app_share_choose */
 };

@@ -184,6 +184,10 @@ static void let_go(struct run *run)
             refuse(run, "cannot add the route to the VM's address");
             return;
         }
+        if (!shared_network_offer(&run->shared, run->first.pid)) {
+            refuse(run, "cannot share the network with other services");
+            return;
+        }
         run->stage = RUN_RUNNING;
         run->running(run);
         (void)close(run->let_go);
@@ -288,6 +292,7 @@ static void finish(struct run *run)
     input_close(&run->input);
     output_close(run->output);
     inside_forget(&run->inside);
+    shared_network_leave(&run->shared);
     loop_close(run->loop, &run->told);
     if (run->let_go >= 0) {
         (void)close(run->let_go);
@@ -402,7 +407,7 @@ bool run_init(struct run *run)
     run->localhost = (struct localhost){
         .inside = &run->inside, .children = run->children, .changed = on_localhost_changed};
     localhost_init(&run->localhost, run->loop, run->output);
-    const bool ready = inside_init(&run->inside, run->vm->container.host_network);
+    const bool ready = inside_init(&run->inside, vm_container_borrows_network(&run->vm->container));
     ethernet_init(&run->ethernet, run->vm, &run->inside, run->loop);
     return ready;
 }
@@ -414,6 +419,12 @@ void run_clean(struct run *run)
         return;
     }
     dispose(run, RUN_CLEAN);
+}
+
+enum fly_status run_claim_network(struct run *run, struct fly_error *error)
+{
+    return run->vm->container.joins_network ? shared_network_join(&run->shared, error)
+                                            : ethernet_claim(&run->ethernet, error);
 }
 
 enum fly_status run_prepare(struct run *run, struct fly_error *error)
@@ -436,6 +447,10 @@ enum fly_status run_prepare(struct run *run, struct fly_error *error)
         output_say(run->output, note);
     }
     enum fly_status status = host_mounts_open(run->vm, run->output, &access, error);
+    if (status == FLY_OK && run->vm->container.joins_network) {
+        access = access != NULL ? access : json_object();
+        (void)json_object_set_new(access, "namespaces", shared_network_paths(&run->shared));
+    }
     if (access != NULL) {
         status = bundle_write(run->vm, run->cgroup, access, error);
     }

@@ -23,6 +23,7 @@
 #include "node/runtime/keeper/net/inside.h"
 #include "node/runtime/keeper/net/localhost.h"
 #include "node/runtime/keeper/net/outbound.h"
+#include "node/runtime/keeper/net/shared_network.h"
 #include "node/runtime/keeper/oci/cgroup.h"
 #include "node/runtime/keeper/oci/guard.h"
 #include "node/runtime/keeper/oci/input.h"
@@ -64,6 +65,7 @@ struct run {
     struct inside inside;
     struct ethernet ethernet;
     struct localhost localhost;
+    struct shared_network shared; /* the keeper initialises it */
     struct guard guard;
     struct input input;
     struct loop_watch told; /* flyinit's words; it ends when this is hung up */
@@ -79,6 +81,8 @@ struct run {
 bool run_init(struct run *run);
 /* Removes what an earlier keeper of this folder left; `cleaned` follows. */
 void run_clean(struct run *run);
+/* Reserves the VM's address, or finds the network that it joins. ABORTED: try again later. */
+enum fly_status run_claim_network(struct run *run, struct fly_error *error);
 /* Call it after root_open and before each run_begin. It mounts what a container gets of the host.
  */
 enum fly_status run_prepare(struct run *run, struct fly_error *error);

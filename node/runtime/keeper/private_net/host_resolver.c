@@ -149,7 +149,7 @@ static void put_words(FILE *file, const char *start, const char *between, const 
 
 char *host_resolver_override(char *text, const struct vm_container *c)
 {
-    const json_t *servers = c->host_network ? c->dns : NULL;
+    const json_t *servers = vm_container_borrows_network(c) ? c->dns : NULL;
     char *result = NULL;
     char *rest = NULL;
     size_t size = 0;

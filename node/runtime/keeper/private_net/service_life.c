@@ -11,7 +11,12 @@ enum { LISTEN_MS = 60000 }; /* for a service without a check of its own */
 
 void service_check_port(struct vm *vm)
 {
-    if (service_of(vm) != NULL && vm->port != 0 && strcmp(vm->health, "none") == 0) {
+    /* A service that joins the network may open the port, and may wait for this one's health. */
+    const bool others_listen = json_object_get(service_of(vm), "network_key") != NULL &&
+                               json_array_size(vm->check.command) > 0;
+
+    if (service_of(vm) != NULL && vm->port != 0 && strcmp(vm->health, "none") == 0 &&
+        !others_listen) {
         vm->health = "tcp";
         vm->check.policy.no_restart = true;
     }

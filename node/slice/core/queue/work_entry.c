@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/model/cron.h"
+#include "proto/model/local_cron.h"
 
 enum { MAGIC = 0xf2, VERSION = 1, COMMAND_HEAD_SIZE = 3, AWAY = 1, TIME_MAX_S = 2000000000 };
 
@@ -146,7 +146,7 @@ static bool get_body(struct fly_reader *r, struct work_command *c)
 {
     static const uint8_t none[WORK_KEY_NAME_SIZE];
     char nearest[WORK_NAME_SIZE];
-    struct cron cron;
+    struct local_cron cron;
 
     switch (c->type) {
     case WORK_PUT:
@@ -156,8 +156,8 @@ static bool get_body(struct fly_reader *r, struct work_command *c)
         get_job(r, c);
         fly_get_string8(r, c->plan, sizeof c->plan);
         fly_get_string8(r, c->times, sizeof c->times);
-        r->failed =
-            r->failed || memcmp(c->key, none, sizeof none) == 0 || !cron_parse(c->times, &cron);
+        r->failed = r->failed || memcmp(c->key, none, sizeof none) == 0 ||
+                    !local_cron_parse(c->times, &cron);
         return true;
     case WORK_LEASE:
         fly_get_string8(r, c->queue, sizeof c->queue);

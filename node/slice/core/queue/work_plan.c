@@ -6,7 +6,7 @@
 #include "node/slice/core/queue/work_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/timeline.h"
-#include "proto/model/cron.h"
+#include "proto/model/local_cron.h"
 #include "proto/model/vmid.h"
 
 enum { LOOK_MS = 60000 }; /* the wall clock may have been set meanwhile */
@@ -32,10 +32,19 @@ static void read_times(const struct work *w, const struct work_job *job,
 
 static int64_t next_time(const char *times, int64_t after_ms)
 {
-    struct cron cron;
+    struct local_cron cron;
 
-    FLY_CHECK(cron_parse(times, &cron));
-    return cron_next(&cron, after_ms);
+    FLY_CHECK(local_cron_parse(times, &cron));
+    return local_cron_next(&cron, after_ms);
+}
+
+/* New offsets of a time zone must not drop a run that is due. */
+static bool keeps_next_time(const char *before, const char *after, bool is_due)
+{
+    const size_t size = local_cron_expression_size(before);
+
+    return strcmp(before, after) == 0 || (is_due && size == local_cron_expression_size(after) &&
+                                          strncmp(before, after, size) == 0);
 }
 
 enum work_code work_apply_plan(struct work_step *t, const struct work_command *c)
@@ -65,7 +74,10 @@ enum work_code work_apply_plan(struct work_step *t, const struct work_command *c
         char times[WORK_NAME_SIZE];
         read_times(w, work_job_at(w, same), times);
         job.lease = work_job_at(w, same)->lease;
-        job.put_ms = strcmp(times, c->times) == 0 ? work_job_at(w, same)->put_ms : job.put_ms;
+        const int64_t put_ms = work_job_at(w, same)->put_ms;
+        if (keeps_next_time(times, c->times, put_ms <= t->head->wall_ms)) {
+            job.put_ms = put_ms;
+        }
     }
     const struct fly_bytes times = {(const uint8_t *)c->times, strlen(c->times)};
     memcpy(job.key, c->key, sizeof job.key);

@@ -8,7 +8,7 @@
 
 #include "node/slice/core/base/slice_time.h"
 #include "node/slice/core/queue/work_parts.h"
-#include "proto/model/cron.h"
+#include "proto/model/local_cron.h"
 
 enum { HEAD_BYTES = 32, QUEUE_BYTES = 192, JOB_BYTES = 80, AWAY_DATA = 1, AWAY_RESULT = 2 };
 
@@ -120,7 +120,7 @@ static bool is_plan(const struct work *w, const struct work_job *job)
 {
     char times[WORK_NAME_SIZE] = "";
     char plan[WORK_NAME_SIZE];
-    struct cron cron;
+    struct local_cron cron;
     const uint32_t size = work_read_who(w, job->result, job->result_size, plan);
 
     if (job->due_ms == 0 || job->data_size > WORK_INLINE_MAX + WORK_NAME_SIZE ||
@@ -128,7 +128,7 @@ static bool is_plan(const struct work *w, const struct work_job *job)
         return false;
     }
     work_read(w, job->result, job->result_size, (uint8_t *)times);
-    return cron_parse(times, &cron);
+    return local_cron_parse(times, &cron);
 }
 
 static bool get_job(struct work *w, struct fly_reader *r, uint32_t queue, unsigned place)

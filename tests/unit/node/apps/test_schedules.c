@@ -159,12 +159,31 @@ static void test_check(void **state)
     }
 }
 
+static void test_offsets_without_the_zone(void **state)
+{
+    static char deployed[] = "+0100/29000000/+0200";
+    const int64_t change_ms = INT64_C(29000000) * 60000;
+    const int64_t later_ms = change_ms + INT64_C(2) * ZONE_CHANGE_KEPT_S * 1000;
+    const char *stored = "@daily +0300";
+    struct fixture x;
+
+    (void)state;
+    (void)make_app(&x, LIVE);
+    assert_int_equal(schedules_guess_offsets(&x.release, "", 0).after_s, 0);
+    assert_int_equal(schedules_guess_offsets(&x.release, stored, 0).after_s, 10800);
+    x.release.zone_offsets = deployed;
+    assert_int_equal(schedules_guess_offsets(&x.release, stored, change_ms).after_s, 7200);
+    assert_int_equal(schedules_guess_offsets(&x.release, stored, later_ms).after_s, 10800);
+    assert_int_equal(schedules_guess_offsets(&x.release, "@daily", later_ms).after_s, 7200);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_decisions),
         cmocka_unit_test(test_new_queue_goes_to_highest_weight),
         cmocka_unit_test(test_check),
+        cmocka_unit_test(test_offsets_without_the_zone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -325,6 +325,31 @@ static void test_plan(void **state)
     free(d.state);
 }
 
+/* The leader renews the offsets of a time zone at any moment, even just before it looks at a plan.
+ */
+static void test_new_offsets_keep_a_due_run(void **state)
+{
+    const int64_t hour_ms = 3600000;
+    struct work_command plan = {
+        .type = WORK_PLAN, .queue = "night", .plan = "a", .times = "0 5 * * * +0200", .key = {1}};
+    struct duel d = {.slice_ms = 1000, .wall_ms = 1000};
+
+    (void)state;
+    d.config =
+        (struct slice_config){.machines_max = 1, .records_max = 16, .jobs_max = WORK_JOBS_MIN};
+    d.state = new_state(&d.config);
+    found(&d, BOOT);
+    apply_at(&d, hour_ms, (struct work_command){.type = WORK_BOUND, .number = WORK_JOBS_MIN});
+    apply_at(&d, hour_ms, plan);
+    apply_at(&d, 3 * hour_ms - 1, (struct work_command){.type = WORK_DUE, .number = 1});
+    assert_int_equal(work_queue_at(slice_work(d.state), 0)->put, 0);
+    assert_true(fly_copy_string(plan.times, sizeof plan.times, "0 5 * * * +0200/00090000/+0100"));
+    apply_at(&d, 3 * hour_ms, plan);
+    apply_at(&d, 3 * hour_ms + 1, (struct work_command){.type = WORK_DUE, .number = 2});
+    assert_int_equal(work_queue_at(slice_work(d.state), 0)->put, 1);
+    free(d.state);
+}
+
 static void test_names(void **state)
 {
     static const struct {
@@ -396,6 +421,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_against_the_oracle),
         cmocka_unit_test(test_plan),
+        cmocka_unit_test(test_new_offsets_keep_a_due_run),
         cmocka_unit_test(test_names),
         cmocka_unit_test(test_home),
         cmocka_unit_test(test_damage),
