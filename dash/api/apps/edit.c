@@ -13,6 +13,7 @@
 #include "client/lib/output/shape_summary.h"
 #include "dash/api/apps/edit_facts.h"
 #include "dash/api/apps/edit_parts.h"
+#include "dash/api/apps/edit_written.h"
 #include "dash/api/apps/progress.h"
 #include "dash/api/task.h"
 #include "fly/v1/apps.rpc.h"
@@ -261,7 +262,12 @@ static void summarise(struct edit *edit, const Fly__V1__App *after)
 /* On a thread of the pool. Nothing else uses the snapshot while the edit is calling. */
 static void read_workloads(struct task *task, struct session *session)
 {
-    app_snapshot_read(((struct edit *)task->user)->snapshot, session);
+    struct edit *edit = task->user;
+
+    if (edit->snapshot != NULL) {
+        app_snapshot_read(edit->snapshot, session);
+    }
+    edit_written_find(edit, session);
 }
 
 static void on_sent(struct edit *edit, const struct task *task)
@@ -274,6 +280,7 @@ static void on_sent(struct edit *edit, const struct task *task)
         edit->step = STEP_WATCH;
         if (app != NULL) {
             summarise(edit, app);
+            edit_written_warn(edit, app);
         }
     } else if (task->failure.reason == FLY__V1__REASON__REASON_BUSY &&
                fly_clock_boot_ms() < edit->deadline_ms) {
@@ -338,6 +345,8 @@ static void on_read(struct edit *edit, struct task *task)
         if (change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY) {
             app_snapshot_destroy(edit->snapshot);
             edit->snapshot = app_snapshot_create(status->app);
+            edit->step = STEP_DESCRIBE;
+        } else if (edit->step == STEP_SEND && edit_written_is_affected(edit->request)) {
             edit->step = STEP_DESCRIBE;
         }
     }
@@ -456,6 +465,7 @@ static void free_edit(struct edit *edit)
     explicit_bzero(edit->token, sizeof edit->token);
     fly__v1__change_app_request__free_unpacked(edit->request, NULL);
     rpc_reply_fini(&edit->before);
+    rpc_reply_fini(&edit->written);
     app_snapshot_destroy(edit->snapshot);
     json_decref(edit->summary);
     json_decref(edit->said);

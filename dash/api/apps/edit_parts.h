@@ -29,6 +29,8 @@ struct edit {
     int64_t deadline_ms;
     struct rpc_reply before;       /* of Apps.Get */
     struct app_snapshot *snapshot; /* of `before`, for a destroy; else NULL */
+    struct rpc_reply written;      /* the predicted entries of the trash */
+    enum fly_status written_status;
     json_t *summary;
     int64_t destroyed_ms;
     uint64_t generation; /* of the record after the change */

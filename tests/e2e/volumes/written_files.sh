@@ -154,6 +154,11 @@ expect_text "$err" "keeping --volume shop-data:/data for store"
 expect_exit 0 flyrpc deploy "$tmp/shop" --plan --json
 expect_json 'all(.change_summary[]; .kind != "volume")'
 
+step "the HTTP API names the files of an app that it destroys"
+expect_exit 0 flyrpc exec shop/store --user root -- sh -c 'echo note >/note'
+expect_exit 0 curl -fsS -X DELETE -H "Authorization: Bearer $FLYRPC_TOKEN" "http://$dashboard/v1/apps/shop?wait=2m"
+expect_json 'any(.result.change_summary[]; .kind == "file" and (.text | contains("/ (5 B: note)")))'
+
 step "the name of a destroyed app means the app, and its files return as a volume"
 inside wiki 'mkdir drafts; echo draft >drafts/a'
 expect_exit 0 flyrpc apps destroy wiki
