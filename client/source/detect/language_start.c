@@ -1,4 +1,5 @@
 /* language_start - the start commands of the languages that are built in an image. */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,42 +110,59 @@ bool language_has_directory_index(const char *folder)
     return found;
 }
 
-struct removed_call {
+struct removed_feature {
     const char *name; /* NULL: none was found */
     char path[APP_WORD_SIZE];
 };
 
-/* A file that tests for the function or for PHP's version probably runs on both. */
-static void find_removed_call(void *user, const char *path, const char *text)
+/* "$text{0}" */
+static bool has_brace_offset(const char *text)
 {
-    static const char *const names[] = {"get_magic_quotes_gpc", "get_magic_quotes_runtime",
-                                        "create_function"};
-    struct removed_call *found = user;
-    char part[APP_WORD_SIZE];
-
-    for (size_t i = 0; text != NULL && found->name == NULL && i < FLY_ARRAY_COUNT(names); i++) {
-        (void)snprintf(part, sizeof part, "%s(", names[i]);
-        if (strstr(text, part) == NULL) {
-            continue;
-        }
-        (void)snprintf(part, sizeof part, "'%s'|\"%s\"|PHP_VERSION|phpversion(", names[i],
-                       names[i]);
-        if (!sources_contain(text, part)) {
-            found->name = names[i];
-            (void)snprintf(found->path, sizeof found->path, "%s", path);
+    for (const char *at = strchr(text, '$'); at != NULL; at = strchr(at + 1, '$')) {
+        const char *end = at + 1 + strspn(at + 1, PLAIN);
+        if (end > at + 1 && end[0] == '{' && isdigit((unsigned char)end[1]) && end[2] == '}') {
+            return true;
         }
     }
+    return false;
+}
+
+/* A file that tests for the function or for PHP's version probably runs on both. */
+static bool needs_function(const char *text, const char *name)
+{
+    char call[APP_WORD_SIZE];
+    char guards[APP_WORD_SIZE];
+
+    (void)snprintf(call, sizeof call, "%s(", name);
+    (void)snprintf(guards, sizeof guards, "'%s'|\"%s\"|PHP_VERSION|phpversion(", name, name);
+    return strstr(text, call) != NULL && !sources_contain(text, guards);
+}
+
+static void find_removed_feature(void *user, const char *path, const char *text)
+{
+    static const char *const functions[] = {"get_magic_quotes_gpc", "get_magic_quotes_runtime",
+                                            "create_function"};
+    struct removed_feature *found = user;
+
+    if (text == NULL || found->name != NULL) {
+        return;
+    }
+    found->name = has_brace_offset(text) ? "offsets such as $text{0}" : NULL;
+    for (size_t i = 0; found->name == NULL && i < FLY_ARRAY_COUNT(functions); i++) {
+        found->name = needs_function(text, functions[i]) ? functions[i] : NULL;
+    }
+    (void)snprintf(found->path, sizeof found->path, "%s", path);
 }
 
 /* PHP 7 gets no security updates, so only the user chooses it. */
-static void note_removed_call(struct app *app, const char *folder)
+static void note_removed_feature(struct app *app, const char *folder)
 {
-    struct removed_call found = {0};
+    struct removed_feature found = {0};
 
-    sources_walk(folder, ".php", find_removed_call, &found);
+    sources_walk(folder, ".php", find_removed_feature, &found);
     if (found.name != NULL) {
         app_note(&(struct app_file){.app = app, .name = found.path}, 0,
-                 "PHP 8 has no function %s: if the app fails, choose PHP 7.4 with a composer.json "
+                 "PHP 8 has removed %s: if the app fails, choose PHP 7.4 with a composer.json "
                  "that contains {\"require\": {\"php\": \"^7.4\"}}",
                  found.name);
     }
@@ -167,7 +185,7 @@ static void start_php(struct app *app, const char *folder, const char *why)
         note(app, vendor, "Composer does not run, because .gitignore does not list this directory");
     }
     if (!app_has(folder, "composer.json")) {
-        note_removed_call(app, folder);
+        note_removed_feature(app, folder);
     }
     if (strstr(app->start, "heroku-php") != NULL) {
         take_heroku_php(app, folder);
