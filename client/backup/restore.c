@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
-#include "fly/v1/backup_nodes.rpc.h"
 #include "fly/v1/credential_nodes.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
@@ -66,9 +65,9 @@ static void describe_plan(struct restoring *r)
         const Fly__V1__App *app = r->plan.apps[i]->record;
         say_age(r, "app", app->name, r->plan.apps[i]->time_ms);
         note_gaps(r, app);
-        restore_note_domains(r, app);
         (void)json_array_append_new(planned, json_sprintf("app %s of %s", app->name, app->owner));
     }
+    restore_note_domains(r);
     for (size_t i = 0; i < r->plan.n_volumes; i++) {
         const Fly__V1__SavedVolume *v = r->plan.volumes[i];
         say_age(r, "volume", v->name, v->time_ms);
@@ -172,30 +171,6 @@ static void restore_quotas(struct restoring *r)
     }
 }
 
-/* Also for apps that were skipped, because an interrupted restore may have left their domains. */
-static void restore_domains(struct restoring *r)
-{
-    const Fly__V1__StartBackupRequest *q = r->job->request;
-
-    for (size_t i = 0; i < r->manifest->n_domains && !session_interrupted(); i++) {
-        Fly__V1__RestoreDomainRequest request = FLY__V1__RESTORE_DOMAIN_REQUEST__INIT;
-        request.record = r->manifest->domains[i];
-        const Fly__V1__App app = {.name = request.record->app, .owner = request.record->owner};
-        if ((q->app[0] != '\0' && strcmp(q->app, app.name) != 0 &&
-             !restore_includes_database(r, &app)) ||
-            (q->owner[0] != '\0' && strcmp(q->owner, request.record->owner) != 0)) {
-            continue;
-        }
-        const Fly__V1__RestoreDomainReply *reply =
-            backup_call(r->job, &rpc_backup_nodes_restore_domain, &request.base);
-        if (reply == NULL) {
-            (void)restore_problem(r, "domain", request.record->name, "");
-        } else if (!reply->existed) {
-            restore_done(r, "domain", request.record->name, "");
-        }
-    }
-}
-
 /* Even with --yes, a credential that the cluster has replaced or removed does not return. */
 static void restore_credentials(struct restoring *r)
 {
@@ -287,9 +262,7 @@ static void apply_plan(struct restoring *r)
     }
     restore_end_holds(r);
     restore_rehome(r);
-    if (q->volume[0] == '\0') {
-        restore_domains(r);
-    }
+    restore_domains(r);
     if (whole && !session_interrupted()) {
         restore_quotas(r);
     }

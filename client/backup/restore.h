@@ -133,10 +133,12 @@ void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved, 
  * lacks.
  */
 bool restore_lacks_limit(const struct restoring *r);
-/* Names the domains of the backup that the app does not have now. */
-void restore_note_domains(struct restoring *r, const Fly__V1__App *saved);
 void restore_note_settings(struct restoring *r, const Fly__V1__App *saved,
                            const Fly__V1__App *live);
+
+/* restore_domains.c. The first names the domains that return, and those that cannot. */
+void restore_note_domains(struct restoring *r);
+void restore_domains(struct restoring *r);
 
 /* restore_plan.c: chooses the backup and fills in `plan`. Changes nothing. */
 bool restore_plan(struct restoring *r);

@@ -94,45 +94,33 @@ static void note_entrances(struct restoring *r, const Fly__V1__App *saved)
     }
 }
 
-static bool has_domain(const struct restoring *r, const Fly__V1__DomainRecord *domain)
+static bool has_link(const Fly__V1__AppRelease *release, size_t process_count, const char *name)
 {
-    for (size_t i = 0; i < r->apps->n_apps; i++) {
-        const Fly__V1__App *app = r->apps->apps[i]->app;
-        const Fly__V1__AppAddress *address = r->apps->apps[i]->address;
-        if (address == NULL || strcmp(app->name, domain->app) != 0 ||
-            strcmp(app->owner, domain->owner) != 0) {
-            continue;
+    for (size_t i = 0; i < process_count; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (backup_names_include(p->links, p->n_links, name)) {
+            return true;
         }
-        for (size_t k = 0; k < address->n_routes; k++) {
-            if (strcmp(address->routes[k]->domain, domain->name) == 0) {
-                return true;
-            }
-        }
-        return backup_names_include(address->names, address->n_names, domain->name);
     }
     return false;
 }
 
-static bool has_open_path(const Fly__V1__DomainRecord *domain)
+/* The restored release gets its links, because its program needs them. */
+static void note_links(struct restoring *r, const Fly__V1__App *saved, const Fly__V1__App *live)
 {
-    for (size_t i = 0; i < domain->n_routes; i++) {
-        if (domain->routes[i]->user[0] == '\0') {
-            return true;
-        }
-    }
-    return domain->n_routes == 0;
-}
-
-void restore_note_domains(struct restoring *r, const Fly__V1__App *saved)
-{
-    for (size_t i = 0; i < r->manifest->n_domains; i++) {
-        const Fly__V1__DomainRecord *domain = r->manifest->domains[i];
-        if (strcmp(domain->app, saved->name) == 0 && strcmp(domain->owner, saved->owner) == 0 &&
-            !has_domain(r, domain)) {
-            restore_note(
-                r, backup_text(r->job, "app %s gets the domain %s again, %s", saved->name,
-                               domain->name,
-                               has_open_path(domain) ? "without a password" : "with its password"));
+    for (size_t i = 0; i < saved->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = saved->current->processes[i];
+        for (size_t k = 0; k < p->n_links; k++) {
+            const char *name = p->links[k];
+            if (!has_link(live->current, live->current->n_processes, name) &&
+                !has_link(saved->current, i, name) && !backup_names_include(p->links, k, name)) {
+                restore_note(r,
+                             backup_text(r->job,
+                                         "warning: app %s gets the link to %s again, although it "
+                                         "was removed after the backup: `flyrpc apps set %s "
+                                         "--unlink %s` closes it",
+                                         saved->name, name, saved->name, name));
+            }
         }
     }
 }
@@ -165,7 +153,10 @@ void restore_note_settings(struct restoring *r, const Fly__V1__App *saved, const
     }
     if (live->current == NULL) {
         note_entrances(r, saved);
-    } else if (saved->public_ports && !settings.public_ports) {
+    } else {
+        note_links(r, saved, live);
+    }
+    if (saved->public_ports && !settings.public_ports) {
         restore_note(r, backup_text(job,
                                     "app %s does not become public again: `flyrpc apps set %s "
                                     "--public` does that",

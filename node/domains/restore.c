@@ -65,8 +65,9 @@ static bool has_newer_passwords(const struct domain_set *set, const Fly__V1__Dom
 
 void domains_serve_restore(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__DomainRecord *saved =
-        ((const Fly__V1__RestoreDomainRequest *)in->message)->record;
+    const Fly__V1__RestoreDomainRequest *q = in->message;
+    const bool is_dry_run = q->dry_run != NULL;
+    const Fly__V1__DomainRecord *saved = is_dry_run ? q->dry_run : q->record;
     Fly__V1__RestoreDomainReply reply = FLY__V1__RESTORE_DOMAIN_REPLY__INIT;
 
     if (!front_may_be_in(in->call, in->user, "")) {
@@ -78,7 +79,7 @@ void domains_serve_restore(struct front *f, const struct front_request *in)
     }
     const Fly__V1__App *app = apps_find(f, saved->owner, saved->app);
     const struct domain_set *set = domains_view(domains_of(f));
-    if ((!domain_is_dashboard(saved) && (app == NULL || app->current == NULL)) ||
+    if ((!is_dry_run && !domain_is_dashboard(saved) && (app == NULL || app->current == NULL)) ||
         domains_of(f)->closed) {
         refuse(in->call, FLY_NOT_FOUND, "the domain's app does not exist");
         return;
@@ -103,6 +104,13 @@ void domains_serve_restore(struct front *f, const struct front_request *in)
             refuse(in->call, FLY_ALREADY_EXISTS, "another app has this domain, or a related one");
             return;
         }
+    }
+    if (is_dry_run) {
+        /* The tombstone that follows an app's destroy has an earlier generation. */
+        reply.was_removed = own != NULL && own->record->removed_ms != 0 && app != NULL &&
+                            app->current != NULL && own->record->app_generation == app->generation;
+        rpc_call_reply(in->call, &reply.base);
+        return;
     }
     const uint64_t ticket =
         set->count < DOMAIN_RECORDS_MAX ? front_slot_take(&f->served, in->call) : 0;

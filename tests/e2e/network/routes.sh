@@ -192,7 +192,7 @@ expect_status 401 /admin
 step "a request for a second port wakes a replica"
 expect_exit 0 ada domains add shop/web:9000 example.org/second
 procfile api
-expect_exit 0 ada deploy "$tmp/shop" --sleep 1s
+expect_exit 0 ada deploy "$tmp/shop" --sleep 1s --link blog
 is_asleep() { ada apps show shop --json >"$out" && jq -e '.sleeping == 1' "$out" >/dev/null; }
 wait_for 60 "the replica to sleep" is_asleep
 shows 1 https://example.org/second "web on 9000" || fail "the replica does not wake"
@@ -200,6 +200,7 @@ shows 1 https://example.org/second "web on 9000" || fail "the replica does not w
 step "a restore keeps the passwords, and refuses to drop a newer one"
 expect_exit 0 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" staple
 expect_exit 0 at 1 env RESTIC_PASSWORD=staple flyrpc backup setup "$tmp/repository"
+for name in removed taken; do expect_exit 0 ada domains add shop "$name.example.org" --no-https; done
 expect_exit 0 admin backup now
 protect shop open.example.org
 expect_exit 0 ada apps destroy shop
@@ -209,6 +210,20 @@ grep -qF "a password that the backup lacks" "$out" "$err" || fail "the restore d
 answers 1 http://open.example.org/ 404 || fail "the restore dropped a password"
 wait_for 60 "the restored route" answers 1 https://example.org/admin 200 "${login[@]}"
 expect_status 401 /admin
+
+step "a restore over the app first names what it opens again, and a skipped app keeps its removals"
+for name in removed taken; do expect_exit 0 ada domains remove "$name.example.org"; done
+expect_exit 0 ada domains add blog taken.example.org --no-https
+expect_exit 0 ada apps set shop --unlink blog
+expect_exit 0 admin backup restore --app shop --dry-run --json
+for note in "gets the domain removed.example.org again, without a password, although it was removed" \
+    "does not get the domain taken.example.org again: another app" "gets the link to blog again"; do
+    expect_text "$out" "$note"
+done
+run admin backup restore --app shop --skip-existing
+expect_text <(cat "$out" "$err") "the domain removed.example.org of app shop stays removed"
+expect_exit 0 ada domains list
+refuse_text "$out" removed.example.org
 
 step "the routes survive a restart, and the trash names them"
 power_off 1
