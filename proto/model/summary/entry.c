@@ -84,24 +84,34 @@ void summary_report(const struct comparison *c, struct summary_entry entry, cons
     c->take(c->user, &entry);
 }
 
-void summary_report_setting(const struct comparison *c, const char *name, const char *from,
-                            const char *to)
+void summary_report_worded(const struct comparison *c, struct summary_setting stored,
+                           struct summary_setting worded)
 {
     const char *subject = c->service[0] != '\0' ? c->service : "the app";
-    struct summary_entry entry = SUMMARY_ENTRY(SUMMARY_CHANGED, "setting", name);
+    struct summary_entry entry = SUMMARY_ENTRY(SUMMARY_CHANGED, "setting", stored.name);
 
-    entry.from = from[0] != '\0' ? from : NULL;
-    entry.to = to[0] != '\0' ? to : NULL;
-    if (strcmp(from, to) == 0) {
+    entry.from = stored.from[0] != '\0' ? stored.from : NULL;
+    entry.to = stored.to[0] != '\0' ? stored.to : NULL;
+    if (strcmp(stored.from, stored.to) == 0) {
         return;
     }
     if (entry.from == NULL) {
         entry.action = SUMMARY_ADDED;
-        summary_report(c, entry, "%s gets the setting %s: %s", subject, name, to);
+        summary_report(c, entry, "%s gets the setting %s: %s", subject, worded.name, worded.to);
     } else if (entry.to == NULL) {
         entry.action = SUMMARY_REMOVED;
-        summary_report(c, entry, "%s drops the setting %s, which was %s", subject, name, from);
+        summary_report(c, entry, "%s drops the setting %s, which was %s", subject, worded.name,
+                       worded.from);
     } else {
-        summary_report(c, entry, "%s changes its %s from %s to %s", subject, name, from, to);
+        summary_report(c, entry, "%s changes its %s from %s to %s", subject, worded.name,
+                       worded.from, worded.to);
     }
+}
+
+void summary_report_setting(const struct comparison *c, const char *name, const char *from,
+                            const char *to)
+{
+    const struct summary_setting setting = {name, from, to};
+
+    summary_report_worded(c, setting, setting);
 }

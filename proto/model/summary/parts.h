@@ -22,6 +22,14 @@ summary_report(const struct comparison *c, struct summary_entry entry, const cha
 /* A setting with a value that anybody may see. An empty value is no setting. */
 void summary_report_setting(const struct comparison *c, const char *name, const char *from,
                             const char *to);
+struct summary_setting {
+    const char *name;
+    const char *from;
+    const char *to;
+};
+/* The same, where the sentence needs other words than the fields that programs read. */
+void summary_report_worded(const struct comparison *c, struct summary_setting stored,
+                           struct summary_setting worded);
 /* Whether both sides have what it takes to compare workloads. An absent process has. */
 bool summary_is_deep(const struct comparison *c);
 bool summary_has_name(char *const *names, size_t count, const char *name);

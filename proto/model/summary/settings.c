@@ -6,6 +6,7 @@
 
 #include "proto/base/time.h"
 #include "proto/model/summary/parts.h"
+#include "proto/model/summary/wording.h"
 
 enum { HASH_SIZE = 16, VALUE_SIZE = 32, FIELD_WORD_SIZE = 80 };
 
@@ -84,20 +85,27 @@ static bool hash_field(const ProtobufCMessage *message, const ProtobufCFieldDesc
     return size > 0;
 }
 
+static uint64_t number_of(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    const void *at = (const char *)message + field->offset;
+    const bool wide = field->type == PROTOBUF_C_TYPE_UINT64 ||
+                      field->type == PROTOBUF_C_TYPE_INT64 ||
+                      field->type == PROTOBUF_C_TYPE_FIXED64;
+
+    return wide ? *(const uint64_t *)at : *(const uint32_t *)at;
+}
+
 /* "": the field has its default. */
 static const char *value_of(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
                             char out[static VALUE_SIZE])
 {
-    const void *at = (const char *)message + field->offset;
     const ProtobufCType type = field->type;
 
     if (type == PROTOBUF_C_TYPE_STRING) {
-        const char *text = *(char *const *)at;
+        const char *text = *(char *const *)(const void *)((const char *)message + field->offset);
         return text != NULL ? text : "";
     }
-    const bool wide = type == PROTOBUF_C_TYPE_UINT64 || type == PROTOBUF_C_TYPE_INT64 ||
-                      type == PROTOBUF_C_TYPE_FIXED64;
-    const uint64_t value = wide ? *(const uint64_t *)at : *(const uint32_t *)at;
+    const uint64_t value = number_of(message, field);
     const ProtobufCEnumValue *named =
         type == PROTOBUF_C_TYPE_ENUM
             ? protobuf_c_enum_descriptor_get_value(field->descriptor, (int)value)
@@ -114,11 +122,22 @@ static void compare_field(const struct comparison *c, const ProtobufCMessage *be
 {
     uint8_t hashes[2][HASH_SIZE];
     char values[2][VALUE_SIZE];
+    char words[2][WORDING_VALUE_SIZE];
+    const struct wording *wording = wording_find(field->name);
 
     if (field->label != PROTOBUF_C_LABEL_REPEATED && field->type != PROTOBUF_C_TYPE_MESSAGE &&
         field->type != PROTOBUF_C_TYPE_BYTES) {
-        summary_report_setting(c, field->name, value_of(before, field, values[0]),
-                               value_of(after, field, values[1]));
+        const struct summary_setting stored = {field->name, value_of(before, field, values[0]),
+                                               value_of(after, field, values[1])};
+        struct summary_setting worded = {wording->name != NULL ? wording->name : field->name,
+                                         stored.from, stored.to};
+        if (wording->format != NULL) {
+            wording->format(number_of(before, field), words[0]);
+            wording->format(number_of(after, field), words[1]);
+            worded.from = words[0];
+            worded.to = words[1];
+        }
+        summary_report_worded(c, stored, worded);
         return;
     }
     const bool had = hash_field(before, field, hashes[0]);
@@ -132,7 +151,7 @@ static void compare_field(const struct comparison *c, const ProtobufCMessage *be
                        !had   ? "gets"
                        : !has ? "drops"
                               : "changes",
-                       field->name);
+                       wording->name != NULL ? wording->name : field->name);
     }
 }
 

@@ -165,6 +165,32 @@ static void test_whatever_widens_access_is_named(void **state)
     expect("removed access /bob;added access /eve;");
 }
 
+static void list_text(void *list, const struct summary_entry *e)
+{
+    const size_t used = strlen(list);
+
+    (void)snprintf((char *)list + used, LIST_SIZE - used, "%s: %s;", e->name, e->text);
+}
+
+static void test_sentences_use_the_words_of_options(void **state)
+{
+    char list[LIST_SIZE] = "";
+
+    (void)state;
+    before.web.stop_timeout_ms = 1500;
+    after.web.stop_timeout_ms = 120000;
+    after.web.stop_signal = 2;
+    after.container.shm_bytes = 64000000;
+    before.db.restart = FLY__V1__RESTART__RESTART_ALWAYS;
+    summary_compare(&before.app, &after.app, list_text, list);
+    describe(&before);
+    describe(&after);
+    assert_string_equal(list, "restart: db drops the setting restart, which was always;"
+                              "stop_timeout_ms: web changes its stop-timeout from 1500ms to 2m;"
+                              "stop_signal: web gets the setting stop-signal: SIGINT;"
+                              "shm_bytes: db gets the setting shm_size: 64 MB;");
+}
+
 static void test_lost_protection_is_a_removal(void **state)
 {
     (void)state;
@@ -315,6 +341,7 @@ int main(void)
         cmocka_unit_test(test_values_are_compared_and_never_shown),
         cmocka_unit_test(test_removals_come_first),
         cmocka_unit_test(test_whatever_widens_access_is_named),
+        cmocka_unit_test(test_sentences_use_the_words_of_options),
         cmocka_unit_test(test_lost_protection_is_a_removal),
         cmocka_unit_test(test_the_protection_of_the_whole_app_is_compared),
         cmocka_unit_test(test_a_smaller_volume_has_no_effect),
