@@ -1,5 +1,8 @@
 #include "dash/api/apps/named_settings.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "dash/api/api_internal.h"
 #include "proto/base/reservation.h"
 
@@ -92,6 +95,31 @@ static void add_values(json_t *pairs, const struct app_setting *setting, const j
     }
 }
 
+/* A caller who sends one means "none", but a list only adds to what the app keeps. A deploy still
+ * takes an empty list in a field of its own, as released versions do. */
+static bool is_misleading_list(const struct named_settings *settings,
+                               const struct app_setting *setting, const json_t *value)
+{
+    return json_is_array(value) && json_array_size(value) == 0 &&
+           setting->kept != SETTING_NOT_KEPT && (settings->changes_app || !setting->has_field);
+}
+
+static void refuse_empty_list(struct http_call *call, const struct app_setting *setting,
+                              const char *key)
+{
+    char hint[SETTING_REASON_SIZE];
+
+    if (strcmp(setting->name, "link") == 0) {
+        (void)snprintf(hint, sizeof hint, "to remove links, name them in unlink");
+    } else if (strcmp(setting->name, "volume") == 0) {
+        (void)snprintf(hint, sizeof hint, "to remove volumes, name them in unmount");
+    } else {
+        (void)snprintf(hint, sizeof hint, "to remove the setting, send \"unset\":[\"%s\"]",
+                       setting->name);
+    }
+    api_refuse_input(call, hint, "an empty list would remove nothing: omit %s", key);
+}
+
 bool named_settings_take(struct named_settings *settings, struct http_call *call,
                          const json_t *body, Fly__V1__StartDeployRequest *request)
 {
@@ -104,6 +132,10 @@ bool named_settings_take(struct named_settings *settings, struct http_call *call
         const char *reason = refusal(settings, setting, text);
         if (reason != NULL && input_has(body, key)) {
             api_refuse_input(call, "", "%s does not apply here: %s", key, reason);
+            return false;
+        }
+        if (is_misleading_list(settings, setting, json_object_get(body, key))) {
+            refuse_empty_list(call, setting, key);
             return false;
         }
         if (!app_setting_has_field(setting, settings->changes_app)) {

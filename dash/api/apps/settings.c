@@ -17,7 +17,7 @@ static void configure(struct api *api, struct http_call *call, const char *app, 
     if (fly__v1__deploy_settings__get_packed_size(settings) == 0 && !input_has(body, "public") &&
         request.n_options == 0 && request.n_command == 0) {
         api_refuse_input(call, "see docs/openapi.json for the API reference",
-                         "the body must name at least one change");
+                         "the body must name at least one change, and an empty list is none");
         return;
     }
     request.action = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE;

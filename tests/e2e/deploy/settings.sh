@@ -16,7 +16,7 @@ python3 "$root/tests/e2e/lib/faulty_registry.py" "$tmp/hub" "$port" >"$tmp/regis
 wait_for 60 "the registry" curl -s -o /dev/null "http://127.0.0.1:$port/v2/"
 free_port
 dash_url=http://127.0.0.1:$port
-start_node a --host --host-cores 8 --region SIN --http "127.0.0.1:$port"
+start_node a --host --host-cores 8 --region SIN --http "127.0.0.1:$port" --launches-per-minute 1000
 use a regions,launch,run,read,destroy,exec
 has_host() { flyrpc machines --json 2>/dev/null | jq -e 'any(.host != null)' >/dev/null; }
 wait_for 30 "the host" has_host

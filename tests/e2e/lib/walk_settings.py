@@ -213,6 +213,11 @@ def walk_refusals(app):
             said["set"] = flyrpc("apps", "set", app.kind, *words, code=64)
         if app.kind == "program" and "api" in reasons:
             said["api"] = http("/v1/apps", {"name": app.kind, "image": IMAGE, row["api_name"]: True}, status=400)
+        if app.kind == "program" and row["name"] in ("publish", "link", "volume", "command"):
+            text = http(f"/v1/apps/{app.kind}/settings", {row["api_name"]: [], "stop_timeout": "4s"}, status=400)
+            assert "would remove nothing" in text, text
+            http("/v1/apps/plan?wait=5m", {"name": app.kind, "image": IMAGE, row["api_name"]: []},
+                 status=200 if row["has_field"] else 400)
         if "file" in reasons and row["type"] != "variables":
             app.write([row])
             said["file"] = app.deploy("--plan")
