@@ -41,7 +41,9 @@ bool app_is_private(const Fly__V1__AppStatus *status)
     const Fly__V1__AppRelease *release = shape_app_release(status->app);
     json_t *list = shape_audiences(status, release);
     const bool is_private = release != NULL && release->n_processes > 0 &&
-                            release->processes[0]->unpublished && !shape_audiences_are_wide(list);
+                            release->processes[0]->unpublished &&
+                            !shape_audiences_include(list, AUDIENCE_EVERYONE) &&
+                            !shape_audiences_include(list, AUDIENCE_USERS);
 
     json_decref(list);
     return is_private;

@@ -7,6 +7,7 @@
 #include "node/apps/feature_state.h"
 #include "node/apps/front_failover.h"
 #include "node/apps/host_ports.h"
+#include "node/apps/launched.h"
 #include "node/apps/reconcile.h"
 #include "node/apps/release_fetch.h"
 #include "node/server/handler.h"
@@ -37,6 +38,7 @@ static void create(struct front *f)
     fly_list_init(&apps_state(f)->successions);
     f->sharing = &app_sharing;
     host_ports_create(f);
+    launched_create(f);
     apps_state(f)->runtime_needs = runtime_needs_create(f, has_process);
     reconciler_create(f);
 }
@@ -83,6 +85,7 @@ static void abandon(struct front *f, struct owner_now now)
 static void destroy(struct front *f)
 {
     host_ports_destroy(f);
+    launched_destroy(f);
     front_failover_destroy(f);
     reconciler_destroy(f);
     runtime_needs_destroy(apps_state(f)->runtime_needs);

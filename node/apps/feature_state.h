@@ -8,6 +8,7 @@
 struct apps_state {
     struct reconciler *reconciler;
     struct host_ports *host_ports;
+    struct launched *launched;
     struct runtime_needs *runtime_needs;
     struct fly_list release_fetches;                             /* release_fetch.c */
     struct fly_list stagings;                                    /* stage_host.c */

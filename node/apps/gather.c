@@ -97,6 +97,7 @@ static Fly__V1__AppExchangeRequest request_of(struct gather *g, ProtobufCBinaryD
     q.apps = g->keys;
     q.n_apps = g->key_count;
     q.with_records = g->with_records;
+    q.with_linking_vms = g->with_linking_vms;
     q.ports = g->ports;
     q.n_ports = g->port_count;
     if (g->pushed != NULL || g->offered.size > 0) {

@@ -33,6 +33,7 @@ struct gather {
     size_t listed_count; /* of a listing: the other keys are apps that these first ones link to */
     struct survival_cache *survival; /* listing.c */
     bool with_records;
+    bool with_linking_vms;
     bool with_edges;                /* also asks the nodes that are only edges */
     Fly__V1__PublishedPort **ports; /* that every edge checks */
     size_t port_count;

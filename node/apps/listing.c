@@ -209,7 +209,7 @@ char *listing_page(struct reconciler *r, struct gather *g, const char *after)
     char name[FLY_NAME_SIZE];
     struct page page = {.count = 0};
 
-    g->with_edges = true;
+    g->with_edges = g->with_linking_vms = true;
     (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(after, "/"), after);
     for (size_t i = table_seek(t, name, slash != NULL ? slash + 1 : ""); i < t->count; i++) {
         const Fly__V1__App *app = t->entries[i]->app;
@@ -234,7 +234,7 @@ void listing_one(struct reconciler *r, struct gather *g, const char *name, const
     const struct app_table *t = &r->table;
     struct page page = {.count = 0};
 
-    g->with_edges = true;
+    g->with_edges = g->with_linking_vms = true;
     gather_add(g, name, owner);
     g->listed_count = g->key_count;
     for (size_t i = table_seek(t, name, "");
@@ -343,6 +343,6 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
     add_databases(r, copy, &g->pool);
     copy->address = app_ports_address(r->f, copy->app, &g->pool);
     app_ports_add_audience(r->f, copy, &g->pool);
-    neighbors_describe(r->f, copy, &g->pool);
+    neighbors_describe(r->f, &view, copy, &g->pool);
     return copy;
 }

@@ -8,7 +8,7 @@
 #include "node/apps/parts.h"
 #include "node/domains/core/record.h"
 
-enum { NEIGHBORS_MAX = 2048, AUTHORS_MAX = 512 };
+enum { AUTHORS_MAX = 512 };
 
 struct survey {
     const struct front *f;
@@ -164,6 +164,34 @@ static void add_other_apps(const struct survey *s)
     }
 }
 
+/* A link prefers its own user's app or VM to that of another user. */
+static bool user_has_name(const struct front *f, const char *user, const char *name)
+{
+    struct index_cursor cursor = names_find(f->config.names, name);
+
+    for (const struct named_vm *vm; (vm = names_next(f->config.names, name, &cursor)) != NULL;) {
+        if (strcmp(vm->subject, user) == 0) {
+            return true;
+        }
+    }
+    return app_exists(apps_find(f, user, name));
+}
+
+static void add_launched_vms(const struct survey *s, const Fly__V1__AppReport *report)
+{
+    for (size_t i = 0; i < report->n_linking_vms; i++) {
+        const Fly__V1__AppKey *vm = report->linking_vms[i];
+        const bool reaches = strcmp(vm->owner, s->app->owner) == 0 ||
+                             (has_entrance(s->app, ENTRANCE_KIND(OPEN), "") &&
+                              !user_has_name(s->f, vm->owner, s->app->name));
+        Fly__V1__AppNeighbor *source = reaches ? neighbor(s, vm->owner, vm->name, "") : NULL;
+        if (source != NULL) {
+            source->by = source->is_target ? source->by : source->owner;
+            source->is_vm = source->is_source = source->inbound = true;
+        }
+    }
+}
+
 static void add_authors(const struct survey *s, const Fly__V1__DomainRecord *r)
 {
     Fly__V1__AppAddress *address = s->address;
@@ -190,7 +218,8 @@ static void add_authors(const struct survey *s, const Fly__V1__DomainRecord *r)
     }
 }
 
-void neighbors_describe(const struct front *f, Fly__V1__AppStatus *status, struct pool *pool)
+void neighbors_describe(const struct front *f, const struct app_view *view,
+                        Fly__V1__AppStatus *status, struct pool *pool)
 {
     const Fly__V1__App *app = status->app;
     const struct domain_set *set = reconciler_of(f)->domains;
@@ -203,6 +232,9 @@ void neighbors_describe(const struct front *f, Fly__V1__AppStatus *status, struc
     (void)entrances_visit(app->rollout != NULL ? app->rollout->release : NULL, NULL, add_target,
                           &s);
     add_other_apps(&s);
+    for (size_t i = 0; i < view->report_count; i++) {
+        add_launched_vms(&s, view->reports[i]);
+    }
     for (size_t i = 0; set != NULL && i < set->count; i++) {
         const Fly__V1__DomainRecord *r = set->entries[i].record;
         if (r->n_authors > 0 && domain_in_effect(&set->entries[i]) &&

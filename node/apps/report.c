@@ -10,6 +10,7 @@
 #include "node/apps/core/health/requests.h"
 #include "node/apps/describe.h"
 #include "node/apps/host_ports.h"
+#include "node/apps/launched.h"
 #include "node/apps/local.h"
 #include "node/apps/progress.h"
 #include "node/apps/schedule_runs.h"
@@ -27,6 +28,7 @@ struct builder {
     struct pool *pool;
     Fly__V1__AppExchangeReply *reply;
     int64_t now_ms;
+    bool with_linking_vms;
     bool described;
     bool durable;
 };
@@ -300,6 +302,9 @@ static void add_app(struct builder *b, const char *name, const char *owner, bool
         b->r->standby->report(b->r->f, entry->app, b->pool, report);
         add_health(b, entry, report);
     }
+    if (entry != NULL && b->with_linking_vms) {
+        launched_report(b->r->f, entry->app, b->pool, report);
+    }
     reply->reports[reply->n_reports++] = report;
     if (entry != NULL && with_record) {
         reply->records[reply->n_records++] = (ProtobufCBinaryData){entry->size, entry->packed};
@@ -367,7 +372,8 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
                         .pool = pool,
                         .reply = pool_message(pool, &fly__v1__app_exchange_reply__descriptor),
                         .now_ms = fly_clock_boot_ms(),
-                        .described = true,
+                        .with_linking_vms = q->with_linking_vms,
+                        .described = !q->with_linking_vms || launched_refresh(r->f),
                         .durable = true};
     const char *owners[OWNERS_MAX];
 

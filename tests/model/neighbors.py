@@ -45,7 +45,7 @@ def check_list(driver, app, apps):
               shown["private"])
     expected = ({(other.owner, other.name) for other in others if other.reaches(app)},
                 {(other.owner, other.name) for other in others if app.reaches(other)}, app.is_open,
-                not app.is_open and not app.published_by)
+                not app.published_by)
     if stated != expected:
         raise NotYet("an app lists other entrances than it has", f"{app.name}: {shown['audiences']}",
                      f"stated (in, out, open, private): {stated}", f"expected: {expected}")

@@ -52,8 +52,9 @@ static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *
     return code == EXIT_DEADLINE ? EXIT_TRY_AGAIN : code;
 }
 
-static void warn_of_links(struct command *command, const Fly__V1__App *app)
+static void warn_of_links(struct command *command, const Fly__V1__AppStatus *status)
 {
+    const Fly__V1__App *app = status->app;
     struct app_list list = {0};
     struct failure failure = {0};
 
@@ -68,6 +69,12 @@ static void warn_of_links(struct command *command, const Fly__V1__App *app)
                         other->name, app->name);
         }
     }
+    for (size_t i = 0; status->address != NULL && i < status->address->n_neighbors; i++) {
+        if (status->address->neighbors[i]->is_vm) {
+            command_say(command, "warning: the VM %s links to %s, and will no longer reach it",
+                        status->address->neighbors[i]->name, app->name);
+        }
+    }
     failure_fini(&failure);
     app_list_fini(&list);
 }
@@ -79,7 +86,7 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     struct rpc_reply reply = {0};
     struct rpc_reply written = {0};
 
-    warn_of_links(command, status->app);
+    warn_of_links(command, status);
     if (!deletion_confirm_app(command, deletion, status->app)) {
         return EXIT_ERROR;
     }

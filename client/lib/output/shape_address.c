@@ -68,6 +68,14 @@ static json_t *published_of(const Fly__V1__AppRelease *release)
     return list;
 }
 
+/* For a program, this is --private, which scripts copy into their deploys. A Compose project has no
+ * such option: its first service may merely list no port, while a domain leads to it. */
+static bool is_private(const Fly__V1__AppProcess *first, const json_t *audiences)
+{
+    return first != NULL && first->unpublished &&
+           (first->service == NULL || !shape_audiences_include(audiences, AUDIENCE_EVERYONE));
+}
+
 json_t *shape_address(const Fly__V1__AppStatus *status, const Fly__V1__AppRelease *release)
 {
     static const Fly__V1__AppAddress none = FLY__V1__APP_ADDRESS__INIT;
@@ -84,8 +92,7 @@ json_t *shape_address(const Fly__V1__AppStatus *status, const Fly__V1__AppReleas
         (void)json_array_append_new(warnings, shape_text(address->warnings[i]));
     }
     return json_pack(
-        "{s:b,s:o,s:s?,s:s?,s:o,s:o,s:b,s:o}", "private",
-        first != NULL && first->unpublished && !shape_audiences_are_wide(audiences), "port",
+        "{s:b,s:o,s:s?,s:s?,s:o,s:o,s:b,s:o}", "private", is_private(first, audiences), "port",
         has_port ? json_integer(status->app->port) : json_null(), "port_url",
         shape_address_port_url(status, shape_address_host(address), url, sizeof url) ? url : NULL,
         "lan_url", shape_address_is_url(address->lan_url) ? address->lan_url : NULL, "published",

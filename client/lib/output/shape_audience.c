@@ -54,9 +54,9 @@ void shape_audience_add_neighbor(json_t *list, const Fly__V1__AppNeighbor *n, co
     shape_audience_add(list, entrance, n->name, NULL);
     (void)json_object_update_new(
         json_array_get(list, json_array_size(list) - 1),
-        json_pack("{s:o,s:o,s:s,s:b,s:o}", "added_by", unless_owner(n->by, owner), "owner",
+        json_pack("{s:o,s:o,s:s,s:b,s:b,s:o}", "added_by", unless_owner(n->by, owner), "owner",
                   unless_owner(n->owner, owner), "direction", n->inbound ? inward : outward,
-                  "own_link", n->is_target, "network",
+                  "own_link", n->is_target, "from_vm", n->is_vm, "network",
                   is_link ? json_null() : shape_text(n->network)));
 }
 
@@ -262,11 +262,10 @@ json_t *shape_audiences(const Fly__V1__AppStatus *status, const Fly__V1__AppRele
     return list;
 }
 
-bool shape_audiences_are_wide(const json_t *list)
+bool shape_audiences_include(const json_t *list, enum audience audience)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *entry = json_array_get(list, i);
-        if (member_is(entry, "audience", "everyone") || member_is(entry, "audience", "users")) {
+        if (member_is(json_array_get(list, i), "audience", audience_name(audience))) {
             return true;
         }
     }
@@ -284,13 +283,14 @@ static const char *direction_text(const json_t *entry)
 static void describe_neighbor(const json_t *entry, char out[static SHAPE_AUDIENCE_TEXT_SIZE])
 {
     const char *owner = member(entry, "owner");
+    const char *noun = json_is_true(json_object_get(entry, "from_vm")) ? "VM " : "";
     const char *relation = member_is(entry, "kind", "network")                ? "with"
                            : json_is_true(json_object_get(entry, "own_link")) ? "to"
                                                                               : "from";
 
-    (void)snprintf(out, SHAPE_AUDIENCE_TEXT_SIZE, "%.16s%s%.128s %s %.63s%s%.63s: %s",
+    (void)snprintf(out, SHAPE_AUDIENCE_TEXT_SIZE, "%.16s%s%.128s %s %.63s%s%s%.63s: %s",
                    member(entry, "kind"), member(entry, "network")[0] != '\0' ? " " : "",
-                   member(entry, "network"), relation, owner, owner[0] != '\0' ? "'s " : "",
+                   member(entry, "network"), relation, owner, owner[0] != '\0' ? "'s " : "", noun,
                    member(entry, "address"), direction_text(entry));
 }
 

@@ -27,8 +27,7 @@ struct entrance shape_audience_host(const Fly__V1__AppReplica *replica);
 bool shape_audience_has_host_port(const Fly__V1__AppReplica *replica);
 /* The caller owns the list. `release` may be NULL. */
 json_t *shape_audiences(const Fly__V1__AppStatus *status, const Fly__V1__AppRelease *release);
-/* Whether the list has an entrance for everyone, or for all users of the cluster. */
-bool shape_audiences_are_wide(const json_t *list);
+bool shape_audiences_include(const json_t *list, enum audience audience);
 
 enum { SHAPE_AUDIENCE_TEXT_SIZE = 640 };
 

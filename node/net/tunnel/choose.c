@@ -35,7 +35,7 @@ static bool link_admits(const struct tunnel_view *view, const struct tunnel_wish
     /* An older client has launched the asker, so only the times tell whom the link named. */
     const Fly__V1__App *app = view->app(view->user, vm->subject, vm->name);
     if (app_exists(app)) {
-        return app->entrances == NULL || app->entrances->named_ms <= wish->own_created_ms;
+        return entrances_vm_link_admits(app, "", wish->own_created_ms);
     }
     return vm->created_ms <= wish->own_created_ms;
 }

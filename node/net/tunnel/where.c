@@ -21,14 +21,6 @@ struct local_vm {
     int64_t created_ms;
 };
 
-static void take_run_label(const char *labels, struct local_vm *vm)
-{
-    if (strncmp(labels, RUN_LABEL, strlen(RUN_LABEL)) == 0) {
-        (void)fly_copy_string(vm->app, sizeof vm->app, labels + strlen(RUN_LABEL));
-        vm->app[strcspn(vm->app, ",")] = '\0';
-    }
-}
-
 /* False: there is no such VM here, or none is known yet, in words. */
 static bool find_local(const struct tunnels_config *node, uint64_t vm, bool even_destroyed,
                        struct local_vm *out, struct fly_error *error)
@@ -61,7 +53,7 @@ static bool find_local(const struct tunnels_config *node, uint64_t vm, bool even
     slice_vm_labels(s, slot, labels);
     out->process = process_key(labels);
     out->created_ms = record->created_ms;
-    take_run_label(labels, out);
+    run_label_take_app(labels, out->app);
     return true;
 }
 

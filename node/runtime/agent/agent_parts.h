@@ -217,6 +217,7 @@ enum fly_status store_write(struct agent *a, const struct fly_workload *digest,
 enum fly_status store_read(struct agent *a, const struct fly_workload *digest,
                            struct fly_arena *arena, const Fly__V1__Workload **out,
                            struct fly_error *error);
+void store_answer_links(struct agent *a, const struct fly_workload *digest, uint64_t ticket);
 /* VMs that have it. */
 uint32_t store_uses(struct agent *a, const struct fly_workload *digest);
 /* Those that are stored, one after the other; `info` is that of its file. False: some may be

@@ -137,6 +137,25 @@ enum fly_status store_read(struct agent *a, const struct fly_workload *digest,
     return status;
 }
 
+void store_answer_links(struct agent *a, const struct fly_workload *digest, uint64_t ticket)
+{
+    uint8_t memory[WORKLOAD_ARENA_SIZE] __attribute__((aligned(16)));
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+    struct agent_told told = {.error.status = FLY_OK};
+    Fly__V1__Workload links = FLY__V1__WORKLOAD__INIT;
+    const Fly__V1__Workload *workload = NULL;
+
+    if (store_read(a, digest, &arena, &workload, &told.error) == FLY_OK) {
+        links.links = workload->links;
+        links.n_links = workload->n_links;
+    }
+    uint8_t *packed = malloc(fly__v1__workload__get_packed_size(&links) + 1);
+    FLY_CHECK(packed != NULL);
+    told.bytes = (struct fly_bytes){packed, fly__v1__workload__pack(&links, packed)};
+    a->hooks.told(a->hooks.user, ticket, &told);
+    free(packed);
+}
+
 bool store_each(struct agent *a, store_see *see, void *user)
 {
     DIR *dir = store_list(a->workloads.fd, ".");

@@ -104,6 +104,24 @@ expect_json '.releases == null'
 releases_of ada private
 expect_json '.releases | length == 1'
 
+step "an app lists the launched VMs that reach it, and --open leaves it private in JSON"
+launch_linked() { as "$1" 0 launch --name "$1-job" --link shop --region SIN --cores shared --memory 64MB --wait -- sleep 1000; }
+# vm_entrances_are JSON
+vm_entrances_are() {
+    flyrpc apps show shop --json >"$out" 2>"$err" &&
+        jq -e "[.audiences[] | select(.from_vm) | [.owner, .address, .direction]] | sort == $1" "$out" >/dev/null
+}
+launch_linked ada
+launch_linked bob
+wait_for 30 "the owner's VM" vm_entrances_are '[[null, "ada-job", "in"]]'
+as ada 0 apps set shop --open --private
+wait_for 30 "both VMs" vm_entrances_are '[[null, "ada-job", "in"], ["bob", "bob-job", "in"]]'
+expect_json .private
+as ada 0 apps show shop
+expect_text "$out" "link from bob's VM bob-job: it reaches this app"
+for user in ada bob; do as "$user" 0 destroy "$user-job"; done
+wait_for 30 "the end of both links" vm_entrances_are '[]'
+
 step "an admin lists the users"
 as boss 0 token create --subject eve --scope read
 as boss 0 users --json
@@ -120,6 +138,7 @@ vm_of --name shop
 may_operate bob 77
 deploy bob 64
 expect_text "$err" "belongs to an app of the user ada"
+as bob 64 secrets list shop
 
 step "an app in the trash keeps its name until its entry is deleted"
 as ada 0 apps destroy private

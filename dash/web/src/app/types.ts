@@ -51,10 +51,11 @@ export interface Entrance {
   readonly process: string | null
   readonly audience: 'machine' | 'lan' | 'everyone' | 'users' | 'app' | 'nobody'
   readonly added_by: string | null
-  /** These three are for a link or a shared network. */
+  /** These four are for a link or a shared network. */
   readonly direction?: 'in' | 'out' | 'both' | 'none'
   readonly owner?: string | null
   readonly own_link?: boolean
+  readonly from_vm?: boolean
 }
 
 export interface Detail {

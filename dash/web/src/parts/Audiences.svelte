@@ -13,7 +13,7 @@
       return `${one.kind.replace('_', ' ')}${one.process === null ? '' : ` of ${one.process}`}, open to ${WHO[one.audience]}${author}`
     }
     const relation = one.kind === 'network' ? 'network with' : one.own_link ? 'link to' : 'link from'
-    return `${relation} ${one.owner ? `${one.owner}'s` : 'another'} app: ${WAYS[one.direction]}${author}`
+    return `${relation} ${one.owner ? `${one.owner}'s` : one.from_vm ? 'a' : 'another'} ${one.from_vm ? 'VM' : 'app'}: ${WAYS[one.direction]}${author}`
   }
 </script>
 

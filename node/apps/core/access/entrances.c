@@ -77,6 +77,15 @@ bool entrances_link_admits(const Fly__V1__App *app, const char *name, const char
     return link != NULL && strcmp(link->owner, user) == 0;
 }
 
+bool entrances_vm_link_admits(const Fly__V1__App *target, const char *link_owner,
+                              int64_t vm_created_ms)
+{
+    if (link_owner[0] != '\0') {
+        return strcmp(link_owner, target->owner) == 0;
+    }
+    return target->entrances == NULL || target->entrances->named_ms <= vm_created_ms;
+}
+
 /* The descriptions are those of every client since 0.13.0. */
 enum deploy_origin entrances_origin(const Fly__V1__AppRollout *rollout, const Fly__V1__App *restore)
 {

@@ -26,6 +26,9 @@ const Fly__V1__AppEntrance *entrances_find(const Fly__V1__AppEntrances *recorded
                                            Fly__V1__AppEntranceKind kind, const char *name);
 /* Whether the app's link to `name` may lead to an app or VM of `user`. */
 bool entrances_link_admits(const Fly__V1__App *app, const char *name, const char *user);
+/* Whether the link of another user's launched VM means this app. `link_owner` is as in Link. */
+bool entrances_vm_link_admits(const Fly__V1__App *target, const char *link_owner,
+                              int64_t vm_created_ms);
 
 enum deploy_origin { ORIGIN_NEW, ORIGIN_ROLLBACK, ORIGIN_TRASH, ORIGIN_BACKUP };
 
