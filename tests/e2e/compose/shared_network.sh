@@ -38,7 +38,8 @@ YAML
 inside() { fly exec "app/$1" -- bash -c "$2" 2>"$err" </dev/null; }
 shares() {
     local own
-    own=$(inside web 'readlink /proc/self/ns/net') && [ "$own" = "$(inside vpn 'readlink /proc/self/ns/net')" ] &&
+    own=$(inside web 'readlink /proc/self/ns/{net,user}') &&
+        [ "$own" = "$(inside vpn 'readlink /proc/self/ns/{net,user}')" ] &&
         [ "$(stack_get app / 2>"$err")" = ok ]
 }
 connects() { inside "$1" "exec 3<>/dev/tcp/$2/$3"; }
