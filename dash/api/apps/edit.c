@@ -267,7 +267,17 @@ static void read_workloads(struct task *task, struct session *session)
     if (edit->snapshot != NULL) {
         app_snapshot_read(edit->snapshot, session);
     }
-    edit_written_find(edit, session);
+    edit_written_find(edit, edit_before(edit), session);
+}
+
+static void warn_of_written_files(struct edit *edit, const Fly__V1__App *after)
+{
+    json_t *lines = edit_written_describe(edit, edit_before(edit), after);
+
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        edit_say(edit, json_string_value(json_array_get(lines, i)));
+    }
+    json_decref(lines);
 }
 
 static void on_sent(struct edit *edit, const struct task *task)
@@ -280,7 +290,7 @@ static void on_sent(struct edit *edit, const struct task *task)
         edit->step = STEP_WATCH;
         if (app != NULL) {
             summarise(edit, app);
-            edit_written_warn(edit, app);
+            warn_of_written_files(edit, app);
         }
     } else if (task->failure.reason == FLY__V1__REASON__REASON_BUSY &&
                fly_clock_boot_ms() < edit->deadline_ms) {

@@ -6,8 +6,11 @@
 
 bool edit_written_is_affected(const Fly__V1__ChangeAppRequest *request);
 /* Before the change, on a thread of the pool. */
-void edit_written_find(struct edit *edit, struct session *session);
-/* When the cluster has accepted the change, and the edit has its summary. */
-void edit_written_warn(struct edit *edit, const Fly__V1__App *after);
+void edit_written_find(struct edit *edit, const Fly__V1__AppStatus *status,
+                       struct session *session);
+/* When the cluster has accepted the change, and the edit has its summary. Returns an array
+ * of warnings, which the caller owns. */
+json_t *edit_written_describe(struct edit *edit, const Fly__V1__AppStatus *status,
+                              const Fly__V1__App *after);
 
 #endif
