@@ -44,7 +44,8 @@ cp /usr/bin/true "$tree/usr/bin/pg_isready"
 image_push tools:1 --config.cmd sh --config.cmd -c --config.cmd 'trap exit TERM; sleep 100000 & wait'
 expect_exit 0 fly deploy tools:1 --name blog --worker --volume uploads:/uploads:20MB
 expect_exit 0 fly add postgres --to blog --image tools:1
-runs_on "$(host_of blog)" || fail "the database is on $(host_of blog-postgres), and its app on $(host_of blog)"
+share_a_host() { host=$(host_of blog) && [ -n "$host" ] && runs_on "$host"; }
+wait_for 60 "the database on the host of its app" share_a_host
 expect_exit 0 fly apps
 expect_text "$out" "  blog-postgres "
 write one
