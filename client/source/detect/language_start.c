@@ -127,14 +127,14 @@ static bool has_brace_offset(const char *text)
     return false;
 }
 
-/* A file that tests for the function or for PHP's version probably runs on both. */
+/* A file that has the function's name in quotes probably tests whether it exists. */
 static bool needs_function(const char *text, const char *name)
 {
     char call[APP_WORD_SIZE];
     char guards[APP_WORD_SIZE];
 
     (void)snprintf(call, sizeof call, "%s(", name);
-    (void)snprintf(guards, sizeof guards, "'%s'|\"%s\"|PHP_VERSION|phpversion(", name, name);
+    (void)snprintf(guards, sizeof guards, "'%s'|\"%s\"", name, name);
     return strstr(text, call) != NULL && !sources_contain(text, guards);
 }
 

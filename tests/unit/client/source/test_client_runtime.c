@@ -281,7 +281,7 @@ static void test_dockerfiles(void **state)
         {{COMPOSER}, "composer install"},
         {{{"index.php", "if ($name{0} == '.')"}}, "index.php: PHP 8 has removed offsets"},
         {{{"index.php", "echo \"$a{$b} ${c}\"; '/^a{2}$/'; $"}}, "[]"},
-        {{{"index.php", ""}, {"lib/a.php", "if (get_magic_quotes_gpc())"}},
+        {{{"index.php", ""}, {"lib/a.php", "PHP_VERSION; if (get_magic_quotes_gpc())"}},
          "lib/a.php: PHP 8 has removed get_magic_quotes_gpc"},
         {{{"index.php", "function_exists('create_function') && create_function()"}}, "[]"},
         {{OWN_VENDOR, {".gitignore", "/cache\n"}}, "lib/packages: Composer does not run"},
