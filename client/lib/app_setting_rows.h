@@ -176,6 +176,11 @@ PROGRAM_SETTING(
         "Restart a program that fails its checks for this long (default 30s, or 5m with a volume)",
     .example = "10m", .program_default = "30s, or 5m with a volume", .service_default = "off",
     .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
+DEPLOY_SETTING(take_min_uptime, .name = "min-uptime", .value_name = "TIME",
+               .help = "A rollout fails if a new replica without a health check crashes within "
+                       "this time (default 5s)",
+               .example = "1s", .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION,
+               .software = SOFTWARE_PROJECT_CHOICES)
 PROGRAM_SETTING(
     take_sleep, .name = "sleep", .value_name = "TIME|off",
     .help =

@@ -1,6 +1,6 @@
 # service.pl - the program of every app in the model test. It uses no module, so an image needs only perl itself.
 #
-#   serve               answers HTTP on port 8080 with "APP/$WHO"; exits 1 at once if CRASH is set
+#   serve               answers HTTP on port 8080 with "APP/$WHO"; exits 1 if CRASH is set, after 2 s if it is "late"
 #                       After a request for /fault/KIND, the replica has that fault, also when it restarts:
 #                       exit0, exit1, deaf (does not listen), hang (does not accept), loop (exits after 2 s),
 #                       errors (answers 500)
@@ -35,6 +35,7 @@ sub keep_fault {
 }
 
 sub serve {
+    sleep 2 if $ENV{CRASH} eq 'late';
     exit 1 if $ENV{CRASH};
     $SIG{TERM} = sub { exit };
     $SIG{PIPE} = 'IGNORE';

@@ -37,8 +37,8 @@ class Sources:
                 service.mounts[IMAGE_VOLUME] = derived_volume(f"shop_{name}_{IMAGE_VOLUME}")
         return Release(services, profile, sources=deepcopy(self))
 
-    def project_files(self, crashing=None):
-        """The variables are in the override file. The service `crashing` exits at its start."""
+    def project_files(self, crashing=None, is_first=False):
+        """The variables are in the override file. The service `crashing` exits two seconds after its start."""
         services, overrides, volumes = {}, {}, {}
         for name, service in self.services.items():
             named = {path: volume.removeprefix("shop_") for path, volume in service.mounts.items() if path != UPLOADS}
@@ -51,10 +51,11 @@ class Sources:
                 "profiles": [PROFILE] * service.optional}
             overrides[name] = {"environment": {"WHO": name, **service.environment,
                                                **({FILLED: "db://${TOKEN:-none}"} if service.fills else {}),
-                                               **({"CRASH": "1"} if name == crashing else {})}}
-            if name == crashing:  # without a check, a crash that is a second late goes live
+                                               **({"CRASH": "late"} if name == crashing else {})}}
+            if name == crashing and is_first:  # without a check, a first deploy would succeed
                 overrides[name]["healthcheck"] = {"test": ["CMD", "perl", "-e", "exit 1"]}
-        return {"compose.yaml": json.dumps({"services": services, "volumes": volumes}),
+        extension = {"min_uptime": "1m" if crashing else "1s"}  # no result depends on the load, and no step waits long
+        return {"compose.yaml": json.dumps({"services": services, "volumes": volumes, "x-flylight": extension}),
                 "compose.override.yaml": json.dumps({"services": overrides}), "config": self.config,
                 **{f"uploads/{path}": text for path, text in self.uploads.items()}}
 

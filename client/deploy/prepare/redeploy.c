@@ -12,6 +12,7 @@
 
 #include "client/cli/cluster_version.h"
 #include "client/deploy/kept/built_with.h"
+#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
 #include "client/lib/app_source.h"
@@ -275,7 +276,11 @@ void redeploy_note_options(const struct deploy *d, struct variables *variables)
     const bool has_entrypoint =
         json_object_set(record, RECORD_FILE_ENTRYPOINT,
                         json_object_get(d->plan.from_file, "entrypoint")) == 0;
-    if (add_names(record, "build_args", build_args) || has_env || has_entrypoint || has_build) {
+    const bool has_uptime =
+        json_object_set(record, RECORD_FILE_MIN_UPTIME,
+                        json_object_get(d->plan.from_file, MIN_UPTIME_OPTION)) == 0;
+    if (add_names(record, "build_args", build_args) || has_env || has_entrypoint || has_build ||
+        has_uptime) {
         set_record(variables, RECORD_VARIABLE, record);
     }
     json_decref(record);

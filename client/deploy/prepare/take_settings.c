@@ -7,6 +7,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/setting_option.h"
+#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/workload/program_settings.h"
@@ -50,6 +51,12 @@ static void take_public(struct deploy *d, const struct request_value *value)
 {
     (void)value;
     d->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
+}
+
+static void take_min_uptime(struct deploy *d, const struct request_value *value)
+{
+    min_uptime_check(value->text);
+    record_set(d->plan.options, value->setting->name, value->text);
 }
 
 static void take_network(struct deploy *d, const struct request_value *value)

@@ -6,6 +6,7 @@
 #include "client/apps/app_audience.h"
 #include "client/apps/trash/written.h"
 #include "client/deploy/kept/isolation.h"
+#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/planned_links.h"
 #include "client/deploy/prepare/redeploy.h"
@@ -88,7 +89,8 @@ void deploy_write_record(struct deploy *d, json_t *options, json_t *runtime)
     record_write(variables, options, d->plan.source.origin, d->plan.source.repository, names,
                  runtime);
     redeploy_note_options(d, variables);
-    t->record_changes = isolation_keep(variables, &t->previous->variables, d->inherit.unset);
+    t->record_changes = isolation_keep(variables, &t->previous->variables, d->inherit.unset) ||
+                        min_uptime_read(variables) != min_uptime_read(&t->previous->variables);
     json_decref(names);
 }
 

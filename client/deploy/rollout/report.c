@@ -263,21 +263,6 @@ static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus
     command_put_line("replicas", text);
 }
 
-/* A rollout sees only that such a process starts, and then stops the previous release. */
-static void say_unchecked(const struct deploy_target *t, const Fly__V1__AppRelease *release)
-{
-    for (size_t i = 0; i < release->n_processes; i++) {
-        const Fly__V1__AppProcess *p = release->processes[i];
-        if (!p->checked && !p->site && p->service == NULL && p->count > 0) {
-            command_say(t->command,
-                        "a process without a health check counts as healthy after one second; if "
-                        "it crashes later, `flyrpc rollback %s` restores the previous release",
-                        t->name);
-            return;
-        }
-    }
-}
-
 void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number)
 {
     const int64_t until_ms = fly_clock_boot_ms() + ROUTE_MS;
@@ -307,9 +292,6 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
     if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL && !t->only_new) {
         command_say(t->command, "%s has no replicas: `flyrpc scale %s 1` starts one", t->name,
                     t->name);
-    }
-    if (started > 0 && t->live != NULL && t->live->number != number && now->app->current != NULL) {
-        say_unchecked(t, now->app->current);
     }
     t->detaches = false; /* the change has ended */
     const bool rolled_out = t->merges != NULL;

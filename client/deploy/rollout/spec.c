@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "client/deploy/kept/image_record.h"
+#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/publishing.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -388,6 +389,8 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->n_restores = t->restore_count;
     out->baseline = t->first_answer;
     out->guesses_port = t->worker_after_ms != 0;
+    out->min_uptime_ms = min_uptime_read(&t->processes[0].program->variables);
+    out->unwatched = t->detaches && !out->guesses_port; /* a guess needs the client's next step */
     out->timeout_ms = (uint32_t)t->command->timeout_given_ms;
     if (out->timeout_ms == 0 && (t->installs || t->worker_after_ms != 0)) {
         out->timeout_ms = (uint32_t)(t->installs ? INSTALL_MS : t->worker_after_ms) +

@@ -81,7 +81,6 @@ step "exec chooses a replica of the main process, or of another"
 printf '%s\n' 'worker: sh count.sh worker' 'clock: sh count.sh clock' >"$app/Procfile"
 release three
 expect_exit 0 flyrpc deploy "$app"
-expect_text "$err" "without a health check counts as healthy after one second"
 both_began() { flyrpc logs shop --json >"$tmp/lines" 2>"$err" && [ "$(grep -c 'begins three' "$tmp/lines")" -eq 2 ]; }
 wait_for 30 "the first line of each process" both_began
 for process in worker clock; do
@@ -118,7 +117,7 @@ wait_for 30 "the new replicas" followed 'worker begins four' 3
 
 step "a failed release keeps its log"
 echo 'echo the-error; exit 3' >"$app/count.sh"
-expect_exit 1 flyrpc deploy "$app" --health-cmd false # without a check, a crash that is a second late goes live
+expect_exit 1 flyrpc deploy "$app" --min-uptime 1m
 expect_text "$err" the-error
 expect_exit 0 flyrpc logs shop --release 5
 expect_text "$out" the-error

@@ -22,6 +22,7 @@ use_edges regions,launch,run,read,destroy,exec one
 mkdir "$app"
 printf 'web: python3 -m http.server 8080\nworker: sleep 1000\nconsole: sh\n' >"$app/Procfile"
 cat >"$app/flylight.toml" <<'TOML'
+min_uptime = "1s"
 env.LOG = "info"
 vm = [{memory = "100mb"}, {memory = "64mb", processes = ["worker"]}]
 mounts = [{source = "spool", destination = "/spool", initial_size = "10MB", processes = ["mail"]}]
@@ -73,10 +74,24 @@ inside mail 'test -e /spool/letter'
 change env list shop
 expect_json '. == [{name: "LOG", value: "debug", persistent: true}]'
 
-step "a worker that crashes fails the whole release"
-echo 'worker: echo no queue; exit 1' >>"$app/Procfile"
-expect_exit 1 flyrpc deploy "$app"
-expect_text "$err" "no queue"
+step "a worker that crashes within its minimum uptime fails the whole release, also across a node's restart"
+echo 'worker: until [ -e /tmp/crash ]; do sleep 0.2; done; echo no queue; exit 1' >>"$app/Procfile"
+expect_exit 64 flyrpc deploy "$app" --min-uptime 0.5s
+flyrpc deploy "$app" --min-uptime 10m >"$tmp/deploy.log" 2>&1 </dev/null &
+client=$!
+# new_worker - finds the rollout's healthy worker
+new_worker() {
+    flyrpc rpc call --json fly.v1.Apps/Get '{"name":"shop"}' 2>"$err" | jq -er '.status | .app.rollout.release.number as $n |
+        .replicas[]? | select(.release == $n and .process == "worker" and .vm.healthy) | .vm.id' >"$tmp/worker"
+}
+wait_for 60 "the new worker" new_worker
+stop_node one
+start_member one --host --host-cores 16
+wait_for 60 "the new worker after the restart" new_worker
+flyrpc exec "$(<"$tmp/worker")" -- touch /tmp/crash >"$out" 2>"$err" # the crash may end this command
+wait "$client"
+expect_equal "$?" 1 "the deploy's exit code"
+expect_text "$tmp/deploy.log" "no queue"
 healthy mail web worker
 
 step "an app without replicas keeps its name and settings"

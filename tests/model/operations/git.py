@@ -28,7 +28,7 @@ def commit_change(t, may_crash=True):
             volume = t.model.volumes.get(service.mounts.get(UPLOADS))
             service.empties_uploads = bool(volume and not service.uploads and (volume.merged or volume.lost_files))
         crashing = t.pick("crashing", [None] * 15 + [name for name in app.services if app.runs(name) and may_crash])
-        files = t.sources.project_files(crashing)
+        files = t.sources.project_files(crashing, app.name not in t.before.apps)
     else:
         services = edit_site(t)
         keep_ports_and_mounts(app, services["web"])

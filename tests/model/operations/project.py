@@ -95,7 +95,8 @@ def deploy_project(t):
     crashing = t.pick("crashing", [None] * 25 + [name for name in app.services if app.runs(name)])
     if crashing:
         t.log(f"# this version of {crashing} exits at its start")
-    finish_deploy(t, words, None if profile is False else body, t.sources.project_files(crashing), bool(crashing))
+    files = t.sources.project_files(crashing, app.name not in t.before.apps)
+    finish_deploy(t, words, None if profile is False else body, files, bool(crashing))
 
 
 @operation(weight=0)

@@ -190,6 +190,7 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
                                     event->failure == FAILURE(COMMAND))),
             "%s has flaw %d, but its history says: %s", made->name, b->flaw, event->text);
     cover_if(explained || (b->flaw == FLAW_NONE && lacks_hosts), expected[b->flaw].point);
+    cover_if(explained && b->late_crash_ms != 0, COVER_FAILED_LATE_CRASH);
 }
 
 static void end_rollout(struct world *w, int app, const Fly__V1__App *made, struct intent *intent)

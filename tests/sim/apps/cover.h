@@ -25,6 +25,7 @@
     X(KEPT_WITHOUT_ETCD, "changes that had to survive crashes without etcd")                       \
     X(DEPLOYED, "deployed releases")                                                               \
     X(FAILED_CRASH, "releases rolled back for a crash")                                            \
+    X(FAILED_LATE_CRASH, "releases rolled back for a crash within their minimum uptime")           \
     X(FAILED_TIMEOUT, "releases rolled back for a timeout")                                        \
     X(FAILED_HTTP, "releases rolled back for a 5xx")                                               \
     X(FAILED_COMMAND, "releases rolled back for their release command")                            \

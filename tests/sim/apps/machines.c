@@ -216,7 +216,13 @@ static void start_program(struct world *w, struct sim_vm *vm)
         exit_ms = w->now_ms + between(w, 100, 2000);
         vm->build->command_runs++;
     } else if (vm->build->flaw == FLAW_CRASH) {
-        exit_ms = w->now_ms + CRASH_AFTER_MS;
+        exit_ms =
+            w->now_ms + (vm->build->late_crash_ms != 0 ? vm->build->late_crash_ms : CRASH_AFTER_MS);
+    }
+    struct app *app = &w->apps[vm->build->app];
+    if (vm->build->processes[vm->process].n_volumes > 0 && !app->volume_is_used) {
+        app->volume_slice = slice_of(vm->host); /* a crash may have lost the first placement */
+        app->volume_is_used = true;
     }
     vm->started_ms = w->now_ms;
     volume_note_start(w, vm);

@@ -56,6 +56,21 @@ static void add_image(struct world *w, struct build *b, const struct version *re
     }
 }
 
+/* Some releases ask for a minimum uptime that is longer than their timeout. Of those that replace
+ * a release and crash, half have no health check and crash shortly before that time. */
+static void choose_uptime(const struct world *w, struct build *b, bool replaces)
+{
+    enum { PROMISED_MS = 5000, LONG_MS = 18000, MARGIN_MS = 1000 };
+
+    b->rollout.min_uptime_ms = w->build_count % 7 == 0 ? LONG_MS : 0;
+    if (b->flaw == FLAW_CRASH && replaces && w->build_count % 2 == 0) {
+        b->late_crash_ms = (b->rollout.min_uptime_ms != 0 ? LONG_MS : PROMISED_MS) - MARGIN_MS;
+        for (int i = 0; i < PROCESSES; i++) {
+            b->processes[i].checked = false;
+        }
+    }
+}
+
 /* Builds a release and stages it on up to two hosts. False: the edge reaches no host. */
 static bool prepare_deploy(struct world *w, struct user *u, int edge, const struct version *read)
 {
@@ -86,6 +101,7 @@ static bool prepare_deploy(struct world *w, struct user *u, int edge, const stru
             u->staged[u->request.n_staged++] = slice_of(host);
         }
     }
+    choose_uptime(w, b, current != NULL);
     add_image(w, b, read);
     u->build = b;
     u->request.rollout = &b->rollout;

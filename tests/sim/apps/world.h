@@ -44,6 +44,7 @@ struct build {
     int app;
     uint64_t generation;
     enum flaw flaw;
+    int64_t late_crash_ms; /* FLAW_CRASH: it has no check, and runs for so long; 0: only a moment */
     bool migrates;     /* its process with a volume has yet to write for longer than the timeout */
     bool legacy;       /* a client older than 0.13.0 started it */
     bool serves;       /* its process with a volume acknowledges writes as soon as it runs */
@@ -295,7 +296,8 @@ enum { ACKNOWLEDGED_MAX = 256 };
 struct app {
     const char *name;
     const struct version *in_etcd;
-    uint32_t volume_slice; /* where its volume was first placed */
+    uint32_t volume_slice; /* where its volume was first used, or until then first placed */
+    bool volume_is_used;
     uint64_t acknowledged[ACKNOWLEDGED_MAX];
     size_t acknowledged_count;
     uint64_t destroyed_below;     /* the destruction of all earlier generations was acknowledged */

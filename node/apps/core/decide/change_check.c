@@ -6,6 +6,7 @@
 #include "node/apps/core/services/depends.h"
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
+#include "proto/model/min_uptime_limits.h"
 #include "proto/model/ports/subnet.h"
 #include "proto/model/service.h"
 #include "proto/model/summary/stored.h"
@@ -189,6 +190,11 @@ static bool check_deploy(const Fly__V1__ChangeAppRequest *q, struct app_refusal 
     if ((unsigned)q->rollout->snapshot_rule >
         FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_REQUIRED) {
         return INVALID(refusal, "unknown snapshot rule");
+    }
+    if (q->rollout->min_uptime_ms != 0 && (q->rollout->min_uptime_ms < MIN_UPTIME_SHORTEST_MS ||
+                                           q->rollout->min_uptime_ms > MIN_UPTIME_LONGEST_MS)) {
+        return INVALID(refusal, "the minimum uptime must be from %d s to %d s",
+                       MIN_UPTIME_SHORTEST_MS / 1000, MIN_UPTIME_LONGEST_MS / 1000);
     }
     if (q->any_revision && !q->dry_run) {
         return INVALID(refusal, "a deploy needs the revision that it is based on");

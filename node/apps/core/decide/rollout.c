@@ -40,6 +40,8 @@ void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFa
     event->release = number;
     event->failure = failure;
     event->vm = (char *)(uintptr_t)vm;
+    event->unwatched = failure != FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED &&
+                       (d->rollout.unwatched || d->rollout.extended); /* clients leave then */
     undo_report_failure(d, v, event);
     draft_set_rollout(d, NULL);
     draft_drop_orphans(d);
@@ -447,7 +449,8 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
                !d->changed) { /* the hosts have yet to act on moved slots */
         rollout_succeed(d, v);
     }
-    delay.paused = delay.paused || (verdict.lacks_replicas && awaits_old_replica(d, v));
+    delay.paused = delay.paused || verdict.observes_long ||
+                   (verdict.lacks_replicas && awaits_old_replica(d, v));
     return delay;
 }
 

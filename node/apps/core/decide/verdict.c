@@ -7,6 +7,7 @@
 #include "node/apps/core/services/depends.h"
 #include "node/apps/core/services/verdict_services.h"
 #include "proto/model/first_answer.h"
+#include "proto/model/min_uptime_limits.h"
 
 enum {
     WARM_UP_MS = 10000,   /* for 502 and 503, which servers send while they start */
@@ -43,7 +44,7 @@ struct tally {
     uint32_t present;
     uint32_t good;
     uint32_t restarts;
-    bool observes;              /* a process must prove that it keeps running */
+    int64_t observe_ms;         /* for how long they must prove that they keep running */
     const Fly__V1__Vm *crashed; /* each of these is any one such replica */
     const Fly__V1__Vm *waiting;
     const Fly__V1__Vm *restarted;
@@ -102,6 +103,22 @@ static void count_replica(struct app_draft *d, const struct app_view *v,
     }
 }
 
+/* For how long the new replicas of a process must keep running. */
+static int64_t observation_ms(const struct app_draft *d, const Fly__V1__AppProcess *p)
+{
+    const bool is_first = d->app.current == NULL;
+    const bool may_end =
+        p->one_off || depends_is_job(&d->next.pb, p) || depends_is_optional(&d->next.pb, p);
+
+    if (p->site || (p->checked && is_first)) {
+        return 0;
+    }
+    if (p->checked || is_first || may_end) {
+        return APP_OBSERVE_MS;
+    }
+    return d->rollout.min_uptime_ms != 0 ? d->rollout.min_uptime_ms : MIN_UPTIME_DEFAULT_MS;
+}
+
 static struct tally count_all(struct app_draft *d, const struct app_view *v)
 {
     struct tally t = {.desired = 0};
@@ -115,8 +132,9 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v)
             continue;
         }
         t.desired += desired;
-        t.observes =
-            t.observes || (desired > 0 && !p->site && (!p->checked || d->app.current != NULL));
+        if (desired > 0 && observation_ms(d, p) > t.observe_ms) {
+            t.observe_ms = observation_ms(d, p);
+        }
         for (size_t k = 0; k < v->replica_count; k++) {
             const Fly__V1__AppReplica *r = v->replicas[k];
             const uint32_t slots = app_process_is(p, r->release, r->digest)
@@ -278,8 +296,9 @@ static void judge_good(struct app_draft *d, const struct app_view *v, const stru
     }
     const int64_t healthy_for_ms = v->boot_ms - v->age_ms - timers->healthy_ms;
     out->deployed = (t->worst == NULL || judge_http(d, v, t, healthy_for_ms, out)) &&
-                    (!t->observes || healthy_for_ms >= APP_OBSERVE_MS) &&
+                    (t->observe_ms == 0 || healthy_for_ms >= t->observe_ms) &&
                     (!recovers || healthy_for_ms >= RECOVERED_MS);
+    out->observes_long = healthy_for_ms >= RECOVERED_MS && healthy_for_ms < t->observe_ms;
 }
 
 void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdue_ms,

@@ -16,6 +16,7 @@ struct verdict {
     bool deployed;       /* all replicas that were due are good */
     bool waits;          /* a service still waits for its dependencies */
     bool lacks_replicas; /* some have not been launched */
+    bool observes_long;  /* a long minimum uptime is passing, which must not use up the timeout */
     Fly__V1__AppFailure failure;
     const char *vm;
     char cause[2 * APP_TEXT_SIZE];
