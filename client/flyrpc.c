@@ -122,10 +122,12 @@ static int run_order(Fly__Worker__Order *order, int argc, char **argv)
     }
     begin(argc, argv);
     const int code =
-        job == FLY__WORKER__ORDER__JOB_CREDENTIAL ? worker_set_credential(order->credential)
-        : job == FLY__WORKER__ORDER__JOB_BACKUP   ? backup_worker_main(argv[0], order->backup)
-        : job == FLY__WORKER__ORDER__JOB_CHECK    ? doctor_worker_main()
-                                                  : worker_curl(order);
+        job == FLY__WORKER__ORDER__JOB_FAILURE_REPORT
+            ? failure_report_order_main(order->failure_report)
+        : job == FLY__WORKER__ORDER__JOB_CREDENTIAL ? worker_set_credential(order->credential)
+        : job == FLY__WORKER__ORDER__JOB_BACKUP     ? backup_worker_main(argv[0], order->backup)
+        : job == FLY__WORKER__ORDER__JOB_CHECK      ? doctor_worker_main()
+                                                    : worker_curl(order);
     fly__worker__order__free_unpacked(order, NULL);
     return code;
 }

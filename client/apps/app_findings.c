@@ -229,6 +229,13 @@ void app_findings(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply 
             report(user, problem, fix, NULL);
         }
     }
+}
+
+void app_branch_findings(const Fly__V1__App *app, app_finding *report, void *user)
+{
+    char problem[TEXT_SIZE];
+    char fix[TEXT_SIZE];
+
     if (app->follow != NULL && strcmp(app->follow->failure, GIT_FOLLOW_REVOKED) == 0) {
         (void)snprintf(problem, sizeof problem,
                        "%.64s no longer deploys the branch %.64s, because " GIT_FOLLOW_REVOKED,

@@ -18,5 +18,7 @@ bool app_has_outage(const Fly__V1__AppStatus *status);
 /* `members` tells whose disk has failed, and may be NULL. */
 void app_findings(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *members,
                   app_finding *report, void *user);
+/* Calls `report` if the cluster has not deployed the branch that the app follows. */
+void app_branch_findings(const Fly__V1__App *app, app_finding *report, void *user);
 
 #endif

@@ -25,5 +25,6 @@ order_main set_order_main;
 order_main trash_order_main;
 order_main variables_order_main;
 int follow_order_main(const Fly__Worker__Follow *order);
+int failure_report_order_main(const Fly__Worker__FailureReport *order);
 
 #endif

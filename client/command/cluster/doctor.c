@@ -120,6 +120,16 @@ static void put_app_finding(void *user, const char *problem, const char *fix,
     }
 }
 
+static void put_branch_finding(void *user, const char *problem, const char *fix,
+                               const Fly__V1__AppProblem *judged)
+{
+    const struct app_check *check = user;
+
+    (void)judged;
+    doctor_put(check->d, "apps", problem, fix);
+    doctor_alert(check->d, "branch:%s/%s", check->app->owner, check->app->name);
+}
+
 static void look_at_app(struct doctor *d, const Fly__V1__MembersReply *all,
                         const Fly__V1__AppStatus *status)
 {
@@ -137,11 +147,13 @@ static void look_at_app(struct doctor *d, const Fly__V1__MembersReply *all,
         doctor_unknown(d, "schedule:%s/%s", app->owner, app->name);
     }
     app_findings(status, all, put_app_finding, &check);
+    app_branch_findings(app, put_branch_finding, &check);
 }
 
 static void leave_apps_unknown(struct doctor *d)
 {
     doctor_unknown(d, "app:");
+    doctor_unknown(d, "branch:");
     doctor_unknown(d, "disk:app/");
     doctor_unknown(d, "memory:");
     doctor_unknown(d, "schedule:");

@@ -27,7 +27,9 @@ enum {
     KEEP_MS = 10000, /* between two extensions of the revocations that have ended branches */
     PROBE_MS = 2000,
     WAKE_GAP_MS = 1000, /* between the starts of two checks that webhooks ask for */
-    RUNNING_MAX = 4,
+    BRIEF_MS = 5000,    /* an older command is deploying, or waits for a slow git server */
+    BRIEF_MAX = 4,      /* younger commands, of all users */
+    RUNNING_PER_USER_MAX = 4,
     SCOPES = EDGE_WORKER_GIT_SCOPES | TOKEN_SCOPE_REGIONS,
 };
 
@@ -36,8 +38,9 @@ struct branch {
     struct fly_list link;
     char owner[TOKEN_SUBJECT_SIZE];
     char app[FLY_NAME_SIZE];
-    int64_t since_ms; /* as in AppFollow: tells this branch from the app's next one */
-    int64_t due_ms;   /* of the next poll, or of the end of the running one */
+    char user[TOKEN_SUBJECT_SIZE]; /* who began following */
+    int64_t since_ms;              /* as in AppFollow: tells this branch from the app's next one */
+    int64_t due_ms;                /* of the next poll, or of the end of the running one */
     int64_t pause_ms;
     int64_t began_ms; /* of the latest poll */
     bool woken;       /* a webhook has arrived since then */
@@ -258,6 +261,28 @@ static void watch(struct front *f, struct branch *b, bool wanted, int64_t now_ms
     }
 }
 
+/* A slow command counts only against its own user, so it delays no other user's branch. */
+static bool has_room_for(const struct follower *follower, const struct branch *b, int64_t now_ms)
+{
+    uint32_t brief = 0;
+    uint32_t own = 0;
+
+    for (const struct fly_list *at = follower->branches.prev; at != &follower->branches;
+         at = at->prev) { /* a branch that begins moves to the end */
+        const struct branch *other = branch_at(at);
+        if (other->worker.pid != 0 && now_ms - other->began_ms < BRIEF_MS) {
+            brief++;
+        }
+        if (other->worker.pid != 0 && strcmp(other->user, b->user) == 0) {
+            own++;
+        }
+        if (brief >= BRIEF_MAX || own >= RUNNING_PER_USER_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void advance(struct front *f, struct branch *b, struct owner_now now)
 {
     struct follower *follower = deploys_state(f)->follower;
@@ -271,8 +296,8 @@ static void advance(struct front *f, struct branch *b, struct owner_now now)
     } else if (!current) {
         branch_free(b);
         follower->version = 0; /* the app may follow another branch */
-    } else if (due && now.boot_ms >= follower->yield_ms && follower->running < RUNNING_MAX &&
-               !f->stopping) {
+    } else if (due && now.boot_ms >= follower->yield_ms && !f->stopping &&
+               has_room_for(follower, b, now.boot_ms)) {
         begin(f, b, app->follow, now);
         fly_list_drop(&b->link);
         fly_list_append(&follower->branches, &b->link);
@@ -292,6 +317,7 @@ static struct branch *add_branch(struct follower *follower, const Fly__V1__App *
     FLY_CHECK(b != NULL);
     (void)fly_copy_string(b->owner, sizeof b->owner, app->owner);
     (void)fly_copy_string(b->app, sizeof b->app, app->name);
+    (void)fly_copy_string(b->user, sizeof b->user, app->follow->by);
     b->since_ms = app->follow->since_ms;
     b->pause_ms = POLL_MS;
     /* after a restart, the node first learns what was revoked in the meantime */

@@ -22,6 +22,7 @@ enum {
     ACTIVE_PER_USER_MAX = 4,
     UPLOAD_IDLE_MS = 60000,
     KEPT_MS = 600000,
+    UNWATCHED_MS = 30000, /* nobody watches a deploy whose failure stays unread for so long */
     EXIT_TRY_AGAIN = 75,
     EXIT_NOT_PERMITTED = 77,
     EXIT_DEADLINE = 124,
@@ -38,9 +39,16 @@ static bool has_ended(const struct deploy_job *job)
     return job->state >= FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED;
 }
 
+/* Only a report needs the token of a job that has ended. */
+static void drop_report(struct deploy_job *job)
+{
+    job->report_ms = 0;
+    sodium_memzero(job->token, sizeof job->token);
+}
+
 /* --- replies --- */
 
-void deploy_job_reply(const struct deploy_job *job, struct rpc_call *call, uint64_t from_line)
+void deploy_job_reply(struct deploy_job *job, struct rpc_call *call, uint64_t from_line)
 {
     const struct deploy_output *o = &job->output;
     const uint64_t skipped = from_line > o->dropped ? from_line - o->dropped : 0;
@@ -58,6 +66,7 @@ void deploy_job_reply(const struct deploy_job *job, struct rpc_call *call, uint6
         reply.exit_code = job->exit_code;
         reply.result = o->result != NULL ? o->result : reply.result;
         reply.error = (char *)(uintptr_t)job->error;
+        drop_report(job);
     }
     rpc_call_reply(call, &reply.base);
 }
@@ -134,6 +143,7 @@ static void job_free(struct deploy_job *job)
     drop_input(job);
     message_free(job->request);
     deploy_output_fini(&job->output);
+    deploy_output_fini(&job->report_output);
     sodium_memzero(job->token, sizeof job->token);
     free(job);
 }
@@ -142,6 +152,10 @@ static void end(struct front *f, struct deploy_job *job, int exit_code, const ch
                 int64_t now_ms)
 {
     const bool cancelled = exit_code != 0 && job->cancelled;
+    const bool has_failed_change =
+        exit_code != 0 && !cancelled && job->app[0] != '\0' &&
+        job->state == FLY__V1__DEPLOY_STATE__DEPLOY_STATE_RUNNING &&
+        job->request->action != FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CHECK_IMAGES;
 
     job->state = exit_code == 0 ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED
                  : cancelled    ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_CANCELLED
@@ -149,7 +163,11 @@ static void end(struct front *f, struct deploy_job *job, int exit_code, const ch
     job->exit_code = (uint32_t)exit_code;
     job->deadline_ms = now_ms + KEPT_MS;
     (void)snprintf(job->error, sizeof job->error, "%s", exit_code != 0 ? error : "");
-    sodium_memzero(job->token, sizeof job->token);
+    if (has_failed_change) {
+        job->report_ms = now_ms + UNWATCHED_MS;
+    } else {
+        drop_report(job);
+    }
     drop_input(job);
     message_free(job->request);
     job->request = NULL;
@@ -237,6 +255,38 @@ static void advance(struct front *f, struct deploy_job *job, int64_t now_ms)
         deploy_worker_interrupt(&job->worker);
     }
     answer_waiters(f, job, now_ms);
+}
+
+/* For a job that has ended. A worker writes an unread failure into the app's history. */
+static void advance_report(struct front *f, struct deploy_job *job, int64_t now_ms)
+{
+    Fly__Worker__FailureReport report = FLY__WORKER__FAILURE_REPORT__INIT;
+    struct fly_error error;
+    char why[DEPLOY_LINE_SIZE];
+
+    if (job->worker.pid != 0 && deploy_worker_poll(&job->worker, &job->report_output) &&
+        job->worker.exit_code != 0) {
+        deploy_output_finish(&job->report_output, why);
+        fly_log_warn("deploy.unreported", F_STR("id", job->id), F_STR("error", why));
+    }
+    if (job->report_ms == 0 || now_ms < job->report_ms) {
+        return;
+    }
+    report.app = job->app;
+    report.failure = job->error;
+    if (worker_start(&job->worker, f, &WORKER_ORDER(FAILURE_REPORT, failure_report, &report),
+                     job->token, -1, &error) != FLY_OK) {
+        fly_log_warn("deploy.unreported", F_STR("id", job->id), F_STR("error", error.text));
+    }
+    drop_report(job);
+}
+
+static int64_t due_ms_of(const struct deploy_job *job, int64_t now_ms)
+{
+    if (!has_ended(job) || job->worker.pid != 0) {
+        return now_ms + DEPLOY_WORKER_POLL_MS;
+    }
+    return job->report_ms != 0 ? job->report_ms : job->deadline_ms;
 }
 
 void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinaryData part,
@@ -376,8 +426,10 @@ void deploy_jobs_turn(struct front *f, int64_t now_ms)
         } else if (now_ms >= job->deadline_ms) {
             job_free(job);
             continue;
+        } else {
+            advance_report(f, job, now_ms);
         }
-        const int64_t due_ms = has_ended(job) ? job->deadline_ms : now_ms + DEPLOY_WORKER_POLL_MS;
+        const int64_t due_ms = due_ms_of(job, now_ms);
         jobs->due_ms = due_ms < jobs->due_ms ? due_ms : jobs->due_ms;
     }
 }

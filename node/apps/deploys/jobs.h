@@ -45,6 +45,8 @@ struct deploy_job {
     struct deploy_output output;
     uint32_t exit_code;
     char error[DEPLOY_LINE_SIZE];
+    int64_t report_ms; /* when the app's history gets the failure, unless a caller reads it; or 0 */
+    struct deploy_output report_output;
     struct deploy_waiter waiters[DEPLOY_WAITERS_MAX];
 };
 
@@ -66,7 +68,7 @@ struct deploy_job *deploy_job_find(const struct front *f, const char *id, const 
 void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinaryData part,
                         bool last, int64_t now_ms);
 void deploy_job_cancel(struct front *f, struct deploy_job *job, int64_t now_ms);
-void deploy_job_reply(const struct deploy_job *job, struct rpc_call *call, uint64_t from_line);
+void deploy_job_reply(struct deploy_job *job, struct rpc_call *call, uint64_t from_line);
 /* Replies once the job has such a line or has ended, and at `until_ms` at the latest. */
 void deploy_job_wait(struct front *f, struct deploy_job *job, struct rpc_call *call,
                      uint64_t from_line, int64_t until_ms);

@@ -55,7 +55,7 @@ static void start(struct front *f, const struct front_request *in)
                         "ask the app's owner", "%s", error.text);
         return;
     }
-    const struct deploy_job *job = deploy_job_start(f, in, &error);
+    struct deploy_job *job = deploy_job_start(f, in, &error);
     if (job == NULL) {
         const bool busy = error.status == FLY_UNAVAILABLE;
         front_refuse(in->call, error.status,

@@ -107,9 +107,10 @@ void heartbeat_turn(struct notify *n, struct owner_now now);
 /* Forgets the requests for the previous URL. */
 void heartbeat_reset(struct notify *n);
 
-/* promotions.c and entrances.c. These two return whether the table of alerts has changed. */
+/* These three have a file each, and return whether the table of alerts has changed. */
 bool promotions_announce(struct notify *n, int64_t wall_ms);
 bool entrances_announce(struct notify *n, int64_t wall_ms);
+bool failed_deploys_announce(struct notify *n, int64_t wall_ms);
 /* Whether something that happened at `time_ms` is recent enough for a notice. */
 bool notify_is_news(const struct notify *n, int64_t time_ms, int64_t wall_ms);
 

@@ -33,7 +33,8 @@ static struct alert *find(struct alerts *t, const char *key)
 static bool is_notice(const char *key)
 {
     return strncmp(key, ALERT_PROMOTION_PREFIX, strlen(ALERT_PROMOTION_PREFIX)) == 0 ||
-           strncmp(key, ALERT_ENTRANCE_PREFIX, strlen(ALERT_ENTRANCE_PREFIX)) == 0;
+           strncmp(key, ALERT_ENTRANCE_PREFIX, strlen(ALERT_ENTRANCE_PREFIX)) == 0 ||
+           strncmp(key, ALERT_DEPLOY_PREFIX, strlen(ALERT_DEPLOY_PREFIX)) == 0;
 }
 
 static bool is_settled(const struct alert *a)
@@ -264,6 +265,8 @@ const char *alert_event(const char *key)
                                             {"standby:", "standby_missing"},
                                             {ALERT_PROMOTION_PREFIX, "standby_promoted"},
                                             {ALERT_ENTRANCE_PREFIX, "entrance_added"},
+                                            {ALERT_DEPLOY_PREFIX, "deploy_failed"},
+                                            {"branch:", "branch_failed"},
                                             {"old_copy:", "old_copy_ahead"},
                                             {"token:", "token_expiring"},
                                             {"certificate:", "certificate_expiring"}};

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Branches that the cluster follows: the handover from the client, good and broken commits, a git server that is away,
-# and the end of the user's rights. The script has its own network, with a git server.
+# a subdirectory, another user's slow deploys, and the end of the user's rights. The webhook hears of the deploys that
+# fail while nobody watches. The script has its own network, with a git server.
 # Labels: slow no-asan
 if [ -z "${FLY_OWN_NET:-}" ] && unshare --net --mount true 2>/dev/null; then
     FLY_OWN_NET=1 exec unshare --net --mount bash "$0" "$@"
@@ -27,12 +28,21 @@ runs() {
     expect_exit 0 flyrpc releases "$1" --json
     expect_json ".[0].from | endswith(\" $2\")"
 }
+# heard EVENT STATUS APP TEXT - the webhook has got such a call, whose summary has the text
+heard() {
+    jq -se --arg event "$1" --arg status "$2" --arg app "$3" --arg text "$4" 'any(.event == $event and
+        .status == $status and (.key | split("/")[1]) == $app and (.summary | contains($text)))' "$tmp/events" >/dev/null
+}
 
-step "a node that runs programs"
+step "a node that runs programs, and a webhook"
 start_git_server
 start_node a --host --host-cores 16 --region SIN
 use a admin,read
 admin=$FLYRPC_TOKEN
+free_port
+: >"$tmp/events"
+python3 "$root/tests/e2e/lib/webhook_receiver.py" "$port" "$tmp/events" >"$tmp/hook.log" 2>&1 </dev/null &
+expect_exit 0 flyrpc notify set "http://127.0.0.1:$port/"
 FLYRPC_TOKEN=$(token_for ada)
 ci=$(token_for ci)
 
@@ -67,6 +77,31 @@ expect_exit 0 flyrpc deploy "$git_url/shared.git"
 expect_exit 0 flyrpc apps share shared ci
 FLYRPC_TOKEN=$ci expect_exit 0 flyrpc deploy --follow main "$git_url/shared.git" --detach
 
+step "a branch is followed for one subdirectory"
+push mono Procfile "web: exit 3" # the root is no working app
+mkdir "$tmp/mono/docs"
+push mono docs/index.html one
+expect_exit 0 flyrpc deploy --follow main "$git_url/mono.git" --name docs --subdirectory docs --detach
+expect_text "$err" "the cluster now follows main"
+
+step "deploys fail with --detach, with a client that waits, and through the API without a caller that waits"
+mkdir "$tmp/broken"
+echo "web: exit 4" >"$tmp/broken/Procfile"
+expect_exit 1 flyrpc deploy "$tmp/broken" --name watched
+expect_exit 0 flyrpc deploy "$tmp/broken" --name detached --port 8080 --detach
+expect_exit 0 flyrpc rpc call --json fly.v1.Deploys/Start \
+    "{\"app\":\"docs\",\"git_url\":\"$git_url/missing.git\"}"
+
+step "another user's four apps begin deploys that take very long"
+bob=$(token_for bob)
+push slow Procfile "worker: sleep 1000"
+for number in 1 2 3 4; do
+    FLYRPC_TOKEN=$bob expect_exit 0 flyrpc deploy --follow main "$git_url/slow.git" --name "slow$number" --detach
+done
+push slow Procfile $'worker: sleep 1000\nrelease: sleep 1000'
+bob_is_busy() { FLYRPC_TOKEN=$bob flyrpc apps --json 2>"$err" | jq -e '[.. | objects | .rollout? | values] | length == 4' >/dev/null; }
+wait_for 120 "the slow deploys" bob_is_busy
+
 step "a good commit, a broken one, a repository that is away, and a revoked token"
 id=$(flyrpc token inspect "$ci" --json | jq -er .id) || fail "no token id"
 FLYRPC_TOKEN=$admin expect_exit 0 flyrpc token revoke "$id"
@@ -75,6 +110,8 @@ mv "$tmp/git/away.git" "$tmp/git/hidden.git" # before the push, or a poll could 
 mv "$tmp/away" "$tmp/hidden"
 push hidden index.html two
 waiting=$head
+push mono docs/index.html two
+in_subdirectory=$head
 push blog Procfile "web: exit 3"
 broken=$head
 mkdir "$tmp/shop/theme"
@@ -85,6 +122,8 @@ wait_for 90 "the good commit" follows shop ".commit == \"$head\" and .failure ==
 runs shop "(without submodules and LFS files) two"
 wait_for 90 "the broken commit" follows blog ".commit == \"$broken\" and .failure != null"
 runs blog one
+wait_for 90 "the subdirectory's commit" follows docs ".commit == \"$in_subdirectory\" and .failure == null"
+runs docs two
 wait_for 90 "the failed poll" follows away '.failure // "" | test("retrying: cannot read")'
 mv "$tmp/git/hidden.git" "$tmp/git/away.git"
 wait_for 90 "the revocation" follows shared '.paused // "" | test("revoked")'
@@ -114,4 +153,10 @@ expect_text "$err" "the repository has no such branch"
 expect_exit 0 flyrpc follow sync --app blog
 expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"blog"}'
 expect_json '.status.app.lastNumber == 2'
+
+step "the webhook hears of each failure that nobody has watched"
+wait_for 90 "the detached deploy" heard deploy_failed firing detached "exited with code 4"
+wait_for 90 "the deploy through the API" heard deploy_failed firing docs "a deploy failed"
+wait_for 120 "the broken commit" heard branch_failed firing blog "latest commit was not deployed"
+jq -se 'map(select(.event == "deploy_failed")) | length == 2' "$tmp/events" >/dev/null || fail "a watched deploy alerts"
 stop_node a

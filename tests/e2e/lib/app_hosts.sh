@@ -93,14 +93,8 @@ power_on() {
 # start_webhook - as an admin. Each call of the cluster's webhook becomes a line of $tmp/events.
 start_webhook() {
     : >"$tmp/events"
-    nsenter --net="/run/netns/$(space "$laptop")" python3 -c 'import http.server, sys
-class Hook(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        with open(sys.argv[1], "ab") as file:
-            file.write(self.rfile.read(int(self.headers["Content-Length"])) + b"\n")
-        self.send_response(204)
-        self.end_headers()
-http.server.HTTPServer(("", 9000), Hook).serve_forever()' "$tmp/events" >"$tmp/hook.log" 2>&1 </dev/null &
+    nsenter --net="/run/netns/$(space "$laptop")" python3 "$root/tests/e2e/lib/webhook_receiver.py" 9000 \
+        "$tmp/events" >"$tmp/hook.log" 2>&1 </dev/null &
     disown
     expect_exit 0 fly notify set "http://10.74.0.$laptop:9000/"
 }
