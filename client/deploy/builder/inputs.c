@@ -120,10 +120,13 @@ static enum fly_status find_bases(struct packing *p, struct fly_error *error)
 
 static void put_dockerfile(const struct packing *p, FILE *out)
 {
-    char *text = dockerfile_add_cache_keys(p->in->text, p->context, p->in->build->args);
+    const struct build_args args = {.given = p->in->build->args};
+    char *keyed = dockerfile_add_cache_keys(p->in->text, p->context, args.given);
+    char *aliased = build_args_declare_aliases(&args, keyed);
 
-    (void)fputs(text, out);
-    free(text);
+    (void)fputs(aliased, out);
+    free(aliased);
+    free(keyed);
 }
 
 /* The context is already filtered. */
@@ -169,19 +172,20 @@ static void put_option(FILE *out, const char *option, const char *first, const c
 }
 
 /* A value may be a token, so it stays out of the host's list of processes. */
-static void put_build_arg(FILE *out, const char *name, const json_t *value)
+static void put_build_args(FILE *out, json_t *given)
 {
-    const char *text = json_is_string(value) ? json_string_value(value) : getenv(name);
-    const bool exported = build_arg_fits_environment(name);
+    json_t *variables = build_args_variables(&(struct build_args){.given = given});
+    const char *name = NULL;
+    const json_t *value = NULL;
 
-    if (text != NULL && exported) {
+    json_object_foreach(variables, name, value)
+    {
         (void)fprintf(out, "export %s=", name);
-        text_put_shell_word(out, text);
+        text_put_shell_word(out, json_string_value(value));
         (void)fputc('\n', out);
+        put_option(out, "--build-arg", name, NULL);
     }
-    if (text != NULL) {
-        put_option(out, "--build-arg", name, exported ? NULL : text);
-    }
+    json_decref(variables);
 }
 
 static void put_arguments(const struct packing *p, FILE *out)
@@ -197,10 +201,7 @@ static void put_arguments(const struct packing *p, FILE *out)
     if (build->target != NULL) {
         put_option(out, "--target", build->target, NULL);
     }
-    json_object_foreach(build->args, name, value)
-    {
-        put_build_arg(out, name, value);
-    }
+    put_build_args(out, build->args);
     json_object_foreach(p->names, name, value)
     {
         json_t *base = describe_base(json_string_value(value));

@@ -7,6 +7,7 @@
 
 #include "client/apps/app_calls.h"
 #include "client/deploy/follow/handover.h"
+#include "client/deploy/request/command_line.h"
 #include "proto/base/check.h"
 
 enum {
@@ -130,6 +131,7 @@ int deploy_follow(struct deploy *d, int argc, char **argv)
     if (now[0] == '\0') {
         command_usage("cannot follow a branch, because git is not installed: apt install git");
     }
+    deploy_options_pass_on(d->request);
     while (!session_interrupted()) {
         int64_t pause_ms = POLL_MS;
         if (!branch_head(&branch, now)) {

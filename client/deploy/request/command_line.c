@@ -1,11 +1,14 @@
 #include "client/deploy/request/command_line.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/setting_option.h"
 #include "client/deploy/kept/persistent.h"
+#include "proto/base/check.h"
 
-enum { KEY_UNTRUSTED_SOURCE = 0x200 };
+enum { KEY_UNTRUSTED_SOURCE = 0x200, PASSED_NAME_SIZE = 48 };
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
@@ -32,13 +35,42 @@ size_t deploy_options_list(enum setting_entry entry,
     return count;
 }
 
+static void name_passed_variable(size_t index, char out[static PASSED_NAME_SIZE])
+{
+    (void)snprintf(out, PASSED_NAME_SIZE, "FLYRPC_PASSED_BUILD_ARG_%zu", index);
+}
+
+static bool is_build_arg(const struct app_setting *setting)
+{
+    return strcmp(setting->name, "build-arg") == 0;
+}
+
+void deploy_options_pass_on(const struct deploy_request *request)
+{
+    char name[PASSED_NAME_SIZE];
+    size_t count = 0;
+
+    for (size_t i = 0; i < request->value_count; i++) {
+        if (is_build_arg(request->values[i].setting)) {
+            name_passed_variable(count++, name);
+            FLY_CHECK(setenv(name, request->values[i].text, 1) == 0);
+        }
+    }
+}
+
 /* Returns a copy that lasts, and blanks the value in this process's arguments, which every user of
  * the machine can list. */
 static const char *hide_value(const char *argument)
 {
+    static size_t count;
     char *equals = strchr(argument, '=');
-    const char *copy = json_string_value(persistent_hold(json_string_nocheck(argument)));
+    char name[PASSED_NAME_SIZE];
 
+    name_passed_variable(count++, name);
+    const char *passed = getenv(name);
+    const char *copy =
+        json_string_value(persistent_hold(json_string_nocheck(passed != NULL ? passed : argument)));
+    (void)unsetenv(name);
     if (equals != NULL) {
         memset(equals + 1, '*', strlen(equals + 1));
     }
@@ -51,8 +83,7 @@ static void take(int key, const char *value, void *user)
 
     if (key != KEY_UNTRUSTED_SOURCE) {
         const struct app_setting *setting = setting_option_find(key);
-        request_add(request, setting,
-                    strcmp(setting->name, "build-arg") == 0 ? hide_value(value) : value);
+        request_add(request, setting, is_build_arg(setting) ? hide_value(value) : value);
     } else if (strcmp(value, "image") == 0) {
         request->trust = REQUEST_UNTRUSTED_IMAGE;
     } else {

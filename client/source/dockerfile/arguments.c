@@ -6,23 +6,6 @@
 #include "client/source/dockerfile/instruction.h"
 #include "proto/base/check.h"
 
-/* A default value may have blanks between quotes. */
-static const char *skip_declaration(const char *at)
-{
-    char quote = '\0';
-
-    for (; *at != '\0' && (quote != '\0' || strchr(INSTRUCTION_BLANKS, *at) == NULL); at++) {
-        if (*at == '\\' && at[1] != '\0') {
-            at++;
-        } else if (*at == quote) {
-            quote = '\0';
-        } else if (quote == '\0' && (*at == '"' || *at == '\'')) {
-            quote = *at;
-        }
-    }
-    return at + strspn(at, INSTRUCTION_BLANKS);
-}
-
 json_t *dockerfile_list_arguments(const char *text)
 {
     json_t *lines = json_object();
@@ -41,7 +24,7 @@ json_t *dockerfile_list_arguments(const char *text)
             continue;
         }
         for (const char *at = instruction_next_word(instruction); *at != '\0';
-             at = skip_declaration(at)) {
+             at = instruction_next_declaration(at)) {
             const size_t size = strcspn(at, "=" INSTRUCTION_BLANKS);
             if (json_object_getn(lines, at, size) == NULL) {
                 (void)json_object_setn_new(lines, at, size, json_integer(first));

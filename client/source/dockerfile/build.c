@@ -290,6 +290,12 @@ static enum fly_status refuse_local_image(const struct job *job, const char *tex
                : FLY_OK;
 }
 
+/* The files of a cloned repository must not choose the environment of a program on this machine. */
+static struct build_args args_of(const struct dockerfile_build *build)
+{
+    return (struct build_args){.given = build->args, .aliases_all = build->cloned};
+}
+
 /* The builder gets a filtered copy and an empty ignore file, because builders differ in which
  * ignore files they read and in how they match patterns. */
 static enum fly_status prepare_context(struct job *job, const char *text)
@@ -308,7 +314,10 @@ static enum fly_status prepare_context(struct job *job, const char *text)
     }
     context_fini(&context);
     char *keyed = job->docker ? NULL : dockerfile_add_cache_keys(text, job->context, build->args);
-    status = status == FLY_OK ? write_text(job, "Dockerfile", keyed ? keyed : text, "") : status;
+    const struct build_args args = args_of(build);
+    char *aliased = build_args_declare_aliases(&args, keyed != NULL ? keyed : text);
+    status = status == FLY_OK ? write_text(job, "Dockerfile", aliased, "") : status;
+    free(aliased);
     free(keyed);
     return status == FLY_OK ? write_text(job, "Dockerfile.dockerignore", "# none\n", "") : status;
 }
@@ -368,8 +377,10 @@ static json_t *make_command(const struct job *job, const char *tag)
 {
     const struct dockerfile_build *build = job->build;
     json_t *words = job->docker ? json_pack("[ss]", "docker", "build") : begin_buildah(job, "bud");
+    const struct build_args args = args_of(build);
+    json_t *variables = build_args_variables(&args);
     const char *name = NULL;
-    json_t *value = NULL;
+    const json_t *unused = NULL;
 
     if (build->pull || (job->docker && build->cloned)) { /* Docker would prefer a local image */
         add_word(words, job->docker ? "--pull" : "--pull=always", "", "");
@@ -397,13 +408,12 @@ static json_t *make_command(const struct job *job, const char *tag)
     if (build->target != NULL) {
         add_word(words, "--target=", build->target, "");
     }
-    json_object_foreach(build->args, name, value)
+    json_object_foreach(variables, name, unused)
     {
         add_word(words, "--build-arg", "", "");
-        const bool inline_value = json_is_string(value) && !build_arg_is_exported(build, name);
-        add_word(words, name, inline_value ? "=" : "",
-                 inline_value ? json_string_value(value) : "");
+        add_word(words, name, "", "");
     }
+    json_decref(variables);
     add_word(words, job->context[0] == '-' ? "./" : "", job->context, "");
     return words;
 }
@@ -428,6 +438,7 @@ static json_t *make_export(const struct job *job, const char *tag)
 static enum fly_status run_builder(struct job *job)
 {
     const struct dockerfile_build *build = job->build;
+    const struct build_args args = args_of(build);
     struct login login = {.earlier = NULL};
     char tag[128];
 
@@ -436,7 +447,7 @@ static enum fly_status run_builder(struct job *job)
     if (!job->docker) {
         (void)login_begin(&login, NULL);
     }
-    const bool built = tool_run_words(make_command(job, tag), build_args_environment(build));
+    const bool built = tool_run_words(make_command(job, tag), build_args_environment(&args));
     login_end(&login);
     if (built && tool_run_words(make_export(job, tag), NULL)) {
         return FLY_OK;

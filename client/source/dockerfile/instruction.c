@@ -68,3 +68,19 @@ const char *instruction_next_word(const char *text)
     text += strcspn(text, INSTRUCTION_BLANKS);
     return text + strspn(text, INSTRUCTION_BLANKS);
 }
+
+const char *instruction_next_declaration(const char *at)
+{
+    char quote = '\0';
+
+    for (; *at != '\0' && (quote != '\0' || strchr(INSTRUCTION_BLANKS, *at) == NULL); at++) {
+        if (*at == '\\' && at[1] != '\0') {
+            at++;
+        } else if (*at == quote) {
+            quote = '\0';
+        } else if (quote == '\0' && (*at == '"' || *at == '\'')) {
+            quote = *at;
+        }
+    }
+    return at + strspn(at, INSTRUCTION_BLANKS);
+}

@@ -14,5 +14,7 @@ const char *instruction_skip_heredocs(const char *instruction, const char *text)
 /* Ignores case. The word may also end with =. */
 bool instruction_starts_with(const char *text, const char *word);
 const char *instruction_next_word(const char *text);
+/* The same within an ARG, where a default value may have blanks between quotes. */
+const char *instruction_next_declaration(const char *at);
 
 #endif

@@ -28,7 +28,7 @@ echo "\$*" >>"$tmp/docker.log"
 END
 chmod +x "$tmp/bin/docker"
 app=$tmp/app
-deploy() { flyrpc deploy --disk 20MB --memory 64MB --worker --json "$@"; }
+deploy() { flyrpc deploy --disk 20MB --memory 64MB --worker --json --min-uptime 1s "$@"; }
 inside() { expect_exit 0 flyrpc exec "$1" -- sh -c "$2"; }
 
 step "a registry with a base image"
@@ -127,6 +127,28 @@ cloned 64 "FROM golang:1.22\nCOPY --from=flyrpc-app /args /args"
 cloned 64 "ARG A=containers\nFROM \${A}-storage:[vfs@$tmp/store+$tmp/run]localhost/flyrpc-app"
 expect_text "$err" "is rejected by policy"
 cloned 0 'FROM golang:1.22 AS first\nFROM first\nCOPY --from=golang:1.22 /bin/cat /cat'
+
+step "no build argument appears in a list of processes, also in a followed repository"
+cat >"$tmp/cloned/Dockerfile" <<'END'
+ARG BASE=missing
+FROM $BASE
+ARG PLAIN=none
+ARG TMPDIR=/tmp
+RUN echo "$PLAIN|$TMPDIR|$HTTP_PROXY" >/args && cat /proc/[0-9]*/cmdline >/processes; true
+END
+git -C "$tmp/cloned" -c user.name=a -c user.email=a@example.org commit -q -a -m a
+flyrpc deploy --disk 20MB --worker --follow "$(git -C "$tmp/cloned" branch --show-current)" "file://$tmp/cloned" \
+    --name followed --build-arg BASE=golang:1.22 --build-arg 'PLAIN=hush "1" $HOME' --build-arg TMPDIR=hush2 \
+    --build-arg HTTP_PROXY=hush3 >"$tmp/follow.log" 2>&1 </dev/null &
+client=$!
+wait_for 120 "the followed deploy" grep -qs "from this computer" "$tmp/follow.log"
+kill "$client"
+inside followed 'cat /args'
+expect_equal "$(cat "$out")" 'hush "1" $HOME|hush2|hush3' "the arguments"
+inside followed 'cat /processes'
+expect_text "$out" "--build-arg"
+refuse_text "$out" hush
+expect_exit 0 flyrpc apps destroy followed
 
 step "the password of a repository's URL stays out of the image, and one in a checkout is reported"
 git config --global "url.file://$tmp/.insteadOf" https://ada:sesame@git.example/

@@ -92,7 +92,7 @@ expect_equal "$(pulls)" "$before" "the requests for manifests"
 
 step "a base image is updated on request, and downloaded only if its tag has moved"
 mkdir "$tmp/moves"
-printf 'FROM moves:1\nARG WORD=none\nENV SAID=$WORD\nCMD ["sleep", "1000"]\n' >"$tmp/moves/Dockerfile"
+printf 'FROM moves:1\nARG WORD=none\nARG UID=0\nARG a.b\nENV SAID=$WORD$UID\nCMD ["sleep", "1000"]\n' >"$tmp/moves/Dockerfile"
 push_tree "$tmp/base" library/moves:1 --config.env BASE=old
 expect_exit 0 deploy "$tmp/moves" --pull always
 push_tree "$tmp/base" library/moves:1 --config.env BASE=new
@@ -100,9 +100,9 @@ echo 'services: {app: {build: {context: ., pull: true}, init: true}}' >"$tmp/mov
 expect_exit 0 flyrpc deploy -f "$tmp/moves/compose.yaml" --name moved --builder host
 expect_text "$err" "pulling moves:1"
 prints moved/app 'echo $BASE' new
-expect_exit 0 deploy "$tmp/moves" --pull always --build-arg WORD=given
+expect_exit 0 deploy "$tmp/moves" --pull always --build-arg WORD=given --build-arg UID=7 --build-arg a.b=c
 refuse_text "$err" "pulling moves:1"
-prints moves 'echo $BASE $SAID' "new given" # the cache has the ENV step with another value
+prints moves 'echo $BASE $SAID' "new given7" # the cache has the ENV step with another value
 expect_exit 0 flyrpc apps destroy moves
 expect_exit 0 flyrpc apps destroy moved
 
