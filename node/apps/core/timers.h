@@ -24,6 +24,7 @@ struct app_timers {
     int64_t stuck_ms;    /* since when no old replica could make room for a new one; 0: one did */
     int64_t healthy_ms;  /* since when all new replicas have been healthy; 0: they are not */
     uint32_t restarts;   /* of those replicas at that time */
+    uint64_t observed;   /* a hash of their ids, if they need a minimum uptime */
     int64_t
         crashing_ms;    /* since when only crashing services have held the rollout up; 0: more do */
     uint32_t crashes;   /* their highest count of restarts, when the others had surely started */

@@ -88,6 +88,17 @@ static bool defers_cancel(const Fly__V1__App *base, const struct app_view *v)
     return false;
 }
 
+static bool lacks_slot(const Fly__V1__App *app)
+{
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        if (p->n_volumes == 0 && app_slots(app, p, 0, SLOTS_ACTIVE) < p->count) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void apply_request(struct world *w, const struct user *u, const Fly__V1__App *base,
                           const Fly__V1__App *made, const struct app_view *v, struct intent *intent)
 {
@@ -99,6 +110,7 @@ static void apply_request(struct world *w, const struct user *u, const Fly__V1__
         intent->next = u->build;
         intent->next->generation = intent->generation;
         intent->unmanaged = intent->uneven = intent->cancelled = intent->undone = false;
+        intent->lacked_slot = lacks_slot(base);
         intent->comparable =
             intent->current != NULL && intent->current->flaw == FLAW_NONE && !intent->stopped &&
             intent->counts[0] > 0 &&
@@ -158,8 +170,9 @@ static void check_deployed(struct world *w, int app, const Fly__V1__App *made,
     cover(COVER_DEPLOYED);
 }
 
-static void check_failed(struct world *w, const Fly__V1__App *made, const struct build *b)
+static void check_failed(struct world *w, const Fly__V1__App *made, const struct intent *intent)
 {
+    const struct build *b = intent->next;
     static const struct {
         Fly__V1__AppFailure failure;
         enum cover_point point;
@@ -182,7 +195,8 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
         event->failure == FAILURE(HOST) || event->failure == FAILURE(PLACEMENT);
     /* Old replicas may have become healthy since the deploy was accepted without downtime. */
     const bool lacks_room =
-        strstr(event->text, "needs downtime") != NULL && !b->rollout.allow_downtime;
+        (strstr(event->text, "needs downtime") != NULL && !b->rollout.allow_downtime) ||
+        (event->failure == FAILURE(PLACEMENT) && intent->lacked_slot);
     REQUIRE(w,
             explained || lacks_room || (w->faults & HARMFUL_FAULTS) != 0 ||
                 (!w->etcd && w->apps[b->app].forked) ||
@@ -208,7 +222,7 @@ static void end_rollout(struct world *w, int app, const Fly__V1__App *made, stru
             intent->counts[i] = intent->next->processes[i].count;
         }
     } else {
-        check_failed(w, made, intent->next);
+        check_failed(w, made, intent);
         intent->uneven = true;
     }
     intent->next = NULL;

@@ -45,6 +45,7 @@ struct tally {
     uint32_t good;
     uint32_t restarts;
     int64_t observe_ms;         /* for how long they must prove that they keep running */
+    uint64_t observed;          /* a hash of those that need a minimum uptime, in any order */
     const Fly__V1__Vm *crashed; /* each of these is any one such replica */
     const Fly__V1__Vm *waiting;
     const Fly__V1__Vm *restarted;
@@ -119,6 +120,16 @@ static int64_t observation_ms(const struct app_draft *d, const Fly__V1__AppProce
     return d->rollout.min_uptime_ms != 0 ? d->rollout.min_uptime_ms : MIN_UPTIME_DEFAULT_MS;
 }
 
+static uint64_t hash_id(const char *id)
+{
+    uint64_t hash = 0;
+
+    for (const char *at = id; *at != '\0'; at++) {
+        hash = (hash ^ (uint8_t)*at) * UINT64_C(0x100000001b3);
+    }
+    return hash;
+}
+
 static struct tally count_all(struct app_draft *d, const struct app_view *v)
 {
     struct tally t = {.desired = 0};
@@ -147,6 +158,7 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v)
                                   view_host(v, r->slice)->report->busy);
             if (slots > 0 && !surplus) {
                 count_replica(d, v, p, r, &t);
+                t.observed += observation_ms(d, p) > APP_OBSERVE_MS ? hash_id(r->vm->id) : 0;
             }
         }
         t.good = t.good - before > desired ? before + desired : t.good;
@@ -290,8 +302,10 @@ static void judge_good(struct app_draft *d, const struct app_view *v, const stru
 {
     const bool recovers = d->next.processes[0].service != NULL && t->restarts > 0;
 
-    if (timers->healthy_ms == 0) {
+    /* Between two looks, a replica may have been replaced by one that is already running. */
+    if (timers->healthy_ms == 0 || timers->observed != t->observed) {
         timers->healthy_ms = v->boot_ms;
+        timers->observed = t->observed;
         timers->restarts = t->restarts;
     }
     const int64_t healthy_for_ms = v->boot_ms - v->age_ms - timers->healthy_ms;

@@ -144,6 +144,7 @@ static void test_doctor_reports_problems_and_nothing_else(void **state)
         status.healthy = rows[i].healthy;
         status.cause = "the cause";
         app_findings(&status, NULL, collect, text);
+        app_branch_findings(status.app, collect, text);
         if (rows[i].finding != NULL ? strstr(text, rows[i].finding) == NULL : text[0] != '\0') {
             fail_msg("%s: doctor says '%s'", rows[i].what, text);
         }

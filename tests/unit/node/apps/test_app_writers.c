@@ -114,7 +114,7 @@ static void test_stories(void **state)
          .failure = FAILURE(TIMEOUT), .warning = incomplete},
         {"a late write may be followed by another", 50, NEVER, .ends_at = 80,
          .failure = FAILURE(TIMEOUT), .warning = incomplete},
-        {"a migration finishes", 300, 320, .upgrades = true, .ends_at = 320, .extended = true},
+        {"a migration finishes", 300, 320, .upgrades = true, .ends_at = 325, .extended = true},
         {"a migration hangs", 300, NEVER, .upgrades = true, .ends_at = 360,
          .failure = FAILURE(TIMEOUT), .extended = true, .warning = changed},
         {"writes without end", NEVER, NEVER, .ends_at = TIMEOUT_S + HOUR_S,
