@@ -155,7 +155,7 @@ expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"blog"}'
 expect_json '.status.app.lastNumber == 2'
 
 step "the webhook hears of each failure that nobody has watched"
-wait_for 90 "the detached deploy" heard deploy_failed firing detached "exited with code 4"
+wait_for 90 "the detached deploy" heard deploy_failed firing detached "release 1 failed"
 wait_for 90 "the deploy through the API" heard deploy_failed firing docs "a deploy failed"
 wait_for 120 "the broken commit" heard branch_failed firing blog "latest commit was not deployed"
 jq -se 'map(select(.event == "deploy_failed")) | length == 2' "$tmp/events" >/dev/null || fail "a watched deploy alerts"
