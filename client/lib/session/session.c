@@ -285,7 +285,9 @@ enum fly_status session_connect(struct session *session, int64_t timeout_ms,
             left /= 2;
         }
         status = connect_to(session, choices_url(&session->choices), left, failure);
-        if (status == FLY_OK || session_is_answer(session, failure)) {
+        const bool refused = status != FLY_OK && session_is_answer(session, failure);
+        status = status == FLY_OK ? take_hello(session, failure) : status;
+        if (status == FLY_OK || refused) { /* an edge that is too old counts as unreachable */
             break;
         }
         if (strcmp(session->early, choices_url(&session->choices)) == 0 &&
@@ -296,7 +298,7 @@ enum fly_status session_connect(struct session *session, int64_t timeout_ms,
     }
     /* names may mean something else by then */
     session->resolved = status == FLY_OK;
-    return status == FLY_OK ? take_hello(session, failure) : status;
+    return status;
 }
 
 void session_move_on(struct session *session, struct failure *failure)

@@ -38,6 +38,7 @@ expect_exit 75 flyrpc machines --json
 expect_json 'map(.name) == ["new-box"]'
 expect_exit 75 flyrpc machines --addr "127.0.0.1:${node_port[old]}"
 expect_text "$err" "$refusal"
+expect_exit 0 flyrpc members --addr "127.0.0.1:${node_port[old]},127.0.0.1:${node_port[new]}"
 
 step "after its upgrade, what the other node has heard of it no longer counts"
 kill9_node old
