@@ -13,9 +13,10 @@ enum {
     SEALED_MS = 10000, /* the app is down for this long at most, if the standby does not answer */
     APPLY_BYTES_PER_MS = 2000,
     BUSY_MS = 100,
-    RESUME_BYTES = 1 << 20, /* a smaller round is cut anew after a lost connection */
-    RESUME_MS = 300000,     /* a larger one waits so long for the connection to return, … */
-    MOVE_RESUME_MS = 10000, /* … or in a move so long */
+    RESUME_BYTES = 1 << 20,  /* a smaller round is cut anew after a lost connection */
+    RESUME_MS = 300000,      /* a larger one waits so long for the connection to return, … */
+    MOVE_RESUME_MS = 10000,  /* … or in a move so long */
+    SEALED_RESUME_MS = 5000, /* a host does not serve for a moment while its slice's log moves */
     RECONNECT_MS = 500,
     PIECES_MAX = 8,
     ALL_PIECES_MAX = 64,
@@ -85,8 +86,11 @@ static bool survives(struct group *g, const char *error)
     const struct sending *t = &g->sending;
     const Fly__V1__AppStandby *entry = group_facts(g).entry;
 
-    if (!g->disconnected || t->sealed || t->size < RESUME_BYTES || entry == NULL ||
-        fly_clock_boot_ms() - t->progress_ms > (entry->move != 0 ? MOVE_RESUME_MS : RESUME_MS)) {
+    if (!g->disconnected || entry == NULL || (!t->sealed && t->size < RESUME_BYTES)) {
+        return false;
+    }
+    const int64_t resume_ms = entry->move != 0 ? MOVE_RESUME_MS : RESUME_MS;
+    if (fly_clock_boot_ms() - t->progress_ms > (t->sealed ? SEALED_RESUME_MS : resume_ms)) {
         return false;
     }
     group_set_cause(g, error);
@@ -182,10 +186,13 @@ static void on_offered(struct group *g, uint64_t context,
         const struct duty_facts facts = group_facts(g);
         duty_heard(&g->duty, &facts, reply, 0);
     }
-    if (ends(g, error)) {
+    const bool repeats = reply == NULL && survives(g, error);
+    if (ends(g, repeats ? NULL : error)) {
         return;
     }
-    if (reply->busy && t->sealed && fly_clock_boot_ms() - t->began_ms > SEALED_MS) {
+    if (repeats) {
+        continue_with(g, offer, RECONNECT_MS);
+    } else if (reply->busy && t->sealed && fly_clock_boot_ms() - t->began_ms > SEALED_MS) {
         finish(g, "the standby is busy");
     } else if (reply->busy) {
         continue_with(g, offer, BUSY_MS);
@@ -454,6 +461,7 @@ void sender_begin(struct group *g, const struct duty_facts *facts, step_done *do
                           .pairing = facts->entry->pairing,
                           .roster = copy_roster(facts->copy->volumes, facts->copy->n_volumes),
                           .began_ms = facts->now_ms,
+                          .progress_ms = facts->now_ms,
                           .sealed = facts->copy->sealed};
     const Fly__V1__StandbyRound next = heading(g, 0);
     const bool moves = t->sealed || facts->entry->move != 0;
