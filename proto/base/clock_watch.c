@@ -17,6 +17,7 @@
 
 enum {
     READ_EVERY_S = 1,
+    READING_MAX_MS = 1000,
     SAVE_EVERY_MS = 3600000, /* a crash makes the downtime look that much longer */
     RETRY_MS = 60000,
 };
@@ -41,10 +42,16 @@ static void unlock(void)
     FLY_CHECK(pthread_mutex_unlock(&watch.lock) == 0);
 }
 
+/* A suspension between the readings of the two clocks would look like a jump. */
 static struct timeline_reading read_clocks(void)
 {
-    return (struct timeline_reading){.boot_ms = fly_clock_boot_ms(),
-                                     .wall_ms = fly_clock_wall_ms()};
+    struct timeline_reading now;
+
+    do {
+        now.boot_ms = fly_clock_boot_ms();
+        now.wall_ms = fly_clock_wall_ms();
+    } while (fly_clock_boot_ms() - now.boot_ms > READING_MAX_MS);
+    return now;
 }
 
 /* The lock is held. */

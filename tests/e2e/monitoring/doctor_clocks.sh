@@ -46,6 +46,7 @@ credential_lasts() {
 set_clock $((300 * 86400))
 wait_for 60 "the renewal" grep -q node.credential_renewed "$tmp/b/log"
 set_clock 0
+wait_for 60 "b to read the corrected clock" grep -q 'clock.jumped seconds=-259' "$tmp/b/log"
 wait_for 60 "the longer credential" credential_lasts 660 670
 set_clock 86460 86460
 wait_for 60 "the shorter credential" credential_lasts 360 370
