@@ -52,6 +52,15 @@ rm "$disk"/filler*
 wait_for 90 "a restart" inside '[ ! -e /dev/shm/first-run ] && echo third >>/v/photo && sync /v/photo'
 wait_for 60 "the app to be healthy" health_is healthy
 
+step "a sync fails on a host that is full for a moment, and the program restarts although it never writes again"
+inside 'touch /dev/shm/second-run && sync -f /v' || fail "cannot write"
+fill_disk "$disk"
+! inside 'echo fourth | dd of=/v/photo oflag=append conv=notrunc,fdatasync' || fail "a full host has stored the journal"
+rm "$disk"/filler*
+wait_for 90 "a restart" inside '[ ! -e /dev/shm/second-run ]'
+inside 'echo fifth >>/v/photo && sync /v/photo' || fail "the volume is not writable"
+wait_for 60 "the app to be healthy" health_is healthy
+
 step "the host runs out of inodes"
 mkdir "$disk/many"
 (cd "$disk/many" && seq "$(($(df --output=iavail . | tail -n 1) - 5000))" | xargs touch)

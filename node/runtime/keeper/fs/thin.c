@@ -18,7 +18,13 @@
 #include "node/runtime/keeper/fs/host_space.h"
 #include "proto/base/disk_space.h"
 
-enum { PATH_SIZE = 64, NUMBER_SIZE = 24, STAT_BLOCK_BYTES = 512, DEFAULT_BLOCKS_MAX = 4096 };
+enum {
+    PATH_SIZE = 64,
+    NUMBER_SIZE = 24,
+    LINE_SIZE = 96,
+    STAT_BLOCK_BYTES = 512,
+    DEFAULT_BLOCKS_MAX = 4096,
+};
 
 static int open_setting(const struct thin *thin, const char *name, int flags)
 {
@@ -126,6 +132,64 @@ bool thin_refuses_writes(const struct thin *thin)
 {
     return removexattr(thin->mount, "trusted.flylight-probe") != 0 &&
            (errno == EROFS || errno == EIO);
+}
+
+/* The first line of a kernel's file; empty if it cannot be read. */
+static void read_line(const char *path, char out[static LINE_SIZE])
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t size = fd >= 0 ? read(fd, out, LINE_SIZE - 1) : 0;
+
+    out[size > 0 ? size : 0] = '\0';
+    out[strcspn(out, "\n")] = '\0';
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
+/* The line is "3 transactions (2 requested), ...". The commit after a probe is not requested. */
+static uint64_t count_syncs(const struct thin *thin)
+{
+    char path[PATH_SIZE];
+    char line[LINE_SIZE];
+
+    (void)snprintf(path, sizeof path, "/proc/fs/jbd2/loop%" PRIu32 "-8/info", thin->loop);
+    read_line(path, line);
+    const char *count = strchr(line, '(');
+    return count != NULL ? strtoull(count + 1, NULL, 10) : 0;
+}
+
+static bool has_pending_io(const struct thin *thin)
+{
+    char path[PATH_SIZE];
+    char line[LINE_SIZE];
+
+    (void)snprintf(path, sizeof path, "/sys/block/loop%" PRIu32 "/inflight", thin->loop);
+    read_line(path, line);
+    return strpbrk(line, "123456789") != NULL;
+}
+
+/* A probe of a busy or hanging disk would block the keeper. */
+void thin_check_last_sync(struct thin *thin)
+{
+    const uint64_t before = thin->syncs;
+
+    thin->syncs = count_syncs(thin);
+    if (thin->syncs == before && thin->syncs != thin->checked_syncs && !has_pending_io(thin)) {
+        thin->checked_syncs = thin->syncs;
+        (void)thin_refuses_writes(thin);
+    }
+}
+
+bool thin_has_lost_writes(const struct thin *thin)
+{
+    const int fd = open(thin->mount, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+    const bool lost = fd >= 0 && syncfs(fd) != 0;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return lost;
 }
 
 /* A build must stop before it leaves apps short of space, or makes the host evict its trash. */

@@ -23,6 +23,8 @@ struct thin {
     uint64_t withheld_blocks; /* now */
     uint64_t errors;          /* that the file system had recorded before this mount */
     uint64_t warnings;        /* of the file system, at the previous thin_has_warned */
+    uint64_t syncs;           /* journal commits that programs have asked for */
+    uint64_t checked_syncs;   /* at the last probe of the journal */
     uint64_t used_bytes;      /* at the previous check */
     bool host_full;           /* the VM cannot write, although its disk has free blocks */
     bool failed;              /* after an I/O error, the file system is read-only until remounted */
@@ -42,6 +44,13 @@ bool thin_has_warned(struct thin *thin);
 /* Tries a write, which also finds a failure from before this mount, and an aborted journal that
  * ext4 has not counted yet. A failed file system stays read-only until its last mount is gone. */
 bool thin_refuses_writes(const struct thin *thin);
+/* A failed sync aborts the journal, but ext4 counts that only at the next write, and a program such
+ * as Redis never tries one. Call this regularly: it tries a write whenever the syncs have paused.
+ */
+void thin_check_last_sync(struct thin *thin);
+/* Whether a write of file contents has failed since any process last synced the whole file system.
+ * It waits for such a sync, so call it only after a warning. */
+bool thin_has_lost_writes(const struct thin *thin);
 /* Renews the allowance, and returns the milliseconds until the next call. */
 int64_t thin_limit(struct thin *thin);
 /* Withholds nothing while no program runs, as after thin_open: overlayfs needs a few blocks, and

@@ -196,18 +196,21 @@ static int64_t check_volume(struct volume_mounts *m, struct mounted_volume *v)
         volume_write_usage(v->lock, (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize);
     }
     const int64_t interval_ms = v->is_thin ? thin_limit(&v->thin) : DISK_SPACE_INTERVAL_MAX_MS;
+    if (v->thin.open) {
+        thin_check_last_sync(&v->thin);
+    }
     if (!v->told_failed && has_failed(v)) {
         v->told_failed = true;
         (void)snprintf(text, sizeof text,
                        "the volume at %s is read-only after a write error on the host", v->path);
         output_say(m->setup.output, text);
     }
-    if (v->is_thin && thin_has_warned(&v->thin) && (v->thin.host_full || v->told_full) &&
-        !v->lost_writes) {
+    const bool is_full = v->thin.host_full || v->told_full;
+    if (v->is_thin && thin_has_warned(&v->thin) && !v->lost_writes &&
+        (is_full || thin_has_lost_writes(&v->thin))) {
         v->lost_writes = true;
-        (void)snprintf(text, sizeof text,
-                       "writes to the volume at %s have failed: the host is out of disk space",
-                       v->path);
+        (void)snprintf(text, sizeof text, "writes to the volume at %s have failed%s", v->path,
+                       is_full ? ": the host is out of disk space" : " on the host");
         output_say(m->setup.output, text);
     }
     if (v->thin.host_full && !v->told_full) {

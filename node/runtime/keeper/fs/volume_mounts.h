@@ -29,7 +29,7 @@ struct mounted_volume {
     bool is_thin;
     bool told_full;
     bool told_failed;
-    bool lost_writes; /* while the host was full; the volume is still writable */
+    bool lost_writes; /* the volume is still writable */
     struct thin thin; /* of any volume, since it also counts errors */
 };
 
@@ -60,7 +60,7 @@ enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *v
                                      int ids, struct fly_error *error);
 /* The path in the VM of a volume that an I/O error has made read-only; NULL: there is none. */
 const char *volume_mounts_find_failed(const struct volume_mounts *m);
-/* Whether a volume is read-only, or has lost writes while the host was full. */
+/* Whether a volume is read-only, or has lost writes. */
 bool volume_mounts_need_remount(const struct volume_mounts *m);
 /* Before the caller unmounts them: unmounting flushes nothing while another VM has the volume. */
 void volume_mounts_flush(struct volume_mounts *m);
