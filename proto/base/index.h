@@ -3,6 +3,9 @@
  *
  * Holds 32-bit hashes beside the slots; the owner of the items compares keys. Several slots may
  * share a hash. Never more than half full when sized by index_size. Pure.
+ *
+ * The places in use double with the items. Otherwise, a few items that come and go would touch all
+ * pages of the memory over the months. An addition therefore invalidates cursors.
  */
 #ifndef FLY_BASE_INDEX_H
 #define FLY_BASE_INDEX_H
@@ -17,7 +20,9 @@ struct index_place {
 
 struct index {
     struct index_place *places;
-    uint32_t mask;
+    uint32_t mask; /* of the places in use */
+    uint32_t full_mask;
+    uint32_t count;
 };
 
 /* Where a search stands. */

@@ -69,6 +69,9 @@ uint32_t mailbox_take(struct mailbox *m, enum mail_lane lane, struct mail *out, 
         r->first = (r->first + 1) % r->max;
         r->count--;
     }
+    if (r->count == 0) {
+        r->first = 0; /* a quiet node touches only the first page */
+    }
     (void)pthread_mutex_unlock(&m->mutex);
     return taken;
 }

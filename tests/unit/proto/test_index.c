@@ -52,8 +52,71 @@ static void test_against_a_list(void **state)
     free(memory);
 }
 
+static bool finds(const struct index *ix, uint32_t hash, uint32_t slot)
+{
+    struct index_cursor at = index_search(ix, hash);
+    uint32_t found = index_next(ix, &at);
+
+    while (found != slot && found != UINT32_MAX) {
+        found = index_next(ix, &at);
+    }
+    return found == slot;
+}
+
+static void test_growth_keeps_all_items(void **state)
+{
+    enum { ITEMS = 70, ROUNDS = 5000 };
+    uint32_t hash_of[ITEMS];
+    struct index ix;
+    struct fly_rng rng;
+
+    (void)state;
+    fly_rng_seed(&rng, 12);
+    for (int round = 0; round < ROUNDS; round++) {
+        void *memory = calloc(1, index_size(SLOTS));
+        const uint32_t set_bits = (uint32_t)fly_rng_next(&rng) & (uint32_t)fly_rng_next(&rng);
+        assert_non_null(memory);
+        index_init(&ix, memory, SLOTS);
+        for (uint32_t slot = 0; slot < ITEMS; slot++) {
+            hash_of[slot] = (uint32_t)fly_rng_next(&rng) | set_bits;
+            index_add(&ix, hash_of[slot], slot);
+        }
+        for (uint32_t slot = 0; slot < ITEMS; slot++) {
+            assert_true(finds(&ix, hash_of[slot], slot));
+        }
+        free(memory);
+    }
+}
+
+static void test_few_items_touch_one_page(void **state)
+{
+    enum { ITEMS = 20, MANY_SLOTS = 65536, PAGE_PLACES = 512 };
+    struct index_place *places = calloc(1, index_size(MANY_SLOTS));
+    struct index ix;
+    struct fly_rng rng;
+
+    (void)state;
+    assert_non_null(places);
+    fly_rng_seed(&rng, 13);
+    index_init(&ix, places, MANY_SLOTS);
+    for (uint32_t slot = 0; slot < MANY_SLOTS; slot++) {
+        const uint32_t hash = (uint32_t)fly_rng_next(&rng);
+        index_add(&ix, hash, slot);
+        if (slot >= ITEMS) {
+            index_drop(&ix, hash, slot);
+        }
+    }
+    index_add(&ix, UINT32_MAX, ITEMS);
+    for (size_t i = PAGE_PLACES; i < index_size(MANY_SLOTS) / sizeof *places; i++) {
+        assert_int_equal(places[i].slot, 0);
+    }
+    free(places);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_against_a_list)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_against_a_list),
+                                       cmocka_unit_test(test_growth_keeps_all_items),
+                                       cmocka_unit_test(test_few_items_touch_one_page)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

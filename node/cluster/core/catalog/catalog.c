@@ -42,7 +42,7 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(CATALOG_SLICES_MAX * sizeof(struct slice));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
-    index_init(&c->by_name, p, 0);
+    index_init(&c->by_name, p, config->machines_max);
     c->machine_free = CATALOG_NONE;
     c->shard_free = CATALOG_NONE;
     return c;

@@ -187,19 +187,6 @@ void catalog_count(struct catalog *c, const struct machine *m, bool in)
     }
 }
 
-/* The index of names doubles as machines come: a few of them in a large one have a page each. */
-static void grow_names(struct catalog *c)
-{
-    if (2 * c->machine_places <= c->by_name.mask + 1) {
-        return;
-    }
-    memset(c->by_name.places, 0, index_size(c->machine_places));
-    index_init(&c->by_name, c->by_name.places, c->machine_places);
-    for (uint32_t i = 0; i + 1 < c->machine_places; i++) { /* none is free, but the newest */
-        index_add(&c->by_name, catalog_hash_name(c, c->machines[i].name), i);
-    }
-}
-
 static uint32_t take_place(struct catalog *c)
 {
     uint32_t place = c->machine_free;
@@ -211,9 +198,7 @@ static uint32_t take_place(struct catalog *c)
     if (c->machine_places == c->config.machines_max) {
         return CATALOG_NONE;
     }
-    c->machine_places++;
-    grow_names(c);
-    return c->machine_places - 1;
+    return c->machine_places++;
 }
 
 /* Without any cores or memory yet; NULL: a table is full, and nothing was changed but for a bare
