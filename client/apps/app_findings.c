@@ -57,7 +57,8 @@ static void report_full_disks(const Fly__V1__AppStatus *status, const Fly__V1__A
             (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s: the disk is full",
                            vm->id, status->app->name);
             (void)snprintf(fix, sizeof fix,
-                           "delete files with 'flyrpc exec %.12s', or deploy with a larger --disk",
+                           "if its host is full, free space there; otherwise delete files with "
+                           "'flyrpc exec %.12s', or deploy with a larger --disk",
                            vm->id);
             report(user, problem, fix, judged);
         }
