@@ -48,6 +48,25 @@ static void describe(const Fly__V1__WrittenDirectory *directory, char out[static
     (void)fly_append_string(out, LIST_SIZE, directory->n_names > NAMES_SHOWN ? " and more)" : ")");
 }
 
+/* False: the replica has deleted no code. */
+static bool describe_deletions(const Fly__V1__WrittenFiles *files, char out[static LIST_SIZE])
+{
+    char list[LIST_SIZE / 2] = "";
+
+    if (files == NULL || files->n_deleted_code == 0) {
+        return false;
+    }
+    for (size_t i = 0; i < files->n_deleted_code && i < NAMES_SHOWN; i++) {
+        (void)fly_append_string(list, sizeof list, i > 0 ? ", " : "");
+        (void)fly_append_string(list, sizeof list, files->deleted_code[i]);
+    }
+    (void)snprintf(out, LIST_SIZE,
+                   "has deleted code that every new replica has again: %s%s. If that is an "
+                   "installer, delete it from the app's source, and deploy",
+                   list, files->n_deleted_code > NAMES_SHOWN ? " and more" : "");
+    return true;
+}
+
 /* A replica fills the volume, and only those of a service can share one. */
 static void write_keep_command(const char *app, const Fly__V1__AppProcess *process, const char *id,
                                char out[static LIST_SIZE])
@@ -217,12 +236,12 @@ static bool find_loss(struct loss *loss)
     }
     loss->after = find_process(change->next, loss->before->name);
     if (change->vm != NULL) {
-        loss->is_certain = true;
-        return files == NULL || strcmp(files->vm, change->vm) == 0;
+        loss->is_certain = files == NULL || strcmp(files->vm, change->vm) == 0;
+        return loss->is_certain;
     }
     if (change->moved_volumes != NULL) {
-        loss->is_certain = true;
-        return has_moved_volume(change, loss->before);
+        loss->is_certain = has_moved_volume(change, loss->before);
+        return loss->is_certain;
     }
     loss->is_certain = loss->after == NULL || loss->after->count == 0 ||
                        loss->after->release != loss->before->release;
@@ -245,13 +264,19 @@ json_t *written_text_of_change(const Fly__V1__TrashReply *told, const struct wri
 {
     json_t *lines = json_array();
     size_t replicas = 0;
+    char text[LIST_SIZE];
 
     for (size_t i = 0; told != NULL && i < told->n_entries; i++) {
         struct loss loss = {.lines = lines,
                             .change = change,
                             .entry = told->entries[i],
                             .is_shown = replicas < REPLICAS_SHOWN};
-        if (!find_loss(&loss)) {
+        const bool loses_files = find_loss(&loss);
+        if (loss.is_certain && loss.is_shown && loss.after != NULL && is_last_of_replica(told, i) &&
+            describe_deletions(loss.entry->written, text)) {
+            SAY(lines, "warning: %s %s", loss.before->name, text);
+        }
+        if (!loses_files) {
             continue;
         }
         if (loss.entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE) {
@@ -328,5 +353,8 @@ void written_text_put_status(FILE *out, const Fly__V1__TrashReply *told,
         }
         write_keep_command(status->app->name, process, process->count > 1 ? e->id : NULL, text);
         (void)fprintf(out, "To keep them in a volume, run: %s\n", text);
+        if (describe_deletions(e->written, text)) {
+            (void)fprintf(out, "The replica %s.\n", text);
+        }
     }
 }

@@ -87,12 +87,18 @@ static int largest_first(const void *x, const void *y)
     return strcmp(a->path, b->path);
 }
 
-static Fly__V1__WrittenFiles describe(const struct written_set *set, char **arguments)
+static Fly__V1__WrittenFiles describe(const struct written_scan *scan, char **arguments)
 {
+    const struct written_set *set = &scan->files;
     Fly__V1__WrittenFiles files = FLY__V1__WRITTEN_FILES__INIT;
 
     files.vm = arguments[VM];
     files.process = arguments[PROCESS];
+    files.deleted_code = (char **)allocate(scan->deleted_code.count, sizeof(char *));
+    for (size_t i = 0; i < scan->deleted_code.count; i++) {
+        const char *path = scan->deleted_code.items[i].path;
+        files.deleted_code[files.n_deleted_code++] = printable(path, strlen(path));
+    }
     files.directories = (Fly__V1__WrittenDirectory **)allocate(set->count, sizeof(void *));
     for (size_t i = 0; i < set->count; i++) {
         const struct written_item *item = &set->items[i];
@@ -149,7 +155,7 @@ void volume_list_written(char **arguments)
         return;
     }
     const struct written_scan *scan = written_scan_run();
-    Fly__V1__WrittenFiles files = describe(&scan->files, arguments);
+    Fly__V1__WrittenFiles files = describe(scan, arguments);
     entry.subject = arguments[OWNER];
     entry.name = arguments[APP];
     entry.process = arguments[PROCESS];
@@ -293,7 +299,7 @@ void volume_save_written(char **arguments)
         return;
     }
     const struct written_scan *scan = written_scan_run();
-    const Fly__V1__WrittenFiles files = describe(&scan->files, arguments);
+    const Fly__V1__WrittenFiles files = describe(scan, arguments);
     const bool has_databases = save(&scan->databases, DATABASES, files);
     const bool has_files = save(&scan->files, FILES, files);
     if (is_awaited && !(has_databases && has_files)) {

@@ -263,21 +263,45 @@ static bool contains_code(int directory, bool is_on_disk, int depth)
     return found;
 }
 
-static bool has_code(const char *visible)
+static bool is_code_file(int layer, const char *path)
 {
-    const char *path = path_in_layers(visible);
-    char stored[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    const int fd = beneath_open(layer, path, O_PATH);
+    struct stat info;
 
-    if (path == NULL) {
+    if (fd < 0) {
         return false;
     }
-    for (size_t i = 0; i < disk.layer_count; i++) {
-        if (contains_code(beneath_open(disk.layers[i], path, O_RDONLY | O_DIRECTORY), false, 0)) {
+    const bool is_code = fstat(fd, &info) == 0 && S_ISREG(info.st_mode) &&
+                         written_is_code(slash != NULL ? slash + 1 : path, (uint64_t)info.st_size,
+                                         (info.st_mode & S_IXUSR) != 0);
+    (void)close(fd);
+    return is_code;
+}
+
+bool written_disk_has_released_code(const char *visible)
+{
+    const char *path = path_in_layers(visible);
+
+    for (size_t i = 0; path != NULL && i < disk.layer_count; i++) {
+        if (is_code_file(disk.layers[i], path) ||
+            contains_code(beneath_open(disk.layers[i], path, O_RDONLY | O_DIRECTORY), false, 0)) {
             return true;
         }
     }
-    return !is_image() && written_disk_stored(visible, stored) &&
-           contains_code(open(stored, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), true, 0);
+    return false;
+}
+
+static bool has_code(const char *visible)
+{
+    char stored[PATH_MAX];
+
+    if (path_in_layers(visible) == NULL) {
+        return false;
+    }
+    return written_disk_has_released_code(visible) ||
+           (!is_image() && written_disk_stored(visible, stored) &&
+            contains_code(open(stored, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), true, 0));
 }
 
 bool written_disk_suits_volume(const char *visible)

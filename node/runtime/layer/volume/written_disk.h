@@ -28,6 +28,8 @@ uint32_t written_disk_id_in_vm(uint32_t id);
 
 /* Whether a regular file is neither the release's nor from the app's installation. */
 bool written_disk_is_written(const char *visible, const struct stat *info);
+/* Whether the release has code at this path, or below it. */
+bool written_disk_has_released_code(const char *visible);
 /* Whether a volume at this visible directory would cover no code, no mount, and no files of other
  * programs. */
 bool written_disk_suits_volume(const char *visible);

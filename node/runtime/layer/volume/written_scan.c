@@ -15,6 +15,7 @@
 #define SCRIPT_HOME "/data/flylight"
 
 enum { OPEN_MAX = 32, START_BYTES = 512, SQLITE_PAGE_BYTES = 512, HEADER_BYTES = 1024 };
+enum { DELETED_MAX = 4 };
 
 /* nftw passes no pointer to its callbacks. */
 static struct written_scan scan;
@@ -296,6 +297,14 @@ static bool has_no_databases(const char *visible)
     return strcmp(strrchr(visible, '/'), "/.cache") == 0 || strcmp(visible, "/var/cache") == 0;
 }
 
+/* overlayfs marks a deletion with the character device 0:0, which does not tell whether a file or a
+ * directory is gone. No volume covers code, so the next replica has it again. */
+static bool is_deleted_code(const char *visible, const struct stat *info)
+{
+    return S_ISCHR(info->st_mode) && info->st_rdev == 0 &&
+           written_classify(visible) == WRITTEN_DATA && written_disk_has_released_code(visible);
+}
+
 static int look_at(const char *stored, const struct stat *info, int type, struct FTW *position)
 {
     const int skip = type == FTW_D ? FTW_SKIP_SUBTREE : FTW_CONTINUE;
@@ -309,6 +318,9 @@ static int look_at(const char *stored, const struct stat *info, int type, struct
     }
     if (type == FTW_D && is_database_directory(stored) && add_database(visible, "/")) {
         return FTW_SKIP_SUBTREE;
+    }
+    if (type == FTW_F && scan.deleted_code.count < DELETED_MAX && is_deleted_code(visible, info)) {
+        add(&scan.deleted_code, visible, strlen(visible), "");
     }
     if (type != FTW_F || !S_ISREG(info->st_mode) || is_linked(visible)) {
         return FTW_CONTINUE;
@@ -336,6 +348,7 @@ const struct written_scan *written_scan_run(void)
     }
     sort(&scan.databases);
     sort(&scan.files);
+    sort(&scan.deleted_code);
     sum.archive_bytes = 0;
     for (size_t i = 0; i < scan.files.count; i++) {
         sum.item = &scan.files.items[i];

@@ -28,6 +28,8 @@ struct written_scan {
     /* Directories that a volume could keep, and files that lie in no such directory. An item's size
      * includes its databases, but the archive does not. */
     struct written_set files;
+    /* Code of the release that the replica has deleted, as installers delete themselves. */
+    struct written_set deleted_code;
 };
 
 typedef void written_see(const char *stored, const char *visible, const struct stat *info);
