@@ -177,7 +177,9 @@ void node_tell(struct node *n)
     if (n->gossip == NULL) {
         return;
     }
-    meta.serving = atomic_load(&n->serving);
+    /* All logs move at once, and the cluster would seem to have no host for a moment. */
+    meta.serving = atomic_load(&n->serving) || (n->told.serving && n->phase == SERVING &&
+                                                n->host != NULL && host_is_moving(n->host));
     meta.keys = n->keys.view.digests;
     meta.runs = n->agent.agent != NULL;
     meta.disk_failed = n->disk.failed;

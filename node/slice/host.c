@@ -364,6 +364,7 @@ void host_share(struct host *h, bool together)
         return; /* whoever opens it next sees it */
     }
     h->switches = true;
+    h->move_began_ms = fly_clock_boot_ms();
     host_owner_stop(h, FLY_UNAVAILABLE, recovers(h));
     if (h->log.etcd != NULL) {
         h->config.hooks.lost(h->config.user);

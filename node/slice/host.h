@@ -84,6 +84,8 @@ void host_follow_to(struct host *h, uint64_t seq);
 /* Where the log belongs: in etcd, or in the folder. It moves there when it is read again, which is
  * at once: calls under way are UNKNOWN, and the next ones wait for that. */
 void host_share(struct host *h, bool together);
+/* Whether such a move began so recently that it explains why the slice is not ready. */
+bool host_is_moving(const struct host *h);
 /* What is in etcd may have changed under it: it is read again. */
 void host_read_again(struct host *h);
 /* It is in etcd, so that others can lead it. */

@@ -12,6 +12,7 @@
 #include "node/slice/home.h"
 #include "node/slice/host_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
 
 enum fly_status host_find_log(struct host *h, struct fly_error *error)
@@ -126,4 +127,11 @@ enum host_way host_way(struct host *h)
 bool host_shares(const struct host *h)
 {
     return h->moved.tag != 0 && !h->moved.under_way;
+}
+
+bool host_is_moving(const struct host *h)
+{
+    enum { MOVE_MS = 5000 };
+
+    return !h->dead && h->move_began_ms != 0 && fly_clock_boot_ms() - h->move_began_ms < MOVE_MS;
 }

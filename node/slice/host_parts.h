@@ -25,6 +25,7 @@ struct host {
     struct downtime *downtime;
     bool together;          /* the log belongs in etcd */
     bool switches;          /* it is closed to move */
+    int64_t move_began_ms;  /* of the last move that host_share has begun; 0: there was none */
     bool moves;             /* to etcd, since this process led it in the folder */
     struct moved moved;     /* to etcd */
     uint64_t moving_term;   /* of the log that moves now; 0: none does */
