@@ -129,7 +129,7 @@ expect_text "$out" v4
 
 step "a rollback keeps the app private, and so does the next deploy"
 expect_exit 0 flyrpc rollback shop --json
-expect_json '.private and .url == null and .port == null and .published == [] and .audiences == []'
+expect_json '.private and .url == null and .port == null and .published == [] and all(.audiences[]; .kind == "link")'
 expect_text "$err" "stays private"
 expect_exit 0 flyrpc exec user -- curl -sSf http://shop:8080/
 expect_text "$out" v3

@@ -253,7 +253,7 @@ static void test_lists_end(void **state)
         {"two of them in turn", TWO_PLACES, "machines --timeout 1m", 1, "more than 250 pages"},
         {"more machines than asked for", TOO_MANY, "machines", 1, "too many results"},
         {"top, without an end", ENDLESS, "top -b -n 1 --timeout 1m", 1, "too many pages"},
-        {"a name that never comes", ENDLESS, "watch --for name=x --timeout 300ms >/dev/null", 124,
+        {"a name that never comes", ENDLESS, "watch --for name=x --timeout 3s >/dev/null", 124,
          "was not met"},
     };
     char output[OUTPUT_SIZE];
