@@ -11,6 +11,7 @@
 #include "proto/model/host_facts.h"
 
 enum { PAGE_MACHINES = 4000, PAGES_MAX = 250, WAIT_MS = 15000, PAUSE_MS = 200 };
+enum { PENDING_MS = 60000 }; /* a busy host takes long to try its runtimes after a start */
 
 struct listing {
     const char *regions;
@@ -74,13 +75,15 @@ static bool list(struct listing *l, struct command *command)
 
 static json_t *list_hosts(struct listing l, struct command *command, bool waits)
 {
-    const int64_t until_ms = fly_clock_boot_ms() + WAIT_MS;
+    const int64_t began_ms = fly_clock_boot_ms();
     bool again = command->session.hello != NULL;
 
     l.hosts = json_object();
     while (again) {
         again = list(&l, command) && waits && (l.pending || json_object_size(l.hosts) == 0) &&
-                fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS);
+                fly_clock_boot_ms() - began_ms <
+                    (l.pending && json_object_size(l.hosts) == 0 ? PENDING_MS : WAIT_MS) &&
+                session_pause(PAUSE_MS);
     }
     return l.hosts;
 }
