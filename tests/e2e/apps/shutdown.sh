@@ -38,7 +38,7 @@ step "a restart of the node moves nothing"
 kill -TERM "${node_pid[h2]}"
 wait_for 30 "the node to exit" has_ended "${node_pid[h2]}"
 wait_for 30 "host 1 to notice" is_dead
-more_requests 100
+more_requests 20 # a node that stays away for long loses its replicas
 start_host 2
 has_replicas() { [ -n "$(replicas)" ]; }
 wait_for 30 "host 1 to reach host 2" has_replicas
