@@ -147,7 +147,7 @@ static void read_line(const char *path, char out[static LINE_SIZE])
     }
 }
 
-/* The line is "3 transactions (2 requested), ...". The commit after a probe is not requested. */
+/* The line is "3 transactions (2 requested), ...". */
 static uint64_t count_syncs(const struct thin *thin)
 {
     char path[PATH_SIZE];
@@ -169,15 +169,24 @@ static bool has_pending_io(const struct thin *thin)
     return strpbrk(line, "123456789") != NULL;
 }
 
-/* A probe of a busy or hanging disk would block the keeper. */
+/* A probe of a busy or hanging disk would block the keeper. The probe opens a transaction, which is
+ * committed here: a standby's next round would do that otherwise, and so cause the next probe. */
 void thin_check_last_sync(struct thin *thin)
 {
     const uint64_t before = thin->syncs;
 
     thin->syncs = count_syncs(thin);
-    if (thin->syncs == before && thin->syncs != thin->checked_syncs && !has_pending_io(thin)) {
-        thin->checked_syncs = thin->syncs;
-        (void)thin_refuses_writes(thin);
+    if (thin->syncs != before || thin->syncs <= thin->checked_syncs || has_pending_io(thin)) {
+        return;
+    }
+    thin->checked_syncs = thin->syncs;
+    const int fd =
+        thin_refuses_writes(thin) ? -1 : open(thin->mount, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        if (fsync(fd) == 0) {
+            thin->checked_syncs++;
+        }
+        (void)close(fd);
     }
 }
 
