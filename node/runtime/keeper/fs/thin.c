@@ -169,14 +169,16 @@ static bool has_pending_io(const struct thin *thin)
     return strpbrk(line, "123456789") != NULL;
 }
 
-/* A probe of a busy or hanging disk would block the keeper. The probe opens a transaction, which is
- * committed here: a standby's next round would do that otherwise, and so cause the next probe. */
+/* A probe of a busy or hanging disk would block the keeper, and on a full host it would abort the
+ * journal itself. The probe opens a transaction, which is committed here: a standby's next round
+ * would do that otherwise, and so cause the next probe. */
 void thin_check_last_sync(struct thin *thin)
 {
     const uint64_t before = thin->syncs;
 
     thin->syncs = count_syncs(thin);
-    if (thin->syncs != before || thin->syncs <= thin->checked_syncs || has_pending_io(thin)) {
+    if (thin->syncs != before || thin->syncs <= thin->checked_syncs || thin->host_full ||
+        has_pending_io(thin)) {
         return;
     }
     thin->checked_syncs = thin->syncs;
