@@ -101,6 +101,7 @@ struct gossip_meta {
     bool etcd_too_old;  /* the other members have refused its etcd's version */
     bool disk_failed;   /* its disk returns I/O errors, so it runs no replicas */
     bool disk_full;     /* its state directory has no room, so it cannot store a record */
+    bool unconfined;    /* its kernel has no Landlock, so its workers run without a sandbox */
     uint8_t clock_jump; /* enum timeline_jump */
     struct gossip_keys keys;
     uint16_t store_choice; /* the latest `flyrpc store local` or `together`; 0: none */

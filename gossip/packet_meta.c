@@ -14,6 +14,7 @@ enum {
     META_DISK_FULL = 1 << 4,
     META_CLOCK_JUMP_SHIFT = 5,
     META_CLOCK_JUMP_MASK = 3,
+    META_UNCONFINED = 1 << 7,
     META_EXTENSION_SIZE = 3,
     META_MAY_SIT = 1 << 0, /* of the bits about seats */
     META_LOGS_TOGETHER = 1 << 1,
@@ -80,7 +81,7 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
     }
     fly_put_string8(w, m->note);
     const int faults = (m->disk_failed ? META_DISK_FAILED : 0) |
-                       (m->disk_full ? META_DISK_FULL : 0) |
+                       (m->disk_full ? META_DISK_FULL : 0) | (m->unconfined ? META_UNCONFINED : 0) |
                        (m->clock_jump & META_CLOCK_JUMP_MASK) << META_CLOCK_JUMP_SHIFT;
     if (m->http_port != 0 || m->runs || m->nng_port != 0 || m->shares || faults != 0 || is_long) {
         fly_put_u16(w, m->http_port);
@@ -164,6 +165,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->shares = (bits & META_SHARES) != 0;
         m->disk_failed = (bits & META_DISK_FAILED) != 0;
         m->disk_full = (bits & META_DISK_FULL) != 0;
+        m->unconfined = (bits & META_UNCONFINED) != 0;
         m->clock_jump = bits >> META_CLOCK_JUMP_SHIFT & META_CLOCK_JUMP_MASK;
         m->nng_port = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0; /* the rest is newer */
     }
