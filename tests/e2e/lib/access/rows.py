@@ -231,6 +231,7 @@ change("DEPLOY", OWNER, DRY | {"rollout": lambda w: rollout(w, volumes=["cold", 
 change("CANCEL", SHARED, {"number": "{release}"}, unmet="")
 change("SUMMARY", SHARED, {"number": "{release}", "summary": {}}, unmet="")
 change("REPORT_FAILURE", SHARED, {"failure": "the build failed"})
+change("CONFIRM_FAILURE", SHARED, {"number": "{release}"}, unmet="")
 change("SCALE", SHARED, {"counts": [{"count": 0}]})
 change("STOP", SHARED)
 change("START", SHARED)
