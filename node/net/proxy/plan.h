@@ -52,6 +52,7 @@ struct plan_copy {
     bool healthy;      /* else only its name is known */
     bool local;        /* it runs on this node's host */
     bool http2;        /* it expects HTTP/2 without TLS */
+    bool sticky;       /* its visitors return to it (sticky.h) */
     bool suspected;    /* gossip does not consider its host's node alive */
     uint32_t rtt_ms;   /* to that node; 0: unknown */
     enum plan_way way;
