@@ -44,6 +44,21 @@ void progress_free(struct app_entry *entry)
     }
 }
 
+void progress_free_if_done(struct app_entry *entry, int64_t now_ms)
+{
+    const struct app_progress *p = entry->progress;
+
+    if (p == NULL || app_exists(entry->app) || entry->revives || entry->sweeps) {
+        return;
+    }
+    const bool has_calls = p->calls > 0 || p->snapshot_calls > 0 || p->asks_starts;
+    const bool remembers = p->stock_count > 0 || p->observations.replica_count > 0 ||
+                           p->observations.shortage_count > 0;
+    if (!has_calls && !remembers && !p->attention && p->retry_ms <= now_ms) {
+        progress_free(entry);
+    }
+}
+
 struct stock *progress_find(const struct app_entry *entry, uint32_t release, const char *digest)
 {
     for (size_t i = 0; entry->progress != NULL && i < entry->progress->stock_count; i++) {

@@ -56,6 +56,8 @@ struct app_progress {
 /* Creates it on first use. */
 struct app_progress *progress_of(struct app_entry *entry);
 void progress_free(struct app_entry *entry);
+/* Frees it if the app is destroyed, and the host has finished all its work for the app. */
+void progress_free_if_done(struct app_entry *entry, int64_t now_ms);
 
 /* NULL: the host knows nothing of the process. */
 struct stock *progress_find(const struct app_entry *entry, uint32_t release, const char *digest);

@@ -225,6 +225,7 @@ static void look_at(struct pass *pass, struct app_entry *entry)
     if (attention || entry->progress != NULL) {
         set_attention(r, entry, attention);
     }
+    progress_free_if_done(entry, now_ms);
 }
 
 void shares_turn(struct reconciler *r, struct owner_now now)

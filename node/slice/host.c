@@ -463,7 +463,7 @@ void host_turn(struct host *h, struct owner_now now)
         return;
     }
     downtime_turn(h->downtime, h->owner, now);
-    owner_tick(h->owner, now);
+    host_owner_tick(h, now);
     host_hand_out(h);
     if (h->owner != NULL) {
         append_waiting(h, now);

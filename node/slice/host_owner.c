@@ -55,6 +55,13 @@ void host_owner_make(struct host *h)
     h->memory_max = config.slice.memory_max;
 }
 
+void host_owner_tick(struct host *h, struct owner_now now)
+{
+    owner_tick(h->owner, now);
+    event_expiry_turn(&h->expiry, owner_retained(h->owner),
+                      slice_totals(host_state(h))->incarnation, now.boot_ms);
+}
+
 void host_owner_unmake(struct host *h)
 {
     if (h->owner != NULL) {

@@ -7,6 +7,7 @@
 #define FLY_NODE_SLICE_HOST_PARTS_H
 
 #include "node/slice/downtime.h"
+#include "node/slice/event_expiry.h"
 #include "node/slice/gather.h"
 #include "node/slice/host.h"
 #include "node/slice/host_log.h"
@@ -22,6 +23,7 @@ struct host {
     size_t owner_bytes;
     uint64_t memory_max; /* that the owner has room for: the log may say more than the settings */
     struct picture picture;
+    struct event_expiry expiry;
     struct downtime *downtime;
     bool together;          /* the log belongs in etcd */
     bool switches;          /* it is closed to move */
@@ -60,6 +62,7 @@ struct host {
 extern const struct journal_hooks host_owner_hooks;
 void host_on_proved(void *user, uint64_t mark);
 void host_owner_make(struct host *h);
+void host_owner_tick(struct host *h, struct owner_now now);
 /* A log that could not be read for want of memory may take more the next time. */
 void host_owner_unmake(struct host *h);
 /* host_move.c. Where the log is. */

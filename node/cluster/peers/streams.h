@@ -14,6 +14,7 @@
 #include "node/cluster/core/catalog/seen.h"
 #include "node/cluster/peers/directory.h"
 #include "node/cluster/peers/links.h"
+#include "node/slice/event_expiry.h"
 #include "proto/events/follow.h"
 #include "proto/events/retain.h"
 #include "proto/feed/feed.h"
@@ -38,6 +39,7 @@ struct stream {
     int64_t served_ms;    /* since when */
     struct follow follow; /* remote */
     struct retain retain; /* its events, decoded on reading */
+    struct event_expiry expiry;
     uint64_t incarnation;
     uint64_t resets;    /* how often the ring began anew: who reads compares */
     uint64_t news;      /* the first event after this log was heard of here */

@@ -46,6 +46,11 @@ struct desk_flight *desk_flight_at(struct desk *d, uint32_t at)
 /* NULL: too many are under way. */
 struct desk_flight *desk_propose(struct desk *d, const struct work_command *c, uint64_t ticket)
 {
+    if (d->first == d->end) { /* the ring starts again, so that it touches few pages */
+        d->first = 0;
+        d->sent = 0;
+        d->end = 0;
+    }
     if (d->end - d->first >= DESK_FLIGHTS_MAX) {
         return NULL;
     }
