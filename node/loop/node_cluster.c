@@ -19,6 +19,7 @@
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/removal_note.h"
 #include "proto/model/software.h"
 
 enum {
@@ -201,6 +202,9 @@ void node_tell(struct node *n)
                           n->note[0] != '\0' ? n->note : lan_problem(n->lan));
     if (meta.note[0] == '\0' && n->directory.member_count > 1) {
         (void)fly_copy_string(meta.note, sizeof meta.note, ingress_hosts_problem(n->ingress));
+    }
+    if (n->leaves_for_good) {
+        (void)fly_copy_string(meta.note, sizeof meta.note, REMOVAL_NOTE);
     }
     if (!packet_meta_same(&meta, &n->told)) {
         n->told = meta;

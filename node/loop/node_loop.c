@@ -83,7 +83,7 @@ static void step_phase(struct node *n, struct owner_now now)
         node_begin_drain(n);
     }
     if (n->phase == DRAINING && (front_idle(n->front) || now.boot_ms >= n->drain_until_ms) &&
-        !seating_leaving(n->seating, now.boot_ms)) {
+        !seating_leaving(n->seating, n->leaves_for_good, now.boot_ms)) {
         node_begin_close(n);
     }
     bool serves = n->phase == SERVING &&
@@ -187,7 +187,7 @@ static void turn(struct node *n)
     rpc_batch_begin();
     host_step(n, now);
     bool more = node_take_mail(n, now);
-    if (node_keys_turn(n)) {
+    if (node_keys_turn(n) || n->leaves_for_good) {
         node_begin_drain(n);
     }
     node_disk_turn(n, now.boot_ms);

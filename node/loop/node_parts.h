@@ -208,6 +208,7 @@ struct node {
     int64_t close_until_ms;
     int exit_code;
     bool interrupted;      /* by a person: nobody will go on in its place */
+    bool leaves_for_good;  /* an admin removes this node */
     atomic_bool serving;   /* what health and gossip say */
     atomic_llong clock_ms; /* the directory's, for other threads */
     char slice_dir[JOURNAL_DIR_MAX];
@@ -394,6 +395,9 @@ void node_launch_fini(struct node *n);
 /* notify.c. Ready once RPC listens; the status says the rest. For every turn: only changes are
  * sent. `serves` is what health says. */
 void notify_node(const struct node *n, bool serves);
+
+/* node_slices.c */
+void node_list_slices(struct node *n, struct rpc_call *call, struct owner_now now);
 
 /* node_admin.c */
 /* This node has no admission key; names one that has. */

@@ -6,6 +6,7 @@
 
 #include "fly/v1/keys.rpc.h"
 #include "node/cluster/keys/packed.h"
+#include "node/cluster/keys/strays.h"
 #include "node/cluster/peers/answer.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -207,6 +208,8 @@ void key_exchange_serve(struct key_store *store, struct rpc_call *call)
         key_store_unlock(store);
     }
     if (status == FLY_OK) {
+        const Fly__V1__KeySyncBody *told = body.message;
+        strays_note(store, &caller, told->lacks_address ? rpc_call_remote(call) : NULL);
         rpc_call_reply(call, &reply.message.base);
     } else {
         struct refusal r;

@@ -133,6 +133,7 @@ rpc("Edge/Set", ADMIN, {"quota": {"subject": "somebody", "max": {"vms": 1}}})
 # The admin's request names nothing to act on.
 rpc("""Admin/ForgetSlice Admin/ForgetMember Admin/RevokeJoinToken BackupNodes/ReadFile BackupNodes/RestoreDomain
     Backups/Start Backups/Job Council/Rescue Edge/MoveSlice Keys/Change Notifications/Test""", ADMIN, unmet="")
+rpc("Admin/Leave Admin/ClearSlice", ADMIN, unmet="")
 rpc("Council/Settle", ADMIN, {"home": True})
 http("GET /v1/webhook", ADMIN)
 http("PUT /v1/webhook", ADMIN, body={}, unmet="url")
