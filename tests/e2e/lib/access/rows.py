@@ -124,6 +124,7 @@ rpc("Admin/ListJoinTokens Edge/PruneImages Edge/Tokens Notifications/Get Notific
     ADMIN)
 rpc("Admin/Reach Edge/Users", ADMIN)
 http("GET /v1/users", ADMIN)
+http("POST /v1/users/{name}/revoke", ADMIN, "/v1/users/somebody/revoke")
 rpc("Admin/CreateJoinToken", ADMIN, {"roles": ["edge"]})
 rpc("Edge/Invite", ADMIN, {"subject": "new", "scope": "read"})
 rpc("Edge/CreateToken", ADMIN, {"subject": "somebody", "scope": "read"})
@@ -172,7 +173,7 @@ http("DELETE /v1/session", USERS)
 http("GET /v1/release", USERS)
 http("GET /v1/release.tar", USERS, unmet="no release")
 http("GET /v1/release/{name}", USERS, "/v1/release/SHA256SUMS", unmet="no release")
-for path in "apps backups checks fleet history limits machines members regions session vms".split():
+for path in "app-settings apps audience backups checks fleet history limits machines members regions session vms".split():
     http("GET /v1/" + path, USERS)
 http("GET /v1/apps", USERS, "/v1/apps?events=20")
 http("GET /v1/candidates", USERS, "/v1/candidates?cores=1&memory=10000000")
