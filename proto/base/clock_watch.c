@@ -18,7 +18,6 @@
 enum {
     READ_EVERY_S = 1,
     READING_MAX_MS = 1000,
-    SAVE_EVERY_MS = 3600000, /* a crash makes the downtime look that much longer */
     RETRY_MS = 60000,
 };
 
@@ -142,7 +141,7 @@ static void *run(void *unused)
         advance();
         if (closing || watch.timeline.boot_ms >= watch.save_at_ms) {
             const struct timeline copy = watch.timeline;
-            watch.save_at_ms = copy.boot_ms + SAVE_EVERY_MS;
+            watch.save_at_ms = copy.boot_ms + TIMELINE_SAVE_MS;
             unlock();
             log_jump(&copy, &logged_ms);
             const bool saved = save(&copy);

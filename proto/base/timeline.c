@@ -182,6 +182,21 @@ static bool has_shown(const struct timeline_era *era, int64_t stamp_ms)
     return stamp_ms >= era->from_ms - TIMELINE_JUMP_MS && stamp_ms <= era->to_ms + TIMELINE_JUMP_MS;
 }
 
+/* A power cut may have ended the era up to TIMELINE_SAVE_MS after its last saved reading. */
+static int64_t unsaved_age_ms(const struct timeline *t, int64_t stamp_ms)
+{
+    int64_t age_ms = INT64_MAX;
+
+    for (uint32_t i = 0; i + 1 < t->count; i++) {
+        const struct timeline_era *era = &t->eras[i];
+        if (stamp_ms > era->to_ms &&
+            has_shown(era, greatest(stamp_ms - TIMELINE_SAVE_MS, era->to_ms))) {
+            age_ms = least(age_ms, continued_ms(era) - stamp_ms);
+        }
+    }
+    return age_ms;
+}
+
 /* The stamp is from before the timeline, from a downtime, or from another host's clock. */
 static int64_t foreign_age_ms(const struct timeline *t, int64_t stamp_ms)
 {
@@ -206,7 +221,7 @@ int64_t timeline_age_ms(const struct timeline *t, int64_t stamp_ms)
         }
     }
     if (age_ms == INT64_MAX) {
-        age_ms = foreign_age_ms(t, stamp_ms);
+        age_ms = least(foreign_age_ms(t, stamp_ms), unsaved_age_ms(t, stamp_ms));
         if (timeline_is_possible(
                 current(t)->to_ms)) { /* the settled clock may have been the wrong one */
             age_ms = least(age_ms, current(t)->to_ms - stamp_ms);

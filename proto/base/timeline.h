@@ -25,6 +25,8 @@
 #define TIMELINE_DOWNTIME_MS INT64_C(86400000)
 #define TIMELINE_AHEAD_MS INT64_C(86400000)
 #define TIMELINE_JUMP_MS INT64_C(60000) /* a smaller step is an ordinary adjustment */
+/* A host saves its timeline this often, so a power cut can lose that much of an era. */
+#define TIMELINE_SAVE_MS INT64_C(3600000)
 /* A clock outside the years 2020 to 2099 is wrong, however long it holds. */
 #define TIMELINE_EARLIEST_MS INT64_C(1577836800000)
 #define TIMELINE_LATEST_MS INT64_C(4102444800000)

@@ -150,6 +150,18 @@ static void a_downtime_after_a_correction_counts_too(void **state)
     assert_int_equal(timeline_age_ms(&h.t, corrected_ms), 11 * DAY);
 }
 
+static void a_power_cut_in_1970_makes_no_stamp_old(void **state)
+{
+    struct host h = settled_host();
+
+    (void)state;
+    reboot(&h, -TODAY);
+    const int64_t unsaved_ms = h.now.wall_ms + 30 * MINUTE;
+    reboot(&h, TODAY + HOUR);
+    run_for(&h, 2 * DAY);
+    assert_int_equal(timeline_age_ms(&h.t, unsaved_ms), 2 * DAY - 30 * MINUTE);
+}
+
 static void the_year_1970_never_settles(void **state)
 {
     struct host h = {.now.wall_ms = 100000};
@@ -272,6 +284,7 @@ int main(void)
         cmocka_unit_test(small_jumps_do_not_add_up),
         cmocka_unit_test(a_corrected_error_changes_no_age),
         cmocka_unit_test(a_downtime_after_a_correction_counts_too),
+        cmocka_unit_test(a_power_cut_in_1970_makes_no_stamp_old),
         cmocka_unit_test(the_year_1970_never_settles),
         cmocka_unit_test(a_settled_error_ends_with_its_correction),
         cmocka_unit_test(a_first_start_trusts_only_a_short_past),
