@@ -9,6 +9,7 @@
 
 #include "node/cluster/keys/admission_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
 #include "proto/base/timeline.h"
 
@@ -246,13 +247,17 @@ const struct admission_token *admission_book_at(const struct admission_book *boo
     return &book->tokens[i];
 }
 
-/* Nobody asks for those any more. In memory only: the next change writes it. */
+/* In memory only: the next change writes it. A clock that has jumped drops tokens only from a full
+ * book, because another holder could bring a token back without its uses or its revocation. */
 void admission_book_drop_old(struct admission_book *book, int64_t now_ms)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < book->count; i++) {
-        if (now_ms - book->tokens[i].expires_ms < keep_expired_ms) {
+        const int64_t expires_ms = book->tokens[i].expires_ms;
+        if (now_ms - expires_ms < keep_expired_ms ||
+            (book->count < ADMISSION_TOKENS_MAX &&
+             clock_watch_age_ms(expires_ms) < keep_expired_ms)) {
             if (kept != i) {
                 book->tokens[kept] = book->tokens[i];
             }

@@ -6,6 +6,7 @@
 
 #include "node/cluster/keys/admission.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 
 static const int64_t now_ms = 1795262400123;
 static const int64_t hour_ms = 3600000;
@@ -356,6 +357,20 @@ static void test_full(void **state)
     close_world(&w);
 }
 
+static void test_a_clock_that_is_ahead_drops_no_token(void **state)
+{
+    struct world w;
+    struct join_token token;
+    const int64_t today_ms = fly_clock_wall_ms();
+
+    open_world(*state, &w);
+    assert_int_equal(
+        admission_book_make(w.book, NODE_ROLE_PEER, hour_ms, 1, today_ms, &token, NULL), FLY_OK);
+    assert_int_equal(admission_book_merge(w.book, "[]", today_ms + 1000 * hour_ms, NULL), FLY_OK);
+    assert_int_equal(admission_book_count(w.book), 1);
+    close_world(&w);
+}
+
 static void test_damage(void **state)
 {
     static const struct {
@@ -399,9 +414,16 @@ static void test_damage(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WITH_PLACE(test_reasons), WITH_PLACE(test_uses),   WITH_PLACE(test_tags),
-        WITH_PLACE(test_revoke),  WITH_PLACE(test_bounds), WITH_PLACE(test_disk_refuses),
-        WITH_PLACE(test_full),    WITH_PLACE(test_damage),
+        WITH_PLACE(test_reasons),
+        WITH_PLACE(test_uses),
+        WITH_PLACE(test_tags),
+        WITH_PLACE(test_revoke),
+        WITH_PLACE(test_bounds),
+        WITH_PLACE(test_disk_refuses),
+        WITH_PLACE(test_full),
+        WITH_PLACE(test_damage),
+        WITH_PLACE(test_a_clock_that_is_ahead_drops_no_token),
+        WITH_PLACE(test_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
