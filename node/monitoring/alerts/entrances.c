@@ -17,13 +17,13 @@ struct addition {
     const char *name;
 };
 
-static bool announce(struct notify *n, const struct addition *a, int64_t wall_ms)
+static bool announce(struct notify *n, const struct addition *a)
 {
     char key[ALERT_KEY_SIZE];
     char summary[ALERT_TEXT_SIZE];
     char fix[ALERT_TEXT_SIZE];
 
-    if (!notify_is_news(n, a->time_ms, wall_ms)) {
+    if (!notify_is_news(n, a->time_ms)) {
         return false;
     }
     (void)snprintf(key, sizeof key, ALERT_ENTRANCE_PREFIX "%.63s/%.63s/%" PRId64, a->owner, a->app,
@@ -35,7 +35,7 @@ static bool announce(struct notify *n, const struct addition *a, int64_t wall_ms
     return alerts_announce(n->alerts, &(struct alert_problem){key, summary, fix, true}, a->time_ms);
 }
 
-static bool announce_app(struct notify *n, const Fly__V1__App *app, int64_t wall_ms)
+static bool announce_app(struct notify *n, const Fly__V1__App *app)
 {
     bool changed = false;
 
@@ -47,12 +47,12 @@ static bool announce_app(struct notify *n, const Fly__V1__App *app, int64_t wall
                                ? "its host's network"
                                : "its name and automatic ports";
         const struct addition addition = {app->owner, app->name, e->by, e->time_ms, what, e->name};
-        changed = (entrance_needs_notice(e) && announce(n, &addition, wall_ms)) || changed;
+        changed = (entrance_needs_notice(e) && announce(n, &addition)) || changed;
     }
     return changed;
 }
 
-static bool announce_domain(struct notify *n, const Fly__V1__DomainRecord *r, int64_t wall_ms)
+static bool announce_domain(struct notify *n, const Fly__V1__DomainRecord *r)
 {
     char name[DOMAIN_NAME_SIZE + ROUTE_PATH_MAX + 1];
     bool changed = false;
@@ -63,21 +63,21 @@ static bool announce_domain(struct notify *n, const Fly__V1__DomainRecord *r, in
                                           author->time_ms, "domain ", name};
         (void)snprintf(name, sizeof name, "%s%s", r->name,
                        strcmp(author->path, "/") != 0 ? author->path : "");
-        changed = (author->by_collaborator && announce(n, &addition, wall_ms)) || changed;
+        changed = (author->by_collaborator && announce(n, &addition)) || changed;
     }
     return changed;
 }
 
-bool entrances_announce(struct notify *n, int64_t wall_ms)
+bool entrances_announce(struct notify *n)
 {
     const struct domain_set *set = domains_known(n->f);
     bool changed = false;
 
     for (size_t i = 0; i < apps_count(n->f); i++) {
-        changed = announce_app(n, apps_at(n->f, i), wall_ms) || changed;
+        changed = announce_app(n, apps_at(n->f, i)) || changed;
     }
     for (size_t i = 0; i < set->count; i++) {
-        changed = announce_domain(n, set->entries[i].record, wall_ms) || changed;
+        changed = announce_domain(n, set->entries[i].record) || changed;
     }
     return changed;
 }

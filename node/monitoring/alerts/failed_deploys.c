@@ -23,7 +23,7 @@ static bool announce(struct notify *n, const Fly__V1__App *app, const Fly__V1__A
                            event->time_ms);
 }
 
-bool failed_deploys_announce(struct notify *n, int64_t wall_ms)
+bool failed_deploys_announce(struct notify *n)
 {
     bool changed = false;
 
@@ -31,7 +31,7 @@ bool failed_deploys_announce(struct notify *n, int64_t wall_ms)
         const Fly__V1__App *app = apps_at(n->f, i);
         for (size_t k = 0; k < app->n_history; k++) {
             const Fly__V1__AppEvent *event = app->history[k];
-            if (event->unwatched && notify_is_news(n, event->time_ms, wall_ms)) {
+            if (event->unwatched && notify_is_news(n, event->time_ms)) {
                 changed = announce(n, app, event) || changed;
             }
         }

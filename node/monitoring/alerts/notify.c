@@ -234,9 +234,9 @@ static void act(struct notify *n, struct owner_now now)
     }
     if (informed && view.rank == 0 && now.boot_ms >= n->announce_ms) {
         n->announce_ms = now.boot_ms + ANNOUNCE_MS;
-        const bool promoted = promotions_announce(n, front_wall_ms(n->f, now));
-        const bool failed = failed_deploys_announce(n, front_wall_ms(n->f, now));
-        if (entrances_announce(n, front_wall_ms(n->f, now)) || promoted || failed) {
+        const bool promoted = promotions_announce(n);
+        const bool failed = failed_deploys_announce(n);
+        if (entrances_announce(n) || promoted || failed) {
             notify_record_changed(n);
         }
     }

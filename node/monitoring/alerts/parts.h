@@ -108,11 +108,11 @@ void heartbeat_turn(struct notify *n, struct owner_now now);
 void heartbeat_reset(struct notify *n);
 
 /* These three have a file each, and return whether the table of alerts has changed. */
-bool promotions_announce(struct notify *n, int64_t wall_ms);
-bool entrances_announce(struct notify *n, int64_t wall_ms);
-bool failed_deploys_announce(struct notify *n, int64_t wall_ms);
+bool promotions_announce(struct notify *n);
+bool entrances_announce(struct notify *n);
+bool failed_deploys_announce(struct notify *n);
 /* Whether something that happened at `time_ms` is recent enough for a notice. */
-bool notify_is_news(const struct notify *n, int64_t time_ms, int64_t wall_ms);
+bool notify_is_news(const struct notify *n, int64_t time_ms);
 
 /* record.c */
 void notify_record_open(struct notify *n);

@@ -5,15 +5,13 @@
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/promotion.h"
 #include "node/monitoring/alerts/parts.h"
+#include "proto/base/clock_watch.h"
 
-enum {
-    RECENT_MS = 7 * 86400000, /* the table of alerts need not remember an event for longer */
-    SKEW_MS = 60000,          /* between the coordinator and the node that set the webhook */
-};
-
-bool notify_is_news(const struct notify *n, int64_t time_ms, int64_t wall_ms)
+bool notify_is_news(const struct notify *n, int64_t time_ms)
 {
-    return time_ms > wall_ms - RECENT_MS && time_ms > n->changed_ms - SKEW_MS;
+    const struct timeline timeline = clock_watch_timeline();
+
+    return webhook_is_news(&timeline, time_ms, n->changed_ms);
 }
 
 static bool announce(struct notify *n, const Fly__V1__App *app, const Fly__V1__AppStandby *entry,
@@ -40,7 +38,7 @@ static bool announce(struct notify *n, const Fly__V1__App *app, const Fly__V1__A
                            promotion->time_ms);
 }
 
-bool promotions_announce(struct notify *n, int64_t wall_ms)
+bool promotions_announce(struct notify *n)
 {
     bool changed = false;
 
@@ -49,7 +47,7 @@ bool promotions_announce(struct notify *n, int64_t wall_ms)
         for (size_t k = 0; k < app->n_standbys; k++) {
             const Fly__V1__AppStandby *entry = app->standbys[k];
             for (size_t at = 0; at < entry->n_promotions; at++) {
-                if (notify_is_news(n, entry->promotions[at]->time_ms, wall_ms)) {
+                if (notify_is_news(n, entry->promotions[at]->time_ms)) {
                     changed = announce(n, app, entry, entry->promotions[at]) || changed;
                 }
             }

@@ -5,7 +5,11 @@
 
 #define TOKEN_PREFIX "token:"
 
-enum { TIME_DIGITS_MAX = 18 };
+enum {
+    TIME_DIGITS_MAX = 18,
+    RECENT_MS = 7 * 86400000, /* the table of alerts need not remember an event for longer */
+    SKEW_MS = 60000,          /* between the coordinator and the node that set the webhook */
+};
 
 /* The host and port. NULL: the scheme is wrong. */
 static const char *host_of(const char *url, size_t *size)
@@ -91,4 +95,13 @@ void webhook_summary(const struct webhook_event *event, char out[static WEBHOOK_
     (void)snprintf(out, WEBHOOK_SUMMARY_SIZE, "%s%s",
                    webhook_is_recovery(event) ? "Resolved: " : "",
                    event->alert != NULL ? event->alert->summary : "this is a test notification");
+}
+
+bool webhook_is_news(const struct timeline *timeline, int64_t time_ms, int64_t set_ms)
+{
+    if (!timeline_is_possible(time_ms)) {
+        return true;
+    }
+    return timeline_age_ms(timeline, time_ms) < RECENT_MS &&
+           (time_ms > set_ms - SKEW_MS || timeline_is_ahead(set_ms, timeline_wall_ms(timeline)));
 }

@@ -3,6 +3,7 @@
 #define FLY_NODE_MONITORING_CORE_WEBHOOK_H
 
 #include "node/monitoring/core/alerts.h"
+#include "proto/base/timeline.h"
 
 enum { WEBHOOK_URL_SIZE = 2048, WEBHOOK_SUMMARY_SIZE = ALERT_TEXT_SIZE + 16 };
 
@@ -17,6 +18,9 @@ struct webhook_event {
 bool webhook_url_ok(const char *url);
 /* The scheme, host and port, without credentials and path. "" for "". */
 void webhook_origin(const char *url, char out[static WEBHOOK_URL_SIZE]);
+/* Whether something that happened at `time_ms` gets a notice from a webhook that was set at
+ * `set_ms`. Where a wrong clock has hidden the order of the two, it does. */
+bool webhook_is_news(const struct timeline *timeline, int64_t time_ms, int64_t set_ms);
 /* Whether the event ends its alert, by a recovery or by an expiry. */
 bool webhook_is_end(const struct webhook_event *event);
 /* Whether the event ends its alert because the problem is gone. The warning about a token also ends

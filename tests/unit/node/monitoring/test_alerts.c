@@ -251,6 +251,25 @@ static void test_the_expiry_of_a_token_is_no_recovery(void **state)
     free(body);
 }
 
+static void test_a_wrong_clock_hides_no_news(void **state)
+{
+    const int64_t day_ms = 86400000;
+    const int64_t today_ms = 1800000000000;
+    struct timeline timeline = {.count = 0};
+
+    (void)state;
+    timeline_start(&timeline, "boot", (struct timeline_reading){0, today_ms - 30 * day_ms});
+    (void)timeline_advance(&timeline, (struct timeline_reading){30 * day_ms, today_ms});
+    assert_true(webhook_is_news(&timeline, today_ms - day_ms, today_ms - 20 * day_ms));
+    assert_false(webhook_is_news(&timeline, today_ms - 8 * day_ms, today_ms - 20 * day_ms));
+    assert_false(webhook_is_news(&timeline, today_ms - 2 * day_ms, today_ms - day_ms));
+    assert_true(webhook_is_news(&timeline, today_ms, today_ms + 400 * day_ms));
+    assert_true(webhook_is_news(&timeline, 90000, today_ms - day_ms));
+    (void)timeline_advance(&timeline,
+                           (struct timeline_reading){30 * day_ms, today_ms + 400 * day_ms});
+    assert_true(webhook_is_news(&timeline, today_ms - day_ms, today_ms - 20 * day_ms));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,6 +277,7 @@ int main(void)
         cmocka_unit_test(test_a_promotion_is_one_event),
         cmocka_unit_test(test_an_overdue_problem_needs_one_observation),
         cmocka_unit_test(test_the_expiry_of_a_token_is_no_recovery),
+        cmocka_unit_test(test_a_wrong_clock_hides_no_news),
         cmocka_unit_test(test_simulation),
         cmocka_unit_test(test_webhook)};
 
