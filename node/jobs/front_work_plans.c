@@ -7,6 +7,7 @@
 #include "node/apps/apps.h"
 #include "node/jobs/front_work_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/time_zone.h"
 #include "proto/base/timeline.h"
 #include "proto/model/local_cron.h"
@@ -128,7 +129,10 @@ static bool stores(const struct work *work, uint32_t blocks, uint32_t size, cons
 static void add_offsets(const struct work *work, const struct work_job *plan,
                         const Fly__V1__AppRelease *release, char times[static WORK_NAME_SIZE])
 {
-    const int64_t wall_ms = host_now().wall_ms;
+    const int64_t shown_ms = host_now().wall_ms;
+    /* The offsets of 1970 would misplace the first run after the clock's correction. */
+    const int64_t wall_ms =
+        timeline_is_possible(shown_ms) ? shown_ms : shown_ms + clock_watch_behind_ms();
     const size_t size = strlen(times);
     char name[WORK_NAME_SIZE];
     char stored[WORK_NAME_SIZE] = "";
