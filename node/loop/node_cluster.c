@@ -644,12 +644,11 @@ static void bound_slice(struct node *n)
     if (n->host != NULL) {
         host_bound_memory(n->host);
         host_allow_series(n->host);
-    }
-    if (n->host != NULL && front_older_than(n->front, SOFTWARE_CLOCKS) == NULL) {
-        host_allow_clock(n->host);
+        const bool reads_clock = front_older_than(n->front, SOFTWARE_CLOCKS) == NULL;
+        host_allow_clock(n->host, reads_clock);
         for (size_t i = 0; i < STANDBYS_MAX; i++) {
             if (n->standbys[i].leads) {
-                host_allow_clock(n->standbys[i].host);
+                host_allow_clock(n->standbys[i].host, reads_clock);
             }
         }
     }

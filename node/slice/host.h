@@ -101,8 +101,8 @@ int64_t host_deadline(const struct host *h);
 void host_bound_memory(struct host *h);
 /* Likewise one that joins finished keys to series. */
 void host_allow_series(struct host *h);
-/* Likewise one that corrects times. */
-void host_allow_clock(struct host *h);
+/* Whether all nodes can read a log that corrects times. An older node may join again. */
+void host_allow_clock(struct host *h, bool allows);
 /* The slice was founded by this process: it had no log before. */
 bool host_founded(const struct host *h);
 /* Leads, and its disk answers: what health says. */

@@ -95,9 +95,9 @@ void host_allow_series(struct host *h)
     }
 }
 
-void host_allow_clock(struct host *h)
+void host_allow_clock(struct host *h, bool allows)
 {
-    downtime_allow_corrections(h->downtime);
+    downtime_allow_corrections(h->downtime, allows);
 }
 
 void host_follow_to(struct host *h, uint64_t seq)
