@@ -74,6 +74,10 @@ static void keep_volumes(const struct attached *a, struct vm_volumes *volumes,
         } else if (same < given) {
             Fly__V1__Volume *volume = volumes->list[same];
             volume->size_bytes = volume->size_bytes != 0 ? volume->size_bytes : old->size_bytes;
+            if (old->n_linked_files > 0) { /* no option can state them */
+                volume->linked_files = old->linked_files;
+                volume->n_linked_files = old->n_linked_files;
+            }
             if (same >= a->flag_volumes || !vm_volumes_states_mode(volumes->given[same])) {
                 volume->read_only = old->read_only;
             }

@@ -96,8 +96,9 @@ inside wiki 'sed -i s/third/fourth/ users.json; test ! -L users.json'
 
 step "a deploy and a rollback keep them"
 echo three >"$tmp/wiki/version"
-expect_exit 0 flyrpc deploy "$tmp/wiki"
+expect_exit 0 flyrpc deploy "$tmp/wiki" --volume wiki-files:/kept/wiki-files
 refuse_text "$err" "outside any volume"
+holds wiki users.json fourth || fail "an option for the volume has ended the link"
 expect_exit 0 flyrpc rollback wiki 2
 inside wiki "$check"
 expect_equal "$(cat "$out")" "$kept fourth" "the files after a rollback"
