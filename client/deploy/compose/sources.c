@@ -172,6 +172,27 @@ static bool is_from_git(const struct stack *stack)
     return first[0] != '\0';
 }
 
+/* A checkout never has the files that git ignores, so their absence deletes nothing. A copy has no
+ * repository, and gets an empty one. False also if git cannot tell. */
+static bool git_would_have(const struct stack *stack, const struct stack_source *source)
+{
+    static const char script[] =
+        "cd \"$1\" || exit\n"
+        "if [ -n \"$2\" ]; then\n"
+        "    GIT_DIR=$(mktemp -d) && export GIT_DIR && trap 'rm -rf \"$GIT_DIR\"' EXIT || exit\n"
+        "    git init -q --bare && export GIT_WORK_TREE=\"$2\" || exit\n"
+        "fi\n"
+        "git check-ignore -q -- \"$3/file\"\n"
+        "[ $? = 1 ] && echo yes";
+    const char *root = stack->root != NULL ? stack->root : "";
+    const char *const argv[] = {"sh", "-c",          script, "sh", stack->directory,
+                                root, source->shown, NULL};
+    char answer[sizeof "yes\n"] = "";
+
+    tool_ask_line(argv, answer, sizeof answer);
+    return answer[0] != '\0';
+}
+
 /* For a directory without files, whose volume exists. */
 static enum use choose_for_empty(const struct stack *stack, const struct stack_source *source)
 {
@@ -186,7 +207,8 @@ static enum use choose_for_empty(const struct stack *stack, const struct stack_s
     if (files == MERGES_NO_FILES) {
         return OMIT;
     }
-    if (source->part.path == NULL && !(source->is_deleted && is_from_git(stack))) {
+    if (source->part.path == NULL &&
+        !(source->is_deleted && is_from_git(stack) && git_would_have(stack, source))) {
         obstacle = "it does not exist; an empty directory would delete the project's files";
     } else if (cluster_version_below(asker.command, SOFTWARE_WRITTEN_FILES)) {
         obstacle = "it is empty, and a node is older than 0.15.0";

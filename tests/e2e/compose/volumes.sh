@@ -188,7 +188,11 @@ rm -r "$tmp/gate/guests"
 stack_deploy "$tmp/gate"
 expect_text "$err" "./guests is not uploaded"
 guests_are bob
+echo guests/ >"$tmp/gate/.gitignore"
 git -C "$tmp/gate" init -q && git -C "$tmp/gate" add . # git cannot have the empty directory
+stack_deploy "$tmp/gate"
+guests_are bob
+: >"$tmp/gate/.gitignore"
 stack_deploy "$tmp/gate"
 expect_text "$err" "removed 1 file from volume"
 guests_are ""
