@@ -296,6 +296,29 @@ static void add_databases(const struct reconciler *r, Fly__V1__AppStatus *status
     status->inherited_protection = protector != NULL ? protector->protection : NULL;
 }
 
+/* The apps' records know nothing of launched VMs, and a unit has only its owner's apps. */
+static void add_other_database_users(Fly__V1__AppStatus *status, struct pool *pool)
+{
+    const Fly__V1__AppAddress *address = status->address;
+
+    if (databases_kind(status->app) == NULL) {
+        return;
+    }
+    char **users = (char **)pool_take(pool, status->n_database_users + address->n_neighbors + 1,
+                                      sizeof(char *));
+    memcpy((void *)users, (const void *)status->database_users,
+           status->n_database_users * sizeof(char *));
+    status->database_users = users;
+    for (size_t i = 0; i < address->n_neighbors; i++) {
+        const Fly__V1__AppNeighbor *other = address->neighbors[i];
+        if (other->is_source && (other->is_vm || strcmp(other->owner, status->app->owner) != 0)) {
+            char name[2 * FLY_NAME_SIZE];
+            (void)snprintf(name, sizeof name, "%s/%s", other->owner, other->name);
+            users[status->n_database_users++] = pool_text(pool, name);
+        }
+    }
+}
+
 static void *to_pool(void *pool, size_t size)
 {
     return pool_take(pool, 1, size);
@@ -344,5 +367,6 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
     copy->address = app_ports_address(r->f, copy->app, &g->pool);
     app_ports_add_audience(r->f, copy, &g->pool);
     neighbors_describe(r->f, &view, copy, &g->pool);
+    add_other_database_users(copy, &g->pool);
     return copy;
 }
