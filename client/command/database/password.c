@@ -203,6 +203,23 @@ static void learn_passwords(struct rotation *r, const struct variables *v)
     }
 }
 
+static void learn_other_databases(struct rotation *r, const Fly__V1__AppStatus *status)
+{
+    const size_t count = status->n_databases + status->n_shared_databases;
+    const char **others = (const char **)deploy_allocate((count + 1) * sizeof(char *));
+
+    r->change.others = others;
+    r->change.other_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const char *name = i < status->n_databases
+                               ? status->databases[i]
+                               : status->shared_databases[i - status->n_databases];
+        if (strcmp(name, r->change.database) != 0) {
+            others[r->change.other_count++] = name;
+        }
+    }
+}
+
 static int change_app(struct deploy_target *t, void *user)
 {
     struct rotation *r = user;
@@ -213,6 +230,7 @@ static int change_app(struct deploy_target *t, void *user)
     if (code != EXIT_DONE) {
         return code;
     }
+    learn_other_databases(r, t->view.status);
     for (size_t i = 0; i < t->process_count; i++) {
         learn_passwords(r, &t->processes[i].program->variables);
     }
@@ -275,6 +293,12 @@ static int check(struct rotation *r)
 
     code = code == EXIT_DONE ? database_require_owner(d) : code;
     code = code == EXIT_DONE ? database_require_running(d) : code;
+    if (code == EXIT_DONE &&
+        variables_get(&d->app.previous->variables, d->kind->secrets[0]) == NULL) {
+        return deploy_refuse(&r->command, DATABASE_REFUSED,
+                             "%s does not take its password from %s, so nothing was changed",
+                             d->app.name, d->kind->secrets[0]);
+    }
     if (code == EXIT_DONE && run_in_server(r, d->kind->login_script) != EXIT_DONE) {
         return deploy_refuse(&r->command, DATABASE_REFUSED,
                              "cannot sign in to the server of %s as its administrator, so nothing "

@@ -8,12 +8,12 @@
 /* A shorter password may be an ordinary word in another value. */
 enum { UNIQUE_SIZE_MIN = 20 };
 
-static bool is_database_host(const struct password_change *change, const char *host)
+static bool is_host_of(const char *database, const char *host)
 {
     const size_t size = strcspn(host, ":/?,; \"'");
-    const size_t name = strlen(change->database);
+    const size_t name = strlen(database);
 
-    return strncmp(host, change->database, name) == 0 &&
+    return strncmp(host, database, name) == 0 &&
            (size == name || (size == name + strlen(".internal") &&
                              strncmp(host + name, ".internal", size - name) == 0));
 }
@@ -40,7 +40,7 @@ static bool find_in_url(const struct password_change *change, const char *value,
         const char *colon = user + strcspn(user, ":@/ ");
         const char *at = colon + strcspn(colon, "@/ ");
         if (*colon == ':' && *at == '@' && is_user(change, user, (size_t)(colon - user)) &&
-            is_database_host(change, at + 1)) {
+            is_host_of(change->database, at + 1)) {
             *start = (size_t)(colon + 1 - value);
             *size = (size_t)(at - colon - 1);
             return true;
@@ -67,6 +67,17 @@ static const char *replace_in_urls(const struct password_change *change, const c
     return value;
 }
 
+/* `rest` follows a password. */
+static bool leads_to_other(const struct password_change *change, const char *rest)
+{
+    for (size_t i = 0; rest[0] == '@' && i < change->other_count; i++) {
+        if (is_host_of(change->others[i], rest + 1)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char *replace_earlier(const struct password_change *change, const char *name,
                                    const char *value, const char *old)
 {
@@ -75,9 +86,14 @@ static const char *replace_earlier(const struct password_change *change, const c
             strcasestr(name, "PASS") != NULL || strcasestr(name, "PWD") != NULL;
         return is_password && old[0] != '\0' && strcmp(value, old) == 0 ? change->password : value;
     }
-    for (size_t from = 0; strstr(value + from, old) != NULL; from += strlen(change->password)) {
+    for (size_t from = 0; strstr(value + from, old) != NULL;) {
         from = (size_t)(strstr(value + from, old) - value);
-        value = splice_password(change, value, from, strlen(old));
+        if (leads_to_other(change, value + from + strlen(old))) {
+            from += strlen(old);
+        } else {
+            value = splice_password(change, value, from, strlen(old));
+            from += strlen(change->password);
+        }
     }
     return value;
 }

@@ -10,6 +10,9 @@ struct password_change {
     const char *password; /* the new one, which needs no escapes in a URL */
     const char *const *earlier;
     size_t earlier_count;
+    /* The app's other databases. A restored copy has the same password, and must keep it. */
+    const char *const *others;
+    size_t other_count;
 };
 
 /* The password in the value's URL of the database, if it is long enough to be recognized in other

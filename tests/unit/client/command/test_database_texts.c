@@ -69,7 +69,8 @@ static void test_older_versions(void **state)
 static void test_passwords(void **state)
 {
     static const char *const earlier[] = {LONG_PASSWORD, "app"};
-    static const struct password_change change = {"db", "app", "NEW", earlier, 2};
+    static const char *const others[] = {"copy"};
+    static const struct password_change change = {"db", "app", "NEW", earlier, 2, others, 1};
     static const struct {
         const char *name;
         const char *value;
@@ -83,6 +84,8 @@ static void test_passwords(void **state)
         {"URL", "postgresql://app:x@db.example.org/app", NULL},
         {"URL", "postgresql://app@db.internal/app", NULL},
         {"DSN", "host=db password=" LONG_PASSWORD " user=app", "host=db password=NEW user=app"},
+        {"URL", "postgresql://app:" LONG_PASSWORD "@copy.internal/app", NULL},
+        {"URL", "postgresql://app:" LONG_PASSWORD "@pooler/app", "postgresql://app:NEW@pooler/app"},
         {"DB_PASSWORD", "app", "NEW"},
         {"DB_USER", "app", NULL},
     };
