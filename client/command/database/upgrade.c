@@ -282,7 +282,13 @@ static int make_plan(struct upgrade *u)
                              d->kind->name, d->app.name);
     }
     int code = database_require_owner(d);
-    code = code == EXIT_DONE ? next_image_choose(d, u->to, u->given_image, &u->plan.image) : code;
+    const struct version live = next_image_version(d, d->app.previous);
+    /* A run that continues an upgrade keeps the live image, whose tag may have no version. */
+    const bool continues = u->to != NULL && u->given_image == NULL && live.count > 0 &&
+                           strcmp(u->to, stack_format("%u", live.parts[0])) == 0;
+    code = code == EXIT_DONE
+               ? next_image_choose(d, continues ? NULL : u->to, u->given_image, &u->plan.image)
+               : code;
     if (code != EXIT_DONE) {
         return code;
     }

@@ -101,7 +101,7 @@ stack_deploy "$tmp/api" --stop-timeout 1s --volume log:/log
 expect_exit 0 fly add postgres --to api --name db --image "postgres:$old-test"
 for statement in 'create table orders (id bigint primary key)' 'create role reader' 'grant select on orders to reader' \
     'create database "second one"' "create table notes as select 'CREATE ROLE app;' as text" \
-    "alter system set work_mem = '7MB'"; do
+    "alter system set work_mem = '7MB'" 'create database closed allow_connections false'; do
     sql "$statement" || fail "cannot run: $statement"
 done
 expect_whole "$old"
@@ -174,6 +174,7 @@ expect_whole "$new"
 expect_equal "$(sql "select (select text from notes), has_table_privilege('reader', 'orders', 'select'),
     current_setting('work_mem'), (select count(*) from pg_database where datname = 'second one')")" \
     "CREATE ROLE app;|t|7MB|1" "the other contents"
+expect_equal "$(sql "select datallowconn from pg_database where datname = 'closed'")" f "the closed database"
 expect_exit 0 fly volume list --json
 expect_json "map(.name | select(startswith(\"db_data\"))) == [\"db_data-pg$new\"]"
 

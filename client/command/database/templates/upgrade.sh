@@ -110,6 +110,13 @@ old_has_stopped() {
     return 1
 }
 
+# pg_dumpall omits a database that allows no connections. Prints the statements that close each one again.
+open_databases() {
+    sql -d postgres -c "with opened as (update pg_database set datallowconn = true
+        where not datallowconn and datname <> 'template0' returning datname)
+        select format('alter database %I allow_connections false;', datname) from opened"
+}
+
 # Only the old image's pg_dump is certain to know all that its server stores.
 dump_data() {
     waited=0
@@ -127,6 +134,7 @@ dump_data() {
     server=$!
     await is_up "$server" /upgrade/source.log
     say "dumping the databases"
+    open_databases >/upgrade/close.sql 2>/upgrade/dump.log || fail "cannot open the databases: $(cat /upgrade/dump.log)"
     pg_dumpall >/upgrade/dump.sql 2>/upgrade/dump.log || fail "the dump has failed: $(tail -n 3 /upgrade/dump.log)"
     (count_rows) >/upgrade/rows 2>&1 || fail "cannot count the old rows: $(tail -n 1 /upgrade/rows)"
     sql -d postgres -c "select '--encoding=' || pg_encoding_to_char(encoding) || ' --lc-collate=' || datcollate ||
@@ -178,6 +186,7 @@ restore_data() {
     rows=$(count_rows 2>&1) || fail "cannot count the new rows: $rows"
     [ "$rows" = "$(cat /upgrade/rows)" ] || fail "the new database has other numbers of rows than the old one"
     vacuumdb -q --all --analyze-only || say "warning: cannot collect the planner's statistics"
+    errors=$(sql -d postgres -f /upgrade/close.sql 2>&1) || fail "cannot close a database again: $errors"
     as_owner cp /old/pg_hba.conf "$PGDATA" || fail "cannot copy pg_hba.conf"
     errors=$(sql -d postgres -c 'select error from pg_hba_file_rules where error is not null' 2>&1)
     [ -z "$errors" ] || fail "the new version cannot read pg_hba.conf: $errors"
