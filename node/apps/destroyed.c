@@ -45,6 +45,7 @@ void destroyed_note(const struct front *f, const struct domain_set *domains,
     }
     Fly__V1__TrashedApp *note = pool_message(pool, &fly__v1__trashed_app__descriptor);
     note->destroyed_ms = after->destroyed_ms;
+    note->generation = after->generation;
     if (!purge) {
         note->release = before->current != NULL ? before->current : before->rollout->release;
         note->stopped = before->stopped;

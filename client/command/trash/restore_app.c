@@ -346,6 +346,7 @@ static bool restore_domain(const struct revival *r, char *domain)
     request.app = r->entry->name;
     request.owner = r->entry->subject;
     request.name = domain;
+    request.app_generation = r->app->generation;
     request.id = fly_rng_next(&command->session.rng) | 1;
     const enum fly_status status = session_call_again(&command->session, &rpc_domains_change,
                                                       &request.base, DOMAIN_MS, &reply, &failure);

@@ -267,6 +267,12 @@ static bool restore(const struct domain_set *set, const struct domain_request *r
     if (domain_in_effect(entry)) {
         return true;
     }
+    const uint64_t after_destroy = request->q->app_generation;
+    if (after_destroy != 0 && entry->record->app_generation != after_destroy - 1) {
+        return domain_refuse(r, FLY_NOT_FOUND, "add it with `flyrpc domains add`",
+                             "another app with this name has replaced the settings of %s",
+                             request->name);
+    }
     if (!claim(set, request, entry, &fresh, r) || !is_free(set, entry, true, out, r)) {
         return false;
     }

@@ -238,3 +238,13 @@ expect_exit 0 ada trash restore "$(json_get 'map(select(.kind == "app")) | max_b
 expect_text "$err" "the domain example.org is restored"
 wait_for 60 "the restored route" answers 1 https://example.org/admin 200 "${login[@]}"
 expect_status 401 /admin
+
+step "a restore does not take the open domain of a later app with the same name"
+expect_exit 0 ada apps destroy shop
+expect_exit 0 ada trash list --json
+protected=$(json_get 'map(select(.kind == "app")) | max_by(.deleted_at) | .id')
+expect_exit 0 ada deploy "$tmp/blog" --name shop
+expect_exit 0 ada domains add shop example.org/admin
+expect_exit 0 ada apps destroy shop
+expect_exit 0 ada trash restore "$protected"
+expect_text "$err" "has replaced the settings of example.org"
