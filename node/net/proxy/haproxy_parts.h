@@ -1,12 +1,14 @@
 /*
  * haproxy_parts - the insides of haproxy: haproxy.c (the thread), haproxy_run.c (the process),
  * haproxy_address.c (who else listens), haproxy_silent.c (hosts that stop answering),
- * haproxy_check.c (whether it answers), haproxy_listen.c (its addresses), haproxy_file.c (what it
- * begins with) and haproxy_tell.c (its runtime socket).
+ * haproxy_check.c (whether it answers), haproxy_listen.c (its addresses), haproxy_file.c,
+ * haproxy_backends.c and haproxy_hosts.c (what it begins with) and haproxy_tell.c (its runtime
+ * socket).
  */
 #ifndef FLY_NODE_NET_PROXY_HAPROXY_PARTS_H
 #define FLY_NODE_NET_PROXY_HAPROXY_PARTS_H
 
+#include <stdio.h>
 #include <sys/types.h>
 
 #include "node/net/proxy/haproxy.h"
@@ -71,6 +73,25 @@ struct haproxy_layout {
 /* Writes all that a new HAProxy reads. */
 enum fly_status haproxy_write(const struct haproxy_config *config, int dir, const struct plan *plan,
                               const struct haproxy_layout *layout, struct fly_error *error);
+/* NULL: errno. */
+FILE *haproxy_begin_file(int dir, const char *name);
+/* Closes the file, which may be NULL. Returns whether all of it was written. */
+bool haproxy_end_file(FILE *file);
+bool haproxy_write_text(int dir, const char *name, const char *text);
+
+#define HAPROXY_SCRIPT "streams.lua"
+#define HAPROXY_ERROR_PAGES                                                                        \
+    "  http-error status 502 content-type text/html file 503.html\n"                               \
+    "  http-error status 503 content-type text/html file 503.html\n"                               \
+    "  http-error status 504 content-type text/html file 503.html\n"
+
+/* Each pair writes sections of the configuration, and the files that those sections name. */
+void haproxy_put_backends(FILE *file, const struct plan *plan, uint32_t backends);
+bool haproxy_write_backends(int dir, const struct plan *plan);
+/* Follows "frontend hosts" and its addresses. */
+void haproxy_put_hosts(FILE *file, const struct haproxy_config *config);
+bool haproxy_write_hosts(int dir);
+
 /* Whether it serves; from then on its socket is the one that the next two use. */
 bool haproxy_is_ready(int dir, const char *socket);
 /* A node can stop after it starts HAProxy and before haproxy_is_ready renames the socket. This
