@@ -153,6 +153,7 @@ void api_set_ports(struct api *api, struct http_call *call, const char *rest);
 void api_set_schedules(struct api *api, struct http_call *call, const char *rest);
 void api_describe_settings(struct api *api, struct http_call *call, const char *rest);
 void api_get_audience(struct api *api, struct http_call *call, const char *rest);
+void api_set_audience(struct api *api, struct http_call *call, const char *rest);
 void api_set_settings(struct api *api, struct http_call *call, const char *rest);
 void api_set_mounts(struct api *api, struct http_call *call, const char *rest);
 void api_list_volumes(struct api *api, struct http_call *call, const char *rest);

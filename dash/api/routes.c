@@ -115,6 +115,7 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/apps/{name}/outdated", RUNS_APPS, "checkImages", api_check_images},
     {HTTP_GET, "/v1/app-settings", TOKEN_SCOPE_READ, "describeSettings", api_describe_settings},
     {HTTP_GET, "/v1/audience", TOKEN_SCOPE_READ, "getAudience", api_get_audience},
+    {HTTP_PUT, "/v1/audience", TOKEN_SCOPE_ADMIN, "setAudience", api_set_audience},
     {HTTP_POST, "/v1/apps/{name}/settings", CHANGES_APPS, "setSettings", api_set_settings},
     {HTTP_POST, "/v1/apps/{name}/ports", CHANGES_APPS, "setPorts", api_set_ports},
     {HTTP_POST, "/v1/apps/{name}/schedules", CHANGES_APPS, "setSchedules", api_set_schedules},

@@ -1,8 +1,13 @@
 /* setting_table - the routes from which the dashboard builds its forms for the settings of apps. */
+#include <string.h>
+
 #include "client/lib/app_settings.h"
 #include "dash/api/api_internal.h"
+#include "dash/api/apps/input.h"
 #include "dash/api/task.h"
 #include "fly/v1/apps.rpc.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
 #include "proto/model/ports/audience.h"
 
 static const char *const types[] = {
@@ -31,11 +36,14 @@ static json_t *kind_json(const struct app_setting *setting, bool is_project)
 
 static json_t *setting_json(const struct app_setting *setting)
 {
+    /* In a request, `follow` is a flag beside `branch`. */
+    const enum setting_type type =
+        strcmp(setting->name, "follow") == 0 ? SETTING_FLAG : setting->type;
     char field[SETTING_KEY_SIZE];
 
     return json_pack(
         "{s:s,s:s,s:s,s:s?,s:s,s:s?,s:o,s:b,s:b,s:o,s:o}", "name", setting->name, "field",
-        app_setting_api_name(setting, field), "type", types[setting->type], "value_name",
+        app_setting_api_name(setting, field), "type", types[type], "value_name",
         setting->value_name, "help", setting->help, "example", setting->example, "max",
         setting->max != 0 ? json_integer(setting->max) : json_null(), "kept",
         setting->kept != SETTING_NOT_KEPT, "of_process", app_setting_is_of_process(setting),
@@ -76,4 +84,28 @@ void api_get_audience(struct api *api, struct http_call *call, const char *rest)
     if (api_params(call, NULL, 0)) {
         api_forward(api, call, &rpc_apps_list, &request.base, audience_json);
     }
+}
+
+static json_t *stored_json(const ProtobufCMessage *reply)
+{
+    (void)reply;
+    return json_pack("{s:b}", "stored", true);
+}
+
+void api_set_audience(struct api *api, struct http_call *call, const char *rest)
+{
+    static const struct input_field fields[] = {{"automatic_ports", .type = INPUT_TEXT}};
+    Fly__V1__SetRequest request = FLY__V1__SET_REQUEST__INIT;
+    json_t *body =
+        api_params(call, NULL, 0) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
+
+    (void)rest;
+    if (body != NULL && !input_has(body, "automatic_ports")) {
+        api_refuse_input(call, "its value is lan or everyone",
+                         "the body must have the field automatic_ports");
+    } else if (body != NULL) {
+        request.automatic_ports = input_text(body, "automatic_ports");
+        api_forward(api, call, &rpc_edge_set, &request.base, stored_json);
+    }
+    json_decref(body);
 }

@@ -137,6 +137,7 @@ rpc("""Admin/ForgetSlice Admin/ForgetMember Admin/RevokeJoinToken BackupNodes/Re
 rpc("Admin/Leave Admin/ClearSlice", ADMIN, unmet="")
 rpc("Council/Settle", ADMIN, {"home": True})
 http("GET /v1/webhook", ADMIN)
+http("PUT /v1/audience", ADMIN, body={"automatic_ports": "everyone"})
 http("PUT /v1/webhook", ADMIN, body={}, unmet="url")
 http("DELETE /v1/webhook", ADMIN)
 http("POST /v1/webhook/test", ADMIN, unmet="webhook")
