@@ -49,7 +49,7 @@
 
   function valueAt(i: number): string {
     const [value, other] = [values[i] ?? null, second?.values[i] ?? null]
-    return value === null ? 'no data' : format(value) + (other === null ? '' : `, ${second?.name} ${format(other)}`)
+    return value === null ? 'not measured' : format(value) + (other === null ? '' : `, ${second?.name} ${format(other)}`)
   }
   function textAt(i: number): string {
     const events = marks.filter((mark) => indexOf(mark.time_ms) === i).map((mark) => (mark.kind === 'restart' ? plural(mark.count, 'restart') : mark.text))
@@ -129,6 +129,7 @@
         <path class="line" class:bad d={pathOf(values, top)} />
         {#if cursor >= 0}<path class="cursor" d="M{cursor + 0.5} 0V100" />{/if}
       </svg>
+      {#if peak(all) < 0}<span class="empty">{summary}</span>{/if}
       {#each labelled as mark (mark.time_ms)}
         <span class="label" style:right="{100 * (1 - Math.max(LABEL_SHARE, share(mark.time_ms)))}%">v{mark.release}</span>
       {/each}
@@ -216,6 +217,14 @@
     top: 2px;
     margin-right: 4px;
     line-height: 1;
+  }
+  .empty {
+    position: absolute;
+    top: 50%;
+    left: 50%;
+    padding: 0 var(--s2);
+    background: var(--page);
+    translate: -50% -50%;
   }
   .top {
     margin-top: -0.7em;

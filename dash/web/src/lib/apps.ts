@@ -1,6 +1,7 @@
 /*
  * apps - an element of GET /v1/apps as the pages show it. Pure.
  */
+import type { Entrance } from '../app/types'
 import { isObject, number, text, type Json } from './api'
 import { appLink } from './reach'
 import type { Look, Tone } from './status'
@@ -26,6 +27,9 @@ export interface App {
   readonly url: string
   /** Where the app is besides `url`, or that it is private. May be empty. */
   readonly ports: string
+  readonly entrances: readonly Entrance[]
+  /** It has an automatic port, and is not public. */
+  readonly followsCluster: boolean
   /** Newest first. */
   readonly events: readonly Happening[]
   /** By VM, the names of its replicas: "shop/db", or only the app's if it has one process. */
@@ -128,6 +132,8 @@ export function appOf(from: Json): App {
     cause: text(from, 'cause'),
     url: linkOf(from),
     ports: portsOf(from),
+    entrances: listOf(from, 'audiences') as Entrance[],
+    followsCluster: number(from, 'port') !== 0 && from['public'] !== true,
     events: happenings(text(from, 'name'), listOf(from, 'history')),
     replicaNames: replicaNamesOf(from),
     hostLoss: hostLossOf(from),

@@ -54,7 +54,7 @@ export interface KeyActions {
 function typing(target: EventTarget | null): boolean {
   return (
     target instanceof HTMLElement &&
-    (target.isContentEditable || target.closest('input, textarea, select, [role="grid"], [role="application"]') !== null)
+    (target.isContentEditable || target.closest('input, textarea, select, code-editor, [role="grid"], [role="application"]') !== null)
   )
 }
 

@@ -37,7 +37,7 @@
 {#if all.length > 0}
   <ul class="panel">
     {#each all.slice(0, SHOWN) as one, i (i)}
-      <li data-trouble>
+      <li data-trouble={one.tone}>
         <Shape tone={one.tone} size={18} />
         <strong>{one.what}</strong>
         <span class="why">

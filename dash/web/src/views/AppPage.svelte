@@ -7,8 +7,10 @@
   import Metrics from '../app/Metrics.svelte'
   import MovedTags from '../app/MovedTags.svelte'
   import { Page } from '../app/page.svelte'
+  import Options from '../app/Options.svelte'
   import Ports from '../app/Ports.svelte'
   import Processes from '../app/Processes.svelte'
+  import Reach from '../app/Reach.svelte'
   import Releases from '../app/Releases.svelte'
   import Rollout from '../app/Rollout.svelte'
   import Schedules from '../app/Schedules.svelte'
@@ -39,6 +41,7 @@
     { id: 'schedules', title: 'Schedules', commands: ['apps show', 'apps set'] },
     { id: 'volumes', title: 'Volumes', commands: ['apps show', 'apps set'] },
     { id: 'terminal', title: 'Terminal', commands: ['exec', 'run'] },
+    { id: 'settings', title: 'Settings', commands: ['apps show', 'apps set'] },
   ] as const
 
   const tab = $derived(TABS.find((one) => one.id === route.get('tab')) ?? TABS[0])
@@ -117,8 +120,9 @@
     {:else if tab.id === 'source'}<Source {page} />
     {:else if tab.id === 'releases'}<Releases {page} /><GitDeploy app={name} />
     {:else if tab.id === 'variables'}<Variables {page} />
-    {:else if tab.id === 'network'}<Domains {page} /><Ports {page} />
+    {:else if tab.id === 'network'}<Reach {page} /><Domains {page} /><Ports {page} />
     {:else if tab.id === 'schedules'}<Schedules {page} />
+    {:else if tab.id === 'settings'}<Options {page} />
     {:else if tab.id === 'terminal'}<Terminal {page} />
     {:else}<Volumes {page} />{/if}
   </div>

@@ -72,7 +72,7 @@
   const tone = $derived(live.link === 'live' ? trouble.tone : 'warn')
   const mayRead = $derived(live.has('read'))
   /** A cluster that was just made. */
-  const bare = $derived(live.link === 'live' && live.machines === 0 && trouble.all.length === 0)
+  const bare = $derived(live.link === 'live' && live.machines === 0 && trouble.all.every((one) => one.href === '/machines?add=1'))
   /** All of it comes at once: nothing moves under who reads. */
   const ready = $derived(live.link !== 'connecting' && (vms.loaded || vms.error !== null || !mayRead))
 </script>
@@ -114,7 +114,7 @@
     <div class="acts"><Launch quiet /><a class="button main" href="/deploy">Deploy an app</a></div>
   {/if}
 </div>
-<Needs all={trouble.all} />
+{#if !bare}<Needs all={trouble.all} />{/if}
 
 {#if ready && !bare}
   <div class="two">

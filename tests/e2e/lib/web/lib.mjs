@@ -25,7 +25,7 @@ export async function browser(more = [], options = {}) {
   })
 }
 
-/** A page that fails the script on an error of its own: an exception, or a refused style or script. */
+/** A page that fails the script on an error of its own: an exception, a refused style or script, or a warning. */
 export async function page(from, { width = 1280, height = 900, scheme = 'dark', motion = 'no-preference', zone } = {}) {
   const context = await from.newContext({
     viewport: { width, height },
@@ -44,7 +44,7 @@ export async function page(from, { width = 1280, height = 900, scheme = 'dark', 
     // 401 of the first look is how the page learns that nobody is signed in; and a VM or an app may be
     // destroyed while the page asks about it
     const right = /status of 40[139]|v1.live' failed: HTTP Auth|status of 404 .*\/v1\/(vms\/\w+\/(stats|logs)|apps\/[\w-]+)\b/
-    if (message.type() === 'error' && !right.test(words)) {
+    if (['error', 'warn', 'warning'].includes(message.type()) && !right.test(words)) {
       one.wrong.push(words)
     }
   })
