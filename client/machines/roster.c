@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "fly/v1/admin.rpc.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
 
 enum { CALL_MS = 20000, PAUSE_MS = 500, REPORT_MS = 10000 };
@@ -46,6 +47,17 @@ void roster_fini(struct roster *roster)
 {
     rpc_reply_fini(&roster->reply);
     roster->all = NULL;
+}
+
+enum fly_status roster_check_admin(const struct command *command, const char *what,
+                                   struct fly_error *error)
+{
+    struct token_claims claims = {.scopes = 0};
+
+    (void)token_claims_peek(command->settings.token, &claims);
+    return (claims.scopes & TOKEN_SCOPE_ADMIN) != 0
+               ? FLY_OK
+               : fly_error_set(error, FLY_PERMISSION_DENIED, "%s needs the scope admin", what);
 }
 
 bool member_lives(const Fly__V1__Member *member)

@@ -20,6 +20,9 @@ enum fly_status roster_call(struct command *command, const struct rpc_method *me
 enum fly_status roster_fetch(struct command *command, struct roster *roster,
                              struct fly_error *error);
 void roster_fini(struct roster *roster);
+/* Only an admin sees the apps and data of all users. `what` begins the refusal. */
+enum fly_status roster_check_admin(const struct command *command, const char *what,
+                                   struct fly_error *error);
 
 /* Prefers a live member to a former one of the same name. NULL: there is none. */
 const Fly__V1__Member *roster_find(const Fly__V1__MembersReply *all, const char *name);

@@ -61,7 +61,8 @@ static void step_phase(struct node *n, struct owner_now now)
 {
     bool may_speak = node_standing_turn(n, now);
 
-    if (may_speak && !n->inventory_applied && !n->reconcile.active && may_begin(n)) {
+    if (may_speak && !n->inventory_applied && !n->reconcile.active && may_begin(n) &&
+        node_settle_host_name(n, now.boot_ms)) {
         reconcile_begin(&n->reconcile, &n->inventory, n->host);
         n->reconcile.keep_cordons = true;
     }

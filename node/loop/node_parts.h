@@ -193,6 +193,7 @@ struct node {
     atomic_bool execs_rung;          /* a letter for both is on its way */
     struct reconcile reconcile;
     bool inventory_applied;
+    int64_t host_name_until_ms; /* a new host waits so long for the names of other machines */
     struct descriptor_shares shares;
     struct rpc_server *server;
     struct feed_publisher *events_pub; /* --events-pub; or NULL */
@@ -395,6 +396,11 @@ void node_launch_fini(struct node *n);
 /* notify.c. Ready once RPC listens; the status says the rest. For every turn: only changes are
  * sent. `serves` is what health says. */
 void notify_node(const struct node *n, bool serves);
+
+/* node_host_name.c */
+/* Sets inventory.node_name_is_free. False: ask again before the inventory is applied. This node
+ * leads its slice. */
+bool node_settle_host_name(struct node *n, int64_t now_ms);
 
 /* node_slices.c */
 void node_list_slices(struct node *n, struct rpc_call *call, struct owner_now now);

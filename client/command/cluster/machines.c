@@ -135,7 +135,8 @@ COMMAND_MAIN(command_machines)
         .doc = "Lists the machines and their free capacity, as known to the edge.\v"
                "A cordoned machine accepts no new VMs. HOST describes a machine that runs a node; "
                "its free memory also reflects programs outside Flylight. 'flyrpc machines add "
-               "USER@HOST' installs a new machine, and 'flyrpc machines upgrade' upgrades all.",
+               "USER@HOST' installs a new machine, 'flyrpc machines remove NAME' removes one, "
+               "and 'flyrpc machines upgrade' upgrades all.",
         .options = options,
         .take = take,
         .user = &input,
@@ -145,6 +146,9 @@ COMMAND_MAIN(command_machines)
 
     if (argc > 1 && strcmp(argv[1], "add") == 0) {
         return command_machines_add(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], "remove") == 0) {
+        return command_machines_remove(argc - 1, argv + 1);
     }
     if (argc > 1 && strcmp(argv[1], "upgrade") == 0) {
         return command_machines_upgrade(argc - 1, argv + 1);

@@ -179,6 +179,10 @@ expect_text "$tmp/first.err" "has taken over ada@10.74.0.2"
 cp "$tmp/first" "$out"
 expect_states "alpha upgraded, pi pending, pi-2 pending"
 
+step "a removal uninstalls only the node's own machine"
+expect_exit 1 laptop flyrpc machines remove pi-2 ada@10.74.0.2
+expect_text "$err" "ada@10.74.0.2 is not the node pi-2"
+
 step "a machine is not taken for another node that has its name"
 on 3 sed -i 's/"pi-2"/"pi"/' /var/lib/flylight/node.json
 expect_exit 1 upgrade --release "$tmp/four" --plan ada@10.74.0.3
@@ -198,3 +202,20 @@ on 3 sh -c 'cd /var/lib && rm -r flylight && mv former flylight'
 expect_exit 0 laptop flyrpc members revoke pi-2 --force
 expect_exit 1 add ada@10.74.0.3
 expect_text "$err" "which is revoked"
+
+step "the disk of a node that was revoked by hand is deleted only on request"
+expect_exit 1 laptop flyrpc machines remove pi-2 ada@10.74.0.3 --json
+expect_json '[.losses[].name] == ["unchecked"]'
+expect_exit 0 laptop flyrpc machines remove pi-2 ada@10.74.0.3 --accept-loss unchecked --json
+expect_json '.uninstalled'
+expect_exit 1 on 3 test -e /var/lib/flylight
+
+step "a live machine is removed and uninstalled, but not the last one"
+expect_exit 0 laptop flyrpc machines remove pi ada@10.74.0.2 --json
+expect_json '.uninstalled'
+expect_exit 0 laptop flyrpc machines remove pi ada@10.74.0.2
+expect_exit 1 on 2 test -e /var/lib/flylight
+expect_exit 0 laptop flyrpc machines --json
+expect_json 'map(.name) == ["alpha"]'
+expect_exit 1 laptop flyrpc machines remove alpha root@10.74.0.1
+expect_text "$err" "alpha is the only live node"
