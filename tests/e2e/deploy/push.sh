@@ -84,6 +84,9 @@ runs shop one
 expect_exit 0 flyrpc exec shop -- cat hidden.txt version.txt
 expect_text "$out" "Format:%H"
 
+step "the pushed checkout can be deployed without --name"
+expect_exit 0 flyrpc deploy --plan
+
 step "only a token that may deploy the app is accepted, and Basic opens no other route"
 PASSWORD=wrong refused "Deploy with git" flylight main
 PASSWORD=$(token_for ada read) refused "lacks" flylight main
