@@ -14,7 +14,10 @@ expect_losses() { expect_json '[.losses[] | select(.accepted | not) | .name] | s
 lists() { [ "$(fly "$1" --json 2>/dev/null | jq -r 'map(.name) | sort | join(" ")')" = "$2" ]; }
 is_in_state() { fly members --json 2>/dev/null | jq -e "any(.name == \"$1\" and .state == \"$2\")" >/dev/null; }
 tolerates_loss() { fly store 2>/dev/null | grep >/dev/null 'Any one node may die'; }
-is_well() { fly doctor >"$out" 2>"$err"; }
+is_well() {
+    run fly doctor --json
+    jq -e 'map(select(.ok | not) | .about) == ["backups"]' "$out" >/dev/null # the volume has none
+}
 has_word() { fly exec keeper -- cat /data/word >"$out" 2>"$err" </dev/null && [ "$(cat "$out")" = kept ]; }
 serves_site() { [ "$(at "$laptop" curl -sS -m 30 -H 'Host: site.local' "http://10.74.0.$1/" 2>"$err")" = hello ]; }
 signs_in() {
@@ -55,7 +58,7 @@ queue_on() {
     for ((i = 0; i < 100; i++)); do
         expect_exit 0 fly work put "mail$i" --data hello
         expect_exit 0 fly work stats --json
-        queue=$(jq -r --arg slice "$slice" '.[] | select(.slice == $slice) | .name' "$out")
+        queue=$(jq -r --arg slice "$slice" '.[] | select(.slice == $slice) | .queue' "$out")
         [ -z "$queue" ] || return 0
     done
     fail "no queue is in the slice of host $1"
@@ -66,16 +69,20 @@ with_etcd
 app_hosts_up 3
 expect_mounts
 lists machines "host1 host2 host3" || fail "the machines have other names: $(fly machines)"
+expect_exit 0 at 1 flyrpc invite ada --scope regions,launch,run,read,destroy,watch,exec,admin
+expect_exit 0 fly login "$(cat "$out")"
 expect_exit 0 fly store together
 mkdir "$tmp/site" "$tmp/keeper"
 echo hello >"$tmp/site/index.html"
 echo 'worker: sleep 100000' >"$tmp/keeper/Procfile"
-expect_exit 0 fly deploy "$tmp/site" --count 3
+expect_exit 0 fly cordon host3
+expect_exit 0 fly deploy "$tmp/site" --count 2
+expect_exit 0 fly uncordon host3
 expect_exit 0 fly cordon host1
 expect_exit 0 fly cordon host2
-expect_exit 0 fly deploy "$tmp/keeper" --volume data:/data --stop-timeout 1s
+expect_exit 0 fly deploy "$tmp/keeper" --volume data:/data:20MB --stop-timeout 1s
 expect_exit 0 fly exec keeper -- sh -c 'echo kept >/data/word && sync -f /data'
-expect_exit 0 fly launch --region SIN --memory 64MB --cores 1 --volume scratch:/data --stop-timeout 1s --json -- sleep 100000
+expect_exit 0 fly launch --region SIN --memory 64MB --cores 0.1 --wait --volume scratch:/data:10MB --json -- sleep 100000
 vm=$(json_get .id)
 expect_exit 0 fly uncordon host1
 expect_exit 0 fly uncordon host2
@@ -103,7 +110,7 @@ step "a volume that cannot move stops the removal"
 expect_exit 0 fly cordon host1
 expect_exit 0 fly cordon host2
 expect_exit 1 remove host3 --accept-loss "$losses" --json
-expect_losses "replicas:ada/keeper replicas:ada/site volume:ada/data"
+expect_losses "replicas:ada/keeper volume:ada/data"
 expect_text "$err" "flyrpc uncordon host3"
 expect_exit 0 fly uncordon host1
 expect_exit 0 fly uncordon host2
