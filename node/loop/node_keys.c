@@ -99,7 +99,7 @@ void node_keys_report_lost_address(struct node *n)
     struct fly_error error;
 
     if (key_store_open(&n->keys.store, &n->identity, &error) == FLY_OK) {
-        strays_report_self(n->keys.store);
+        key_exchange_report_stray(n->keys.store);
         node_keys_close(n);
     }
 }

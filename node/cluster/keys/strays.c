@@ -1,33 +1,13 @@
 #include "node/cluster/keys/strays.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "node/cluster/keys/contacts.h"
-#include "node/cluster/keys/exchange.h"
 #include "node/cluster/keys/store_parts.h"
 #include "proto/base/clock.h"
 
 /* systemd starts a stray again about once a minute. */
-enum { REMEMBER_MS = 300000, CALL_MS = 1000, REPORT_MS = 10000 };
-
-void strays_report_self(struct key_store *store)
-{
-    const int64_t until_ms = fly_clock_boot_ms() + REPORT_MS;
-    struct contacts *contacts = contacts_open(&store->source->folder);
-    uint32_t count = 0;
-    struct contact *all = contacts_copy(contacts, &count);
-
-    store->lacks_address = true;
-    for (uint32_t i = 0; i < count && fly_clock_boot_ms() < until_ms; i++) {
-        struct fly_error error;
-        bool revoked = false;
-        (void)key_exchange_call(store, &all[i], CALL_MS, &revoked, &error);
-    }
-    free(all);
-    contacts_close(contacts);
-}
+enum { REMEMBER_MS = 300000 };
 
 /* The node's own entry, or else the oldest one. */
 static struct stray *entry_for(struct key_store *store, const struct node_id *id)

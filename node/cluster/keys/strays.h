@@ -27,8 +27,6 @@ struct stray_list {
     size_t count;
 };
 
-/* Tells this node's contacts that it is a stray. Blocks for some seconds. */
-void strays_report_self(struct key_store *store);
 /* Any thread. `remote` is ADDRESS:PORT of a stray, and NULL for a caller that is none. */
 void strays_note(struct key_store *store, const struct credential *caller, const char *remote);
 /* Omits the nodes that are alive again, or revoked. */
