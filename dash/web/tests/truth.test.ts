@@ -8,6 +8,7 @@ import type { Detail } from '../src/core/types'
 import { diffOf } from '../src/editor/diff'
 import { adviceOf, findingOf } from '../src/lib/findings'
 import { measured, type AppMetrics } from '../src/lib/metrics'
+import { progressOf } from '../src/lib/progress'
 import { machineLook } from '../src/lib/status'
 import { verdict, withFindings } from '../src/lib/trouble'
 
@@ -78,4 +79,9 @@ test('a diff has the changed lines, and omits distant ones', () => {
   expect(lines.slice(0, 5)).toEqual(['removed a', 'added A', 'same b', 'same c', 'gap '])
   expect(lines.at(-1)).toBe('added k')
   expect(diffOf(null, 'x\n')).toEqual([{ kind: 'added', number: 1, text: 'x' }])
+})
+
+test('lines for a terminal become steps, warnings and notes', () => {
+  const said = ['flyrpc deploy: pulling web:1', 'flyrpc: waiting for web (2 s)', 'flyrpc: waiting for web (4 s)', 'flyrpc scale: warning: it is small', 'flyrpc: shop has no replicas: `flyrpc scale shop 1` starts one']
+  expect(progressOf(said)).toEqual({ steps: ['Pulling web:1', 'Waiting for web'], warnings: ['it is small'], notes: ['shop has no replicas'] })
 })

@@ -7,7 +7,6 @@
   import { route } from '../lib/route.svelte'
   import type { Page } from './page.svelte'
   import TimeChart from './TimeChart.svelte'
-  import { parseTime } from './times'
 
   interface Props {
     page: Page
@@ -31,10 +30,6 @@
   const range = $derived(RANGES.find((one) => one.id === route.get('range')) ?? usual)
   const metrics = new Resource<Metrics>(() => `${page.path}/metrics?range=${range.id}&points=${range.points}`)
   const app = $derived(metrics.value?.apps.map(measured)[0])
-  const selected = $derived.by(() => {
-    const [since, until] = [parseTime(route.get('since')), parseTime(route.get('until'))]
-    return since === 0 ? null : ([since, until || Infinity] as const)
-  })
   /** The limit of a process that shares memory may be the whole host, which would flatten the chart. */
   const memoryLimit = $derived(
     page.detail?.processes.every((one) => (one.reserved_memory_bytes ?? one.memory_bytes) === one.memory_bytes)
@@ -71,7 +66,7 @@
   {#if metrics.error !== ''}<p class="note warn">The metrics could not be read: {metrics.error}</p>{/if}
   {#if metrics.value !== null && app !== undefined}
     {@const { from_ms: fromMs, step_s: stepS, unreachable } = metrics.value}
-    {@const common = { fromMs, stepMs: stepS * 1000, marks: app.marks ?? [], selected, onselect }}
+    {@const common = { fromMs, stepMs: stepS * 1000, marks: app.marks ?? [], onselect }}
     {@const traffic = trafficOf(app)}
     {#if unreachable.length > 0}<p class="note warn">The charts lack the data of {unreachable.join(', ')}, which did not answer.</p>{/if}
     {@const blind = app.totals.requests === 0 && (app.totals.connections > 0 || page.detail?.private === true)}

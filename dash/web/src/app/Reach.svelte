@@ -20,11 +20,12 @@
   let question: Question
   let limiting: AudienceQuestion
   let chosen = $state<Reach | null>(null)
+  const wanted = $derived(chosen === 'lan' && cluster !== 'lan' ? null : chosen)
 
   onMount(() => audience.watch(AUDIENCE_MS))
 
   function submit(more: object): Promise<string> {
-    const settings = now === undefined || cluster === undefined ? {} : reachSettings(now, chosen ?? now, cluster)
+    const settings = now === undefined || cluster === undefined ? {} : reachSettings(now, wanted ?? now, cluster)
     return Object.keys(settings).length === 0 ? Promise.resolve('') : page.change('Changing who can reach the app…', 'POST', `${page.path}/settings`, { ...settings, ...more })
   }
 </script>
@@ -41,7 +42,7 @@
 
 <Question bind:this={question} title="Who can reach {page.name}?" verb="Save" {submit}>
   {#if now !== undefined && cluster !== undefined}
-    {@const value = chosen ?? now}
+    {@const value = wanted ?? now}
     <ReachChoice {value} {cluster} notPrivate={compose ? 'Remove the ports from the Compose file.' : ''} onchoose={(reach) => (chosen = reach)} onlimit={() => limiting.open()} />
     {#if now === 'private' && value !== now}<p class="small">The app restarts, and gets a name and a port.</p>
     {:else}<Audiences entrances={entrancesAfter(page.detail?.audiences ?? [], value)} />{/if}

@@ -141,7 +141,7 @@
           {#if editor.edits.size > 0}<button type="button" class="button" onclick={() => discarding.open()} data-discard>Discard edits…</button>{/if}
         </p>
         {#if shown !== null}
-          <div class="panel stack" role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
+          <div class="stack" class:panel={shown.plan !== null} role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
             {#if shown.plan !== null}
               <h3>What this redeploy changes</h3>
               {#await import('../editor/FileDiff.svelte') then { default: FileDiff }}
@@ -183,6 +183,8 @@
   }
   .panel {
     padding: var(--s4);
+  }
+  [data-plan] {
     outline: none;
     scroll-margin-bottom: 6rem;
   }

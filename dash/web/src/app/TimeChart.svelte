@@ -24,11 +24,9 @@
     marks: readonly Mark[]
     /** The index that all charts point at. -1: none. */
     cursor: number
-    /** The period that the log shows. */
-    selected: readonly [number, number] | null
     onselect: (sinceMs: number, untilMs: number) => void
   }
-  let { title, summary, values, second, format, least, limit = 0, bad = false, fromMs, stepMs, marks, cursor = $bindable(), selected, onselect }: Props = $props()
+  let { title, summary, values, second, format, least, limit = 0, bad = false, fromMs, stepMs, marks, cursor = $bindable(), onselect }: Props = $props()
 
   /** A label needs this share of the width. */
   const LABEL_SHARE = 0.1
@@ -118,8 +116,6 @@
       <svg viewBox="0 0 {size} 100" preserveAspectRatio="none" aria-hidden="true">
         {#if anchor >= 0 && cursor >= 0}
           <rect x={Math.min(anchor, cursor)} width={Math.abs(anchor - cursor) + 1} height="100" />
-        {:else if selected !== null}
-          <rect x={share(selected[0]) * size} width={Math.max(0, share(selected[1]) - share(selected[0])) * size} height="100" />
         {/if}
         <path class="grid" d="M0 0H{size}M0 50H{size}M0 100H{size}" />
         {#each marks as mark, i (i)}
@@ -161,7 +157,7 @@
   .plot {
     position: relative;
     grid-row: span 2;
-    height: 6rem;
+    height: 9rem;
     cursor: crosshair;
     touch-action: pan-y;
     user-select: none;

@@ -24,10 +24,10 @@ export function reachSettings(from: Reach, to: Reach, cluster: ClusterAudience):
   return { ...(from === 'private' ? { private: false } : {}), public: to === 'everyone' && cluster === 'lan' }
 }
 
-/** The entrances that a choice leaves of these. A private app keeps only those from other apps. */
+/** The entrances that a choice leaves of these. A private app keeps its domains, and those from other apps. */
 export function entrancesAfter(all: readonly Entrance[], reach: Reach): Entrance[] {
   if (reach === 'private') {
-    return all.filter((one) => one.direction !== undefined || one.kind === 'open')
+    return all.filter((one) => one.direction !== undefined || one.kind === 'open' || one.kind === 'domain')
   }
   return all.map((one) => (isAutomatic(one) ? { ...one, audience: reach } : one))
 }

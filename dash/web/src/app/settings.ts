@@ -49,7 +49,7 @@ export function titleOf({ name }: Setting): string {
 export const hasLines = ({ type }: Setting): boolean => type === 'list' || type === 'words' || type === 'variables'
 
 export function helpOf(setting: Setting): string {
-  const help = setting.type === 'memory' ? 'Memory to reserve, such as 512 MB or 2 GB' : setting.help.replace(/ \(repeatable\)|; repeatable|, as 'flyrpc \w+' does/, '')
+  const help = setting.type === 'memory' ? 'Memory to reserve, such as 512 MB or 2 GB, or shared' : setting.help.replace(/ \(repeatable\)|; repeatable|\. NAME:PORT does the same|, as 'flyrpc \w+' does/, '')
   return `${help}.${!hasLines(setting) ? '' : setting.type === 'words' ? ' One argument per line.' : ' One per line.'}`
 }
 

@@ -68,6 +68,7 @@ export interface Detail {
   readonly replicas: readonly Replica[]
   readonly schedules: readonly { readonly name: string; readonly times: string }[]
   readonly time_zone: string
+  readonly source: string | null
   readonly region: string | null
   readonly network: string | null
   readonly failover: string | null
@@ -131,6 +132,8 @@ export interface Route {
   readonly port: number | null
   readonly redirect: string | null
   readonly user: string | null
+  readonly stripped_prefix?: string | null
+  readonly exempt_paths?: readonly string[]
   readonly problem: string | null
   readonly open_addresses: readonly string[]
 }

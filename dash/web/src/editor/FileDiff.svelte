@@ -10,7 +10,7 @@
 <figure data-diff={path}>
   <figcaption class="mono small">{path}{before === null ? ' (new)' : ''}</figcaption>
   {#each diffOf(before, after) as line, i (i)}
-    <div class="mono {line.kind}" data-line={line.kind}>
+    <div class="mono" data-line={line.kind}>
       <span class="muted numbers">{line.kind === 'gap' ? '' : line.number}</span><span>{SIGNS[line.kind]}</span><span class="text">{line.text}</span>
     </div>
   {/each}
@@ -40,10 +40,10 @@
   .text {
     white-space: pre-wrap;
   }
-  .added {
+  [data-line='added'] {
     background: var(--ok-wash);
   }
-  .removed {
+  [data-line='removed'] {
     background: var(--bad-wash);
   }
 </style>

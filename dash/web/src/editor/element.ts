@@ -41,6 +41,17 @@ const theme = EditorView.theme({
   '&.cm-editor.cm-merge-b .cm-deletedChunk .cm-deletedText': { background: 'none', textDecoration: 'line-through' },
 })
 
+/** When Chromium itself replaces selected text, it copies that text's style into an attribute, which the policy refuses. */
+const replaceSelection = EditorView.domEventHandlers({
+  beforeinput({ inputType, data }, view) {
+    const replaces = inputType === 'insertText' && data !== null && !view.state.selection.main.empty && !view.state.readOnly
+    if (replaces) {
+      view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
+    }
+    return replaces
+  },
+})
+
 export class CodeEditor extends HTMLElement {
   readonly #root = this.attachShadow({ mode: 'open', delegatesFocus: true })
   readonly #lock = new Compartment()
@@ -61,6 +72,7 @@ export class CodeEditor extends HTMLElement {
         EditorView.lineWrapping,
         EditorView.contentAttributes.of({ 'aria-label': `Contents of ${path}`, tabindex: '0' }),
         EditorView.updateListener.of((update) => update.docChanged && this.dispatchEvent(new Event('input', { bubbles: true }))),
+        replaceSelection,
         theme,
         this.#lock.of([]),
         /\.ya?ml$/.test(path) ? [yaml(), syntaxHighlighting(colours)] : [],

@@ -128,7 +128,7 @@ export function withFindings(known: readonly Trouble[], findings: readonly Findi
     if (one.level !== 'ok' && !repeats(one)) {
       const { what, next, button } = adviceOf(one)
       const key = `${one.level} ${one.about} ${one.mend ?? what}`
-      const [first, others] = byRemedy.get(key) ?? [{ tone: LEVELS[one.level].tone, view: 'settings', what, why: next, ...(button ?? { act: 'View checks', href: '/settings' }), ended: null }, -1]
+      const [first, others] = byRemedy.get(key) ?? [{ tone: LEVELS[one.level].tone, view: one.about === 'backups' ? 'backups' : 'settings', what, why: next, ...(button ?? { act: 'View checks', href: '/settings' }), ended: null }, -1]
       byRemedy.set(key, [first, others + 1])
     }
   }
@@ -152,8 +152,9 @@ export function verdict(all: readonly Trouble[]): string {
     ...(unwell > 0 ? [`${plural(unwell, 'VM')} ${unwell === 1 ? 'is' : 'are'} unhealthy`] : []),
     ...(nodes > 0 ? [`${plural(nodes, 'node')} ${nodes === 1 ? 'needs' : 'need'} attention`] : []),
   ]
-  const problems = of('settings').filter((one) => one.tone === 'bad').length
-  const warnings = of('settings').length - problems
+  const findings = [...of('backups'), ...of('settings')]
+  const problems = findings.filter((one) => one.tone === 'bad').length
+  const warnings = findings.length - problems
   const checks = [...(problems > 0 ? [plural(problems, 'problem')] : []), ...(warnings > 0 ? [plural(warnings, 'warning')] : [])].join(' and ')
   return parts.join(', ') || (of('machines')[0]?.what ?? (checks === '' ? 'Cluster is healthy' : `Cluster has ${checks}`))
 }

@@ -45,20 +45,24 @@
   /** The plan describes another app than the one that would be deployed. */
   const stale = $derived(plan?.['name'] !== name && (existing !== undefined || apps.all.some((one) => one.name === plan?.['name'])))
   const more = $derived(deploySettings(table.value?.settings ?? [], compose, git, existing !== undefined))
-  const entrances = $derived(Array.isArray(plan?.['audiences']) ? (plan['audiences'] as Entrance[]) : [])
+  const entrance = (kind: string, address: string | null): Entrance => ({ kind, address, process: null, audience: 'everyone', added_by: null })
+  /** The plan's, and those that the form adds. */
+  const entrances = $derived([
+    ...(Array.isArray(plan?.['audiences']) ? (plan['audiences'] as Entrance[]) : []),
+    ...(port === null || compose ? [] : [entrance('stable_port', null)]),
+    ...(typed['publish'] ?? '').split('\n').filter((line) => line.trim() !== '').map((line) => entrance('published_port', line.trim())),
+  ])
   const hasPort = $derived(entrances.some((one) => one.kind === 'stable_port'))
   const cluster = $derived(audience.value?.automatic_ports)
   const planned = $derived(cluster === undefined ? undefined : reachOf({ private: false, public: plan?.['public'] === true }, cluster))
-  const reach = $derived(hasPort ? (chosen ?? planned) : undefined)
-  const published = $derived((typed['publish'] ?? '').split('\n').filter((line) => line.trim() !== ''))
-  const result = $derived([...entrances, ...published.map((line): Entrance => ({ kind: 'published_port', address: line.trim(), process: null, audience: 'everyone', added_by: null }))])
+  const reach = $derived(!hasPort ? undefined : chosen === null || (chosen === 'lan' && cluster !== 'lan') ? planned : chosen)
 
   onMount(() => void table.refresh())
   onMount(() => audience.watch(AUDIENCE_MS))
 
   function settingsOf(): Json {
     const access = planned === undefined || reach === undefined || cluster === undefined ? {} : reachSettings(planned, reach, cluster)
-    const common = { ...fieldsOf(more, typed), name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}), ...access }
+    const common = { ...fieldsOf(more.filter((one) => existing !== undefined || !['cores', 'memory'].includes(one.name) || typed[one.name]?.trim() !== 'shared'), typed), name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}), ...access }
     const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
     return compose ? common : { ...common, env: variablesOf('Variables', env), volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) }
   }
@@ -107,7 +111,7 @@
         {#if reach !== undefined}
           <ReachChoice value={reach} {cluster} notPrivate={compose ? 'Remove the ports from the Compose file.' : ''} onchoose={(one) => (chosen = one)} onlimit={() => limiting.open()} />
         {/if}
-        <Audiences entrances={reach === undefined ? result : entrancesAfter(result, reach)} none="The app gets no address. Apps that link to it can connect." />
+        <Audiences entrances={reach === undefined ? entrances : entrancesAfter(entrances, reach)} none="The app gets no address. Apps that link to it can connect." />
       {/if}
     </div>
     <details class="fold" data-more>

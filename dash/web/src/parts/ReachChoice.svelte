@@ -18,7 +18,7 @@
 
   const choices = $derived([
     { reach: 'everyone', title: 'Everyone', about: 'Anyone who can reach one of your machines.', refusal: '' },
-    { reach: 'lan', title: 'Only the LAN', about: 'Devices in your own network.', refusal: cluster === 'lan' ? '' : 'The cluster opens these ports to everyone.' },
+    { reach: 'lan', title: 'Only the LAN', about: 'Devices in your own network.', refusal: cluster === 'lan' ? '' : 'An admin must first limit the cluster.' },
     { reach: 'private', title: 'Only linked apps', about: 'The app gets no name and no port.', refusal: notPrivate },
   ] as const)
 </script>
@@ -36,7 +36,7 @@
 <style>
   .choices {
     display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(12rem, 1fr));
+    grid-template-columns: repeat(auto-fit, minmax(13.5rem, 1fr));
     gap: var(--s2);
   }
   .choices label {

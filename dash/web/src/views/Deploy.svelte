@@ -19,6 +19,7 @@
   import ComposePlan, { type Service } from '../parts/ComposePlan.svelte'
   import DeploySettings from '../parts/DeploySettings.svelte'
   import GitDeploy from '../parts/GitDeploy.svelte'
+  import Steps from '../parts/Steps.svelte'
   import Summary from '../parts/Summary.svelte'
   import UploadPicker from '../parts/UploadPicker.svelte'
 
@@ -158,7 +159,7 @@
   {#if answer !== ''}<p class="say">{answer}</p>{/if}
 {/snippet}
 {#snippet lines()}
-  {#if now !== null && now.said.length > 0}<pre class="say small muted" data-said>{now.said.slice(-12).join('\n')}</pre>{/if}
+  {#if now !== null}<div class="say"><Steps said={now.said} state={busy ? 'running' : failed === '' ? 'done' : 'failed'} error={failed} /></div>{/if}
 {/snippet}
 {#snippet progress()}
   {#if busy && now === null && kind === 'upload' && upload !== null}
@@ -218,7 +219,7 @@
     <li>
       {@render step(READS[kind], plan !== null ? 'done' : busy ? 'now' : 'fail', part === 'plan' ? failed : '')}
       {#if part === 'plan'}{@render progress()}{/if}
-      {#if part === 'plan' && plan === null && now?.said.some((line) => !line.endsWith(failed))}{@render lines()}{/if}
+      {#if part === 'plan' && plan === null}{@render lines()}{/if}
     </li>
     {#if plan !== null}
       <li data-plan>
@@ -246,7 +247,7 @@
       <li>
         {@render step('Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
         {@render progress()}
-        {#if !done}{@render lines()}{/if}
+        {@render lines()}
       </li>
       {#if done}
         <li data-live>
@@ -342,9 +343,6 @@
     display: flex;
     align-items: center;
     gap: var(--s2);
-  }
-  progress {
-    accent-color: var(--press);
   }
   .fields,
   .plain {

@@ -2,7 +2,6 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import Domains from '../app/Domains.svelte'
-  import Backups from '../backups/Section.svelte'
   import { ask, reasonOf, type Json } from '../lib/api'
   import { dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'
@@ -12,7 +11,6 @@
   import Checks from '../parts/Checks.svelte'
   import ClusterAudience from '../parts/ClusterAudience.svelte'
   import Credentials from '../parts/Credentials.svelte'
-  import Invite from '../parts/Invite.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
 
@@ -60,7 +58,7 @@
 
 {#snippet delivery(title: string, one: Delivery | null | undefined)}
   {#if one}
-    <li data-delivery={title}>
+    <li class="marked" data-delivery={title}>
       <Shape tone={one.error === null ? 'ok' : 'bad'} />
       <div class="what">
         <span>{title}: {one.error ?? 'delivered'}</span>
@@ -103,7 +101,7 @@
     {@render delivery('Last notification', webhook.value?.last)}
     {@render delivery('Last test', webhook.value?.test)}
     {#each webhook.value?.alerts ?? [] as alert (alert.key)}
-      <li>
+      <li class="marked">
         <Shape tone={alert.open ? 'bad' : 'ok'} />
         <div class="what"><span>{alert.summary}</span><span class="muted small">{alert.open ? 'open' : 'resolved'}, {alert.delivered ? 'delivered' : 'not delivered yet'}</span></div>
       </li>
@@ -131,9 +129,6 @@
   </ul>
 </section>
 
-<Backups />
-<Invite />
-
 {#if denied === ''}<Domains />{/if}
 <Credentials />
 
@@ -158,11 +153,5 @@
   .about {
     max-width: 46rem;
     padding-bottom: var(--s3);
-  }
-  .items > li {
-    column-gap: var(--s2);
-  }
-  li > :global(svg) {
-    margin-top: 3px;
   }
 </style>

@@ -5,6 +5,7 @@
  * From the environment: DASH_URL, DASH_TOKEN; CHROMIUM (/usr/bin/chromium); FLY_WEB: where they are
  * installed (dash/web).
  */
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 
@@ -94,6 +95,12 @@ export async function failed(chrome, step, error) {
     const shown = await one.innerText('body', { timeout: 5000 }).catch(String)
     console.error(`${one.url()} complained of [${one.wrong ?? ''}] and shows: ${shown.replace(/\s+/g, ' ')}`)
   }
+}
+
+/** The overview's sentence about a cluster without a problem. Which warnings doctor has depends on the machine. */
+export function calmVerdict() {
+  const warnings = JSON.parse(spawnSync('flyrpc', ['doctor', '--json'], { encoding: 'utf8' }).stdout).filter((one) => one.level === 'warning').length
+  return warnings === 0 ? 'Cluster is healthy' : `Cluster has ${warnings} warning`
 }
 
 export function check(condition, words) {
