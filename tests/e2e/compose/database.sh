@@ -104,8 +104,8 @@ expect_exit 0 flyrpc rollback db 2 --with-data --yes
 expect_text "$err" "cannot sign in until you run \`flyrpc database password db\`"
 
 step "a database stays while a launched VM links to it"
-expect_exit 0 flyrpc launch --name reader --link db --memory 64MB -- sleep 1000
-has_reader() { flyrpc status db --json 2>"$err" | jq -e 'any(.database_users[]; endswith("/reader"))' >/dev/null; }
+expect_exit 0 flyrpc launch --region SIN --name reader --link db --cores 1 --memory 64MB -- sleep 1000
+has_reader() { flyrpc apps --json 2>"$err" | jq -e 'any(.[].database_users[]; endswith("/reader"))' >/dev/null; }
 wait_for 60 "the VM among the users" has_reader
 expect_exit 0 flyrpc apps destroy api --with-databases
 expect_text "$err" "the database db stays"
