@@ -284,6 +284,10 @@ static int change(struct command_spec spec, int argc, char **argv, Fly__V1__Doma
     for (size_t i = 0; i < o.variables.count; i++) {
         const Fly__V1__Variable *v = o.variables.list[i];
         FLY_CHECK(asprintf(&env[i], "%s=%s", v->name, v->value) >= 0);
+        if (strcmp(v->name, "HETZNER_API_KEY") == 0) {
+            command_say(&command, "warning: Hetzner has closed the API of HETZNER_API_KEY: use "
+                                  "HETZNER_API_TOKEN, with lego 4.27 or a later 4.x on every peer");
+        }
     }
     o.request.change = what;
     o.request.dns_env = env;
