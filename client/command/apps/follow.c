@@ -226,6 +226,10 @@ static void put_hook(const char *dashboard, const Fly__V1__FollowHook *hook)
     command_put_line("url", url);
     command_put_line("secret", hook->secret);
     put_delivery(hook);
+    if (hook->delivered_ms == 0) {
+        command_say(&command, "Gitea and Forgejo deliver to a private address only if "
+                              "ALLOWED_HOST_LIST under [webhook] in their app.ini allows it");
+    }
 }
 
 static int webhook(int argc, char **argv)
