@@ -14,6 +14,7 @@
 #include "client/deploy/deploy_calls.h"
 #include "client/lib/scratch.h"
 #include "client/source/dockerfile/mount_targets.h"
+#include "client/source/image/edge_fetch.h"
 #include "client/source/image/manifest.h"
 #include "client/source/image/skopeo.h"
 #include "client/workload/host_arch.h"
@@ -328,6 +329,7 @@ static enum fly_status build_on_host(struct job *job, const char *text,
                              shown_file(job), found.line, found.name);
     }
     describe_vm(job);
+    edge_fetch_allow(&job->request->command->session);
     if (take_builder_image(job) != FLY_OK) {
         return job->error->status;
     }

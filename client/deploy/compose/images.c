@@ -11,6 +11,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/source/source.h"
 #include "client/source/files/placeholders.h"
+#include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
 
 struct loading {
@@ -407,6 +408,7 @@ int images_load(const struct stack *stack, struct deploy *d)
         service_arguments_say_dropped(stack, d);
     }
     image_prefer_arch(ask_hosts, l.command);
+    edge_fetch_allow(&l.command->session);
     for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
         code = choose_source(&l, &stack->services[i], &sources[i], &live[i]);
     }
