@@ -174,6 +174,7 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.since_ms = now_ms > from->since_ms ? (uint64_t)(now_ms - from->since_ms) : 0;
     m->pb.self = from->self;
     m->pb.version_text = m->software;
+    m->pb.unconfined = from->meta.unconfined;
     m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
     add_note(m, from->meta.note);
     fill_foreign(m, from);

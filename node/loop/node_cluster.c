@@ -21,6 +21,7 @@
 #include "proto/base/log.h"
 #include "proto/model/removal_note.h"
 #include "proto/model/software.h"
+#include "proto/base/host_features.h"
 
 enum {
     LOOK_MS = 500,
@@ -325,6 +326,7 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
         n->meta.pub_port = feed_publisher_port(n->publisher);
     }
     n->meta.nng_port = nng_port(n);
+    n->meta.unconfined = !host_has_landlock();
     n->meta.http_port = node_dash_told_port(n);
     n->meta.https = n->meta.http_port != 0 && n->http->https;
     (void)fly_copy_string(n->meta.region, sizeof n->meta.region, n->region);

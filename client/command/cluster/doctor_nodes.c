@@ -5,9 +5,11 @@
 
 #include "client/command/cluster/doctor_clock.h"
 #include "client/lib/session/address.h"
+#include "client/machines/roster.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/model/old_member.h"
+#include "proto/model/ports/firewall.h"
 
 enum { CONNECT_MS = 2000, CLOCK_MS = 500, CA_WARNING_DAYS = 90 };
 
@@ -214,6 +216,24 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
     }
 }
 
+static void advise_on_firewall(struct doctor *d, const Fly__V1__Member *m,
+                               char fix[static DOCTOR_TEXT_SIZE])
+{
+    char firewall[ROSTER_FIREWALL_SIZE];
+    char advice[FIREWALL_ADVICE_SIZE];
+    struct address_parts rpc = {.port = ADDRESS_PORT_DEFAULT};
+
+    (void)member_endpoint(m->rpc, &rpc);
+    const struct port_range own = {(uint16_t)rpc.port, (uint16_t)rpc.port, false};
+    roster_firewall(d->command, m, firewall);
+    firewall_advise(firewall,
+                    rpc.port == ADDRESS_PORT_DEFAULT ? firewall_node_ports
+                                                     : (struct port_ranges){&own, 1},
+                    advice);
+    (void)snprintf(fix, DOCTOR_TEXT_SIZE, "on %.63s: %s; behind NAT, forward the port or use a VPN",
+                   m->name, advice);
+}
+
 /* Each edge is called from here: a firewall between is seen by nobody else. */
 static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
 {
@@ -240,10 +260,7 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         session_init(&session, m->rpc, d->command->settings.token);
         session.ca_pem = d->command->session.ca_pem;
         if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
-            (void)snprintf(fix, sizeof fix,
-                           "on %s: open the firewall from this machine to %s, for example with "
-                           "sudo ufw allow 7401/tcp; behind NAT, forward the port or use a VPN",
-                           m->name, m->rpc);
+            advise_on_firewall(d, m, fix);
             doctor_put(d, "ports",
                        doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
                                    failure.message),
@@ -255,6 +272,21 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
     if (d->wrong == before) {
         doctor_put(d, "ports",
                    doctor_text(d, "all edges are reachable from this machine: %zu", edges), NULL);
+    }
+}
+
+static void look_at_sandboxes(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    for (size_t i = 0; i < all->n_members; i++) {
+        if (lives(all->members[i]) && all->members[i]->unconfined) {
+            doctor_warn(d, "sandbox",
+                        doctor_text(d,
+                                    "%s has no Landlock, so it processes uploads, pushes and "
+                                    "followed branches without a sandbox, beside its keys; boot a "
+                                    "kernel with Landlock there, or let only people whom you trust "
+                                    "deploy",
+                                    all->members[i]->name));
+        }
     }
 }
 
@@ -378,6 +410,7 @@ void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int6
     look_at_quorum(d, all);
     look_at_life(d, all);
     look_at_ports(d, all);
+    look_at_sandboxes(d, all);
     look_at_clocks(d, all);
     look_at_certificates(d, all, now_ms);
     look_at_ca_copies(d, all->earlier_ca_expires_at_ms, now_ms);

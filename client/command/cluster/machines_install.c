@@ -202,7 +202,7 @@ int command_machines_add(int argc, char **argv)
          "Keep the cluster's signing keys off the machine", 0},
         {"skip-check", KEY_SKIP, "LIST", 0,
          "Go on despite problems of these checks: systemd, kernel, cgroups, memory, disk, clock, "
-         "ports, network",
+         "ports, network, apt",
          0},
         {0},
     };

@@ -51,7 +51,16 @@ wait "$squatter" 2>/dev/null
 block 1 "tcp dport 7401 reject with tcp reset"
 expect_exit 1 add root@10.74.0.1 --json
 expect_problem "a firewall blocks 7401/tcp from this computer to Alpha.example.org at 10.74.0.1"
+expect_json '.checks[] | select(.level == "problem").fix | contains("tcp dport { 80, 443, ") and contains("5353, 7400 }")'
 block 1
+
+step "a package that apt cannot install is refused before any change"
+cp -r "$tmp/one" "$tmp/unfit"
+echo "Depends: libc6 (>= 99)" >>"$tmp/one.tree/DEBIAN/control"
+expect_exit 0 dpkg-deb -Znone -b "$tmp/one.tree" "$tmp"/unfit/flylight_*.deb
+seal_release "$tmp/unfit"
+expect_exit 1 add root@10.74.0.1 --release "$tmp/unfit" --json
+expect_json '[.checks[] | select(.level == "problem")] | length == 1 and (.[0].cause | contains("Depends: libc6 (>= 99)"))'
 expect_exit 0 add root@10.74.0.1 --plan --json
 expect_json '.action == "would found"'
 expect_untouched 1
@@ -64,6 +73,15 @@ mkdir "$tmp/site"
 echo hello >"$tmp/site/index.html"
 expect_exit 0 laptop flyrpc deploy "$tmp/site" --timeout 3m
 expect_exit 0 on 1 sh -c 'cd /var/cache/flylight && ! ls incoming && cd release && sha256sum -c SHA256SUMS'
+
+step "doctor names the port of an app that a firewall blocks"
+block 1 "tcp dport 30000-65535 reject"
+run laptop flyrpc doctor --json
+expect_text "$out" "cannot reach these ports of apps on alpha at 10.74.0.1"
+expect_text "$out" "20000-32767, 61000-65535"
+block 1
+run laptop flyrpc doctor --json
+expect_text "$out" "no firewall blocks the ports of apps"
 
 step "each direction between the machines is checked"
 block 2 "udp dport 7400 reject"
