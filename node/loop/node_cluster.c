@@ -18,10 +18,10 @@
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
+#include "proto/base/host_features.h"
 #include "proto/base/log.h"
 #include "proto/model/removal_note.h"
 #include "proto/model/software.h"
-#include "proto/base/host_features.h"
 
 enum {
     LOOK_MS = 500,

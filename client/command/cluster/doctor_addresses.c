@@ -126,7 +126,8 @@ static void advise(struct doctor *d, const char *node, const char *firewall,
     char advice[FIREWALL_ADVICE_SIZE];
 
     firewall_advise(firewall, ports, advice);
-    doctor_warn(d, "addresses", doctor_text(d, "to open them, on %s: %s", node, advice));
+    doctor_warn(d, "addresses",
+                doctor_text(d, "if everyone may reach them, on %s: %s", node, advice));
 }
 
 /* A published port is usually not among the node's own ports. */
