@@ -164,7 +164,8 @@ class Cluster:
         state = self.directory / name
         for process in Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):
-                if (process / "cwd").resolve().is_relative_to(state) or f"{state}/" in (process / "cmdline").read_text():
+                words = (process / "cmdline").read_text(errors="replace")
+                if f"{state}/" in words or (process / "cwd").resolve().is_relative_to(state):
                     os.kill(int(process.name), signal.SIGKILL)
         state.rename(tempfile.mkdtemp(dir=self.directory))
         token = output_of("flyrpc", "join-token", "create", "--roles", "peer,edge,dash,admit", "--json",

@@ -241,8 +241,10 @@ static enum fly_status stop(struct removal *r, struct fly_error *error)
     request.node = r->node.id;
     const enum fly_status status =
         call_node(r, member, &rpc_admin_leave, &request.base, &reply, error);
+    /* The node may close the connection before its reply has left. */
+    const bool may_stop = status == FLY_OK || (status == FLY_UNAVAILABLE && reply.sent);
     rpc_reply_fini(&reply);
-    if (status != FLY_OK) {
+    if (!may_stop) {
         return status;
     }
     r->has_changed = true;

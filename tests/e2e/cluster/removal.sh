@@ -1,7 +1,7 @@
 #!/bin/bash
 # `flyrpc machines remove` on three hosts with etcd: it names what would be lost, moves the rest, can be repeated after
 # an interruption, and works for a dead machine and for the first one. A removed machine can join again under its name.
-# Labels: slow cost=150 no-asan
+# Labels: long
 # shellcheck disable=SC2016
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
@@ -10,7 +10,9 @@
 volumes=(data)
 
 remove() { fly machines remove "$@"; }
-expect_losses() { expect_json '[.losses[] | select(.accepted | not) | .name] | sort | join(" ") == $names' --arg names "$1"; }
+expect_losses() {
+    expect_json '[.losses[] | select(.accepted | not) | .name] | sort | join(" ") == $names' --arg names "$1"
+}
 lists() { [ "$(fly "$1" --json 2>/dev/null | jq -r 'map(.name) | sort | join(" ")')" = "$2" ]; }
 is_in_state() { fly members --json 2>/dev/null | jq -e "any(.name == \"$1\" and .state == \"$2\")" >/dev/null; }
 tolerates_loss() { fly store 2>/dev/null | grep >/dev/null 'Any one node may die'; }
@@ -82,7 +84,8 @@ expect_exit 0 fly cordon host1
 expect_exit 0 fly cordon host2
 expect_exit 0 fly deploy "$tmp/keeper" --volume data:/data:20MB --stop-timeout 1s
 expect_exit 0 fly exec keeper -- sh -c 'echo kept >/data/word && sync -f /data'
-expect_exit 0 fly launch --region SIN --memory 64MB --cores 0.1 --wait --volume scratch:/data:10MB --json -- sleep 100000
+expect_exit 0 fly launch --region SIN --memory 64MB --cores 0.1 --wait --volume scratch:/data:10MB --json \
+    -- sleep 100000
 vm=$(json_get .id)
 expect_exit 0 fly uncordon host1
 expect_exit 0 fly uncordon host2
