@@ -158,16 +158,34 @@ bool routes_release_datagrams(int netlink)
     return netlink_submit(netlink, &rule);
 }
 
-/* ip rule add priority TABLE from SOURCE table TABLE */
-bool routes_add_source_rule(int netlink, uint32_t source, uint8_t table)
+/* ip rule add|delete priority TABLE to ADDRESS ipproto PROTOCOL sport PORT dport PORT table TABLE
+ */
+static bool change_flow(int netlink, uint16_t type, const struct route_flow *flow, uint8_t table)
 {
     const struct fib_rule_hdr body = {
-        .family = AF_INET, .src_len = 32, .table = table, .action = FR_ACT_TO_TBL};
-    struct netlink_request rule = netlink_begin(RTM_NEWRULE, NETLINK_NEW, &body, sizeof body);
+        .family = AF_INET, .dst_len = 32, .table = table, .action = FR_ACT_TO_TBL};
+    const struct fib_rule_port_range from = {flow->from_port, flow->from_port};
+    const struct fib_rule_port_range to = {flow->to_port, flow->to_port};
+    const uint8_t protocol = (uint8_t)flow->protocol;
+    struct netlink_request rule =
+        netlink_begin(type, type == RTM_DELRULE ? 0 : NETLINK_NEW, &body, sizeof body);
 
     netlink_put_number(&rule, FRA_PRIORITY, table);
-    netlink_put_number(&rule, FRA_SRC, htonl(source));
+    netlink_put_number(&rule, FRA_DST, htonl(flow->to));
+    netlink_put(&rule, FRA_IP_PROTO, &protocol, sizeof protocol);
+    netlink_put(&rule, FRA_SPORT_RANGE, &from, sizeof from);
+    netlink_put(&rule, FRA_DPORT_RANGE, &to, sizeof to);
     return netlink_submit(netlink, &rule);
+}
+
+bool routes_add_flow_rule(int netlink, const struct route_flow *flow, uint8_t table)
+{
+    return change_flow(netlink, RTM_NEWRULE, flow, table);
+}
+
+bool routes_remove_flow_rule(int netlink, const struct route_flow *flow, uint8_t table)
+{
+    return change_flow(netlink, RTM_DELRULE, flow, table);
 }
 
 bool routes_remove(int netlink, const struct route *route)
@@ -196,6 +214,9 @@ bool routes_set(int netlink, const struct route *route)
     netlink_put_number(&r, RTA_DST, htonl(route->to));
     netlink_put_number(&r, RTA_OIF, route->device);
     netlink_put_number(&r, RTA_PRIORITY, route->metric);
+    if (route->source != 0) {
+        netlink_put_number(&r, RTA_PREFSRC, htonl(route->source));
+    }
     if (route->gateway != 0) {
         netlink_put_number(&r, RTA_GATEWAY, htonl(route->gateway));
     }
