@@ -8,6 +8,8 @@
 
 #include "node/cluster/join/founding.h"
 #include "node/config/config.h"
+#include "node/net/carrier/control.h"
+#include "node/net/carrier/daemon.h"
 #include "node/net/ports/holder.h"
 #include "node/node.h"
 #include "node/slice/accept_loss.h"
@@ -377,6 +379,9 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0) {
         return run_version(argc, argv);
+    }
+    if (strcmp(argv[1], CARRIER_COMMAND) == 0) {
+        return carrier_daemon_main();
     }
     if (strcmp(argv[1], HOLDER_COMMAND) == 0) {
         return holder_main();

@@ -1,6 +1,4 @@
 /* node_mail - what other threads post to the loop, given to the part that it is for. */
-#include <unistd.h>
-
 #include "node/auth/auth.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
@@ -70,7 +68,7 @@ static void deliver(struct node *n, const struct mail *letter, struct owner_now 
         private_network_take_device(n->network, (int)(intptr_t)letter->what);
         break;
     case MAIL_CARRIER_SOCKET:
-        (void)close((int)(intptr_t)letter->what);
+        private_network_take_socket(n->network, (int)(intptr_t)letter->what);
         break;
     case MAIL_EXECS:
         atomic_store(&n->execs_rung, false);

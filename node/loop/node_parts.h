@@ -317,7 +317,7 @@ void node_make_ports(struct node *n, const struct config_names *names);
 /* node_network.c */
 void node_network_open(struct node *n, const struct tunnels_config *tunnels, bool nat);
 /* For tunnels_config.packets. */
-void node_network_serve(void *user, struct rpc_call *call);
+void node_network_serve(void *user, struct rpc_call *call, struct fly_bytes key);
 void node_network_turn(struct node *n, int64_t now_ms);
 
 /* node_cluster.c. The feed's sockets are made before any thread of the node's own, gossip last. */

@@ -43,7 +43,7 @@ struct private_network {
     bool unsent;
     int64_t send_ms; /* not before, while `unsent`; otherwise the next refresh */
     bool asking;
-    bool device_is_old; /* it carries packets until the next agent, whose router may be another */
+    bool device_is_old; /* it is from before this agent, whose router may be another */
     uint8_t *plan;      /* as it was sent last; NULL: the agent may not have it */
     size_t plan_size;
     struct fly_error fault;
@@ -63,7 +63,11 @@ struct private_network *private_network_create(const struct private_network_conf
 
     FLY_CHECK(p != NULL);
     p->config = *config;
-    p->carrier = carrier_create(&p->config.node, &p->owners);
+    p->carrier = carrier_create(&(struct carrier_config){.node = &p->config.node,
+                                                         .owners = &p->owners,
+                                                         .directory = config->directory,
+                                                         .accepts = config->accepts});
+    p->device_is_old = true;
     p->began_ms = fly_clock_boot_ms();
     p->stale = true;
     p->active = config->nat;
@@ -109,7 +113,7 @@ static bool is_complete(const struct private_network *p, const struct tunnel_vie
 {
     const int64_t age_ms = now_ms - p->began_ms;
 
-    return p->complete || age_ms >= LISTS_MS ||
+    return age_ms >= LISTS_MS ||
            (registry_complete(p->config.node.registry) &&
             (age_ms >= ABSENT_HOSTS_MS || knows_all_hosts(view, p->config.node.tag)));
 }
@@ -149,20 +153,20 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
     const struct router_view v = {view, &p->owners, p->config.node.tag, is_lost, p->carrier};
     Fly__V1__NetworkPlan *plan = router_plan_make(&v);
     const bool refresh = !p->unsent;
+    const bool lacks_device = p->config.node.links != NULL && !carrier_has_device(p->carrier);
     struct fly_error error;
 
-    p->complete = is_complete(p, view, now_ms);
     plan->partial = !p->complete;
     plan->nat = p->config.nat;
-    plan->wants_device = p->config.node.links != NULL && !carrier_has_device(p->carrier);
+    /* The agent gives no second device of one router. */
+    plan->wants_device =
+        lacks_device || (p->config.node.links != NULL && (p->device_is_old || refresh));
     const size_t size = fly__v1__network_plan__get_packed_size(plan);
     uint8_t *packed = malloc(size + 1);
     FLY_CHECK(packed != NULL);
     (void)fly__v1__network_plan__pack(plan, packed);
     p->unsent = false;
-    p->send_ms = now_ms + (plan->partial        ? 2 * BUSY_MS
-                           : plan->wants_device ? FAILED_MS
-                                                : REFRESH_MS);
+    p->send_ms = now_ms + (plan->partial ? 2 * BUSY_MS : lacks_device ? FAILED_MS : REFRESH_MS);
     note_callers(plan, &p->sent);
     fly__v1__network_plan__free_unpacked(plan, NULL);
     const bool same = p->plan != NULL && size == p->plan_size && memcmp(packed, p->plan, size) == 0;
@@ -213,11 +217,7 @@ void private_network_told(struct private_network *p, const struct agent_told *to
         p->failures = p->refusals = 0;
         p->routed = p->sent;
         take_report(&p->facts, told->bytes);
-        if (p->device_is_old) {
-            p->device_is_old = false;
-            carrier_take_device(p->carrier, -1);
-            forget_plan(p, 0);
-        }
+        p->device_is_old = false;
     } else if (!p->stopped) {
         fail(p, &told->error);
     }
@@ -257,7 +257,8 @@ bool private_network_tick(struct private_network *p, int64_t now_ms)
     p->apps_version = apps_version;
     p->names_version = names_version(view.names);
     const bool outranked = p->stale && now_ms >= p->update_ms && update_owners(p, &view, now_ms);
-    if (carrier_tick(p->carrier, now_ms)) {
+    p->complete = p->complete || (!p->stale && is_complete(p, &view, now_ms));
+    if (carrier_tick(p->carrier, p->complete, now_ms)) {
         mark_unsent(p);
     }
     if (p->active && !p->stale && !p->asking && now_ms >= p->send_ms) {
@@ -306,10 +307,19 @@ void private_network_take_device(struct private_network *p, int fd)
     }
 }
 
-void private_network_serve(struct private_network *p, struct rpc_call *call)
+void private_network_take_socket(struct private_network *p, int fd)
 {
     if (p != NULL) {
-        carrier_serve(p->carrier, call);
+        carrier_take_socket(p->carrier, fd);
+    } else {
+        (void)close(fd);
+    }
+}
+
+void private_network_serve(struct private_network *p, struct rpc_call *call, struct fly_bytes key)
+{
+    if (p != NULL) {
+        carrier_serve(p->carrier, call, key);
     } else {
         rpc_call_reply(call, NULL);
     }
@@ -351,11 +361,11 @@ void private_network_describe(struct private_network *p, struct host_network *ou
     (void)fly_copy_string(out->fault, sizeof out->fault, fault != NULL ? fault : "");
 }
 
-void private_network_stop(struct private_network *p)
+void private_network_stop(struct private_network *p, bool for_good)
 {
     if (p != NULL) {
         p->stopped = true;
-        carrier_stop(p->carrier);
+        carrier_stop(p->carrier, for_good);
     }
 }
 

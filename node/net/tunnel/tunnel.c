@@ -219,7 +219,8 @@ static void hear_call(struct tunnel *t)
         }
         (void)fly_copy_string(target.subject, sizeof target.subject, first->subject);
         if (first->packets && t->from_peer) {
-            t->all->config.packets(t->all->config.user, t->call);
+            t->all->config.packets(t->all->config.user, t->call,
+                                   (struct fly_bytes){first->bytes.data, first->bytes.len});
             tunnel_finish(t);
         } else if (t->from_peer ||
                    (t->published && where_is_served(&t->all->config, &target, t->port, t->udp))) {

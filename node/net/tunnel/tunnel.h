@@ -45,8 +45,8 @@ struct tunnels_config {
     const Fly__V1__App *(*app_at)(void *user, size_t index);
     /* Whether a domain leads to this port of the process with the process_key. May be NULL. */
     bool (*has_route)(void *user, const Fly__V1__App *app, uint32_t key, uint32_t port);
-    /* Takes over a Slice.Dial with which a peer asks for the packets of routed replicas. */
-    void (*packets)(void *user, struct rpc_call *call);
+    /* Takes over a Slice.Dial of a peer about the packets of routed replicas. */
+    void (*packets)(void *user, struct rpc_call *call, struct fly_bytes key);
     void *user;
 };
 

@@ -34,6 +34,7 @@ struct network {
     char *rules;
     struct nat *nat;
     bool wants_nat;
+    int names; /* ROUTER_NAMES; -1: not yet */
 
     struct child_run nft;
     Fly__V1__NetworkPlan *next; /* what nft is loading */
@@ -177,6 +178,15 @@ static void read_error(const struct network *n, struct fly_error *error)
     (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "nft failed: %s", line);
 }
 
+/* The rules in force are those of a complete plan. */
+static void note_complete(struct network *n)
+{
+    (void)host_router_note(&n->router, COMPLETE);
+    if (n->names < 0) {
+        n->names = host_router_add_names(&n->router);
+    }
+}
+
 static void on_loaded(struct child_run *child, int status)
 {
     struct network *n = FLY_CONTAINER(child, struct network, nft);
@@ -196,7 +206,9 @@ static void on_loaded(struct child_run *child, int status)
         n->rules = n->next_rules;
         n->next = NULL;
         n->next_rules = NULL;
-        (void)(n->plan->partial || host_router_note(&n->router, COMPLETE));
+        if (!n->plan->partial) {
+            note_complete(n);
+        }
     }
     free_plan(&n->next, &n->next_rules);
     tell(n->agent, n->ticket, &error);
@@ -229,7 +241,7 @@ static void give_device(const struct network *n)
     const struct agent_hooks *hooks = &n->agent->hooks;
     const int fd = host_router_add_hosts(&n->router);
 
-    if (fd >= 0) { /* otherwise the node asks again */
+    if (fd >= 0) { /* otherwise the node has it already, or asks again */
         hooks->opened(hooks->user, AGENT_PACKETS, fd, &(struct fly_error){.status = FLY_OK});
     }
 }
@@ -244,6 +256,7 @@ static struct network *open_network(struct agent *a)
         FLY_CHECK(a->network != NULL);
         a->network->agent = a;
         a->network->router.fd = -1;
+        a->network->names = -1;
         a->network->nft = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_loaded};
     }
     struct network *n = a->network;
@@ -266,7 +279,9 @@ static bool follow(struct network *n, Fly__V1__NetworkPlan *plan, struct fly_err
     }
     const bool current = n->rules != NULL && strcmp(n->rules, n->next_rules) == 0;
     if (current) {
-        (void)(plan->partial || host_router_note(&n->router, COMPLETE));
+        if (!plan->partial) {
+            note_complete(n);
+        }
     } else if (!plan->partial || !host_router_has_note(&n->router, COMPLETE)) {
         if (load(n)) {
             return true;
@@ -318,6 +333,9 @@ void network_close(struct agent *a)
     free_plan(&n->plan, &n->rules);
     free_plan(&n->next, &n->next_rules);
     nat_destroy(n->nat);
+    if (n->names >= 0) {
+        (void)close(n->names);
+    }
     host_router_close(&n->router);
     free(n);
     a->network = NULL;

@@ -9,7 +9,7 @@
 #include "proto/model/ports/subnet.h"
 
 #define HOSTS "\"" ROUTER_HOSTS "\""
-#define ANY_HOSTS "\"" ROUTER_HOSTS "*\"" /* ROUTER_HOSTS_DOWN too */
+#define ANY_HOSTS "\"" ROUTER_HOSTS "*\"" /* ROUTER_HOSTS_DOWN and ROUTER_NAMES too */
 #define WAKE "\"" ROUTER_WAKE_PREFIX "*\""
 
 /* A packet's mark holds the index of its backend, and later that of its group. */
@@ -122,7 +122,8 @@ static size_t backend_count(const Fly__V1__NetworkGroup *g)
 }
 
 /* Marks a packet with the index of a backend. One rule serves all names with equally many.
- * `node_down`: the rules apply only then, and keep to the backends on this host. */
+ * `node_down`: the rules apply only then, and keep to the backends on this host, because those
+ * on other hosts may have been replaced. */
 static void write_choices(FILE *file, const Fly__V1__NetworkPlan *plan, bool node_down)
 {
     char after[128];
@@ -138,7 +139,7 @@ static void write_choices(FILE *file, const Fly__V1__NetworkPlan *plan, bool nod
             next = its > count && its < next ? its : next;
         }
         (void)snprintf(after, sizeof after, "%smeta mark set numgen random mod %zu offset %d",
-                       node_down ? "fib daddr oifname \"" ROUTER_HOSTS_DOWN "\" " : "", count,
+                       node_down ? "fib daddr oifname != \"" ROUTER_NAMES "\" " : "", count,
                        FIRST_MARK);
         finish(&some, after);
     }
