@@ -215,9 +215,10 @@ static enum fly_status explain(const struct job *job, int ended)
                        "--memory shared:SIZE",
                        limit);
     } else if (ended == OUTPUT_DENIED) {
-        (void)fly_copy_string(cause, sizeof cause,
-                              "; on a host, only root can open /dev/stdout, /dev/stderr and logs "
-                              "that link to them: write >&2, or move the step above USER");
+        (void)fly_copy_string(
+            cause, sizeof cause,
+            "; without crun, only root can open /dev/stdout, /dev/stderr and logs "
+            "that link to them: write >&2, or move the step above USER");
     } else if (ended >= OUT_OF_DISK && ended <= NO_OVERLAY) {
         (void)fly_copy_string(
             cause, sizeof cause,
