@@ -75,14 +75,12 @@ static struct build_paths find_paths(const struct stack_service *service, const 
     struct build_paths paths = {local_path_find(place, context[0] != '\0' ? context : ".").real,
                                 NULL};
 
-    file = file[0] != '\0' ? file : "Dockerfile";
     if (paths.context != NULL &&
         stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")) != NULL) {
         paths.file = "dockerfile_inline";
     } else if (paths.context != NULL) {
-        paths.file = local_path_find(
-                         place, file[0] == '/' ? file : stack_format("%s/%s", paths.context, file))
-                         .real;
+        paths.file =
+            local_path_find(place, local_path_of_dockerfile(place, paths.context, file)).real;
     }
     return paths;
 }
