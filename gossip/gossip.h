@@ -88,6 +88,7 @@ struct gossip_meta {
     /* Other nodes reach its VMs there, over TLS; 0: at their own ports alone. Only told with a key
      * above. */
     uint16_t names_port;
+    bool serves_routes; /* there they also reach the ports of routed replicas that domains name */
     /* Of the etcd that nodes run themselves (node/cluster/managed_etcd/council.h). */
     bool may_sit;       /* it has the program, and would have a member */
     bool logs_together; /* logs belong there, else at home: who leads the root slice decides */

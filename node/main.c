@@ -10,7 +10,6 @@
 #include "node/config/config.h"
 #include "node/net/carrier/control.h"
 #include "node/net/carrier/daemon.h"
-#include "node/net/ports/holder.h"
 #include "node/node.h"
 #include "node/slice/accept_loss.h"
 #include "node/slice/check.h"
@@ -382,9 +381,6 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[1], CARRIER_COMMAND) == 0) {
         return carrier_daemon_main();
-    }
-    if (strcmp(argv[1], HOLDER_COMMAND) == 0) {
-        return holder_main();
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
         if (strcmp(argv[1], commands[i].name) == 0) {

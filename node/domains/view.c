@@ -236,22 +236,47 @@ void domains_view_turn(struct domains *d, int64_t now_ms)
     }
 }
 
-bool domains_lead_to(struct front *f, const Fly__V1__App *app, uint32_t key, uint32_t port)
+uint64_t domains_version(const struct front *f)
+{
+    return domains_of(f)->table.version;
+}
+
+void domains_each_port(struct front *f, const Fly__V1__App *app, uint32_t key,
+                       void (*each)(void *user, uint16_t port), void *user)
 {
     const struct domain_set *set = domains_view(domains_of(f));
     const Fly__V1__AppProcess *process = app_process_by_key(app, key);
 
-    for (size_t i = 0; process != NULL && port != 0 && i < set->count; i++) {
+    for (size_t i = 0; process != NULL && i < set->count; i++) {
         const Fly__V1__DomainRecord *r = set->entries[i].record;
         const bool is_own = r->n_routes > 0 && domain_in_effect(&set->entries[i]) &&
                             strcmp(r->app, app->name) == 0 && strcmp(r->owner, app->owner) == 0;
         for (size_t k = 0; is_own && k < r->n_routes; k++) {
             const Fly__V1__StoredRoute *route = r->routes[k];
-            if (route->service[0] != '\0' &&
-                target_port(app, process, route->service, route->port) == port) {
-                return true;
+            const uint16_t port = target_port(app, process, route->service, route->port);
+            if (route->service[0] != '\0' && port != 0) {
+                each(user, port);
             }
         }
     }
-    return false;
+}
+
+struct port_search {
+    uint32_t port;
+    bool found;
+};
+
+static void compare_port(void *user, uint16_t port)
+{
+    struct port_search *search = user;
+
+    search->found = search->found || port == search->port;
+}
+
+bool domains_lead_to(struct front *f, const Fly__V1__App *app, uint32_t key, uint32_t port)
+{
+    struct port_search search = {.port = port};
+
+    domains_each_port(f, app, key, compare_port, &search);
+    return search.found;
 }

@@ -189,6 +189,7 @@ void node_tell(struct node *n)
     meta.clock_jump = (uint8_t)node_clock_last_jump();
     memcpy(meta.env_key, node_agent_env_key(n), sizeof meta.env_key);
     meta.names_port = ingress_hosts_port(n->ingress);
+    meta.serves_routes = ingress_serves_routes(n->ingress);
     meta.shares = n->seating != NULL ? n->host != NULL && host_shares(n->host) : n->etcd != NULL;
     if (n->seating != NULL) {
         seating_tell(n->seating, &meta);

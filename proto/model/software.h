@@ -40,7 +40,6 @@ enum {
     SOFTWARE_PROJECT_CHOICES = 15 << 8, /* subdirectories, pinned machines and time zones */
     SOFTWARE_ENTRANCES = 15 << 8,       /* links keep their owner, and trashed apps their name */
     SOFTWARE_CARRIER = 15 << 8,         /* a process of its own carries packets between hosts */
-    SOFTWARE_DIRECT_ROUTES = 15 << 8,   /* routes to other ports do not pass through the node */
     SOFTWARE_PROXY_OPTIONS = 15 << 8,   /* TLS passthrough, sticky sessions and options of routes */
     SOFTWARE_MACHINE_REMOVAL = 15 << 8, /* one command removes a machine */
 };

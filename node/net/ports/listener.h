@@ -9,7 +9,6 @@
 #include <netinet/in.h>
 
 #include "node/cluster/peers/ends.h"
-#include "node/net/ports/holder.h"
 #include "node/net/ports/ports.h"
 #include "node/net/proxy/targets.h"
 #include "proto/base/list.h"
@@ -35,7 +34,6 @@ struct listener {
     struct fly_list channels; /* UDP: streams to replicas */
     int64_t *retry_ms;        /* the time of that tick */
     struct sockets *sockets;  /* NULL for a claim */
-    bool held;                /* the holder has its socket */
 };
 
 /* A bound, non-blocking socket. -1: errno. *floating is a second one if the first does not cover
@@ -57,15 +55,16 @@ bool route_in_turn(const struct service *service, uint32_t turn, const uint64_t 
 /* One hash keeps its replica for as long as that replica is healthy and no other is added. */
 bool route_by_hash(const struct service *service, uint64_t hash, struct route *out);
 
-/* The Unix sockets through which the proxy reaches its targets. Starts as all zero. */
+/* The Unix sockets through which the proxy reaches the replicas that the router does not serve.
+ * Starts as all zero. */
 struct sockets {
     struct listener **listeners;
     size_t count;
     uint64_t version; /* of the targets that `listeners` follow */
     bool accepts;
     int64_t retry_ms;
-    struct holder holder;
-    bool took_over; /* from the previous node's holder */
+    struct listener *probe; /* at PROXY_TARGETS_PROBE; NULL: there has been no target */
+    bool took_over;         /* from a node of version 0.14 */
     bool stopped;
     struct client *waiting; /* for a node on the way to a replica, until the next tick */
 };

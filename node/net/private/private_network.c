@@ -9,6 +9,7 @@
 #include "node/net/private/overlap.h"
 #include "node/net/private/router_plan.h"
 #include "node/net/tunnel/where.h"
+#include "node/runtime/keeper/net/proxy_path.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -19,6 +20,7 @@ enum {
     REFRESH_MS = 10000,
     BUSY_MS = 50,
     FAILED_MS = 1000,
+    PROBE_MS = 250,
     REFUSALS_MAX = 3, /* of plans in a row, before deploys fail */
     VMS_PER_MS = 200, /* a large table is examined less often */
     /* After its start, a node waits this long for the VMs of hosts that may be down, and for the
@@ -53,6 +55,7 @@ struct private_network {
     struct private_set sent;   /* this host's replicas in `plan` */
     struct private_set routed; /* those in the last plan that the agent accepted */
 
+    struct proxy_access proxy;
     struct host_network facts; /* without the fault */
     int64_t overlap_ms;        /* when to look again */
 };
@@ -158,6 +161,7 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
 
     plan->partial = !p->complete;
     plan->nat = p->config.nat;
+    proxy_access_ask(&p->proxy, plan);
     /* The agent gives no second device of one router. */
     plan->wants_device =
         lacks_device || (p->config.node.links != NULL && (p->device_is_old || refresh));
@@ -185,14 +189,19 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
     }
 }
 
-static void take_report(struct host_network *facts, struct fly_bytes packed)
+static void take_report(struct private_network *p, struct fly_bytes packed)
 {
+    struct host_network *facts = &p->facts;
     Fly__V1__NetworkReport *report =
         fly__v1__network_report__unpack(NULL, packed.size, packed.data);
     const struct host_network before = *facts;
 
     if (report == NULL) {
         return;
+    }
+    proxy_access_take(&p->proxy, report);
+    if (p->proxy.checking && p->send_ms > fly_clock_boot_ms() + PROBE_MS) {
+        p->send_ms = fly_clock_boot_ms() + PROBE_MS;
     }
     facts->nat = report->nat;
     (void)fly_copy_string(facts->nat_obstacle, sizeof facts->nat_obstacle, report->obstacle);
@@ -216,7 +225,7 @@ void private_network_told(struct private_network *p, const struct agent_told *to
         p->obstacle_changed = p->obstacle_changed || p->refusals >= REFUSALS_MAX;
         p->failures = p->refusals = 0;
         p->routed = p->sent;
-        take_report(&p->facts, told->bytes);
+        take_report(p, told->bytes);
         p->device_is_old = false;
     } else if (!p->stopped) {
         fail(p, &told->error);
@@ -263,6 +272,9 @@ bool private_network_tick(struct private_network *p, int64_t now_ms)
     }
     if (p->active && !p->stale && !p->asking && now_ms >= p->send_ms) {
         send_plan(p, &view, now_ms);
+    }
+    if (!p->active && !p->stale && registry_complete(p->config.node.registry)) {
+        proxy_access_rest(&p->proxy);
     }
     const bool changed = outranked || p->obstacle_changed;
     p->obstacle_changed = false;
@@ -323,6 +335,16 @@ void private_network_serve(struct private_network *p, struct rpc_call *call, str
     } else {
         rpc_call_reply(call, NULL);
     }
+}
+
+const struct proxy_access *private_network_add_proxy(struct private_network *p, const char *bind)
+{
+    if (p == NULL) {
+        return NULL;
+    }
+    p->proxy = (struct proxy_access){
+        .tag = p->config.node.tag, .web_caller = proxy_path_web_caller(bind), .wanted = true};
+    return &p->proxy;
 }
 
 bool private_network_outranks(const struct private_network *p, uint64_t vm)

@@ -8,6 +8,7 @@
 #ifndef FLY_NODE_NET_PRIVATE_PRIVATE_NETWORK_H
 #define FLY_NODE_NET_PRIVATE_PRIVATE_NETWORK_H
 
+#include "node/net/proxy/proxy_access.h"
 #include "node/net/tunnel/tunnel.h"
 #include "node/runtime/agent/agent.h"
 #include "proto/model/host_facts.h"
@@ -47,6 +48,10 @@ void private_network_take_device(struct private_network *p, int fd);
 void private_network_take_socket(struct private_network *p, int fd);
 /* Takes over a Slice.Dial about packets, with the key that it offers. */
 void private_network_serve(struct private_network *p, struct rpc_call *call, struct fly_bytes key);
+
+/* This node has an HAProxy, and its host ports listen at `bind`. The result lasts as long as the
+ * network. */
+const struct proxy_access *private_network_add_proxy(struct private_network *p, const char *bind);
 
 /* Whether an older replica has the VM's address. */
 bool private_network_outranks(const struct private_network *p, uint64_t vm);

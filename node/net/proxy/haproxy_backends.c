@@ -1,5 +1,6 @@
 /* haproxy_backends - the backend of each name with its replicas, and how it compresses. */
 #include "node/net/proxy/haproxy_parts.h"
+#include "node/net/proxy/targets.h"
 
 /* Precedes the backends of the names. */
 static const char copies[] =
@@ -10,6 +11,19 @@ static const char copies[] =
     /* Retrying on 425 copies every request, and only another host's proxy needs it. */
     "  http-request disable-l7-retry unless { be_name,map(remote.map) -m found }\n"
     "  http-send-name-header x-flylight-copy\n" HAPROXY_ERROR_PAGES;
+
+/* The way to the node's sockets (targets.h). Each is a server that only its name selects. HAProxy
+ * does not pause between its attempts at a Unix socket, so Lua waits for a node that restarts. */
+static const char node_sockets[] = "listen node from all\n"
+                                   "  bind unix@" HAPROXY_NODE_SOCKET " mode 600\n"
+                                   "  timeout client 1h\n"
+                                   "  timeout server 1h\n"
+                                   ".if feature(LUA)\n"
+                                   "  http-request lua.await_node\n"
+                                   ".endif\n"
+                                   "  option http-server-close\n"
+                                   "  option idle-close-on-response\n" HAPROXY_ERROR_PAGES
+                                   "  use-server %[req.hdr(x-flylight-copy),field(2,-)] if TRUE\n";
 
 #define COMPRESSED_TYPES(separator)                                                                \
     "text/html" separator "text/css" separator "text/plain" separator "text/javascript" separator  \
@@ -28,6 +42,15 @@ static const char compression[] =
 
 static const char script[] = "core.register_action('mark_stream', {'tcp-res'}, function(txn)\n"
                              "  txn.http:res_set_header('content-encoding', 'streamed')\n"
+                             "end)\n"
+                             "core.register_action('await_node', {'http-req'}, function()\n"
+                             "  for _ = 1, 240 do\n"
+                             "    local probe = core.tcp()\n"
+                             "    local listens = probe:connect('unix@" PROXY_TARGETS_PROBE "')\n"
+                             "    probe:close()\n"
+                             "    if listens then return end\n"
+                             "    core.msleep(250)\n"
+                             "  end\n"
                              "end)\n";
 
 /* Version 2.6 ignores this rule in a defaults section. The action crashes HAProxy if no response
@@ -97,6 +120,13 @@ void haproxy_put_backends(FILE *file, const struct plan *plan, uint32_t backends
     uint32_t count = 0;
     const struct plan_entry *entries = plan_entries(plan, &count);
 
+    (void)fputs(node_sockets, file);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct plan_copy *copy = &entries[i].copy;
+        if (copy->way == PLAN_SOCKET) {
+            (void)fprintf(file, "  server %s unix@%s weight 0\n", copy->name, copy->name);
+        }
+    }
     (void)fprintf(file, copies, HAPROXY_CONNECT_MS);
     (void)fputs(compression, file);
     for (uint32_t i = 0; i < count; i++) {

@@ -139,34 +139,6 @@ static const char not_healthy[] =
          "is stopped or did not respond. Run <code>flyrpc status "
          "NAME</code> and <code>flyrpc logs NAME</code> for details.</p>");
 
-FILE *haproxy_begin_file(int dir, const char *name)
-{
-    int fd = openat(dir, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
-
-    if (file == NULL && fd >= 0) {
-        (void)close(fd);
-    }
-    return file;
-}
-
-bool haproxy_end_file(FILE *file)
-{
-    bool written = file != NULL && ferror(file) == 0;
-
-    return file != NULL && fclose(file) == 0 && written;
-}
-
-bool haproxy_write_text(int dir, const char *name, const char *text)
-{
-    FILE *file = haproxy_begin_file(dir, name);
-
-    if (file != NULL) {
-        (void)fputs(text, file);
-    }
-    return haproxy_end_file(file);
-}
-
 static bool write_domains(const struct config_names *names, int dir)
 {
     FILE *file = haproxy_begin_file(dir, "domains");
@@ -331,7 +303,7 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
 
     if (status == FLY_OK &&
         !(haproxy_write_text(dir, "404.html", not_found) &&
-          haproxy_write_text(dir, "503.html", not_healthy) && haproxy_write_hosts(dir) &&
+          haproxy_write_text(dir, "503.html", not_healthy) && haproxy_write_hosts(dir, layout) &&
           write_domains(&config->names, dir) &&
           write_lan_map(config->settings->lan_networks, dir) && haproxy_write_backends(dir, plan) &&
           write_configuration(config, dir, plan, layout))) {

@@ -37,8 +37,11 @@ enum {
 
 enum plan_way {
     PLAN_PORT,
-    PLAN_SOCKET,    /* the Unix socket that is named like the copy (targets.h) */
-    PLAN_LOCAL_TLS, /* a port of this machine that speaks TLS */
+    PLAN_SOCKET,       /* the Unix socket that is named like the copy (targets.h) */
+    PLAN_LOCAL_TLS,    /* a port of this machine that speaks TLS */
+    PLAN_ROUTER_WEB,   /* a replica's web port, through this host's router (places.h) */
+    PLAN_ROUTER_OTHER, /* another of its ports */
+    PLAN_HOST_ROUTER,  /* any port of a replica, through the HAProxy and the router of its host */
 };
 
 /* A VM that has a port, as the table of names tells it. */

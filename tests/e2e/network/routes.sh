@@ -34,7 +34,7 @@ while (1) {
     my $client = $server->accept or next;
     next if fork;
     $client->sysread(my $head, 8192) or exit;
-    print $client "HTTP/1.0 200 OK\r\n\r\n$name on ", $client->sockport, "\n$head";
+    print $client "HTTP/1.0 200 OK\r\n\r\n$name on ", $client->sockport, " for ", $client->peerhost, "\n$head";
     if ($head =~ m{/slow }) { sleep 3; print $client "the end\n" }
     exit;
 }
@@ -157,19 +157,30 @@ wait_for 60 "the route on host 2" shows 2 https://example.org/api "api on 8000"
 answers 2 https://example.org/admin 401 || fail "host 2 needs no password"
 ! grep -rqF sesame "$tmp"/home[12]/state "$tmp"/h[12]/log || fail "a node stores the password"
 
-step "a request for that port waits while the edge's node restarts"
-is_queued() { [ -n "$(at "$1" ss -Hxl | awk '$5 ~ /\/T[0-9a-f]+$/ && $3 > 0')" ]; }
+step "that port needs no node, and programs see the proxy's usual addresses"
+# The new node's HAProxy first uses the node's socket.
+avoids_node() {
+    (cd "$tmp/home$1/state/names" && echo "show servers state" | python3 -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.connect("edge.sock")
+s.sendall(sys.stdin.buffer.read())
+print(s.makefile().read())') >"$out" && grep -q -- '[-.]8000-r ' "$out" && ! grep -qE ' c[0-9]+-T[0-9a-f]+-r [^ ]+ [12] ' "$out"
+}
+for edge in 1 2; do
+    wait_for 60 "the direct path on host $edge" avoids_node "$edge"
+done
+for node in 2 1; do
+    kill -KILL "${node_pid[h$node]}"
+    wait_for 60 "the node to end" node_stopped "h$node"
+done
+for edge in 1 2; do
+    shows "$edge" https://example.org/api "api on 8000 for 10.0.3.2" || fail "the route on host $edge needs a node"
+    shows "$edge" https://example.org/ " for 10.74.0.1" || fail "the web port sees another address on host $edge"
+done
+start_host 1
+start_edge 2
 for edge in 1 2; do
     wait_for 60 "the route on host $edge" shows "$edge" https://example.org/api "api on 8000"
-    kill -KILL "${node_pid[h$edge]}"
-    wait_for 60 "the node to end" node_stopped "h$edge"
-    at "$laptop" curl -sS -m 120 --cacert "$trusted" --connect-to "::10.74.0.$edge:" https://example.org/api \
-        >"$tmp/waited" &
-    request=$!
-    wait_for 30 "the request to wait" is_queued "$edge"
-    if [ "$edge" = 1 ]; then start_host 1; else start_edge 2; fi
-    wait "$request" || fail "the restart of node $edge broke a request"
-    expect_text "$tmp/waited" "api on 8000"
 done
 
 step "a rollout lets a request finish, and a renamed process is reported"

@@ -17,6 +17,7 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/network/nat.h"
+#include "node/runtime/agent/network/proxy_link.h"
 #include "node/runtime/agent/network/rules.h"
 #include "node/runtime/keeper/net/devices.h"
 #include "node/runtime/keeper/net/host_router.h"
@@ -35,6 +36,9 @@ struct network {
     struct nat *nat;
     bool wants_nat;
     int names; /* ROUTER_NAMES; -1: not yet */
+    struct proxy_link proxy;
+    bool has_proxy;
+    uint32_t proxy_user;
 
     struct child_run nft;
     Fly__V1__NetworkPlan *next; /* what nft is loading */
@@ -42,17 +46,54 @@ struct network {
     uint64_t ticket;
 };
 
-/* NAT starts only behind the router's rules. */
+/* Returns their number. The caller frees *out. */
+static size_t list_old_keepers(const struct agent *a, uint32_t **out)
+{
+    size_t count = 0;
+
+    *out = NULL;
+    for (const struct fly_list *at = a->locals.next; at != &a->locals; at = at->next) {
+        const struct local *l = FLY_CONTAINER(at, struct local, link);
+        if (l->found.held && l->found.outdated) {
+            *out = reallocarray(*out, count + 1, sizeof **out);
+            FLY_CHECK(*out != NULL);
+            (*out)[count++] = private_address(l->id);
+        }
+    }
+    return count;
+}
+
+/* NAT and the proxy's link start only behind the router's rules. Each has a part of the report,
+ * and protobuf merges the two messages. */
+static void tell_report(const struct agent *a, uint64_t ticket)
+{
+    struct network *n = a->network;
+    Fly__V1__NetworkReport proxy = FLY__V1__NETWORK_REPORT__INIT;
+
+    nat_want(n->nat, n->wants_nat);
+    if (n->has_proxy) {
+        proxy_link_check(&n->proxy, &n->router, n->proxy_user, n->rules != NULL);
+        proxy.proxy_subnet = n->proxy.subnet;
+        proxy.proxy_obstacle = n->proxy.obstacle;
+        proxy.proxy_checking = n->proxy.checking;
+        proxy.n_old_keepers = list_old_keepers(a, &proxy.old_keepers);
+    }
+    uint8_t *report = malloc(NAT_REPORT_MAX + fly__v1__network_report__get_packed_size(&proxy));
+    FLY_CHECK(report != NULL);
+    size_t size = nat_report(n->nat, report);
+    size += fly__v1__network_report__pack(&proxy, report + size);
+    a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {report, size}});
+    free(report);
+    free(proxy.old_keepers);
+}
+
 static void tell(const struct agent *a, uint64_t ticket, const struct fly_error *error)
 {
-    uint8_t report[NAT_REPORT_MAX];
-    struct agent_told told = {.error = *error, .bytes.data = report};
-
     if (error->status == FLY_OK) {
-        nat_want(a->network->nat, a->network->wants_nat);
-        told.bytes.size = nat_report(a->network->nat, report);
+        tell_report(a, ticket);
+    } else {
+        a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.error = *error});
     }
-    a->hooks.told(a->hooks.user, ticket, &told);
 }
 
 static void free_plan(Fly__V1__NetworkPlan **plan, char **rules)
@@ -255,6 +296,7 @@ static struct network *open_network(struct agent *a)
         a->network = calloc(1, sizeof *a->network);
         FLY_CHECK(a->network != NULL);
         a->network->agent = a;
+        proxy_link_init(&a->network->proxy);
         a->network->router.fd = -1;
         a->network->names = -1;
         a->network->nft = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_loaded};
@@ -273,6 +315,8 @@ static bool follow(struct network *n, Fly__V1__NetworkPlan *plan, struct fly_err
 {
     n->next = plan;
     n->wants_nat = plan->nat;
+    n->has_proxy = plan->has_proxy;
+    n->proxy_user = plan->proxy_user;
     n->next_rules = rules_text(plan);
     if (plan->wants_device) {
         give_device(n);
@@ -332,6 +376,7 @@ void network_close(struct agent *a)
     }
     free_plan(&n->plan, &n->rules);
     free_plan(&n->next, &n->next_rules);
+    proxy_link_fini(&n->proxy);
     nat_destroy(n->nat);
     if (n->names >= 0) {
         (void)close(n->names);

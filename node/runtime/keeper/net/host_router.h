@@ -20,6 +20,7 @@
 #define ROUTER_NAMES                                                                               \
     "hosts-names" /* for the addresses of names; exists while the rules are kept current */
 #define ROUTER_UPLINK "uplink"    /* to the host, for NAT */
+#define ROUTER_PROXY "proxy"      /* from the host's HAProxy (proxy_path.h) */
 #define ROUTER_REPLICA_PREFIX "v" /* the other end of a replica's eth0 */
 #define ROUTER_WAKE_PREFIX "w"    /* wake.h */
 
@@ -30,9 +31,13 @@
  * know that a decision will come. */
 #define ROUTER_UPLINK_LINK "uplink"
 
+/* The bits of a device's group. */
 enum {
-    ROUTER_OUTBOUND_GROUP =
-        1,                 /* the devices of replicas that may use the uplink, before any plan */
+    ROUTER_OUTBOUND_GROUP = 1, /* its replica may use the uplink, before any plan */
+    ROUTER_CLOSED_GROUP = 2,   /* its replica takes no new connections of the proxy */
+};
+
+enum {
     ROUTER_PROBE_PORT = 7, /* node/runtime/agent/network/nat_probe.h */
     ROUTER_WAKE_MARK = 1,  /* packets that count as use of a replica that may sleep */
     ROUTER_WAKE_TABLE = 1,

@@ -137,6 +137,43 @@ bool routes_add_mark_rule(int netlink, int family, uint32_t mark, uint8_t table)
     return netlink_submit(netlink, &rule);
 }
 
+/* ip rule add priority TABLE from FROM to TO ipproto tcp sport FIRST-LAST table TABLE */
+bool routes_add_reply_rule(int netlink, const struct route_replies *replies, uint8_t table)
+{
+    const struct fib_rule_hdr body = {.family = AF_INET,
+                                      .src_len = 32,
+                                      .dst_len = replies->to != 0 ? 32 : 0,
+                                      .table = table,
+                                      .action = FR_ACT_TO_TBL};
+    const struct fib_rule_port_range ports = {replies->first_port, replies->last_port};
+    const uint8_t protocol = IPPROTO_TCP;
+    struct netlink_request rule = netlink_begin(RTM_NEWRULE, NLM_F_CREATE, &body, sizeof body);
+
+    netlink_put_number(&rule, FRA_PRIORITY, table);
+    netlink_put_number(&rule, FRA_SRC, htonl(replies->from));
+    netlink_put_number(&rule, FRA_DST, htonl(replies->to));
+    netlink_put(&rule, FRA_IP_PROTO, &protocol, sizeof protocol);
+    netlink_put(&rule, FRA_SPORT_RANGE, &ports, sizeof ports);
+    return netlink_submit(netlink, &rule);
+}
+
+/* ip route replace local TO dev DEVICE metric METRIC table local */
+bool routes_set_local(int netlink, const struct route *route)
+{
+    const struct rtmsg body = {.rtm_family = AF_INET,
+                               .rtm_dst_len = route->bits,
+                               .rtm_table = RT_TABLE_LOCAL,
+                               .rtm_protocol = RTPROT_STATIC,
+                               .rtm_scope = RT_SCOPE_HOST,
+                               .rtm_type = RTN_LOCAL};
+    struct netlink_request r = netlink_begin(RTM_NEWROUTE, NETLINK_SET, &body, sizeof body);
+
+    netlink_put_number(&r, RTA_DST, htonl(route->to));
+    netlink_put_number(&r, RTA_OIF, route->device);
+    netlink_put_number(&r, RTA_PRIORITY, route->metric);
+    return netlink_submit(netlink, &r);
+}
+
 bool routes_keep_marked(int netlink, int family)
 {
     return routes_add_mark_rule(netlink, family, ROUTES_KEPT_MARK, REPLY_TABLE);

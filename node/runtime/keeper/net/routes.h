@@ -40,6 +40,18 @@ struct route {
     uint32_t source; /* 0: the kernel chooses */
 };
 
+/* What a range of TCP ports sends. */
+struct route_replies {
+    uint32_t from;
+    uint32_t to; /* 0: anywhere */
+    uint16_t first_port;
+    uint16_t last_port;
+};
+
+bool routes_add_reply_rule(int netlink, const struct route_replies *replies, uint8_t table);
+/* Makes the destination the namespace's own, for as long as the device exists. No device lists it
+ * as an address. */
+bool routes_set_local(int netlink, const struct route *route);
 /* Replaces a route with the same destination and metric. */
 bool routes_set(int netlink, const struct route *route);
 /* Only a route of this device. */
