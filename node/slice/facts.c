@@ -25,6 +25,7 @@ static const char ask_versions[] =
     "  case $name:$path in\n"
     "    java:/usr/*) version=$(grep -m 1 ^JAVA_VERSION= \"${path%/bin/java}/release\") ;;\n"
     "    go:/usr/*) version=$(timeout --foreground 5 go version) ;;\n"
+    "    buildah:/usr/*) version=$(timeout --foreground 30 buildah --version) ;;\n"
     "    perl:/usr/* | npm:/usr/* | pip3:/usr/*) version= ;;\n"
     "    *:/usr/*) version=$(timeout --foreground 5 $name --version) ;;\n"
     "    *) continue ;;\n"
