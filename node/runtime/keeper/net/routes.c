@@ -10,6 +10,7 @@ enum {
     REPLY_TABLE = 100,
     UDP_TABLE = 101,
     DATAGRAM_PRIORITY = 102,
+    REPLY_PRIORITY = 102, /* behind the marks, and before the flows of slirp4netns */
     LOOPBACK_INDEX = 1,
     PREFIX_BITS = 64
 };
@@ -137,7 +138,7 @@ bool routes_add_mark_rule(int netlink, int family, uint32_t mark, uint8_t table)
     return netlink_submit(netlink, &rule);
 }
 
-/* ip rule add priority TABLE from FROM to TO ipproto tcp sport FIRST-LAST table TABLE */
+/* ip rule add priority 102 from FROM to TO ipproto tcp sport FIRST-LAST table TABLE */
 bool routes_add_reply_rule(int netlink, const struct route_replies *replies, uint8_t table)
 {
     const struct fib_rule_hdr body = {.family = AF_INET,
@@ -149,7 +150,7 @@ bool routes_add_reply_rule(int netlink, const struct route_replies *replies, uin
     const uint8_t protocol = IPPROTO_TCP;
     struct netlink_request rule = netlink_begin(RTM_NEWRULE, NLM_F_CREATE, &body, sizeof body);
 
-    netlink_put_number(&rule, FRA_PRIORITY, table);
+    netlink_put_number(&rule, FRA_PRIORITY, REPLY_PRIORITY);
     netlink_put_number(&rule, FRA_SRC, htonl(replies->from));
     netlink_put_number(&rule, FRA_DST, htonl(replies->to));
     netlink_put(&rule, FRA_IP_PROTO, &protocol, sizeof protocol);
