@@ -218,6 +218,10 @@ static void put_settings(const Fly__V1__App *app)
             (void)snprintf(line, sizeof line, "%s runs only on %s", p->name, p->machine);
             command_put_line("machine", line);
         }
+        if (p->sticky) {
+            (void)snprintf(line, sizeof line, "each visitor stays with one replica of %s", p->name);
+            command_put_line("sticky", line);
+        }
     }
     if (app->follow != NULL) {
         (void)snprintf(line, sizeof line, "%s %s", app->follow->url, app->follow->branch);

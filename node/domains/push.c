@@ -9,7 +9,6 @@
 #include "node/server/pool.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum { POLL_MS = 10, PROXY_MS = 2500, DISK_MS = 10000 };
 
@@ -106,7 +105,7 @@ void domains_push(struct domains *d, const Fly__V1__DomainRecord *record, domain
     *p = (struct push){.broadcast = {.method = &rpc_domain_nodes_store,
                                      .request = &p->request.base,
                                      .edge_request = &p->edge_request.base,
-                                     .software = record->n_routes > 0 ? SOFTWARE_ACCESS_ENDS : 0,
+                                     .software = domain_software(record),
                                      .done = on_broadcast},
                        .settling = {.done = on_own_disk},
                        .pending = 2,

@@ -39,8 +39,7 @@ static struct sockaddr_un address_in(int dir, const char *name)
     return at;
 }
 
-/* Replaces any file of that name. -1: errno. */
-static int listen_in(int dir, const char *name)
+int sockets_listen(int dir, const char *name)
 {
     const struct sockaddr_un at = address_in(dir, name);
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -62,7 +61,7 @@ static int listen_in(int dir, const char *name)
 static void try_to_listen(struct listener *l, int dir)
 {
     const int before = l->error;
-    const int fd = dir >= 0 ? listen_in(dir, l->service.target.backend) : -1;
+    const int fd = dir >= 0 ? sockets_listen(dir, l->service.target.backend) : -1;
 
     l->error = dir >= 0 && fd < 0 ? errno : fd < 0 || !descriptors_spare(fd) ? EMFILE : 0;
     if (l->error == 0) {

@@ -8,6 +8,7 @@
 
 #include "node/net/proxy/certificate.h"
 #include "node/net/proxy/domain_proxy_parts.h"
+#include "node/net/proxy/sticky.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
@@ -118,11 +119,11 @@ static struct loaded_certificate *load_all(struct domain_proxy *d, struct exchan
 }
 
 /* Requests see either the old map or the new one. */
-static bool send_map(struct exchange *x, const char *map)
+static bool send_map(struct exchange *x, const char *name, const char *map)
 {
     static const char created[] = "New version created: ";
 
-    if (SEND(x, created, "prepare map " DOMAIN_MAP "\n") != DONE) {
+    if (SEND(x, created, "prepare map %s\n", name) != DONE) {
         return false;
     }
     const unsigned long version =
@@ -130,14 +131,24 @@ static bool send_map(struct exchange *x, const char *map)
     for (size_t left = strlen(map); left > 0;) {
         const char *end = memrchr(map, '\n', left < MAP_PART_SIZE ? left : MAP_PART_SIZE);
         const size_t size = (size_t)(end + 1 - map);
-        if (SEND(x, NULL, "add map @%lu " DOMAIN_MAP " <<\n%.*s\n", version, (int)size, map) !=
-            DONE) {
+        if (SEND(x, NULL, "add map @%lu %s <<\n%.*s\n", version, name, (int)size, map) != DONE) {
             return false;
         }
         map += size;
         left -= size;
     }
-    return SEND(x, NULL, "commit map @%lu " DOMAIN_MAP "\n", version) == DONE;
+    return SEND(x, NULL, "commit map @%lu %s\n", version, name) == DONE;
+}
+
+/* Takes `wanted` over. `*present` is the text that HAProxy has. */
+static void update_map(struct domain_proxy *d, struct exchange *x, const char *name, char **present,
+                       char *wanted)
+{
+    if (strcmp(wanted, *present) != 0 && !send_map(x, name, wanted)) {
+        d->diverged = true;
+    }
+    free(*present);
+    *present = wanted;
 }
 
 void domain_proxy_tell(struct domain_proxy *d, int dir, const struct plan *plan)
@@ -154,12 +165,7 @@ void domain_proxy_tell(struct domain_proxy *d, int dir, const struct plan *plan)
     if (d->has_map) {
         d->loaded = load_all(d, &x, &count);
         d->loaded_count = count;
-        char *map = domain_proxy_map(d, plan);
-        if (strcmp(map, d->map) != 0 && !send_map(&x, map)) {
-            d->diverged = true;
-        }
-        free(d->map);
-        d->map = map;
+        update_map(d, &x, DOMAIN_MAP, &d->map, domain_proxy_map(d, plan));
         for (size_t i = 0; i < before_count; i++) {
             if (before[i].id != 0 && domain_proxy_loaded(d, before[i].name) == NULL) {
                 unload(d, &x, before[i].name);
@@ -167,6 +173,11 @@ void domain_proxy_tell(struct domain_proxy *d, int dir, const struct plan *plan)
         }
         free(before);
         explicit_bzero(&x, sizeof x);
+    }
+    if (d->sticky_map != NULL) {
+        update_map(d, &x, STICKY_MAP, &d->sticky_map, sticky_map(plan));
+    } else if (sticky_is_wanted(plan)) {
+        d->diverged = true; /* only a reload adds the rules */
     }
     if (reloads || d->diverged) {
         domain_proxy_wake(d);

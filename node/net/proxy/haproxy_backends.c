@@ -1,4 +1,5 @@
 /* haproxy_backends - the backend of each name with its replicas, and how it compresses. */
+#include "node/net/proxy/domain_proxy_hooks.h"
 #include "node/net/proxy/haproxy_parts.h"
 #include "node/net/proxy/targets.h"
 
@@ -96,14 +97,15 @@ bool haproxy_write_backends(int dir, const struct plan *plan)
            haproxy_write_text(dir, HAPROXY_SCRIPT, script);
 }
 
-static void write_backend(FILE *file, uint32_t number, const struct plan_entry *entries,
-                          uint32_t count)
+static void write_backend(FILE *file, const struct domain_proxy *domains, uint32_t number,
+                          const struct plan_entry *entries, uint32_t count)
 {
     char name[HAPROXY_SERVER_NAME_SIZE];
     char server[HAPROXY_SERVER_SIZE];
 
     (void)fprintf(file, "backend b%u from copies\n", number);
     (void)fputs(stream_rule, file);
+    domain_proxy_put_backend(domains, file);
     for (uint32_t i = 0; i < count && entries[i].backend == number; i++) {
         if (entries[i].told == PLAN_SERVES) {
             haproxy_server_name(entries[i].server, &entries[i].copy, name);
@@ -115,7 +117,7 @@ static void write_backend(FILE *file, uint32_t number, const struct plan_entry *
 
 /* After plan_begin, the entries of one backend are adjacent, and exactly those backends are
  * mapped. */
-void haproxy_put_backends(FILE *file, const struct plan *plan, uint32_t backends)
+void haproxy_put_backends(FILE *file, const struct plan *plan, const struct haproxy_layout *layout)
 {
     uint32_t count = 0;
     const struct plan_entry *entries = plan_entries(plan, &count);
@@ -129,14 +131,15 @@ void haproxy_put_backends(FILE *file, const struct plan *plan, uint32_t backends
     }
     (void)fprintf(file, copies, HAPROXY_CONNECT_MS);
     (void)fputs(compression, file);
+    domain_proxy_put_backend_defaults(layout->domains, file);
     for (uint32_t i = 0; i < count; i++) {
         if (i == 0 || entries[i].backend != entries[i - 1].backend) {
-            write_backend(file, entries[i].backend, entries + i, count - i);
+            write_backend(file, layout->domains, entries[i].backend, entries + i, count - i);
         }
     }
-    for (uint32_t i = 0; i < backends; i++) {
+    for (uint32_t i = 0; i < layout->backends; i++) {
         if (!plan->backends[i].mapped) {
-            write_backend(file, i, NULL, 0);
+            write_backend(file, layout->domains, i, NULL, 0);
         }
     }
 }

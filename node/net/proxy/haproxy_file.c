@@ -255,6 +255,7 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         haproxy_put_hosts(file, c);
     }
     if (c->names.on) {
+        domain_proxy_put_sections(layout->domains, file);
         begin_frontend(file, "names");
         for (size_t i = 0; i < layout->listeners.count; i++) {
             write_bind(file, &layout->listeners.addresses[i], "");
@@ -268,7 +269,7 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         (void)fputs(inner_frontend, file);
         domain_proxy_put_routes(layout->domains, file);
         (void)fprintf(file, USE_POOL);
-        haproxy_put_backends(file, plan, layout->backends);
+        haproxy_put_backends(file, plan, layout);
     }
     return haproxy_end_file(file);
 }

@@ -93,7 +93,7 @@ bool haproxy_write_text(int dir, const char *name, const char *text);
     "  http-error status 504 content-type text/html file 503.html\n"
 
 /* Each pair writes sections of the configuration, and the files that those sections name. */
-void haproxy_put_backends(FILE *file, const struct plan *plan, uint32_t backends);
+void haproxy_put_backends(FILE *file, const struct plan *plan, const struct haproxy_layout *layout);
 bool haproxy_write_backends(int dir, const struct plan *plan);
 /* Follows "frontend hosts" and its addresses. */
 void haproxy_put_hosts(FILE *file, const struct haproxy_config *config);

@@ -8,6 +8,7 @@
 #include "node/net/proxy/domain_proxy.h"
 #include "node/net/proxy/ingress_parts.h"
 #include "node/net/proxy/plan.h"
+#include "node/net/proxy/sticky.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
@@ -254,6 +255,7 @@ void ingress_tick(struct ingress *i, int64_t now_ms)
     remember_http2(i, copies, count);
     publish_on_lan(i, copies, count);
     copies = proxy_targets_extend(ingress_targets(i), &places, copies, &count);
+    sticky_mark(copies, count, registry_names(i->config.registry), &i->config.apps);
     haproxy_want(i->haproxy, copies, count);
 }
 

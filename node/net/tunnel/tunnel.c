@@ -165,7 +165,7 @@ void tunnels_ask(struct tunnels *all, int fd)
 
 static void note_client(struct tunnel *t)
 {
-    const union ip_address client = source_of(t->carried);
+    const union ip_address client = t->entry.client;
     const void *address = client.any.sa_family == AF_INET ? (const void *)&client.v4.sin_addr
                                                           : (const void *)&client.v6.sin6_addr;
 

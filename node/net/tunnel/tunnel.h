@@ -17,6 +17,7 @@
 #include "fly/v1/apps.pb-c.h"
 #include "node/cluster/peers/links.h"
 #include "node/net/proxy/registry.h"
+#include "node/runtime/keeper/net/source.h"
 #include "node/slice/host.h"
 #include "proto/rpc/server.h"
 
@@ -50,14 +51,15 @@ struct tunnels_config {
     void *user;
 };
 
-/* A client of a published port. For TCP the descriptor is the client's socket, and the program sees
- * that socket's peer. For UDP it is a stream socket with frames
+/* A client of a published port. For TCP the descriptor is the client's socket, or the proxy's.
+ * For UDP it is a stream socket with frames
  * (node/runtime/keeper/net/datagram.h). */
 struct tunnel_entry {
     uint64_t vm;
     const char *subject; /* the VM's owner; borrowed during the call */
     uint16_t port;
     bool udp;
+    union ip_address client; /* TCP: what the program sees; a result of source_shown() */
     /* Called once, perhaps at once. On failure it gets the unread descriptor back; otherwise -1. */
     void (*done)(void *user, uint64_t context, int fd, const struct fly_error *error);
     void *user;

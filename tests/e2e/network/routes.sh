@@ -3,6 +3,7 @@
 # Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/domains.sh"
+. "$root/tests/e2e/lib/proxy_app.sh"
 needs restic git
 
 admin() { at 1 flyrpc "$@"; }
@@ -183,6 +184,21 @@ for edge in 1 2; do
     wait_for 60 "the route on host $edge" shows "$edge" https://example.org/api "api on 8000"
 done
 
+step "passthrough keeps the visitor's address at both edges"
+make_proxy_app forum forum.example.com
+expect_exit 0 ada deploy "$tmp/forum" --publish 18443:8443
+expect_exit 0 ada domains add forum forum.example.com --passthrough
+expect_exit 64 admin domains add bobs:8443 forum.example.com --passthrough
+expect_text "$err" "belongs to ada's app forum"
+passes_through() { trusted=$tmp/forum.crt shows "$1" https://forum.example.com/ "\"peer\":\"10.74.0.$laptop\""; }
+for edge in 1 2; do
+    wait_for 60 "passthrough on host $edge" passes_through "$edge"
+    answers "$edge" http://forum.example.com/ 308 || fail "plain HTTP reaches the web port"
+    shows "$edge" https://example.org/api "x-real-ip: 10.74.0.$laptop" || fail "another domain loses the address"
+done
+expect_exit 0 ada apps show forum
+expect_text "$out" "domain forum.example.com of web"
+
 step "a rollout lets a request finish, and a renamed process is reported"
 at "$laptop" curl -sSN -m 60 --cacert "$trusted" --connect-to ::10.74.0.1: https://example.org/api/slow >"$tmp/slow" &
 request=$!
@@ -221,6 +237,18 @@ grep -qF "a password that the backup lacks" "$out" "$err" || fail "the restore d
 answers 1 http://open.example.org/ 404 || fail "the restore dropped a password"
 wait_for 60 "the restored route" answers 1 https://example.org/admin 200 "${login[@]}"
 expect_status 401 /admin
+
+step "passthrough returns from the trash and from a backup"
+expect_exit 0 ada apps destroy forum
+expect_exit 0 ada trash list --json
+expect_exit 0 ada trash restore "$(json_get 'map(select(.kind == "app" and .name == "forum"))[0].id')"
+wait_for 60 "passthrough from the trash" passes_through 2
+expect_exit 0 ada apps destroy forum --purge --yes
+is_gone() { ! passes_through 2; }
+wait_for 60 "passthrough to end" is_gone
+expect_exit 0 admin backup restore --app forum
+wait_for 60 "passthrough from the backup" passes_through 2
+expect_exit 0 ada apps destroy forum --purge --yes
 
 step "a restore over the app first names what it opens again, and a skipped app keeps its removals"
 for name in removed taken; do expect_exit 0 ada domains remove "$name.example.org"; done

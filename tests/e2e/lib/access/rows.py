@@ -334,6 +334,8 @@ rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE", "name":
 rpc("Domains/Change", OWNER, NAMED | {"change": "DOMAIN_CHANGE_RESTORE", "name": "{domain}"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD_ROUTE", "name": "r." + DOMAIN, "path": "/admin",
                                        "password": PRIVATE + "-password"})
+rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD_ROUTE_OPTIONS", "name": "o." + DOMAIN,
+                                       "path": "/docs", "strip_prefix": True, "method": "DOMAIN_METHOD_NONE"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE_ROUTE", "name": "{domain}", "path": "/"})
 rpc("Domains/Change", ADMIN, {"change": "DOMAIN_CHANGE_ADD_ROUTE", "name": "dash.example.net", "dashboard": True,
                               "id": "{number}", "method": "DOMAIN_METHOD_CUSTOM", "certificate": "none"},
