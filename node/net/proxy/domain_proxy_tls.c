@@ -27,7 +27,8 @@ static const char defaults[] = "defaults streams\n"
 #define SET "  tcp-request content set-var"
 
 /* clang-format off */
-/* A name finds its domain as in domain_proxy_rules.c. */
+/* A name finds its domain as in domain_proxy_rules.c. HAProxy does not pause between its attempts
+ * at a Unix socket, so Lua waits for a node that restarts (haproxy_backends.c). */
 static const char rules[] =
     "  tcp-request inspect-delay 10s\n"
     SET "(txn.host) req.ssl_sni,lower,rtrim(.) if { req.ssl_sni -m found }\n"
@@ -41,6 +42,10 @@ static const char rules[] =
     "  use_backend passthrough if { var(txn.domain),field(6,:) -m len 1: }\n"
     "  default_backend https\n"
     "backend passthrough from streams\n"
+    ".if feature(LUA)\n"
+    "  tcp-request inspect-delay " HAPROXY_LEFT_S "s\n"
+    "  tcp-request content lua.await_passthrough\n"
+    ".endif\n"
     "  server node unix@" DOMAIN_PASSTHROUGH_SOCKET " send-proxy-v2 proxy-v2-options unique-id\n"
     "backend https from streams\n"
     "  server names " HTTPS_SOCKET " send-proxy-v2\n";

@@ -41,18 +41,24 @@ static const char compression[] =
                                                 "res.hdr(content-encoding) -m str streamed }\n"
                                                 ".endif\n";
 
-static const char script[] = "core.register_action('mark_stream', {'tcp-res'}, function(txn)\n"
-                             "  txn.http:res_set_header('content-encoding', 'streamed')\n"
-                             "end)\n"
-                             "core.register_action('await_node', {'http-req'}, function()\n"
-                             "  for _ = 1, 240 do\n"
-                             "    local probe = core.tcp()\n"
-                             "    local listens = probe:connect('unix@" PROXY_TARGETS_PROBE "')\n"
-                             "    probe:close()\n"
-                             "    if listens then return end\n"
-                             "    core.msleep(250)\n"
-                             "  end\n"
-                             "end)\n";
+static const char script[] =
+    "core.register_action('mark_stream', {'tcp-res'}, function(txn)\n"
+    "  txn.http:res_set_header('content-encoding', 'streamed')\n"
+    "end)\n"
+    "local function await(socket)\n"
+    "  return function()\n"
+    "    for _ = 1, 240 do\n"
+    "      local probe = core.tcp()\n"
+    "      local listens = probe:connect('unix@' .. socket)\n"
+    "      probe:close()\n"
+    "      if listens then return end\n"
+    "      core.msleep(250)\n"
+    "    end\n"
+    "  end\n"
+    "end\n"
+    "core.register_action('await_node', {'http-req'}, await('" PROXY_TARGETS_PROBE "'))\n"
+    "core.register_action('await_passthrough', {'tcp-req'}, "
+    "await('" DOMAIN_PASSTHROUGH_SOCKET "'))\n";
 
 /* Version 2.6 ignores this rule in a defaults section. The action crashes HAProxy if no response
  * has arrived, which the condition on the type rules out. */

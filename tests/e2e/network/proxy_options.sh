@@ -166,11 +166,16 @@ expect_text "$tmp/headers" "; Path=/a/b;"
 expect_status 200 http://docs.localhost/
 refuse_text "$tmp/headers" "set-cookie"
 
-step "other domains work while the node is down, and everything returns with it"
+step "passthrough waits while the node is down, other domains work, and everything returns with it"
 kill9_node one
 expect_status 200 https://example.com/ "${edges[@]}"
+curl -sSf -m 120 --noproxy '*' --connect-to "::127.0.0.1:$tls" "${own[@]}" https://loop.example.org/ >"$tmp/waited" &
+request=$!
+is_waiting() { [[ $(tell one "show sess") == *be=passthrough* ]]; }
+wait_for 30 "the connection to wait" is_waiting
 before=$(tell one "show info" | grep '^Pid')
 start
+wait "$request" || fail "the restart broke a connection"
 has_reloaded() { tell one "show info" >"$out" && grep -q '^Pid' "$out" && ! grep -qxF "$before" "$out"; }
 wait_for 60 "the new proxy" has_reloaded
 wait_for 60 "the proxy to know both replicas" has_two
