@@ -8,8 +8,8 @@
 
 #include "node/cluster/join/founding.h"
 #include "node/config/config.h"
-#include "node/net/carrier/control.h"
-#include "node/net/carrier/daemon.h"
+#include "node/net/private/control.h"
+#include "node/net/private/daemon.h"
 #include "node/node.h"
 #include "node/slice/accept_loss.h"
 #include "node/slice/check.h"

@@ -15,7 +15,7 @@
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "node/monitoring/monitor.h"
-#include "node/net/carrier/control.h"
+#include "node/net/private/control.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -1,5 +1,5 @@
 /*
- * carrier - tells this host's carrier (node/net/carrier/daemon.h) with which hosts it exchanges the
+ * carrier - tells this host's carrier (node/net/private/daemon.h) with which hosts it exchanges the
  * IP packets of routed replicas, and which addresses each host has. Shell; the loop's thread.
  *
  * Of two hosts, the one with the lower slice makes a key, offers it to the other node in

@@ -1,5 +1,5 @@
 /*
- * carrier_process - the node's hold on its carrier (node/net/carrier/daemon.h). It takes over the
+ * carrier_process - the node's hold on its carrier (node/net/private/daemon.h). It takes over the
  * carrier of the previous node, or starts one, and replaces one that exits or hangs. Shell; the
  * loop's thread.
  */
@@ -8,7 +8,7 @@
 
 #include <uv.h>
 
-#include "node/net/carrier/control.h"
+#include "node/net/private/control.h"
 #include "node/net/private/owners.h"
 
 struct carrier_process;

@@ -10,7 +10,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "node/net/carrier/forwarder.h"
+#include "node/net/private/forwarder.h"
 #include "node/net/private/packet.h"
 #include "proto/base/check.h"
 

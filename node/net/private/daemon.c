@@ -1,4 +1,4 @@
-#include "node/net/carrier/daemon.h"
+#include "node/net/private/daemon.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -9,7 +9,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "node/net/carrier/forwarder.h"
+#include "node/net/private/forwarder.h"
 #include "node/runtime/keeper/base/packet.h"
 #include "proto/base/check.h"
 

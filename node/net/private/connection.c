@@ -1,4 +1,4 @@
-#include "node/net/carrier/connection.h"
+#include "node/net/private/connection.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>

@@ -1,11 +1,11 @@
-#include "node/net/carrier/forwarder.h"
+#include "node/net/private/forwarder.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "node/net/carrier/connection.h"
+#include "node/net/private/connection.h"
 #include "node/net/private/flows.h"
 #include "proto/base/check.h"
 #include "proto/base/private_subnet.h"

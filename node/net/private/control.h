@@ -5,8 +5,8 @@
  * A node may find the carrier of another version. The greeting therefore never changes, and any
  * change of the other messages needs a new CARRIER_PROTOCOL.
  */
-#ifndef FLY_NODE_NET_CARRIER_CONTROL_H
-#define FLY_NODE_NET_CARRIER_CONTROL_H
+#ifndef FLY_NODE_NET_PRIVATE_CONTROL_H
+#define FLY_NODE_NET_PRIVATE_CONTROL_H
 
 #include <netinet/in.h>
 #include <stdbool.h>

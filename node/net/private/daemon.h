@@ -5,8 +5,8 @@
  *
  * Without a node, the carrier exits when its last connection ends, or after CARRIER_ALONE_MS.
  */
-#ifndef FLY_NODE_NET_CARRIER_DAEMON_H
-#define FLY_NODE_NET_CARRIER_DAEMON_H
+#ifndef FLY_NODE_NET_PRIVATE_DAEMON_H
+#define FLY_NODE_NET_PRIVATE_DAEMON_H
 
 /* Starts in the state directory. Standard input is the socket to the node. Returns the exit code.
  */

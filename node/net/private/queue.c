@@ -1,4 +1,4 @@
-#include "node/net/carrier/queue.h"
+#include "node/net/private/queue.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * queue - the frames that wait for one host, each behind its prefix (node/net/private/packet.h).
  * Pure, but for the heap.
  */
-#ifndef FLY_NODE_NET_CARRIER_QUEUE_H
-#define FLY_NODE_NET_CARRIER_QUEUE_H
+#ifndef FLY_NODE_NET_PRIVATE_QUEUE_H
+#define FLY_NODE_NET_PRIVATE_QUEUE_H
 
 #include "node/net/private/packet.h"
 

@@ -2,10 +2,10 @@
  * forwarder - moves packets between the router's device and the connections to other hosts. Like a
  * wire, it drops what it cannot deliver. Shell.
  */
-#ifndef FLY_NODE_NET_CARRIER_FORWARDER_H
-#define FLY_NODE_NET_CARRIER_FORWARDER_H
+#ifndef FLY_NODE_NET_PRIVATE_FORWARDER_H
+#define FLY_NODE_NET_PRIVATE_FORWARDER_H
 
-#include "node/net/carrier/control.h"
+#include "node/net/private/control.h"
 #include "node/runtime/keeper/base/loop.h"
 
 struct forwarder;

@@ -7,11 +7,11 @@
  *                              ◀─     CONNECTION_ANSWER, perhaps after the RPC server's preface
  *   TLS 1.3 with a pre-shared key, whose identity is the dialler's slice in decimal
  */
-#ifndef FLY_NODE_NET_CARRIER_CONNECTION_H
-#define FLY_NODE_NET_CARRIER_CONNECTION_H
+#ifndef FLY_NODE_NET_PRIVATE_CONNECTION_H
+#define FLY_NODE_NET_PRIVATE_CONNECTION_H
 
-#include "node/net/carrier/control.h"
-#include "node/net/carrier/queue.h"
+#include "node/net/private/control.h"
+#include "node/net/private/queue.h"
 
 #define CONNECTION_ANSWER "carrier ready\n"
 
