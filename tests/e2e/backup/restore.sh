@@ -122,6 +122,6 @@ expect_exit 0 fly machines --json
 machine=$(json_get '.[0].name')
 expect_exit 0 fly apps set shop --machine "$machine"
 expect_exit 0 fly ps shop --json
-expect_json 'map(select(.state == "started").machine) == [$machine, $machine]' --arg machine "$machine"
+expect_json 'map(select(.state == "started").machine) == [$machine, $machine, $machine]' --arg machine "$machine"
 wait_for 30 "the page on that machine" page_is 5 shop.localhost 7480 "v1 later"
 echo "$script: $(wc -l <"$tmp/before") orders before the backup, $(wc -l <"$tmp/acknowledged") in all"
