@@ -73,6 +73,24 @@ static bool is_up(const struct audit *a)
     return a->node->state == REMOVAL_LIVE || a->node->state == REMOVAL_DRAINED;
 }
 
+/* An edge asks only the nodes that run programs, so the silence of any other node proves nothing.
+ */
+bool removal_runs_programs(const struct removal_cluster *cluster, const struct removal_node *node)
+{
+    for (size_t i = 0; i < cluster->machine_count; i++) {
+        if (strcmp(cluster->machines[i]->slice, node->slice) == 0 &&
+            cluster->machines[i]->programs) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool lists_its_disk(const struct audit *a)
+{
+    return is_up(a) && removal_runs_programs(a->cluster, a->node);
+}
+
 /* --- the node's disk --- */
 
 static void add_snapshots(const struct audit *a, const char *owner, const char *volume)
@@ -114,12 +132,13 @@ static void audit_group(const struct audit *a, const Fly__V1__VolumeGroup *g, co
 {
     const bool has_copy = g->standby != NULL && g->standby->time_ms != 0;
     const bool is_standby = strcmp(g->standby_machine, a->node->name) == 0;
+    const bool is_stuck = g->slice == a->slice && (!lists_its_disk(a) || !g->reachable);
 
-    if (g->slice == a->slice && !is_up(a) && has_copy) {
+    if (is_stuck && has_copy) {
         losses_add(a->losses, "volume", g->owner, volume,
                    "the volume %s of the app %s: keep it with 'flyrpc volume promote %s'", volume,
                    g->app, volume);
-    } else if (g->slice == a->slice && !is_up(a)) {
+    } else if (is_stuck) {
         losses_add(a->losses, "volume", g->owner, volume,
                    "the volume %s of the app %s, which has no usable standby", volume, g->app);
     } else if (is_standby && !g->reachable) {
@@ -184,21 +203,38 @@ static void audit_trash(const struct audit *a)
     }
 }
 
+static bool is_other_live_host(const struct audit *a, uint32_t slice)
+{
+    const Fly__V1__ReplicasReply *store = a->cluster->store;
+
+    for (size_t i = 0; slice != a->slice && i < store->n_slices; i++) {
+        if (strtoul(store->slices[i]->slice, NULL, 16) == slice) {
+            const Fly__V1__Member *host = roster_find(a->cluster->members, store->slices[i]->node);
+            return host != NULL && member_lives(host);
+        }
+    }
+    return false;
+}
+
 static void audit_releases(const struct audit *a)
 {
     for (size_t i = 0; i < a->data->app_count; i++) {
         const Fly__V1__App *app = a->data->apps[i]->app;
-        bool is_elsewhere = app->current == NULL || app->n_keepers == 0;
+        bool is_here = false;
+        bool is_elsewhere = false;
         for (size_t k = 0; k < app->n_keepers; k++) {
-            is_elsewhere = is_elsewhere || app->keepers[k] != a->slice;
+            is_elsewhere = is_elsewhere || is_other_live_host(a, app->keepers[k]);
+            is_here = is_here || app->keepers[k] == a->slice;
         }
         for (size_t k = 0; k < app->n_slots; k++) {
-            is_elsewhere = is_elsewhere || app->slots[k]->slice != a->slice;
+            is_elsewhere = is_elsewhere || is_other_live_host(a, app->slots[k]->slice);
+            is_here = is_here || app->slots[k]->slice == a->slice;
         }
-        if (!is_elsewhere) {
-            losses_add(a->losses, "release", app->owner, app->name,
-                       "the live release of the app %s with its secrets, which no other host has",
-                       app->name);
+        if (app->current != NULL && is_here && !is_elsewhere) {
+            losses_add(
+                a->losses, "release", app->owner, app->name,
+                "the live release of the app %s with its secrets, which no other live host has",
+                app->name);
         }
     }
 }
@@ -331,11 +367,11 @@ enum fly_status removal_losses(const struct removal_cluster *cluster,
     if (a.slice != 0 && node->state != REMOVAL_LIVE) {
         audit_releases(&a);
     }
-    if (a.slice != 0 && node->state == REMOVAL_DOWN) {
+    if (a.slice != 0 && !lists_its_disk(&a)) {
         losses_add(out, "unchecked", NULL, NULL,
                    "whatever else %s has, such as snapshots, queues, and volumes that no app "
-                   "mounts: the node is down, so it cannot list them",
-                   node->name);
+                   "mounts: the node %s, so it cannot list them",
+                   node->name, is_up(&a) ? "runs no programs now" : "is down");
     }
     return FLY_OK;
 }

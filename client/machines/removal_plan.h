@@ -93,6 +93,8 @@ __attribute__((format(printf, 5, 6))) void losses_add(struct losses *losses, con
 enum fly_status removal_losses(const struct removal_cluster *cluster,
                                const struct removal_data *data, const struct removal_node *node,
                                struct losses *out, struct fly_error *error);
+/* False also for a moment after the edge or the node has started. */
+bool removal_runs_programs(const struct removal_cluster *cluster, const struct removal_node *node);
 /* Whether `name` has the form of a loss's name. */
 bool loss_name_ok(const char *name);
 

@@ -14,6 +14,7 @@
 enum {
     CALL_MS = 20000,
     SETTLE_MS = 60000,
+    HOST_MS = 8000,
     LINGER_MS = 10000, /* a host destroys a replaced replica, or sets a moved volume aside */
     CLEAR_MS = 180000, /* includes the lease of a replica with failover */
     PAUSE_MS = 500,
@@ -135,11 +136,27 @@ static enum fly_status find_node(struct removal *r, struct fly_error *error)
                : removal_find(&r->survey.cluster, r->word, &r->node, error);
 }
 
+/* An edge needs a moment to learn that a node runs programs. */
+static enum fly_status survey_with_host(struct removal *r, struct fly_error *error)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + HOST_MS;
+    const bool is_host = r->node.slice[0] != '\0' &&
+                         (r->node.state == REMOVAL_LIVE || r->node.state == REMOVAL_DRAINED);
+
+    do {
+        if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
+            return error->status;
+        }
+    } while (is_host && !removal_runs_programs(&r->survey.cluster, &r->node) &&
+             fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS));
+    return FLY_OK;
+}
+
 static enum fly_status find_losses(struct removal *r, struct fly_error *error)
 {
     struct survey *survey = &r->survey;
 
-    if (survey_cluster(survey, r->command, error) != FLY_OK ||
+    if (survey_with_host(r, error) != FLY_OK ||
         removal_check(&survey->cluster, &r->node, error) != FLY_OK ||
         survey_data(survey, r->command, r->node.slice, error) != FLY_OK) {
         return error->status;

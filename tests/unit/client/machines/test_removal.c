@@ -69,7 +69,7 @@ static void add_node(size_t i)
     w.replica[i] = (Fly__V1__Replica){.node = names[i], .up = true};
     w.holder[i] = (Fly__V1__KeyNode){
         .id = ids[i], .name = names[i], .alive = true, .admits = true, .has_ca_key = true};
-    w.machine[i] = (Fly__V1__Machine){.name = machines[i], .slice = tags[i]};
+    w.machine[i] = (Fly__V1__Machine){.name = machines[i], .slice = tags[i], .programs = true};
     w.member_list[i] = &w.member[i];
     w.slice_list[i] = &w.slice[i];
     w.home_list[i] = &w.home[i];
@@ -229,6 +229,9 @@ static void test_volumes(void **state)
     expect_node("gamma", REMOVAL_LIVE, "00000c");
     expect_losses(REMOVAL_LIVE, "");
     expect_losses(REMOVAL_DOWN, "unchecked");
+    w.machine[GAMMA].programs = false; /* its agent is down, so the edge has not asked it */
+    expect_losses(REMOVAL_LIVE, "unchecked");
+    w.machine[GAMMA].programs = true;
     ONLY(w.volumes, volumes, volume);
     expect_losses(REMOVAL_LIVE, "volume:ada/db");
     volume.apps = apps;
@@ -274,6 +277,8 @@ static void test_copies(void **state)
     group.slice = GAMMA_TAG;
     expect_losses(REMOVAL_DOWN, "volume:ada/db unchecked");
     expect_losses(REMOVAL_STOPPED, "");
+    group.reachable = false;
+    expect_losses(REMOVAL_LIVE, "volume:ada/db");
 }
 
 static void test_trash_backups_and_failover(void **state)
@@ -299,6 +304,26 @@ static void test_trash_backups_and_failover(void **state)
     expect_losses(REMOVAL_LIVE, "failover");
     w.store.n_replicas = 0; /* an external etcd */
     expect_losses(REMOVAL_LIVE, "");
+}
+
+static void test_releases(void **state)
+{
+    static uint32_t keepers[] = {0xb, GAMMA_TAG};
+    static Fly__V1__AppRelease release;
+    static Fly__V1__App app = {
+        .owner = "ada", .name = "shop", .current = &release, .keepers = keepers, .n_keepers = 2};
+    static const Fly__V1__AppStatus status = {.app = &app};
+    static const Fly__V1__AppStatus *const apps[] = {&status};
+
+    (void)state;
+    w.data.apps = apps;
+    w.data.app_count = 1;
+    expect_node("gamma", REMOVAL_LIVE, "00000c");
+    expect_losses(REMOVAL_DRAINED, "");
+    kill_node(BETA);
+    expect_losses(REMOVAL_DRAINED, "release:ada/shop");
+    app.n_keepers = 1;
+    expect_losses(REMOVAL_DRAINED, "");
 }
 
 static void test_slices(void **state)
@@ -328,6 +353,7 @@ int main(void)
         cmocka_unit_test_setup(test_volumes, set_up),
         cmocka_unit_test_setup(test_copies, set_up),
         cmocka_unit_test_setup(test_trash_backups_and_failover, set_up),
+        cmocka_unit_test_setup(test_releases, set_up),
         cmocka_unit_test_setup(test_slices, set_up)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
