@@ -136,10 +136,10 @@ expect_exit 0 flyrpc apps set shop --sticky
 expect_exit 0 flyrpc apps show shop --json
 stable=$(json_get .port_url)
 # Only then the replicas of the previous release are gone.
-has_two() { [ "$(tell one "show map sticky.map" | grep -cE '^0x[0-9a-f]+ c')" = 2 ]; }
+has_two() { [ "$(tell one "show map sticky.map" | awk '$2 ~ /^c[0-9]+-/ { print $3 }' | sort -u | wc -l)" = 2 ]; }
 wait_for 60 "the proxy to know both replicas" has_two
-for url in http://shop.localhost/ http://example.org/side/x https://loop.example.org/; do
-    expect_equal "$(replicas_of "$url" "${own[@]}")" 1 "the replicas behind $url"
+for url in http://shop.localhost/ http://example.org/admin https://loop.example.org/; do
+    expect_equal "$(replicas_of "$url" "${own[@]}" "${login[@]}")" 1 "the replicas behind $url"
 done
 expect_equal "$(curl -sS -H "Connection: close" "${stable}[1-6]" | jq -r .vm | sort -u | wc -l)" 1 "the stable port"
 expect_status 200 http://shop.localhost/ --interface 127.0.0.2 -c "$tmp/cookies"
