@@ -65,6 +65,20 @@ const char *ingress_reserved(const struct ingress *i, const char *name)
     return NULL;
 }
 
+const char *ingress_other(const struct ingress *i, const char *name, const char *subject)
+{
+    if (i == NULL || !i->config.haproxy.names.on) {
+        return NULL;
+    }
+    const struct named_vm *holder = names_holder(registry_names(i->config.registry), name);
+    const char *reserved = ingress_reserved(i, name);
+
+    if (reserved != NULL || holder == NULL || strcmp(holder->subject, subject) == 0) {
+        return reserved;
+    }
+    return holder->subject;
+}
+
 /* --- what HAProxy is to serve --- */
 
 struct found {

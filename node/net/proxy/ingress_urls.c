@@ -9,20 +9,6 @@
 #include "node/net/proxy/plan.h"
 #include "proto/base/check.h"
 
-const char *ingress_other(const struct ingress *i, const char *name, const char *subject)
-{
-    if (i == NULL || !i->config.haproxy.names.on) {
-        return NULL;
-    }
-    const struct named_vm *holder = names_holder(registry_names(i->config.registry), name);
-    const char *reserved = ingress_reserved(i, name);
-
-    if (reserved != NULL || holder == NULL || strcmp(holder->subject, subject) == 0) {
-        return reserved;
-    }
-    return holder->subject;
-}
-
 static void format_url(char *out, size_t max, bool tls, const char *name, const char *domain,
                        uint16_t port)
 {
