@@ -430,6 +430,13 @@ bool carrier_is_lost(const struct carrier *c, uint32_t tag)
     return host == NULL || host->lost;
 }
 
+bool carrier_is_linked(const struct carrier *c, uint32_t tag)
+{
+    const struct peer_host *host = find(c, tag);
+
+    return host != NULL && host->link == CARRIER_LINKED;
+}
+
 /* --- its life --- */
 
 bool carrier_has_device(const struct carrier *c)

@@ -50,5 +50,6 @@ int64_t carrier_deadline(const struct carrier *c);
 /* A stream may have something new. */
 void carrier_move(struct carrier *c);
 bool carrier_is_lost(const struct carrier *c, uint32_t tag);
+bool carrier_is_linked(const struct carrier *c, uint32_t tag);
 
 #endif

@@ -95,14 +95,17 @@ static bool has_vm_on(const struct names *names, const char *name, uint32_t slic
     return vm != NULL;
 }
 
-static bool knows_all_hosts(const struct tunnel_view *view, uint32_t tag)
+/* A host whose carrier is connected is up, although its node may be restarting too. */
+static bool knows_all_hosts(const struct private_network *p, const struct tunnel_view *view,
+                            int64_t age_ms)
 {
     const Fly__V1__App *app = NULL;
 
     for (size_t i = 0; (app = view->app_at(view->user, i)) != NULL; i++) {
         for (size_t k = 0; app->n_addresses > 0 && k < app->n_slots; k++) {
             const Fly__V1__AppSlot *slot = app->slots[k];
-            if (slot->slice != tag && app_slot_in(slot, SLOTS_RUNNING) &&
+            if (slot->slice != p->config.node.tag && app_slot_in(slot, SLOTS_RUNNING) &&
+                (age_ms < ABSENT_HOSTS_MS || carrier_is_linked(p->carrier, slot->slice)) &&
                 !has_vm_on(view->names, app->name, slot->slice)) {
                 return false;
             }
@@ -117,8 +120,7 @@ static bool is_complete(const struct private_network *p, const struct tunnel_vie
     const int64_t age_ms = now_ms - p->began_ms;
 
     return age_ms >= LISTS_MS ||
-           (registry_complete(p->config.node.registry) &&
-            (age_ms >= ABSENT_HOSTS_MS || knows_all_hosts(view, p->config.node.tag)));
+           (registry_complete(p->config.node.registry) && knows_all_hosts(p, view, age_ms));
 }
 
 static bool is_lost(const void *carrier, uint32_t tag)
