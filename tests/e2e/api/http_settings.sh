@@ -115,10 +115,10 @@ shows config '.processes[0].options["stop-timeout"] == "1s"'
 dash GET "$app"
 expect_json '.processes[0].reserved_millicores == 0'
 admin=$(flyrpc token create --state "$tmp/a/state" --subject root --scope admin)
-for body in '{}' '{"automatic_ports":"some"}'; do
-    FLYRPC_TOKEN=$admin dash PUT /v1/audience --json "$body"
-    http_error 400 INVALID_ARGUMENT
-done
+FLYRPC_TOKEN=$admin dash PUT /v1/audience --json '{}'
+http_error 400 INVALID_ARGUMENT
+FLYRPC_TOKEN=$admin dash PUT /v1/audience --json '{"automatic_ports":"some"}'
+http_error 400 INVALID_SPEC
 FLYRPC_TOKEN=$admin dash PUT /v1/audience --json '{"automatic_ports":"lan"}'
 dash GET /v1/audience
 expect_json '.automatic_ports == "lan"'
