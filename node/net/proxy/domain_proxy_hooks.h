@@ -21,7 +21,7 @@ enum fly_status domain_proxy_write(struct domain_proxy *d, int dir, const struct
                                    const struct haproxy_listeners *listeners,
                                    struct fly_error *error);
 /* Before the frontend `names`: the sections for TLS passthrough. */
-void domain_proxy_put_sections(const struct domain_proxy *d, FILE *file);
+void domain_proxy_put_sections(const struct domain_proxy *d, uint32_t connections_max, FILE *file);
 /* In the frontend `names`: the HTTPS listener, and the rules that read a trusted proxy's headers.
  */
 void domain_proxy_put_first(const struct domain_proxy *d, FILE *file);

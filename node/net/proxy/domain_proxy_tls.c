@@ -51,7 +51,7 @@ static const char rules[] =
     "  server names " HTTPS_SOCKET " send-proxy-v2\n";
 /* clang-format on */
 
-void domain_proxy_put_sections(const struct domain_proxy *d, FILE *file)
+void domain_proxy_put_sections(const struct domain_proxy *d, uint32_t connections_max, FILE *file)
 {
     const struct node_config *settings = d->config->settings;
     char address[CONFIG_ADDRESS_TEXT_SIZE];
@@ -65,7 +65,7 @@ void domain_proxy_put_sections(const struct domain_proxy *d, FILE *file)
     (void)fprintf(file,
                   "frontend tls from streams\n  bind %s\n"
                   "  tcp-request connection reject if { fe_conn gt %u }\n",
-                  address, haproxy_connections_max() / 2);
+                  address, connections_max / 2);
     if (settings->trusted_proxies[0] != '\0' && strcmp(settings->proxy_protocol, "on") == 0) {
         (void)fputs("  tcp-request connection expect-proxy layer4 if " DOMAIN_TRUSTED "\n", file);
     }

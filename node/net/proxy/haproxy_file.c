@@ -255,7 +255,7 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         haproxy_put_hosts(file, c);
     }
     if (c->names.on) {
-        domain_proxy_put_sections(layout->domains, file);
+        domain_proxy_put_sections(layout->domains, haproxy_connections_max(), file);
         begin_frontend(file, "names");
         for (size_t i = 0; i < layout->listeners.count; i++) {
             write_bind(file, &layout->listeners.addresses[i], "");
