@@ -238,7 +238,7 @@ for name in eleven twelve; do
 done
 
 step "after a destroy, another user gets the name and nothing else"
-expect_exit 0 flyrpc apps destroy shop --yes
+expect_exit 0 flyrpc apps destroy shop --yes --purge # the trash would hold the name
 FLYRPC_TOKEN=$(token_for eve)
 git init -q -b master "$tmp/other"
 cd "$tmp/other" || fail "no repository"
