@@ -1,6 +1,6 @@
 #!/bin/bash
 # The proxy reaches a routed replica's ports through the router, and nobody else does. Without that path, it falls back
-# to the keeper and the node. FLYNODE_OUTBOUND=nat runs it with NAT. Root only.
+# to the keeper and the node. Root only.
 # Labels: slow no-asan cost=30
 # shellcheck disable=SC2016
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
