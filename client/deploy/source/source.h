@@ -13,8 +13,6 @@
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 
-#define DEPLOY_PUSH_ORIGIN "a git push"
-
 enum deploy_kind { DEPLOY_FOLDER, DEPLOY_IMAGE };
 
 struct deploy_source {

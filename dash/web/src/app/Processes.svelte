@@ -56,8 +56,7 @@
             <li data-vm={replica.id}>
               <span class="tag"><Shape tone={replica.healthy ? 'ok' : replica.state.startsWith('fail') ? 'bad' : replica.state === 'stopped' ? 'idle' : 'busy'} />{replica.healthy ? 'healthy' : replica.cause ? `${replica.state}: ${replica.cause}` : replica.state}</span>
               <a class="name" href="/vm/{replica.id}">{replica.machine} <span class="mono muted small">{replica.id}</span></a>
-              {#if replica.release !== page.detail?.release}<span class="muted small numbers">release {replica.release}</span>{/if}
-              {#if replica.restarts > 0}<span class="muted small numbers">{plural(replica.restarts, 'restart')}</span>{/if}
+              <span class="muted small numbers">release {replica.release}{replica.restarts > 0 ? `, ${plural(replica.restarts, 'restart')}` : ''}</span>
             </li>
           {:else}
             <li class="muted">No replicas</li>
@@ -83,7 +82,7 @@
 <style>
   .replicas {
     display: grid;
-    flex: 1.3 1 13rem;
+    flex: 1.3 1 0;
     gap: var(--s1);
     min-width: 0;
   }

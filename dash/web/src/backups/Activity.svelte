@@ -2,7 +2,6 @@
 <script lang="ts">
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
-  import Steps from '../parts/Steps.svelte'
   import { activity } from './jobs.svelte'
 
   let panel: HTMLElement | undefined = $state()
@@ -28,7 +27,11 @@
       </p>
       {#if activity.running}<button type="button" class="button slim" onclick={() => cancelling.open()} data-cancel>Cancel…</button>{/if}
     </div>
-    <Steps said={activity.lines} state={outcome} error={activity.error} results />
+    {#if activity.lines.length > 0}
+      <ul class="small">
+        {#each activity.lines as line, i (i)}<li class={line.startsWith('warning: ') ? 'note warn' : 'muted'}>{line}</li>{/each}
+      </ul>
+    {/if}
   </section>
 {/if}
 
@@ -58,5 +61,9 @@
   }
   strong {
     font-weight: 600;
+  }
+  ul {
+    display: grid;
+    gap: 2px;
   }
 </style>

@@ -15,7 +15,6 @@ export type View =
   | 'useless'
   | 'work'
   | 'settings'
-  | 'users'
   | 'backups'
   | 'trash'
   | 'vm'
@@ -28,26 +27,24 @@ export interface Place {
   readonly title: string
 }
 
-/** The menu, in the order of the keys 1 to 9: first the user's work, and from `INSIDE` on what carries it. */
+/** In the order of the keys 1 to 9. */
 export const PLACES: readonly Place[] = [
   { view: 'overview', path: '/', title: 'Overview' },
   { view: 'apps', path: '/apps', title: 'Apps' },
-  { view: 'backups', path: '/backups', title: 'Data and backups' },
-  { view: 'machines', path: '/machines', title: 'Machines' },
-  { view: 'users', path: '/users', title: 'Users' },
-  { view: 'settings', path: '/settings', title: 'Settings' },
   { view: 'vms', path: '/vms', title: 'VMs' },
+  { view: 'machines', path: '/machines', title: 'Machines' },
   { view: 'members', path: '/members', title: 'Members' },
   { view: 'history', path: '/history', title: 'History' },
-  { view: 'work', path: '/work', title: 'Queues' },
   { view: 'useless', path: '/useless', title: 'Useless machine' },
+  { view: 'work', path: '/work', title: 'Queues' },
+  { view: 'settings', path: '/settings', title: 'Settings' },
 ]
-export const INSIDE: View = 'vms'
 
 /** Also those that have no entry in the menu. */
 export const PAGES: readonly Place[] = [
   ...PLACES,
   { view: 'deploy', path: '/deploy', title: 'Deploy an app' },
+  { view: 'backups', path: '/backups', title: 'Backups' },
   { view: 'trash', path: '/trash', title: 'Trash' },
 ]
 

@@ -83,7 +83,7 @@
     width: 130px;
   }
   .size {
-    width: 164px;
+    width: 142px;
   }
   .age {
     width: 68px;

@@ -51,21 +51,18 @@
     )
   })
 
-  /** The view has ended, and with it `filter`. */
-  let gone = false
-
   // an answer counts while the list still has the filter, and the end, that it was asked for
   async function load(before: string): Promise<void> {
     const asked = filter
     waits++
     try {
       const page = mayRead ? await history({ before, ...asked }) : { changes: heard(live.changes, asked), next: '' }
-      if (!gone && asked === filter && (before === '' || before === list.next)) {
+      if (asked === filter && (before === '' || before === list.next)) {
         list = before === '' ? renewed(list, page) : extended(list, page)
         error = null
       }
     } catch (thrown) {
-      if (!gone && asked === filter) {
+      if (asked === filter) {
         error = thrown instanceof ApiError ? thrown : new ApiError(0, 'ERROR', String(thrown), '', false, 0)
       }
     }
@@ -95,10 +92,7 @@
       timer ||= window.setTimeout(renew, CALM_MS)
     }
   })
-  onMount(() => () => {
-    gone = true
-    window.clearTimeout(timer)
-  })
+  onMount(() => () => window.clearTimeout(timer))
 </script>
 
 <div class="head">

@@ -106,7 +106,7 @@
 
 <style>
   .room {
-    margin-top: var(--s5);
+    margin-top: var(--s6);
   }
   .sums {
     margin-top: var(--s5);
