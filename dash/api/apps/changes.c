@@ -161,6 +161,11 @@ static void waiter_accept(struct waiter *waiter, struct http_call *call, const s
 static void on_polled(struct task *task)
 {
     struct waiter *waiter = task->user;
+
+    if (task->stopped && task->status != FLY_OK) { /* changes_destroy answers the waiter */
+        task_destroy(task);
+        return;
+    }
     struct http_call *call = http_find(task->api->server, waiter->call);
     json_t *progress = call != NULL ? progress_in(task, call) : NULL;
 
