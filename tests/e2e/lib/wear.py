@@ -12,7 +12,7 @@ from pathlib import Path
 
 # The share and the kB by which a peak may exceed those of the quarters before.
 TOLERANCES = {
-    "node_memory": (0, 1024),  # the events for watches are still far from their limit, and add about 1 kB per deploy
+    "node_memory": (0, 1024),  # it rises and falls by about half of that
     "state": (0, 1024),  # HAProxy's log grows to 1 MB, and is then emptied
     "etcd_memory": (0.15, 0),  # it depends on the garbage collector
     "etcd_database": (0.1, 1024),  # it grows until the next compaction
