@@ -20,8 +20,7 @@ COMMAND("add", command_add, "Add a PostgreSQL, MariaDB or Redis database to an a
         "postgres --to shop")
 COMMAND("protect", command_protect, "Make an app survive the loss of a host", "shop")
 COMMAND("backup", command_backup, "Back up and restore volumes, apps or the whole cluster", NULL)
-COMMAND("machines", command_machines, "List machines, add one over SSH, or upgrade them all",
-        "--region SIN")
+COMMAND("machines", command_machines, "List, add, remove or upgrade machines", "--region SIN")
 COMMAND("regions", command_regions, "List regions with their machines and free capacity", NULL)
 COMMAND("launch", command_launch, "Launch a VM (a container) and run a program in it",
         "--region SIN --memory 6 --cores 4 -- sleep 60")

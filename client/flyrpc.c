@@ -4,6 +4,7 @@
  * Exit codes: client/lib/output/exits.h. An interrupt ends the call under way; the command then
  * says what is known about it and leaves with 130.
  */
+#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@
 #include "client/worker/command_line.h"
 #include "client/worker/credential.h"
 #include "client/worker/curl.h"
+#include "client/worker/fetch_image.h"
 #include "client/worker/order.h"
 #include "client/worker/worker.h"
 #include "client/workload/variables.h"
@@ -97,6 +99,12 @@ static int run_app_order(Fly__Worker__Order *order, int argc, char **argv)
     const bool is_request = order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY;
 
     kept = order;
+    if (is_request && order->deploy->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_FETCH_IMAGE) {
+        const int download = fcntl(EDGE_WORKER_ARCHIVE_FD, F_DUPFD_CLOEXEC, 0);
+        worker_enter(""); /* closes the original */
+        begin(argc, argv);
+        return worker_fetch_image(order->deploy, download);
+    }
     variables_take_secrets_literally();
     worker_enter(is_request && kept->deploy->git_push ? kept->deploy->branch : "");
     if (order->job_case == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {

@@ -91,13 +91,13 @@ packages_install() {
     packages_add "${missing[@]}"
 }
 
-# packages_add NAME... - installs them; needs root
+# packages_add NAME... - installs them, with apt's options in the array packages_options; needs root
 packages_add() {
     say "installing $# packages: $*"
     export DEBIAN_FRONTEND=noninteractive
     packages_refresh
-    apt-get install -q -y --no-install-recommends -o Dpkg::Options::=--force-confold "$@" </dev/null >&2 ||
-        die "apt-get install failed: see above"
+    apt-get install -q -y --no-install-recommends -o Dpkg::Options::=--force-confold "${packages_options[@]}" "$@" \
+        </dev/null >&2 || die "apt-get install failed: see above"
 }
 
 # packages_try SECTION... - the same, for what can be done without

@@ -127,6 +127,10 @@ def openapi(rows: list[Row], text: str) -> str:
     schemas["SettingsRequest"]["properties"] = {
         "process": {"type": "string", "description": "The process or service to change. Default: the main one."},
         **{row["api_name"]: deploy[row["api_name"]] for row in taken if "set" not in row["program"]["refusals"]}}
+    settings = schemas["SettingsRequest"]["properties"]
+    for name in ("cores", "memory_mb"):
+        settings[name] = {"oneOf": [settings[name], {"type": "string", "pattern": "^shared"}],
+                          "description": "A text ends the reservation, as `shared` does on the command line."}
     return json.dumps(document, indent=2, ensure_ascii=False) + "\n"
 
 

@@ -88,6 +88,7 @@ struct gossip_meta {
     /* Other nodes reach its VMs there, over TLS; 0: at their own ports alone. Only told with a key
      * above. */
     uint16_t names_port;
+    bool serves_routes; /* there they also reach the ports of routed replicas that domains name */
     /* Of the etcd that nodes run themselves (node/cluster/managed_etcd/council.h). */
     bool may_sit;       /* it has the program, and would have a member */
     bool logs_together; /* logs belong there, else at home: who leads the root slice decides */
@@ -101,6 +102,7 @@ struct gossip_meta {
     bool etcd_too_old;  /* the other members have refused its etcd's version */
     bool disk_failed;   /* its disk returns I/O errors, so it runs no replicas */
     bool disk_full;     /* its state directory has no room, so it cannot store a record */
+    bool unconfined;    /* its kernel has no Landlock, so its workers run without a sandbox */
     uint8_t clock_jump; /* enum timeline_jump */
     struct gossip_keys keys;
     uint16_t store_choice; /* the latest `flyrpc store local` or `together`; 0: none */

@@ -14,6 +14,7 @@ enum {
     META_DISK_FULL = 1 << 4,
     META_CLOCK_JUMP_SHIFT = 5,
     META_CLOCK_JUMP_MASK = 3,
+    META_UNCONFINED = 1 << 7,
     META_EXTENSION_SIZE = 3,
     META_MAY_SIT = 1 << 0, /* of the bits about seats */
     META_LOGS_TOGETHER = 1 << 1,
@@ -25,6 +26,7 @@ enum {
     META_MEMBER_LEARNS = 1 << 3,
     META_SUSPENDS = 1 << 4,
     META_ETCD_TOO_OLD = 1 << 5,
+    META_SERVES_ROUTES = 1 << 7, /* counts without a seat, too */
     META_KEYS_SIZE = 9,
 };
 
@@ -63,7 +65,7 @@ static bool has_seat(const struct gossip_meta *m)
 void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
 {
     const bool has_keys = m->keys.trust != 0 || m->store_choice != 0;
-    const bool is_long = has_seat(m) || has_keys;
+    const bool is_long = has_seat(m) || has_keys || m->serves_routes;
 
     fly_put_bytes(w, m->address.ip, sizeof m->address.ip);
     fly_put_u16(w, m->address.port);
@@ -80,7 +82,7 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
     }
     fly_put_string8(w, m->note);
     const int faults = (m->disk_failed ? META_DISK_FAILED : 0) |
-                       (m->disk_full ? META_DISK_FULL : 0) |
+                       (m->disk_full ? META_DISK_FULL : 0) | (m->unconfined ? META_UNCONFINED : 0) |
                        (m->clock_jump & META_CLOCK_JUMP_MASK) << META_CLOCK_JUMP_SHIFT;
     if (m->http_port != 0 || m->runs || m->nng_port != 0 || m->shares || faults != 0 || is_long) {
         fly_put_u16(w, m->http_port);
@@ -107,8 +109,9 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
         (m->member_fails ? META_MEMBER_FAILS : 0) | (m->hands_over ? META_HANDS_OVER : 0) |
         (m->log_at_home ? META_LOG_AT_HOME : 0) | (m->member_learns ? META_MEMBER_LEARNS : 0) |
         (m->suspends ? META_SUSPENDS : 0) | (m->etcd_too_old ? META_ETCD_TOO_OLD : 0);
-    if (has_keys || (has_seat(m) && passing != 0)) {
-        fly_put_u8(w, has_seat(m) ? (uint8_t)passing : 0);
+    if (has_keys || m->serves_routes || (has_seat(m) && passing != 0)) {
+        fly_put_u8(w, (uint8_t)((has_seat(m) ? passing : 0) |
+                                (m->serves_routes ? META_SERVES_ROUTES : 0)));
     }
     if (has_keys) {
         fly_put_u32(w, m->keys.trust);
@@ -164,6 +167,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->shares = (bits & META_SHARES) != 0;
         m->disk_failed = (bits & META_DISK_FAILED) != 0;
         m->disk_full = (bits & META_DISK_FULL) != 0;
+        m->unconfined = (bits & META_UNCONFINED) != 0;
         m->clock_jump = bits >> META_CLOCK_JUMP_SHIFT & META_CLOCK_JUMP_MASK;
         m->nng_port = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0; /* the rest is newer */
     }
@@ -178,6 +182,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->sync_ms = (uint16_t)((bits >> META_SYNC_SHIFT) * GOSSIP_SYNC_STEP_MS);
         m->seat = fly_get_u32(r);
         bits = fly_reader_left(r) > 0 ? fly_get_u8(r) : 0;
+        m->serves_routes = (bits & META_SERVES_ROUTES) != 0;
         bits = has_seat(m) ? bits : 0;
         m->member_fails = (bits & META_MEMBER_FAILS) != 0;
         m->hands_over = (bits & META_HANDS_OVER) != 0;

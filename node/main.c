@@ -8,7 +8,8 @@
 
 #include "node/cluster/join/founding.h"
 #include "node/config/config.h"
-#include "node/net/ports/holder.h"
+#include "node/net/private/control.h"
+#include "node/net/private/daemon.h"
 #include "node/node.h"
 #include "node/slice/accept_loss.h"
 #include "node/slice/check.h"
@@ -378,8 +379,8 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0) {
         return run_version(argc, argv);
     }
-    if (strcmp(argv[1], HOLDER_COMMAND) == 0) {
-        return holder_main();
+    if (strcmp(argv[1], CARRIER_COMMAND) == 0) {
+        return carrier_daemon_main();
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
         if (strcmp(argv[1], commands[i].name) == 0) {

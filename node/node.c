@@ -388,6 +388,9 @@ static enum fly_status find_address(struct node *n, struct config_run *run, stru
     const enum fly_status status =
         own_address_wait(run, &n->identity.settings.found, &advertised, ADDRESS_MS, error);
 
+    if (status != FLY_OK) {
+        node_keys_report_lost_address(n);
+    }
     if (status != FLY_OK || run->loopback) {
         return status;
     }

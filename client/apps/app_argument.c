@@ -1,11 +1,14 @@
 #include "client/apps/app_argument.h"
 
+#include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/apps/app_calls.h"
 #include "client/apps/app_directory.h"
+#include "client/lib/config/context.h"
 #include "proto/base/id.h"
 
 /* What the current directory says. It is static because a refusal ends the process. */
@@ -93,6 +96,23 @@ static const char *choose_marked(struct command *command)
     return name;
 }
 
+/* Says only what the user cannot see from the prompt: another name, or one of several clusters. */
+static void say_choice(const struct command *command, const char *name, bool was_deployed)
+{
+    static char contexts[CONTEXTS_MAX][CONTEXT_NAME_SIZE];
+    const char *context = context_names(contexts) > 1 ? command->settings.context : "";
+    char directory[PATH_MAX];
+
+    if (context[0] == '\0' && getcwd(directory, sizeof directory) != NULL &&
+        strcmp(basename(directory), name) == 0) {
+        return;
+    }
+    command_say(command, "using the app %s%s%s, which %s", name,
+                context[0] != '\0' ? " in the context " : "", context,
+                was_deployed ? "was deployed from this directory"
+                             : "this directory's configuration file names");
+}
+
 /* NULL: the directory names no app. */
 static const char *choose(struct command *command)
 {
@@ -113,11 +133,7 @@ static const char *choose(struct command *command)
                "context list'");
     }
     const char *name = was_deployed ? choose_marked(command) : choose_named(cluster);
-    const char *context = command->settings.context;
-    command_say(command, "using the app %s%s%s, which %s", name,
-                context[0] != '\0' ? " in the context " : "", context,
-                was_deployed ? "was deployed from this directory"
-                             : "this directory's configuration file names");
+    say_choice(command, name, was_deployed);
     return name;
 }
 

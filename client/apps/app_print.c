@@ -218,11 +218,21 @@ static void put_settings(const Fly__V1__App *app)
             (void)snprintf(line, sizeof line, "%s runs only on %s", p->name, p->machine);
             command_put_line("machine", line);
         }
+        if (p->sticky) {
+            (void)snprintf(line, sizeof line, "each visitor stays with one replica of %s", p->name);
+            command_put_line("sticky", line);
+        }
     }
     if (app->follow != NULL) {
         (void)snprintf(line, sizeof line, "%s %s", app->follow->url, app->follow->branch);
         command_put_line("follows", line);
     }
+}
+
+static void put_progress(const Fly__V1__App *app)
+{
+    char line[RPC_TEXT_SIZE];
+
     if (app->follow != NULL && app->follow->failure[0] != '\0') {
         (void)snprintf(line, sizeof line, "commit %.7s was not deployed: %s", app->follow->commit,
                        app->follow->failure);
@@ -336,12 +346,6 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         command_put_line("address", "none: the app is private");
     }
     app_put_addresses(command, status, address);
-    json_t *audiences = shape_audiences(status, shape_app_release(app));
-    app_put_audiences(audiences);
-    json_decref(audiences);
-    if (app->public_ports) {
-        command_put_line("public", "yes: the cluster does not limit its automatic ports");
-    }
     if (app->n_history > 0 && app->history[0]->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED &&
         app->history[0]->warning[0] != '\0') {
         command_put_line("warning", app->history[0]->warning);
@@ -354,8 +358,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
             command_put_line("warning", status->health->problems[i]->text);
         }
     }
-    put_network(app);
-    put_settings(app);
+    put_progress(app);
     app_databases_put(status);
     put_survival(status);
     for (size_t i = 0; i < app->n_superseded; i++) {
@@ -371,6 +374,15 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         (void)putchar('\n');
         put_replicas(&status, 1, has_routed_replica(status));
     }
+    (void)putchar('\n');
+    json_t *audiences = shape_audiences(status, shape_app_release(app));
+    app_put_audiences(audiences);
+    json_decref(audiences);
+    if (app->public_ports) {
+        command_put_line("public", "yes: the cluster does not limit its automatic ports");
+    }
+    put_network(app);
+    put_settings(app);
     if (app->n_history > 0) {
         (void)putchar('\n');
         put_events(app);

@@ -219,19 +219,24 @@ repository_backup(struct backup_job *job, const struct backup_catalog *catalog, 
 
 /* --- reading --- */
 
-/* Only the stored manifest keeps the two lists apart. */
+/* Only the stored manifest keeps the three lists apart. */
 static void join_domains(struct backup_job *job, Fly__V1__BackupManifest *m)
 {
-    const size_t count = m->n_domains + m->n_routed_domains;
+    const size_t count = m->n_domains + m->n_routed_domains + m->n_option_domains;
     Fly__V1__DomainRecord **all =
         (Fly__V1__DomainRecord **)backup_alloc(job, (count + 1) * sizeof(void *));
 
-    for (size_t i = 0; i < count; i++) {
-        all[i] = i < m->n_domains ? m->domains[i] : m->routed_domains[i - m->n_domains];
+    for (size_t i = 0; i < m->n_domains; i++) {
+        all[i] = m->domains[i];
+    }
+    for (size_t i = 0; i < m->n_routed_domains; i++) {
+        all[m->n_domains++] = m->routed_domains[i];
+    }
+    for (size_t i = 0; i < m->n_option_domains; i++) {
+        all[m->n_domains++] = m->option_domains[i];
     }
     m->domains = all;
-    m->n_domains = count;
-    m->n_routed_domains = 0;
+    m->n_routed_domains = m->n_option_domains = 0;
 }
 
 Fly__V1__BackupManifest *repository_read_manifest(struct backup_job *job, const char *id)

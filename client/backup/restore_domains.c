@@ -35,14 +35,19 @@ static bool is_skipped(const struct restoring *r, const Fly__V1__DomainRecord *d
     return r->job->request->skip_existing && restore_find_planned(r, &app) == NULL;
 }
 
-static bool has_open_path(const Fly__V1__DomainRecord *domain)
+static const char *describe_access(const Fly__V1__DomainRecord *domain)
 {
+    bool is_open = domain->n_routes == 0;
+    bool has_exempt_path = false;
+
     for (size_t i = 0; i < domain->n_routes; i++) {
-        if (domain->routes[i]->user[0] == '\0') {
-            return true;
-        }
+        is_open = is_open || domain->routes[i]->user[0] == '\0';
+        has_exempt_path = has_exempt_path || domain->routes[i]->n_exempt_paths > 0;
     }
-    return domain->n_routes == 0;
+    if (is_open) {
+        return "without a password";
+    }
+    return has_exempt_path ? "with its password and its exempt paths" : "with its password";
 }
 
 /* NULL: there is nothing to say. */
@@ -71,8 +76,7 @@ static const char *describe_outcome(const struct restoring *r, Fly__V1__DomainRe
         return backup_text(job, "the domain %s of %s stays removed", name, whose);
     }
     const char *text =
-        backup_text(job, "%s gets the domain %s again, %s", whose, name,
-                    has_open_path(domain) ? "without a password" : "with its password");
+        backup_text(job, "%s gets the domain %s again, %s", whose, name, describe_access(domain));
     return reply->was_removed
                ? backup_text(job,
                              "warning: %s, although it was removed after the backup: "

@@ -11,6 +11,7 @@
 #include "client/lib/output/shape_backup.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/proxy_options.h"
 
 enum { READ_ALL_BYTES = 1 << 30, ALWAYS_READ_BYTES = 32 << 20, SUBSETS = 7 };
 
@@ -90,9 +91,12 @@ static void take_domains(struct backup_job *job, Fly__V1__BackupManifest *m)
 
     m->domains = (Fly__V1__DomainRecord **)backup_alloc(job, size);
     m->routed_domains = (Fly__V1__DomainRecord **)backup_alloc(job, size);
+    m->option_domains = (Fly__V1__DomainRecord **)backup_alloc(job, size);
     for (size_t i = 0; i < job->order->n_domains; i++) {
         Fly__V1__DomainRecord *r = job->order->domains[i];
-        if (r->n_routes > 0) {
+        if (domain_has_proxy_options(r)) {
+            m->option_domains[m->n_option_domains++] = r;
+        } else if (r->n_routes > 0) {
             m->routed_domains[m->n_routed_domains++] = r;
         } else {
             m->domains[m->n_domains++] = r;

@@ -5,7 +5,7 @@
 
 #include "fly/v1/admin.rpc.h"
 
-static bool is_below(const char *version, unsigned software)
+bool version_is_below(const char *version, unsigned software)
 {
     return strncmp(version, "0.", 2) == 0 && strtoul(version + 2, NULL, 10) < software >> 8;
 }
@@ -22,12 +22,12 @@ static bool has_older(struct command *command, unsigned software, bool otherwise
         old = false;
         for (size_t i = 0; i < told->n_members; i++) {
             old = old || (told->members[i]->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT &&
-                          is_below(told->members[i]->version_text, software));
+                          version_is_below(told->members[i]->version_text, software));
         }
     }
     rpc_reply_fini(&reply);
-    return old ||
-           (command->session.hello != NULL && is_below(command->session.hello->version, software));
+    return old || (command->session.hello != NULL &&
+                   version_is_below(command->session.hello->version, software));
 }
 
 bool cluster_version_below(struct command *command, unsigned software)

@@ -39,9 +39,10 @@ struct command_spec {
     const char *usual;    /* likewise */
     int words_min;        /* arguments that are not options */
     int words_max;
-    bool local;    /* talks to no edge: no --addr, --token, --timeout */
-    bool program;  /* takes a program with its arguments behind -- */
-    bool over_nng; /* reaches the edge through libnng, unless that is turned off */
+    bool local;        /* talks to no edge: no --addr, --token, --timeout */
+    bool program;      /* takes a program with its arguments behind -- */
+    bool bare_program; /* … or, as with Docker, right behind the app */
+    bool over_nng;     /* reaches the edge through libnng, unless that is turned off */
     const struct argp_option *options; /* of its own; may be NULL */
     /* Takes one of `options` into `user`. May call command_usage. */
     void (*take)(int key, const char *value, void *user);

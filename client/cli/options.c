@@ -287,9 +287,12 @@ void command_begin(struct command *command, const struct command_spec *spec, int
     *command = (struct command){.name = spec->name, .timeout_ms = TIMEOUT_DEFAULT_MS};
     int end = usage_check(spec, tables, FLY_ARRAY_COUNT(tables), argc, argv);
     if (spec->program && end < argc) {
-        command->program = argv + end + 1;
-        command->program_count = (size_t)(argc - end - 1);
-        argv[end] = NULL;
+        const int first = strcmp(argv[end], "--") == 0 ? end + 1 : end;
+        command->program = argv + first;
+        command->program_count = (size_t)(argc - first);
+        if (first > end) {
+            argv[end] = NULL;
+        }
         argc = end;
     }
     const char *app = parse_line(command, spec, argc, argv);

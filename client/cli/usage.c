@@ -225,6 +225,22 @@ static char *translate(const struct known *known, char *word)
     return other != NULL && other->meant != NULL ? (char *)(uintptr_t)other->meant : word;
 }
 
+static bool has_separator(int argc, char **argv)
+{
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "--") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_app_option(const char *word)
+{
+    return strncmp(word, "-a", 2) == 0 ||
+           (strcspn(word, "=") == 5 && strncmp(word, "--app", 5) == 0);
+}
+
 int usage_check(const struct command_spec *spec, const struct argp_option *const *tables,
                 size_t table_count, int argc, char **argv)
 {
@@ -234,6 +250,7 @@ int usage_check(const struct command_spec *spec, const struct argp_option *const
         {.name = "version"},
         {0}};
     struct known known = {.letters = "jh?V"};
+    bool has_app = false;
     int words = 0;
     int i = 1;
 
@@ -248,12 +265,17 @@ int usage_check(const struct command_spec *spec, const struct argp_option *const
     }
     for (; i < argc && strcmp(argv[i], "--") != 0; i++) {
         if (argv[i][0] != '-' || argv[i][1] == '\0') {
+            if (spec->bare_program && (words == spec->words_max || has_app) &&
+                !has_separator(argc, argv)) {
+                break;
+            }
             if (++words > spec->words_max && spec->program) { /* before its options are ours */
                 usage_refuse_word(spec, argv[i]);
             }
             continue;
         }
         argv[i] = translate(&known, argv[i]);
+        has_app = has_app || is_app_option(argv[i]);
         if ((argv[i][1] == '-' ? check_long : check_short)(&known, argv[i]) && ++i == argc) {
             command_usage("option '%s' needs a value", argv[i - 1]);
         }

@@ -21,7 +21,8 @@ bool usage_try(void (*check)(const void *subject), const void *subject,
 /* Refuses an argument that the command has no place for. */
 _Noreturn void usage_refuse_word(const struct command_spec *spec, const char *word);
 /* Checks argv against the option tables, some of which may be NULL, and replaces other tools'
- * options with their equivalents. Returns where the options end: at --, or at argc. */
+ * options with their equivalents. Returns where the options end: at --, at a bare program,
+ * or at argc. */
 int usage_check(const struct command_spec *spec, const struct argp_option *const *tables,
                 size_t table_count, int argc, char **argv);
 

@@ -194,6 +194,11 @@ PROGRAM_SETTING(take_http2, .name = "http2",
                 .help = "The program expects HTTP/2 without TLS, as gRPC servers do",
                 .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS,
                 .kept = SETTING_KEPT_AS_OPTION, .needs_port = true, .toml_key = "http2")
+PROGRAM_SETTING(
+    take_sticky, .name = "sticky",
+    .help = "Send each visitor to the same replica, as Socket.IO and sessions in memory need",
+    .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
+    .software = SOFTWARE_PROXY_OPTIONS)
 DEPLOY_SETTING(take_ports, .name = "publish", .value_name = "PORT[:TARGET][/udp]",
                .help = "Accept clients at this port on every edge; repeatable",
                .example = "18053:53/udp", .type = SETTING_LIST, .scope = SETTING_OF_MAIN_PROCESS,

@@ -126,6 +126,10 @@ static enum fly_status check_machine(struct addition *add, struct fly_error *err
     if (network_check(target, add->roster.all, add->advertise, add->address, error) != FLY_OK) {
         return error->status;
     }
+    if (!findings_have_problem(&target->findings, "disk") &&
+        target_check_package(target, error) != FLY_OK) {
+        return error->status;
+    }
     check_host_name(add);
     check_address_is_free(add);
     return target_judge(target, error);

@@ -2,10 +2,14 @@
  * facts - what a machine reports about itself, as a JSON object. inspect.c writes it. Pure.
  *
  *   hostname, kernel, file_system (of /var/lib), memory_bytes, disk_free_bytes, wall_ms
- *   systemd, cgroup2, tun, loop, nftables, user_namespaces    booleans
+ *   free_inodes                                     -1: the file system has no limit
+ *   systemd, cgroup2, tun, loop, nftables, user_namespaces, landlock    booleans
+ *   lego                                            the first line of `lego --version`, or ""
+ *   apparmor                                        enforced profiles that break images, or ""
  *   missing_controllers                             such as "memory, pids"
  *   firewall                                        "ufw", "firewalld", "nftables" or ""
  *   listeners                                       {"7401/tcp": PROGRAM, …}
+ *   exposed                                         those that are not only on loopback
  *   addresses                                       {ADDRESS: whether DHCP assigned it, …}
  *   source                                          its address on the route to a given one
  *   package, package_configured                     the version that dpkg has, or ""

@@ -27,12 +27,14 @@
 #include "proto/auth/keyfile.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/host_features.h"
 #include "proto/base/small_file.h"
+#include "proto/model/ports/firewall.h"
 #include "proto/rpc/port_probe.h"
 
 #define STATE "/var/lib/flylight"
 
-enum { LINE_SIZE = 512, TCP_LISTENS = 0x0a, UDP_UNCONNECTED = 0x07, PORT_OF_INTEREST_MAX = 8192 };
+enum { LINE_SIZE = 512, TCP_LISTENS = 0x0a, UDP_UNCONNECTED = 0x07 };
 
 static void put(json_t *object, const char *name, json_t *value)
 {
@@ -127,6 +129,30 @@ static bool has_nftables(void)
     return answer.result.error == 0;
 }
 
+/* These profiles attach by path, also to the programs of a container. */
+static void add_apparmor(json_t *facts)
+{
+    static const char *const common[] = {"rsyslogd", "unix-chkpwd"};
+    FILE *in = fopen("/sys/kernel/security/apparmor/profiles", "re");
+    char line[LINE_SIZE];
+    char found[64] = "";
+
+    while (in != NULL && fgets(line, sizeof line, in) != NULL) {
+        for (size_t i = 0; i < FLY_ARRAY_COUNT(common); i++) {
+            const size_t used = strlen(found);
+            const size_t size = strlen(common[i]);
+            if (strncmp(line, common[i], size) == 0 && strcmp(line + size, " (enforce)\n") == 0) {
+                (void)snprintf(found + used, sizeof found - used, "%s%s", used > 0 ? " and " : "",
+                               common[i]);
+            }
+        }
+    }
+    if (in != NULL) {
+        (void)fclose(in);
+    }
+    put(facts, "apparmor", json_string(found));
+}
+
 static void add_system(json_t *facts)
 {
     struct utsname names = {0};
@@ -144,6 +170,10 @@ static void add_system(json_t *facts)
     put(facts, "loop", json_boolean(opens("/dev/loop-control")));
     read_first_line("/proc/sys/user/max_user_namespaces", line);
     put(facts, "user_namespaces", json_boolean(strtol(line, NULL, 10) > 0));
+    put(facts, "landlock", json_boolean(host_has_landlock()));
+    tool_ask_line((const char *const[]){"lego", "--version", NULL}, line, sizeof line);
+    put(facts, "lego", shape_text(line));
+    add_apparmor(facts);
     add_cgroups(facts);
 }
 
@@ -156,6 +186,7 @@ static void add_disk(json_t *facts)
     }
     const uint32_t type = (uint32_t)disk.f_type;
     put(facts, "disk_free_bytes", json_integer((json_int_t)disk.f_bavail * disk.f_bsize));
+    put(facts, "free_inodes", json_integer(disk.f_files != 0 ? (json_int_t)disk.f_ffree : -1));
     put(facts, "file_system",
         json_string(type == EXT4_SUPER_MAGIC    ? "ext4"
                     : type == XFS_SUPER_MAGIC   ? "xfs"
@@ -178,16 +209,15 @@ static bool has_line(const char *const *argv, const char *text)
     return found;
 }
 
+/* Root also sees rules that no service has loaded. */
 static const char *firewall(void)
 {
-    if (has_line((const char *const[]){"ufw", "status", NULL}, "Status: active")) {
-        return "ufw";
-    }
-    if (has_line((const char *const[]){"firewall-cmd", "--state", NULL}, "running")) {
-        return "firewalld";
-    }
-    return has_line((const char *const[]){"nft", "list", "chains", NULL}, "hook input") ? "nftables"
-                                                                                        : "";
+    const char *known = host_firewall();
+
+    return known[0] == '\0' &&
+                   has_line((const char *const[]){"nft", "list", "chains", NULL}, "hook input")
+               ? "nftables"
+               : known;
 }
 
 static void program_of_socket(const glob_t *descriptors, const char *inode,
@@ -210,44 +240,57 @@ static void program_of_socket(const glob_t *descriptors, const char *inode,
     }
 }
 
-static void add_listeners_of(json_t *listeners, const glob_t *descriptors, const char *table,
-                             bool udp)
+/* The kernel's tables show each word of an address in the machine's byte order. */
+static bool is_loopback(const char *hex)
+{
+    return strlen(hex) == 8 ? ntohl((uint32_t)strtoul(hex, NULL, 16)) >> 24 == IN_LOOPBACKNET
+                            : strcmp(hex, "00000000000000000000000001000000") == 0 ||
+                                  (strncmp(hex, "0000000000000000FFFF0000", 24) == 0 &&
+                                   strcmp(hex + 30, "7F") == 0);
+}
+
+/* Only of the ports that a node uses. */
+static void add_listeners_of(json_t *facts, const glob_t *descriptors, const char *table, bool udp)
 {
     FILE *in = fopen(table, "re");
     char line[LINE_SIZE];
 
     while (in != NULL && fgets(line, sizeof line, in) != NULL) {
+        char address[33];
         char port[8];
         char state[4];
         char inode[24];
         char name[16];
-        if (sscanf(line, "%*s %*[0-9A-F]:%7s %*s %3s %*s %*s %*s %*s %*s %23s", port, state,
-                   inode) != 3 ||
+        if (sscanf(line, "%*s %32[0-9A-F]:%7s %*s %3s %*s %*s %*s %*s %*s %23s", address, port,
+                   state, inode) != 4 ||
             strtoul(state, NULL, 16) != (udp ? UDP_UNCONNECTED : TCP_LISTENS) ||
-            strtoul(port, NULL, 16) >= PORT_OF_INTEREST_MAX) {
+            !firewall_lists(firewall_node_ports, (unsigned)strtoul(port, NULL, 16), udp)) {
             continue;
         }
         (void)snprintf(name, sizeof name, "%lu/%s", strtoul(port, NULL, 16), udp ? "udp" : "tcp");
         program_of_socket(descriptors, inode, line);
-        put(listeners, name, shape_text(line));
+        put(json_object_get(facts, "listeners"), name, shape_text(line));
+        if (!is_loopback(address)) {
+            put(json_object_get(facts, "exposed"), name, shape_text(line));
+        }
     }
     if (in != NULL) {
         (void)fclose(in);
     }
 }
 
-static json_t *listeners(void)
+static void add_listeners(json_t *facts)
 {
-    json_t *all = json_object();
     glob_t descriptors = {0};
 
+    put(facts, "listeners", json_object());
+    put(facts, "exposed", json_object());
     (void)glob("/proc/[0-9]*/fd/*", GLOB_NOSORT, NULL, &descriptors);
-    add_listeners_of(all, &descriptors, "/proc/net/tcp", false);
-    add_listeners_of(all, &descriptors, "/proc/net/tcp6", false);
-    add_listeners_of(all, &descriptors, "/proc/net/udp", true);
-    add_listeners_of(all, &descriptors, "/proc/net/udp6", true);
+    add_listeners_of(facts, &descriptors, "/proc/net/tcp", false);
+    add_listeners_of(facts, &descriptors, "/proc/net/tcp6", false);
+    add_listeners_of(facts, &descriptors, "/proc/net/udp", true);
+    add_listeners_of(facts, &descriptors, "/proc/net/udp6", true);
     globfree(&descriptors);
-    return all;
 }
 
 static json_t *addresses(void)
@@ -347,7 +390,7 @@ json_t *inspect_machine(const char *peer)
     add_installation(facts);
     add_credential(facts);
     put(facts, "firewall", json_string(firewall()));
-    put(facts, "listeners", listeners());
+    add_listeners(facts);
     put(facts, "addresses", addresses());
     put(facts, "source", source_toward(peer));
     put(facts, "wall_ms", json_integer(fly_clock_wall_ms()));

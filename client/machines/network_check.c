@@ -17,6 +17,7 @@ enum {
     PORT_PROXY = 7406,
     PORT_NAMES = 7480,
     PORT_HTTP = 80,
+    PORT_HTTPS = 443,
     PORT_FIRST_STABLE = 30000,
 };
 
@@ -106,6 +107,7 @@ static void add_node_ports(const struct check *check, struct port_list *list)
 static void add_browser_ports(const struct check *check, struct port_list *list)
 {
     add_if_free(check, list, PORT_HTTP, false);
+    add_if_free(check, list, PORT_HTTPS, false);
     add_if_free(check, list, PORT_DASHBOARD, false);
     add_if_free(check, list, PORT_NAMES, false);
     add_if_free(check, list, PORT_FIRST_STABLE, false);
@@ -225,6 +227,7 @@ static bool check_inbound(const struct check *check, const Fly__V1__Member *node
                                .address = address,
                                .ports = *ports,
                                .firewall = fact_text(target->facts, "firewall"),
+                               .exposed = json_object_get(target->facts, "exposed"),
                                .is_translated =
                                    fact_member(target->facts, "addresses", address) == NULL};
     struct port_list control = {.count = 0};
@@ -249,10 +252,11 @@ static bool check_outbound(const struct check *check, const Fly__V1__Member *nod
 {
     struct address_parts rpc;
     struct address_parts other;
+    char firewall[ROSTER_FIREWALL_SIZE] = "";
     struct path_report path = {.from = fact_text(check->target->facts, "hostname"),
                                .to = node->name,
                                .address = rpc.host,
-                               .firewall = "",
+                               .firewall = firewall,
                                .has_route = true};
     struct port_list none = {.count = 0};
     struct ssh_job job = {.pid = 0};
@@ -281,6 +285,9 @@ static bool check_outbound(const struct check *check, const Fly__V1__Member *nod
             i == 0 ? after > before
                    : i == path.ports.count - 1 && state == FLY__V1__PORT_STATE__PORT_REFUSED;
         path.ports.items[i].state = passes ? FLY__V1__PORT_STATE__PORT_OPEN : state;
+    }
+    if (count_open(&path.ports) < path.ports.count) {
+        roster_firewall(check->target->command, node, firewall);
     }
     preflight_path(&path, FINDING_PROBLEM, &check->target->findings);
     return true;

@@ -4,7 +4,7 @@
 
 #include "proto/rpc/port_probe.h"
 
-enum { PORT_LIST_MAX = 8, PORT_TEXT_SIZE = 16 };
+enum { PORT_LIST_MAX = 12, PORT_TEXT_SIZE = 16 };
 
 struct port_list {
     struct probed_port {

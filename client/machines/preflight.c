@@ -7,6 +7,7 @@
 
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/firewall.h"
 
 enum {
     KERNEL_MIN = 5 * 1000 + 19,
@@ -15,8 +16,10 @@ enum {
     DISK_MIN_MB = 1500,
     DISK_ADVISED_MB = 5000,
     DISK_UPGRADE_MB = 500,
+    FREE_INODES_MIN = 40000,
     CLOCK_MAX_MS = 30000,
     CLOCK_ADVISED_MS = 1000,
+    LEGO_MAJOR = 4,
     TEXT_SIZE = 640,
 };
 
@@ -52,6 +55,18 @@ void findings_add(struct findings *findings, const char *check, enum finding_lev
     findings->problems += stops;
 }
 
+bool findings_have_problem(const struct findings *findings, const char *check)
+{
+    for (size_t i = 0; i < json_array_size(findings->list); i++) {
+        const json_t *finding = json_array_get(findings->list, i);
+        if (strcmp(fact_text(finding, "check"), check) == 0 &&
+            strcmp(fact_text(finding, "level"), "problem") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void check_kernel(const json_t *facts, struct findings *findings)
 {
     static const struct {
@@ -83,6 +98,35 @@ static void check_kernel(const json_t *facts, struct findings *findings)
             findings_add(findings, "kernel", FINDING_PROBLEM, features[i].fix,
                          "the kernel does not offer %s", features[i].missing);
         }
+    }
+    if (!fact_flag(facts, "landlock")) {
+        findings_add(findings, "kernel", FINDING_WARNING,
+                     "boot a kernel with Landlock, or let only people whom you trust deploy",
+                     "the kernel has no Landlock, so this machine will process uploads, pushes and "
+                     "followed branches without a sandbox, beside its keys");
+    }
+    if (fact_text(facts, "apparmor")[0] != '\0') {
+        findings_add(findings, "kernel", FINDING_WARNING,
+                     "if an image fails that way, install apparmor-utils, and run 'sudo "
+                     "aa-complain' with the program's path",
+                     "AppArmor also confines %s inside containers, so an image that runs such a "
+                     "program may fail with 'permission denied'",
+                     fact_text(facts, "apparmor"));
+    }
+}
+
+/* Debian's lego calls its version "dev". */
+static void check_lego(const json_t *facts, struct findings *findings)
+{
+    static const char start[] = "lego version ";
+    const char *line = fact_text(facts, "lego");
+    const char *version = strncmp(line, start, strlen(start)) == 0 ? line + strlen(start) : "";
+
+    if (strtol(version + strspn(version, "v"), NULL, 10) > LEGO_MAJOR) {
+        findings_add(findings, "apt", FINDING_WARNING,
+                     "replace the first lego on the machine's PATH with lego 4",
+                     "the machine has lego %.*s, with which it cannot order certificates",
+                     (int)strcspn(version, " "), version);
     }
 }
 
@@ -137,6 +181,13 @@ static void check_capacity(const json_t *facts, struct findings *findings)
                      "images and volumes need ext4, XFS or Btrfs, and /var/lib is none of them");
     }
     preflight_disk_space(facts, false, findings);
+    const long long inodes = fact_number(facts, "free_inodes");
+    if (inodes >= 0 && inodes < FREE_INODES_MIN) {
+        findings_add(findings, "disk", FINDING_PROBLEM,
+                     "delete files: 'sudo du --inodes -x /var' shows where they are",
+                     "/var/lib has %lld free inodes, but the installation and deploys need %d",
+                     inodes, FREE_INODES_MIN);
+    }
 }
 
 static void check_ports(const json_t *facts, struct findings *findings)
@@ -180,6 +231,7 @@ void preflight_machine(const json_t *facts, struct findings *findings)
     check_cgroups(facts, findings);
     check_capacity(facts, findings);
     check_ports(facts, findings);
+    check_lego(facts, findings);
 }
 
 void preflight_clock(const json_t *facts, int64_t before_ms, int64_t after_ms,
@@ -198,9 +250,8 @@ void preflight_clock(const json_t *facts, int64_t before_ms, int64_t after_ms,
     }
 }
 
-/* The ports that are not open, each after `before`, with `separator` between them. */
-static size_t list_closed(const struct port_list *ports, const char *before, const char *separator,
-                          char out[static TEXT_SIZE])
+/* The ports that are not open. */
+static size_t list_closed(const struct port_list *ports, char out[static TEXT_SIZE])
 {
     size_t count = 0;
 
@@ -210,8 +261,7 @@ static size_t list_closed(const struct port_list *ports, const char *before, con
         char port[PORT_TEXT_SIZE];
         if (ports->items[i].state != FLY__V1__PORT_STATE__PORT_OPEN) {
             port_text(&ports->items[i], port);
-            (void)snprintf(out + used, TEXT_SIZE - used, "%s%s%s", count++ > 0 ? separator : "",
-                           before, port);
+            (void)snprintf(out + used, TEXT_SIZE - used, "%s%s", count++ > 0 ? ", " : "", port);
         }
     }
     return count;
@@ -227,31 +277,52 @@ static bool has_state(const struct port_list *ports, Fly__V1__PortState state)
     return false;
 }
 
+static bool has_own_firewall(const struct path_report *path)
+{
+    return strcmp(path->firewall, "ufw") == 0 || strcmp(path->firewall, "firewalld") == 0;
+}
+
+/* Without these rules, replicas fall back on slirp4netns, which reaches the same places. */
+static const char *rules_for_nat(const char *firewall)
+{
+    if (strcmp(firewall, "ufw") == 0) {
+        return "sudo ufw route allow in on flylight0 && sudo ufw allow in on flylight0 && ";
+    }
+    return strcmp(firewall, "firewalld") == 0
+               ? "sudo firewall-cmd --permanent --zone=trusted --add-interface=flylight0 && "
+               : "";
+}
+
+/* The probes are only samples, so the advice names all ports. */
 static void advise_on_firewall(const struct path_report *path, char out[static 2 * TEXT_SIZE])
 {
-    const char *provider = path->is_translated ? "; also allow the ports in the provider's "
-                                                 "firewall, or forward them on the router"
-                                               : "";
-    char rules[TEXT_SIZE];
+    char rules[FIREWALL_ADVICE_SIZE];
 
-    if (strcmp(path->firewall, "firewalld") == 0) {
-        (void)list_closed(&path->ports, "--add-port=", " ", rules);
-        (void)snprintf(out, (size_t)2 * TEXT_SIZE,
-                       "on %s: sudo firewall-cmd --permanent %s && sudo firewall-cmd --reload%s",
-                       path->to, rules, provider);
-        return;
-    }
-    (void)list_closed(&path->ports, "sudo ufw allow ", " && ", rules);
-    if (strcmp(path->firewall, "ufw") == 0) {
-        (void)snprintf(out, (size_t)2 * TEXT_SIZE, "on %s: %s%s", path->to, rules, provider);
-    } else if (strcmp(path->firewall, "nftables") == 0) {
-        (void)snprintf(out, (size_t)2 * TEXT_SIZE,
-                       "on %s: accept these ports in the input chain ('sudo nft list ruleset')%s",
-                       path->to, provider);
-    } else {
-        (void)snprintf(out, (size_t)2 * TEXT_SIZE,
-                       "allow these ports in the firewall of %s or of its provider; with ufw: %s",
-                       path->to, rules);
+    firewall_advise(path->firewall, firewall_node_ports, rules);
+    (void)snprintf(out, (size_t)2 * TEXT_SIZE, "on %s: %s%s%s", path->to,
+                   rules_for_nat(path->firewall), rules,
+                   path->is_translated && path->firewall[0] != '\0'
+                       ? "; also allow the ports in the provider's firewall, or forward them on "
+                         "the router"
+                       : "");
+}
+
+/* What else the advice would make reachable, as the end of a sentence. */
+static void list_exposed(const struct path_report *path, char out[static TEXT_SIZE / 2])
+{
+    const char *port = NULL;
+    const json_t *program = NULL;
+
+    out[0] = '\0';
+    json_object_foreach((json_t *)(uintptr_t)path->exposed, port, program)
+    {
+        const size_t used = strlen(out);
+        if (strcmp(port, "5353/udp") != 0) { /* mDNS responders share their port */
+            (void)snprintf(
+                out + used, TEXT_SIZE / 2 - used, "%s%s (%s)",
+                used > 0 ? ", " : "; note that the fix also opens the ports of other programs: ",
+                port, json_is_string(program) ? json_string_value(program) : "");
+        }
     }
 }
 
@@ -261,7 +332,7 @@ void preflight_path(const struct path_report *path, enum finding_level level,
     char closed[TEXT_SIZE];
     char fix[2 * TEXT_SIZE];
 
-    if (list_closed(&path->ports, "", ", ", closed) == 0) {
+    if (list_closed(&path->ports, closed) == 0) {
         return;
     }
     const bool some_open = has_state(&path->ports, FLY__V1__PORT_STATE__PORT_OPEN);
@@ -271,16 +342,18 @@ void preflight_path(const struct path_report *path, enum finding_level level,
                      "connect the machines with a VPN",
                      "%s reaches another program or machine at %s, on one of %s", path->from,
                      path->address, closed);
-    } else if (!some_open && !path->has_route) {
+    } else if (!some_open && !path->has_route && !has_own_firewall(path)) {
         findings_add(findings, "network", level,
                      "Flylight does not traverse NAT: connect the machines with a VPN, and name "
                      "the address in the VPN with --advertise. For a firewall, allow these ports",
                      "%s cannot reach %s at %s on any port (%s): NAT or a firewall is between them",
                      path->from, path->to, path->address, closed);
     } else {
+        char exposed[TEXT_SIZE / 2];
         advise_on_firewall(path, fix);
-        findings_add(findings, "network", level, fix, "%s blocks %s from %s to %s at %s",
+        list_exposed(path, exposed);
+        findings_add(findings, "network", level, fix, "%s blocks %s from %s to %s at %s%s",
                      path->is_translated ? "a firewall or NAT" : "a firewall", closed, path->from,
-                     path->to, path->address);
+                     path->to, path->address, exposed);
     }
 }

@@ -5,7 +5,7 @@
 #include "client/machines/facts.h"
 #include "client/machines/ports.h"
 
-#define PREFLIGHT_CHECKS "systemd,kernel,cgroups,memory,disk,clock,ports,network"
+#define PREFLIGHT_CHECKS "systemd,kernel,cgroups,memory,disk,clock,ports,network,apt"
 
 struct findings {
     json_t *list;        /* of {check, level: "problem" or "warning", cause, fix} */
@@ -18,6 +18,7 @@ enum finding_level { FINDING_WARNING, FINDING_PROBLEM };
 __attribute__((format(printf, 5, 6))) void findings_add(struct findings *findings,
                                                         const char *check, enum finding_level level,
                                                         const char *fix, const char *cause, ...);
+bool findings_have_problem(const struct findings *findings, const char *check);
 /* Whether `check` is one of the comma-separated `list`. */
 bool preflight_lists(const char *list, const char *check);
 
@@ -34,9 +35,10 @@ struct path_report {
     const char *to;
     const char *address;
     struct port_list ports;
-    const char *firewall; /* the fact of `to`; "": none is known */
-    bool is_translated;   /* the address is on no interface of `to` */
-    bool has_route;       /* some other port of the address answers */
+    const char *firewall;  /* the fact of `to`; "": none is known */
+    const json_t *exposed; /* likewise; may be NULL */
+    bool is_translated;    /* the address is on no interface of `to` */
+    bool has_route;        /* some other port of the address answers */
 };
 /* Adds a finding unless all ports are open. */
 void preflight_path(const struct path_report *path, enum finding_level level,

@@ -199,6 +199,19 @@ const struct release_file *release_client(const struct release *release, const c
     return file_named(release, name);
 }
 
+const struct release_file *release_package(const struct release *release, const char *arch)
+{
+    char name[2 * RELEASE_NAME_SIZE];
+
+    (void)snprintf(name, sizeof name, PACKAGE_PREFIX "%s_%s.deb", release->version, arch);
+    return file_named(release, name);
+}
+
+const struct release_file *release_installer(const struct release *release)
+{
+    return file_named(release, "install");
+}
+
 enum fly_status release_fits(const struct release *release, const char *arch,
                              struct fly_error *error)
 {

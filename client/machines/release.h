@@ -34,7 +34,9 @@ enum fly_status release_open(const char *directory, struct release *out, struct 
 /* Whether the release has all that a machine of this architecture needs. */
 enum fly_status release_fits(const struct release *release, const char *arch,
                              struct fly_error *error);
-/* NULL: the release lacks the file. */
+/* These three return NULL if the release lacks the file. */
 const struct release_file *release_client(const struct release *release, const char *arch);
+const struct release_file *release_package(const struct release *release, const char *arch);
+const struct release_file *release_installer(const struct release *release);
 
 #endif

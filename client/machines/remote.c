@@ -6,10 +6,12 @@
 #include "client/cli/print.h"
 #include "client/machines/inspect.h"
 #include "client/machines/ports.h"
+#include "proto/model/ports/firewall.h"
 
 int machines_remote_main(int argc, char **argv)
 {
     struct port_list ports = {.count = 0};
+    char profile[FIREWALL_TEXT_SIZE];
     const char *step = argc >= 3 ? argv[1] : "";
 
     for (int i = 3; i < argc; i++) {
@@ -17,6 +19,8 @@ int machines_remote_main(int argc, char **argv)
     }
     if (strcmp(step, "inspect") == 0) {
         command_put_json(inspect_machine(argv[2]));
+    } else if (strcmp(step, "profile") == 0 && firewall_profile(argv[2], profile)) {
+        (void)fputs(profile, stdout); /* for deploy/debian/rules */
     } else if (strcmp(step, "listen") == 0) {
         port_list_listen(&ports, argv[2]);
     } else if (strcmp(step, "probe") == 0) {

@@ -3,6 +3,9 @@
 #include <string.h>
 
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 
 enum { CALL_MS = 20000, PAUSE_MS = 500, REPORT_MS = 10000 };
@@ -48,6 +51,17 @@ void roster_fini(struct roster *roster)
     roster->all = NULL;
 }
 
+enum fly_status roster_check_admin(const struct command *command, const char *what,
+                                   struct fly_error *error)
+{
+    struct token_claims claims = {.scopes = 0};
+
+    (void)token_claims_peek(command->settings.token, &claims);
+    return (claims.scopes & TOKEN_SCOPE_ADMIN) != 0
+               ? FLY_OK
+               : fly_error_set(error, FLY_PERMISSION_DENIED, "%s needs the scope admin", what);
+}
+
 bool member_lives(const Fly__V1__Member *member)
 {
     return member->state == FLY__V1__MEMBER_STATE__MEMBER_ALIVE;
@@ -80,6 +94,28 @@ bool member_endpoint(const char *url, struct address_parts *out)
     struct fly_error error;
 
     return url[0] != '\0' && address_split(url, out, &error) == FLY_OK && out->port != 0;
+}
+
+void roster_firewall(struct command *command, const Fly__V1__Member *node,
+                     char out[static ROSTER_FIREWALL_SIZE])
+{
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct fly_error error;
+
+    out[0] = '\0';
+    request.region = node->region;
+    if (node->n_slices > 0 &&
+        roster_call(command, &rpc_edge_machines, &request.base, &reply, &error) == FLY_OK) {
+        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
+        for (size_t i = 0; i < list->n_machines; i++) {
+            const Fly__V1__Machine *machine = list->machines[i];
+            if (machine->host != NULL && strcmp(machine->slice, node->slices[0]->slice) == 0) {
+                (void)fly_copy_string(out, ROSTER_FIREWALL_SIZE, machine->host->firewall);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
 }
 
 enum fly_status roster_wait(struct command *command, int64_t time_ms, roster_check *check,

@@ -6,6 +6,8 @@
 #include "client/lib/session/address.h"
 #include "fly/v1/admin.pb-c.h"
 
+enum { ROSTER_FIREWALL_SIZE = 16 };
+
 /* Start with {0}. */
 struct roster {
     struct rpc_reply reply;
@@ -20,6 +22,9 @@ enum fly_status roster_call(struct command *command, const struct rpc_method *me
 enum fly_status roster_fetch(struct command *command, struct roster *roster,
                              struct fly_error *error);
 void roster_fini(struct roster *roster);
+/* Only an admin sees the apps and data of all users. `what` begins the refusal. */
+enum fly_status roster_check_admin(const struct command *command, const char *what,
+                                   struct fly_error *error);
 
 /* Prefers a live member to a former one of the same name. NULL: there is none. */
 const Fly__V1__Member *roster_find(const Fly__V1__MembersReply *all, const char *name);
@@ -27,6 +32,10 @@ bool member_lives(const Fly__V1__Member *member);
 bool member_has_role(const Fly__V1__Member *member, const char *role);
 /* The address and port of one of a member's URLs. False: it has none. */
 bool member_endpoint(const char *url, struct address_parts *out);
+
+/* The firewall that the node's host reports, as in fly.v1.Host. "": none, or it is not known. */
+void roster_firewall(struct command *command, const Fly__V1__Member *node,
+                     char out[static ROSTER_FIREWALL_SIZE]);
 
 /* Repeats `check` until it returns FLY_OK, and reports what it waits for. After the time, returns
  * the last error. */

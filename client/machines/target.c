@@ -190,13 +190,39 @@ enum fly_status target_judge(const struct target *target, struct fly_error *erro
         const json_t *finding = json_array_get(target->findings.list, i);
         target_say(target, "%s (%s): %s", fact_text(finding, "level"), fact_text(finding, "check"),
                    fact_text(finding, "cause"));
-        target_say(target, "  fix: %s", fact_text(finding, "fix"));
+        const json_t *next = json_array_get(target->findings.list, i + 1);
+        if (strcmp(fact_text(finding, "fix"), fact_text(next, "fix")) != 0) {
+            target_say(target, "  fix: %s", fact_text(finding, "fix"));
+        }
     }
     return problems == 0
                ? FLY_OK
                : fly_error_set(error, FLY_FAILED_PRECONDITION,
                                "%s has %zu problem%s, and nothing was changed",
                                target->ssh.destination, problems, problems == 1 ? "" : "s");
+}
+
+enum fly_status target_check_package(struct target *target, struct fly_error *error)
+{
+    enum { REFUSED = 1, NO_SUCH_OPTION = 64 }; /* an installer before 0.15.0 cannot check */
+    const struct release_file *package = release_package(target->release, target->ssh.arch);
+    char line[SSH_LINE_SIZE];
+
+    if (upload_file(target, release_installer(target->release), error) != FLY_OK ||
+        upload_file(target, package, error) != FLY_OK) {
+        return error->status;
+    }
+    const int code =
+        ssh_run(&target->ssh, "exec bash " TARGET_INCOMING "/install --check \"$1\" </dev/null",
+                (const char *const[]){package->name, NULL}, NULL, line);
+    if (code == REFUSED) {
+        findings_add(&target->findings, "apt", FINDING_PROBLEM,
+                     "use Debian 12 or later, or a system that is as new, with working apt sources",
+                     "apt cannot install the package: %.500s", line);
+    }
+    return code == 0 || code == REFUSED || code == NO_SUCH_OPTION
+               ? FLY_OK
+               : failed(target, code, "the check of apt", error);
 }
 
 enum fly_status target_upload(struct target *target, struct fly_error *error)

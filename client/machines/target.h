@@ -41,6 +41,8 @@ bool target_is_member(const struct target *target);
 const Fly__V1__Member *target_member(const struct target *target, const Fly__V1__MembersReply *all);
 /* Prints the findings. FAILED_PRECONDITION: one is a problem. */
 enum fly_status target_judge(const struct target *target, struct fly_error *error);
+/* Uploads the package, and adds a finding unless apt could install it. */
+enum fly_status target_check_package(struct target *target, struct fly_error *error);
 enum fly_status target_upload(struct target *target, struct fly_error *error);
 /* Runs the uploaded release's installer, which restarts a running node. ABORTED: a later upgrade
  * has claimed the machine, and the installer did not run. */

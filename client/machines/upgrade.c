@@ -8,7 +8,6 @@
 #include "client/apps/app_list.h"
 #include "client/machines/upgrade_plan.h"
 #include "fly/v1/standby.rpc.h"
-#include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 
@@ -277,22 +276,11 @@ static enum fly_status check_members(struct upgrade *upgrade, struct fly_error *
         if (is_down && roster_find(all, member->name) == member) {
             return fly_error_set(error, FLY_UNAVAILABLE,
                                  "the node %s is down: start it, or if it is lost, run 'flyrpc "
-                                 "members revoke %s'",
+                                 "machines remove %s'",
                                  member->name, member->name);
         }
     }
     return FLY_OK;
-}
-
-/* Only an admin sees the apps of all users. */
-static enum fly_status check_admin(const struct command *command, struct fly_error *error)
-{
-    struct token_claims claims = {.scopes = 0};
-
-    (void)token_claims_peek(command->settings.token, &claims);
-    return (claims.scopes & TOKEN_SCOPE_ADMIN) != 0
-               ? FLY_OK
-               : fly_error_set(error, FLY_PERMISSION_DENIED, "an upgrade needs the scope admin");
 }
 
 static enum fly_status check_members_serve(void *user, struct fly_error *error)
@@ -307,7 +295,8 @@ static enum fly_status check_members_serve(void *user, struct fly_error *error)
 enum fly_status upgrade_run(struct upgrade *upgrade, struct fly_error *error)
 {
     if (roster_fetch(upgrade->command, &upgrade->roster, error) != FLY_OK ||
-        check_admin(upgrade->command, error) != FLY_OK || check_members(upgrade, error) != FLY_OK ||
+        roster_check_admin(upgrade->command, "an upgrade", error) != FLY_OK ||
+        check_members(upgrade, error) != FLY_OK ||
         roster_wait(upgrade->command, upgrade->wait_ms, check_members_serve, upgrade, error) !=
             FLY_OK ||
         connect_all(upgrade, error) != FLY_OK || sort_nodes(upgrade, error) != FLY_OK) {

@@ -135,8 +135,13 @@ static enum fly_status create_repository(struct fly_error *error)
 static enum fly_status refuse_pack(const char *report, size_t size, struct fly_error *error)
 {
     static const char *const marks[] = {"fatal: ", "error: ", "ng refs/"};
+    static const char tag[] = "non-commit object";
     const char *cause = NULL;
 
+    if (memmem(report, size, tag, strlen(tag)) != NULL) {
+        return INVALID("a branch cannot take an annotated tag: push its commit, as "
+                       "'TAG^{commit}:refs/heads/main'");
+    }
     for (size_t i = 0; cause == NULL && i < FLY_ARRAY_COUNT(marks); i++) {
         cause = memmem(report, size, marks[i], strlen(marks[i]));
     }
@@ -236,7 +241,7 @@ static enum fly_status export_files(const char *directory, struct fly_error *err
                                  FLY_FILE_NULL(O_RDONLY), FLY_FILE_COPY(ends[1]), &pid);
     (void)close(ends[1]);
     const enum fly_status status =
-        failed == 0 ? unpack_archive(ends[0], directory, error)
+        failed == 0 ? unpack_commit(ends[0], directory, error)
                     : fly_error_set(error, FLY_UNAVAILABLE, "cannot run git: %s", strerror(failed));
     while (status == FLY_OK && read(ends[0], rest, sizeof rest) > 0) { /* the padding */
     }
@@ -251,6 +256,7 @@ static enum fly_status check_entry(const char *entry, const struct context *cont
 {
     const char *name = strchr(entry, '\t');
     char path[PATH_MAX];
+    struct stat info;
 
     if (name == NULL) {
         return FLY_OK;
@@ -258,6 +264,13 @@ static enum fly_status check_entry(const char *entry, const struct context *cont
     const char *size = memrchr(entry, ' ', (size_t)(name - entry));
     const bool submodule = strncmp(entry, "160000 ", strlen("160000 ")) == 0;
     (void)snprintf(path, sizeof path, "%s/%s", context->root, ++name);
+    if (strncmp(entry, "120000 ", strlen("120000 ")) == 0) {
+        return lstat(path, &info) == 0 || ignore_excludes(&context->ignore, name)
+                   ? FLY_OK
+                   : INVALID("'%.100s' is a symbolic link that may point outside the repository: "
+                             "remove it, or list the path in .flylightignore",
+                             name);
+    }
     if (!submodule && (size == NULL || strtoull(size, NULL, 10) > LFS_POINTER_MAX ||
                        !placeholder_is_lfs_pointer(path))) {
         return FLY_OK;

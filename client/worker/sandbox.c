@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/host_features.h"
 #include "proto/model/edge_worker.h"
 
 #define READ_FILE (LANDLOCK_ACCESS_FS_EXECUTE | LANDLOCK_ACCESS_FS_READ_FILE)
@@ -96,8 +97,7 @@ bool sandbox_enter(const char *directory)
     static const char *const trusted[] = {EDGE_WORKER_TRUST_VARIABLES};
     const struct landlock_ruleset_attr handled = {.handled_access_fs = ALL};
 
-    if (syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) <
-        EDGE_WORKER_LANDLOCK_MIN) {
+    if (!host_has_landlock()) {
         return true;
     }
     const int ruleset = (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0);

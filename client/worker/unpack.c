@@ -17,7 +17,8 @@ struct unpacking {
     const struct libarchive *lib;
     struct archive *archive;
     int root;
-    bool verbatim; /* see unpack_app_files */
+    bool verbatim;    /* see unpack_app_files */
+    bool omits_links; /* see unpack_commit */
     uint64_t bytes;
     uint32_t entries;
     const char *path; /* of the current entry */
@@ -214,7 +215,8 @@ static enum fly_status put_at(struct unpacking *u, struct archive_entry *entry, 
         return refuse(u, "is not a regular file, directory or symlink");
     }
     if (!u->verbatim && !link_stays_inside(target, place->depth)) {
-        return refuse(u, "is a symlink that may point outside the archive");
+        return u->omits_links ? FLY_OK
+                              : refuse(u, "is a symlink that may point outside the archive");
     }
     return symlinkat(target, place->directory, place->name) == 0 ? FLY_OK : refuse_errno(u);
 }
@@ -276,9 +278,11 @@ static enum fly_status unpack(struct unpacking *u, int fd)
     return status;
 }
 
-enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *error)
+static enum fly_status unpack_into(int fd, const char *directory, bool omits_links,
+                                   struct fly_error *error)
 {
-    struct unpacking u = {.lib = libarchive_load(), .path = directory, .error = error};
+    struct unpacking u = {
+        .lib = libarchive_load(), .omits_links = omits_links, .path = directory, .error = error};
 
     if (u.lib == NULL) {
         return fly_error_set(error, FLY_UNAVAILABLE,
@@ -286,6 +290,16 @@ enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *
     }
     u.root = mkdir(directory, 0755) == 0 ? open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     return unpack(&u, fd);
+}
+
+enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *error)
+{
+    return unpack_into(fd, directory, false, error);
+}
+
+enum fly_status unpack_commit(int fd, const char *directory, struct fly_error *error)
+{
+    return unpack_into(fd, directory, true, error);
 }
 
 enum fly_status unpack_app_files(int fd, struct fly_error *error)

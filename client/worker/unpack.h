@@ -12,6 +12,9 @@
 
 /* Creates `directory`. INVALID_ARGUMENT: the archive is at fault. UNAVAILABLE: this machine is. */
 enum fly_status unpack_archive(int fd, const char *directory, struct fly_error *error);
+/* The same for a git commit's files, but it omits the symlinks that may lead outside. The caller
+ * decides whether the app can do without them. */
+enum fly_status unpack_commit(int fd, const char *directory, struct fly_error *error);
 
 /* Unpacks an app's files, which a VM has sent, into the current directory. The code that packs them
  * again applies the ignore rules and the limits. So this function keeps .git and all symlinks, has

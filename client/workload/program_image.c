@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
 #include "client/workload/image_merge.h"
 #include "client/workload/program.h"
@@ -172,6 +173,7 @@ void program_take_image(struct program *program, struct command *command)
         command_usage("--useless cannot be combined with --image");
     }
     image_prefer_arch(ask_hosts, command);
+    edge_fetch_allow(&command->session);
     const char *from = program->image_from;
     const enum fly_status status =
         from[0] == '\0' || image_is_file(from)

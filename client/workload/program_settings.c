@@ -192,6 +192,11 @@ static void take_http2(struct launch_input *input, const char *value)
     input->program.workload.http2 = value != NULL;
 }
 
+static void take_sticky(struct launch_input *input, const char *value)
+{
+    input->program.workload.sticky = value != NULL;
+}
+
 static void take_private(struct launch_input *input, const char *value)
 {
     input->program.workload.unpublished = value != NULL;

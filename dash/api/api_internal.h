@@ -116,6 +116,7 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
 void api_get_candidates(struct api *api, struct http_call *call, const char *rest);
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
 void api_list_users(struct api *api, struct http_call *call, const char *rest);
+void api_revoke_user(struct api *api, struct http_call *call, const char *name);
 void api_get_limits(struct api *api, struct http_call *call, const char *rest);
 void api_get_release(struct api *api, struct http_call *call, const char *rest);
 void api_get_release_file(struct api *api, struct http_call *call, const char *name);
@@ -150,6 +151,9 @@ void api_add_database(struct api *api, struct http_call *call, const char *rest)
 void api_get_diff(struct api *api, struct http_call *call, const char *rest);
 void api_set_ports(struct api *api, struct http_call *call, const char *rest);
 void api_set_schedules(struct api *api, struct http_call *call, const char *rest);
+void api_describe_settings(struct api *api, struct http_call *call, const char *rest);
+void api_get_audience(struct api *api, struct http_call *call, const char *rest);
+void api_set_audience(struct api *api, struct http_call *call, const char *rest);
 void api_set_settings(struct api *api, struct http_call *call, const char *rest);
 void api_set_mounts(struct api *api, struct http_call *call, const char *rest);
 void api_list_volumes(struct api *api, struct http_call *call, const char *rest);

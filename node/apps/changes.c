@@ -74,6 +74,19 @@ static bool deploys_project_choices(const Fly__V1__ChangeAppRequest *q)
     return found;
 }
 
+/* An older edge would send a visitor to any replica. */
+static bool deploys_sticky(const Fly__V1__ChangeAppRequest *q)
+{
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        return false;
+    }
+    bool found = false;
+    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
+        found = found || q->rollout->release->processes[i]->sticky;
+    }
+    return found;
+}
+
 /* An older coordinator would ignore these settings. */
 static bool bounds_loss(const Fly__V1__ChangeAppRequest *q)
 {
@@ -110,6 +123,7 @@ static bool is_allowed(struct front *f, const struct front_request *in,
             front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
            (!deploys_project_choices(q) ||
             front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
+           (!deploys_sticky(q) || front_hosts_agree(f, in->call, SOFTWARE_PROXY_OPTIONS)) &&
            (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
             front_hosts_agree(f, in->call, SOFTWARE_OLDEST_MEMBER));

@@ -88,6 +88,7 @@ static void take_workload(Fly__V1__AppRelease *release, const Fly__V1__Workload 
     p->port = w->port;
     p->unpublished = w->unpublished;
     p->http2 = w->http2;
+    p->sticky = w->sticky;
     p->open = w->open;
     p->site = workload_is_site(w);
     p->checked =

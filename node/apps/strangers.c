@@ -39,8 +39,22 @@ static void hide_branch(Fly__V1__AppFollow *follow)
     if (follow != NULL) {
         follow->url = hidden;
         follow->commit = nothing;
+        follow->waiting_commit = nothing;
         follow->failure = follow->failure[0] != '\0' ? hidden : nothing;
         follow->hook_salt = 0;
+    }
+}
+
+/* The failure of a deploy that made no release may quote its source or its build. */
+static void hide_failures(Fly__V1__App *app)
+{
+    static char failed[] = "a deploy failed";
+
+    for (size_t i = 0; i < app->n_history; i++) {
+        Fly__V1__AppEvent *event = app->history[i];
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED && event->release == 0) {
+            event->text = failed;
+        }
     }
 }
 
@@ -56,5 +70,6 @@ void strangers_hide(Fly__V1__AppStatus *copy, const struct gate_peer *user, stru
     hide_source(app->rollout != NULL ? app->rollout->release : NULL);
     hide_source(app->ending);
     hide_branch(app->follow);
+    hide_failures(app);
     app->trashed = NULL;
 }

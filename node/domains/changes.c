@@ -333,7 +333,7 @@ static void decide(struct front *f, struct rpc_call *call, const struct gate_pee
         if (!domain_change(set, &request, &next, &why)) {
             refuse(call, &why);
         } else if ((next.n_routes == 0 || !domain_change_adds(q) ||
-                    front_hosts_agree(f, call, SOFTWARE_ACCESS_ENDS)) &&
+                    front_hosts_agree(f, call, domain_software(&next))) &&
                    can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
             note_author(f, user, &request, entry, &next, &authors);
             commit(d, call, user, &next);

@@ -40,6 +40,11 @@ static void copy_routes(const Fly__V1__DomainRecord *r, Fly__V1__Domain *domain,
         out->port = stored->port;
         out->redirect = pool_text(pool, stored->redirect);
         out->user = pool_text(pool, stored->user);
+        out->stripped_prefix = pool_text(pool, stored->stripped_prefix);
+        out->exempt_paths = (char **)pool_take(pool, ROUTE_EXEMPT_MAX, sizeof(char *));
+        for (size_t i = 0; i < stored->n_exempt_paths; i++) {
+            out->exempt_paths[out->n_exempt_paths++] = pool_text(pool, stored->exempt_paths[i]);
+        }
         domain->routes[domain->n_routes] = out;
     }
 }

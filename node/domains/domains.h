@@ -13,6 +13,11 @@
 
 /* This node's records, valid until the next merge. */
 const struct domain_set *domains_known(struct front *f);
+/* Changes with this node's records. */
+uint64_t domains_version(const struct front *f);
+/* Calls `each` for every route to the app's process that has the process_key, with its port. */
+void domains_each_port(struct front *f, const Fly__V1__App *app, uint32_t key,
+                       void (*each)(void *user, uint16_t port), void *user);
 /* Whether a route leads to this port of the app's process that has the process_key. */
 bool domains_lead_to(struct front *f, const Fly__V1__App *app, uint32_t key, uint32_t port);
 /* Serves a backup worker's request to restore one domain. */

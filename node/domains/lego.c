@@ -22,6 +22,15 @@
 
 enum { WORDS_MAX = 96, RESOLVERS_MAX = 16, OPEN_DIRECTORIES = 8, DNS_PORT = 53 };
 
+/* Runs $0 unless it is lego 5 or later, which has other options and paths. Debian's lego calls its
+ * version "dev". */
+static const char check_version[] =
+    "version=$(\"$0\" --version 2>/dev/null); version=${version#lego version }\n"
+    "case ${version#v} in [5-9].* | [1-9][0-9].*)\n"
+    "  echo \"$0 has version ${version%% *}, but Flylight needs lego 4: replace it\"; exit 1\n"
+    "esac\n"
+    "exec \"$0\" \"$@\"";
+
 /* Arguments or variables; the list ends with NULL. */
 struct words {
     struct pool *pool;
@@ -159,6 +168,9 @@ static void add_arguments(struct words *w, const char *program, const struct nod
 {
     add(w, "setpriv");
     add(w, "--pdeathsig=KILL");
+    add(w, "sh");
+    add(w, "-c");
+    add(w, "%s", check_version);
     add(w, "%s", program);
     add(w, "--path=.");
     add(w, "--server=%s", settings->acme_server);

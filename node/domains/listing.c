@@ -146,7 +146,8 @@ static void add_domain(struct domains *d, struct listing *l, const struct domain
     const size_t at = l->reply.n_domains++;
     char url[URL_SIZE];
 
-    domain_proxy_format_url(&status, r->name, domain->certificate != NULL, url, sizeof url);
+    domain_proxy_format_url(&status, r->name, domain->certificate != NULL || domain_passes_tls(r),
+                            url, sizeof url);
     route_status_add(d, r, domain, &l->pool);
     l->route_count += domain->n_routes;
     domain->url = pool_text(&l->pool, url);

@@ -9,9 +9,13 @@
 #include "node/server/pool.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
-enum { POLL_MS = 10, PROXY_MS = 2500, DISK_MS = 10000 };
+enum {
+    POLL_MS = 10,
+    PROXY_MS = 2500,
+    ORDER_PROXY_MS = 30000, /* an order fails if the proxy cannot answer its challenge yet */
+    DISK_MS = 10000,
+};
 
 /* Waits until the disk and the proxy have what the table has now. */
 struct settling {
@@ -19,6 +23,7 @@ struct settling {
     uint64_t table_version;
     uint64_t routes_version;
     int64_t since_ms;
+    int64_t proxy_ms; /* how long it waits for the proxy */
     void (*done)(struct domains *d, struct settling *s, bool durable);
 };
 
@@ -28,10 +33,10 @@ static void poll_settling(struct front *f, struct front_timer *timer)
     struct domains *d = domains_of(f);
     const int64_t waited_ms = fly_clock_boot_ms() - s->since_ms;
     const bool durable = domain_table_is_durable(&d->table, s->table_version);
-    const bool served = d->proxy == NULL || waited_ms >= PROXY_MS ||
+    const bool served = d->proxy == NULL || waited_ms >= s->proxy_ms ||
                         domain_proxy_has_settled(d->proxy, s->routes_version);
 
-    if ((durable && served) || waited_ms >= DISK_MS || d->closed) {
+    if ((durable && served) || (!durable && waited_ms >= DISK_MS) || d->closed) {
         s->done(d, s, durable);
     } else {
         front_timer_set(f, timer, POLL_MS, poll_settling);
@@ -103,19 +108,21 @@ void domains_push(struct domains *d, const Fly__V1__DomainRecord *record, domain
     struct push *p = malloc(sizeof *p);
 
     FLY_CHECK(p != NULL);
-    *p = (struct push){.broadcast = {.method = &rpc_domain_nodes_store,
-                                     .request = &p->request.base,
-                                     .edge_request = &p->edge_request.base,
-                                     .software = record->n_routes > 0 ? SOFTWARE_ACCESS_ENDS : 0,
-                                     .done = on_broadcast},
-                       .settling = {.done = on_own_disk},
-                       .pending = 2,
-                       .record = message_copy(&record->base),
-                       .stripped_pointer = &p->stripped,
-                       .request = FLY__V1__STORE_DOMAINS_REQUEST__INIT,
-                       .edge_request = FLY__V1__STORE_DOMAINS_REQUEST__INIT,
-                       .done = done,
-                       .user = user};
+    *p = (struct push){
+        .broadcast = {.method = &rpc_domain_nodes_store,
+                      .request = &p->request.base,
+                      .edge_request = &p->edge_request.base,
+                      .software = domain_software(record),
+                      .done = on_broadcast},
+        .settling = {.proxy_ms = record->order_node[0] != '\0' ? ORDER_PROXY_MS : PROXY_MS,
+                     .done = on_own_disk},
+        .pending = 2,
+        .record = message_copy(&record->base),
+        .stripped_pointer = &p->stripped,
+        .request = FLY__V1__STORE_DOMAINS_REQUEST__INIT,
+        .edge_request = FLY__V1__STORE_DOMAINS_REQUEST__INIT,
+        .done = done,
+        .user = user};
     p->stripped = domains_for_edge(p->record);
     p->request.records = &p->record;
     p->edge_request.records = &p->stripped_pointer;
@@ -161,6 +168,7 @@ void domains_serve_store(struct front *f, const struct front_request *in)
     }
     struct reception *r = malloc(sizeof *r);
     FLY_CHECK(r != NULL);
-    *r = (struct reception){.settling = {.done = on_stored}, .ticket = ticket};
+    *r =
+        (struct reception){.settling = {.proxy_ms = PROXY_MS, .done = on_stored}, .ticket = ticket};
     settle(domains_of(f), &r->settling);
 }

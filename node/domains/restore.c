@@ -6,7 +6,6 @@
 #include "node/domains/domains.h"
 #include "node/domains/push.h"
 #include "node/domains/view.h"
-#include "proto/model/software.h"
 
 const struct domain_set *domains_known(struct front *f)
 {
@@ -54,7 +53,7 @@ static Fly__V1__DomainRecord renew_claim(struct front *f, const Fly__V1__DomainR
     return r;
 }
 
-/* The backup would serve a path without its latest password. */
+/* The backup would serve a path without its latest password, or with other exempt paths. */
 static bool has_newer_passwords(const struct domain_set *set, const Fly__V1__DomainRecord *saved)
 {
     const struct domain_entry *old = domain_find(set, saved->name, saved->owner, saved->app);
@@ -89,7 +88,7 @@ void domains_serve_restore(struct front *f, const struct front_request *in)
                "the domain had a password that the backup lacks: add it with `flyrpc domains add`");
         return;
     }
-    if (saved->n_routes > 0 && !front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) {
+    if (saved->n_routes > 0 && !front_hosts_agree(f, in->call, domain_software(saved))) {
         return;
     }
     const Fly__V1__DomainRecord record = renew_claim(f, saved, app, front_wall_ms(f, in->now));

@@ -72,16 +72,51 @@ static void note_ports(const struct search *s)
     }
 }
 
-/* The routes of `r` without a password that serve any part of the protected path. */
+/* `open` is a path that `other` serves without a password. Routes may strip different prefixes, so
+ * this compares the paths that the program gets. */
+static void note_open_path(const struct search *s, const Fly__V1__DomainRecord *r,
+                           const Fly__V1__StoredRoute *other, const char *open)
+{
+    const char *guarded = route_inner_path(s->route, s->route->path);
+    const char *reached = route_inner_path(other, open);
+    char outer[2 * ROUTE_PATH_MAX + 1];
+    bool exposes = false;
+
+    if (route_path_covers(guarded, reached)) {
+        (void)snprintf(outer, sizeof outer, "%s%s", s->route->stripped_prefix, reached);
+        exposes = route_protects(s->route, outer);
+    } else if (route_path_covers(reached, guarded)) {
+        (void)snprintf(outer, sizeof outer, "%s%s", other->stripped_prefix, guarded);
+        exposes = route_match(r, outer) == other;
+    }
+    if (exposes) {
+        note(s, (struct entrance){.kind = ENTRANCE_DOMAIN}, "%s%s", r->name, open);
+    }
+}
+
+static bool leads_to_same_port(const struct search *s, const Fly__V1__DomainRecord *r,
+                               const Fly__V1__StoredRoute *other)
+{
+    return target_process(s->app, other) == s->process &&
+           (target_port(s->app, s->process, other->service, other->port) == s->port ||
+            (domain_passes_tls(r) && target_http_port(s->app, other) == s->port));
+}
+
+/* The paths of `r` without a password that serve any part of the protected path. */
 static void note_routes(const struct search *s, const Fly__V1__DomainRecord *r)
 {
     for (size_t i = 0; i < route_count(r); i++) {
         const Fly__V1__StoredRoute *other = route_at(r, i);
-        if (!route_has_password(other) && target_process(s->app, other) == s->process &&
-            target_port(s->app, s->process, other->service, other->port) == s->port &&
-            (route_path_covers(s->route->path, other->path) ||
-             route_match(r, s->route->path) == other)) {
-            note(s, (struct entrance){.kind = ENTRANCE_DOMAIN}, "%s%s", r->name, other->path);
+        if (other == s->route || !leads_to_same_port(s, r, other)) {
+            continue;
+        }
+        if (!route_has_password(other)) {
+            note_open_path(s, r, other, other->path);
+        }
+        for (size_t k = 0; k < other->n_exempt_paths; k++) {
+            if (route_match(r, other->exempt_paths[k]) == other) {
+                note_open_path(s, r, other, other->exempt_paths[k]);
+            }
         }
     }
 }
@@ -115,6 +150,7 @@ void route_status_add(struct domains *d, const Fly__V1__DomainRecord *r, Fly__V1
         struct search s = {
             .d = d, .app = app, .route = route_at(r, i), .out = domain->routes[i], .pool = pool};
         s.process = target_process(app, s.route);
+        s.out->http_port = domain_passes_tls(r) ? target_http_port(app, s.route) : 0;
         if (target_is_missing(app, s.route, problem)) {
             s.out->problem = pool_text(pool, problem);
         } else if (s.process != NULL && route_has_password(s.route)) {

@@ -61,6 +61,7 @@ static struct domain_entry *find_missing(const struct domain_set *set,
 
 void domains_serve_sync(struct front *f, const struct front_request *in)
 {
+    const Fly__V1__SyncDomainsRequest *q = in->message;
     const struct domain_table *t = &domains_of(f)->table;
     const struct peer *caller = rpc_call_peer(in->call);
     const bool to_peer = (caller->node.roles & NODE_ROLE_PEER) != 0;
@@ -69,13 +70,17 @@ void domains_serve_sync(struct front *f, const struct front_request *in)
     size_t count = 0;
     size_t size = 0;
 
-    const struct domain_entry *missing = find_missing(&t->set, in->message, &pool, &count);
+    const struct domain_entry *missing = find_missing(&t->set, q, &pool, &count);
     reply.digest = t->digest;
     reply.records = pool_take(&pool, count + 1, sizeof(void *));
     for (; reply.n_records < count && size < SYNC_PAGE_BYTES; reply.n_records++) {
         const struct domain_entry *entry = &missing[reply.n_records];
         Fly__V1__DomainRecord *record = pool_take(&pool, 1, sizeof *record);
-        *record = to_peer ? *entry->record : domains_for_edge(entry->record);
+        if (!q->reads_proxy_options && domain_has_proxy_options(entry->record)) {
+            *record = domain_placeholder(entry->record);
+        } else {
+            *record = to_peer ? *entry->record : domains_for_edge(entry->record);
+        }
         reply.records[reply.n_records] = record;
         reply.next = reply.n_records + 1 < count ? entry->hash : 0;
         size += fly__v1__domain_record__get_packed_size(record);
@@ -127,6 +132,7 @@ static void pull(struct domains *d, size_t index, int64_t now_ms)
 
     q.digest = d->table.digest;
     q.reads_routes = true;
+    q.reads_proxy_options = true;
     if (source->fetches) {
         q.fetches = true;
         q.after = source->after;

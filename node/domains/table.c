@@ -3,7 +3,7 @@
  *
  * In the file, a record with routes has METHOD_OFFSET added to its method. A node that was
  * downgraded to 0.13.0 thus rejects the record, which it would otherwise serve without its
- * passwords.
+ * passwords. A record with proxy options has it added twice, for the same reason with 0.14.0.
  */
 #include "node/domains/table.h"
 
@@ -107,6 +107,14 @@ void domain_table_drop_tombstones(struct domain_table *t)
     t->set.count = kept;
 }
 
+static unsigned method_offset(const Fly__V1__DomainRecord *r)
+{
+    if (domain_has_proxy_options(r)) {
+        return 2 * METHOD_OFFSET;
+    }
+    return r->n_routes > 0 ? METHOD_OFFSET : 0;
+}
+
 static bool take_file(void *table, struct fly_bytes payload)
 {
     struct domain_table *t = table;
@@ -116,8 +124,7 @@ static bool take_file(void *table, struct fly_bytes payload)
 
     for (size_t i = 0; all != NULL && i < all->n_records; i++) {
         Fly__V1__DomainRecord *r = all->records[i];
-        r->method =
-            (Fly__V1__DomainMethod)((unsigned)r->method - (r->n_routes > 0 ? METHOD_OFFSET : 0U));
+        r->method = (Fly__V1__DomainMethod)((unsigned)r->method % METHOD_OFFSET);
         valid = domain_table_merge(t, r) && valid;
     }
     message_free(all);
@@ -148,8 +155,7 @@ static void hand_over(struct domain_table *t)
     for (; all.n_records < t->set.count; all.n_records++) {
         Fly__V1__DomainRecord *r = &copies[all.n_records];
         *r = *t->set.entries[all.n_records].record;
-        r->method =
-            (Fly__V1__DomainMethod)((unsigned)r->method + (r->n_routes > 0 ? METHOD_OFFSET : 0U));
+        r->method = (Fly__V1__DomainMethod)((unsigned)r->method + method_offset(r));
         all.records[all.n_records] = r;
     }
     record_file_put_message(t->file, &format, &all.base, t->version);

@@ -90,17 +90,12 @@ static bool is_routed(const struct domains *d, const struct domain_entry *entry)
            (r->by_admin || domains_reserved_zone(d, r->name, r->app) == NULL);
 }
 
-/* False: the route redirects, or uses the backend of the app's name. */
-static bool find_target(const struct domains *d, const Fly__V1__DomainRecord *r,
-                        const Fly__V1__StoredRoute *route, struct proxy_target *out)
+static void describe_target(const Fly__V1__DomainRecord *r, const Fly__V1__StoredRoute *route,
+                            struct proxy_target *out)
 {
     const char *const texts[] = {r->owner, r->app, route->service};
     const uint64_t numbers[] = {route->port};
 
-    if (route->redirect[0] != '\0' ||
-        (!domain_is_dashboard(r) && target_is_address(apps_find(d->f, r->owner, r->app), route))) {
-        return false;
-    }
     *out =
         (struct proxy_target){.port = (uint16_t)route->port, .dashboard = domain_is_dashboard(r)};
     (void)snprintf(out->backend, sizeof out->backend, PROXY_TARGET_PREFIX "%016" PRIx64,
@@ -108,14 +103,31 @@ static bool find_target(const struct domains *d, const Fly__V1__DomainRecord *r,
     (void)fly_copy_string(out->app, sizeof out->app, r->app);
     (void)fly_copy_string(out->owner, sizeof out->owner, r->owner);
     (void)fly_copy_string(out->service, sizeof out->service, route->service);
+}
+
+/* False: the route redirects, or uses the backend of the app's name. */
+static bool find_target(const struct domains *d, const Fly__V1__DomainRecord *r,
+                        const Fly__V1__StoredRoute *route, struct proxy_target *out)
+{
+    if (route->redirect[0] != '\0' ||
+        (!domain_is_dashboard(r) && target_is_address(apps_find(d->f, r->owner, r->app), route))) {
+        return false;
+    }
+    describe_target(r, route, out);
     return true;
+}
+
+static bool passes_http(const struct domains *d, const Fly__V1__DomainRecord *r)
+{
+    return domain_passes_tls(r) &&
+           target_http_port(apps_find(d->f, r->owner, r->app), r->routes[0]) != 0;
 }
 
 /* Changes with everything that fill_route reads. */
 static uint64_t hash_route(const struct domains *d, const struct domain_entry *entry)
 {
     const Fly__V1__DomainRecord *r = entry->record;
-    uint64_t numbers[] = {entry->hash, entry->follows != NULL, 0};
+    uint64_t numbers[] = {entry->hash, entry->follows != NULL, 0, passes_http(d, r)};
     struct proxy_target target;
 
     for (size_t i = 0; i < r->n_routes; i++) {
@@ -133,6 +145,7 @@ static void fill_path(const Fly__V1__StoredRoute *route, const char *backend,
     (void)fly_copy_string(out->backend, sizeof out->backend,
                           route->redirect[0] != '\0' ? "" : backend);
     (void)fly_copy_string(out->redirect, sizeof out->redirect, route->redirect);
+    out->prefix_size = strlen(route->stripped_prefix);
     out->has_password = route_has_password(route);
     if (out->has_password) {
         memcpy(out->salt, route->salt.data, sizeof out->salt);
@@ -140,12 +153,52 @@ static void fill_path(const Fly__V1__StoredRoute *route, const char *backend,
     }
 }
 
+/* A longer route, even of another app, takes an exempt path away from its route. */
+static void fill_paths(const struct domains *d, const Fly__V1__DomainRecord *r,
+                       struct domain_route *out)
+{
+    size_t count = r->n_routes;
+    struct proxy_target target;
+
+    for (size_t i = 0; i < r->n_routes; i++) {
+        count += r->routes[i]->n_exempt_paths;
+    }
+    out->paths = calloc(count, sizeof out->paths[0]);
+    FLY_CHECK(out->paths != NULL);
+    for (size_t i = 0; i < r->n_routes; i++) {
+        const Fly__V1__StoredRoute *route = r->routes[i];
+        const bool has_target = find_target(d, r, route, &target);
+        struct domain_path *path = &out->paths[out->path_count++];
+        fill_path(route, has_target ? target.backend : r->app, path);
+        if (has_target) {
+            proxy_targets_add(domain_proxy_targets(d->proxy), &target);
+        }
+        for (size_t k = 0; k < route->n_exempt_paths; k++) {
+            if (domain_route_for(&d->table.set, r->name, route->exempt_paths[k]) == route) {
+                struct domain_path *below = &out->paths[out->path_count++];
+                *below = *path;
+                (void)fly_copy_string(below->exempt, sizeof below->exempt, route->exempt_paths[k]);
+            }
+        }
+    }
+}
+
+static void fill_passthrough(const struct domains *d, const Fly__V1__DomainRecord *r,
+                             struct domain_route *out)
+{
+    struct proxy_target target;
+
+    describe_target(r, r->routes[0], &target);
+    proxy_targets_add(domain_proxy_tls_targets(d->proxy), &target);
+    (void)fly_copy_string(out->tls_target, sizeof out->tls_target, target.backend);
+    out->passes_http = passes_http(d, r);
+}
+
 static void fill_route(const struct domains *d, const struct domain_entry *entry,
                        struct domain_route *out)
 {
     const Fly__V1__DomainRecord *r = entry->record;
     const Fly__V1__DomainRecord *lead = domain_lead_of(entry);
-    struct proxy_target target;
 
     (void)fly_copy_string(out->name, sizeof out->name, r->name);
     (void)fly_copy_string(out->app, sizeof out->app, r->app);
@@ -160,17 +213,10 @@ static void fill_route(const struct domains *d, const struct domain_entry *entry
         out->pem = strdup(lead->pem);
         FLY_CHECK(out->pem != NULL);
     }
-    if (r->n_routes > 0) {
-        out->paths = calloc(r->n_routes, sizeof out->paths[0]);
-        FLY_CHECK(out->paths != NULL);
-    }
-    for (; out->path_count < r->n_routes; out->path_count++) {
-        const Fly__V1__StoredRoute *route = r->routes[out->path_count];
-        const bool has_target = find_target(d, r, route, &target);
-        fill_path(route, has_target ? target.backend : r->app, &out->paths[out->path_count]);
-        if (has_target) {
-            proxy_targets_add(domain_proxy_targets(d->proxy), &target);
-        }
+    if (domain_passes_tls(r)) {
+        fill_passthrough(d, r, out);
+    } else if (r->n_routes > 0) {
+        fill_paths(d, r, out);
     }
 }
 
@@ -205,6 +251,7 @@ static void update_routes(struct domains *d)
     routes->routes = calloc(set->count + 1, sizeof routes->routes[0]);
     FLY_CHECK(routes->routes != NULL);
     proxy_targets_clear(domain_proxy_targets(d->proxy));
+    proxy_targets_clear(domain_proxy_tls_targets(d->proxy));
     for (size_t i = 0; i < set->count; i++) {
         if (is_routed(d, &set->entries[i])) {
             fill_route(d, &set->entries[i], &routes->routes[routes->count++]);
@@ -236,22 +283,47 @@ void domains_view_turn(struct domains *d, int64_t now_ms)
     }
 }
 
-bool domains_lead_to(struct front *f, const Fly__V1__App *app, uint32_t key, uint32_t port)
+uint64_t domains_version(const struct front *f)
+{
+    return domains_of(f)->table.version;
+}
+
+void domains_each_port(struct front *f, const Fly__V1__App *app, uint32_t key,
+                       void (*each)(void *user, uint16_t port), void *user)
 {
     const struct domain_set *set = domains_view(domains_of(f));
     const Fly__V1__AppProcess *process = app_process_by_key(app, key);
 
-    for (size_t i = 0; process != NULL && port != 0 && i < set->count; i++) {
+    for (size_t i = 0; process != NULL && i < set->count; i++) {
         const Fly__V1__DomainRecord *r = set->entries[i].record;
         const bool is_own = r->n_routes > 0 && domain_in_effect(&set->entries[i]) &&
                             strcmp(r->app, app->name) == 0 && strcmp(r->owner, app->owner) == 0;
         for (size_t k = 0; is_own && k < r->n_routes; k++) {
             const Fly__V1__StoredRoute *route = r->routes[k];
-            if (route->service[0] != '\0' &&
-                target_port(app, process, route->service, route->port) == port) {
-                return true;
+            const uint16_t port = target_port(app, process, route->service, route->port);
+            if (route->service[0] != '\0' && port != 0) {
+                each(user, port);
             }
         }
     }
-    return false;
+}
+
+struct port_search {
+    uint32_t port;
+    bool found;
+};
+
+static void compare_port(void *user, uint16_t port)
+{
+    struct port_search *search = user;
+
+    search->found = search->found || port == search->port;
+}
+
+bool domains_lead_to(struct front *f, const Fly__V1__App *app, uint32_t key, uint32_t port)
+{
+    struct port_search search = {.port = port};
+
+    domains_each_port(f, app, key, compare_port, &search);
+    return search.found;
 }

@@ -67,10 +67,11 @@ struct inventory {
     size_t warnings_lost;   /* found after the list was full */
     inventory_takes *takes; /* NULL: all */
     void *taker;
-    bool untold;     /* nobody said which machines there are: a slice keeps what it has */
-    char file[512];  /* that machines were loaded from last; cut when it is longer */
-    size_t host;     /* place + 1 of the machine that the node itself runs on; 0: none */
-    char node[64];   /* the node's name */
+    bool untold;            /* nobody said which machines there are: a slice keeps what it has */
+    char file[512];         /* that machines were loaded from last; cut when it is longer */
+    size_t host;            /* place + 1 of the machine that the node itself runs on; 0: none */
+    char node[64];          /* the node's name */
+    bool node_name_is_free; /* no other slice has a machine of that name */
     char state[512]; /* its state folder, for node/inventory/inventory_known.h; "": nothing is kept
                       */
 };

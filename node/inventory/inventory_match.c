@@ -23,7 +23,7 @@ struct inventory_match {
     const struct slice_state *s;
     const struct inventory_known *known;
     size_t host;               /* its place; SIZE_MAX: none is brought */
-    char host_name[NAME_SIZE]; /* for a host that is to be added */
+    char host_name[NAME_SIZE]; /* that no other slice can have */
     char hostname[NAME_SIZE];  /* that the host had when its machine was first stored */
     size_t listed;             /* a row that is the host; SIZE_MAX: none */
     struct part *parts;        /* by place */
@@ -270,6 +270,18 @@ uint32_t inventory_match_slot(const struct inventory_match *match, size_t place)
     return match->parts[place].slot - 1; /* SLICE_NONE without one */
 }
 
+static const char *new_host_name(const struct inventory_match *x)
+{
+    const struct inventory *inventory = x->inventory;
+
+    for (size_t i = 0; i < inventory->machine_count; i++) {
+        if (i != x->host && strcmp(inventory->machines[i].name, inventory->node) == 0) {
+            return x->host_name;
+        }
+    }
+    return inventory->node_name_is_free ? inventory->node : x->host_name;
+}
+
 void inventory_match_wanted(const struct inventory_match *match, size_t place,
                             struct inventory_machine *out)
 {
@@ -284,7 +296,7 @@ void inventory_match_wanted(const struct inventory_match *match, size_t place,
     if (part->slot != 0) {
         (void)fly_copy_string(out->name, sizeof out->name, there->name);
     } else if (place == match->host) {
-        (void)fly_copy_string(out->name, sizeof out->name, match->host_name);
+        (void)fly_copy_string(out->name, sizeof out->name, new_host_name(match));
     }
     if (part->cores > 0) {
         /* a machine has a core at least: with none left nothing may be placed on it */

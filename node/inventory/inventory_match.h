@@ -7,9 +7,9 @@
  * node's own:
  *
  *   the host   is what DIR/machines calls so. It keeps the name that it was first stored with: at
- *              the cluster's founder the hostname, elsewhere the node's name and the slice's tag,
- *              since many hosts have one name, and peers that start together know nothing of each
- *              other. In a slice that a node without that file left, it is what looks like it.
+ *              the cluster's founder the hostname, elsewhere the node's name. Unless that name is
+ *              known to be free, it gets the slice's tag.
+ *              In a slice that a node without that file left, it is what looks like it.
  *   a row      whose old name has VMs goes on under the old name; without VMs it is renamed.
  *   doubled    are machines that are one and have VMs under both names: the second one is cordoned
  *              and keeps what its VMs use, the first one has the rest.

@@ -4,7 +4,8 @@
 #include "node/server/handler.h"
 
 extern const struct front_method builtin_methods[], cluster_methods[], key_methods[],
-    reach_methods[], region_methods[], slice_methods[], store_methods[], tunnel_methods[];
+    reach_methods[], region_methods[], removal_methods[], slice_methods[], store_methods[],
+    tunnel_methods[];
 
 static void turn(struct front *f, struct owner_now now)
 {
@@ -39,7 +40,8 @@ static void abandon(struct front *f, struct owner_now now)
 
 const struct feature node_feature = {
     .methods = FEATURE_METHODS(builtin_methods, cluster_methods, key_methods, reach_methods,
-                               region_methods, slice_methods, store_methods, tunnel_methods),
+                               region_methods, removal_methods, slice_methods, store_methods,
+                               tunnel_methods),
     .turn = turn,
     .deadline = deadline,
     .answer = on_answer,

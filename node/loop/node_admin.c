@@ -1,5 +1,5 @@
 /*
- * node_admin - what a node answers as a node: its view of the members and slices (Admin service),
+ * node_admin - what a node answers as a node: its view of the members (Admin service),
  * and what it has seen of a slice. Nothing here asks another node.
  */
 #include <stdio.h>
@@ -174,6 +174,7 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.since_ms = now_ms > from->since_ms ? (uint64_t)(now_ms - from->since_ms) : 0;
     m->pb.self = from->self;
     m->pb.version_text = m->software;
+    m->pb.unconfined = from->meta.unconfined;
     m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
     add_note(m, from->meta.note);
     fill_foreign(m, from);
@@ -252,6 +253,10 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
         reply.n_missing = missing_names(&n->forgotten_members, n->peers, &n->directory,
                                         n->keys.store, reply.missing);
     }
+    struct stray_list strays;
+    strays_list(n->keys.store, &n->directory, &strays);
+    reply.strays = strays.pointers;
+    reply.n_strays = strays.count;
     rpc_call_reply(call, &reply.base);
     free(reply.missing);
     free(pointers);
@@ -307,113 +312,6 @@ static void forget_member(struct node *n, struct rpc_call *call)
     }
 }
 
-/* --- Slices --- */
-
-struct slice_message {
-    Fly__V1__SliceInfo pb;
-    char slice[SLICE_TEXT_SIZE];
-};
-
-/* How the slice stands as seen from here, in a word, and why. */
-static void judge(struct node *n, const struct stream *st, const struct gossip_member *owner,
-                  int64_t now_ms, Fly__V1__SliceInfo *pb)
-{
-    pb->state = (char *)"serving";
-    if (st->forgotten) {
-        pb->state = (char *)"forgotten";
-        pb->reason = (char *)"declared lost";
-    } else if (st->local && standing_state(&n->standing) == STANDING_QUARANTINED) {
-        pb->state = (char *)"quarantined";
-        pb->reason = (char *)standing_text(&n->standing);
-    } else if (st->local) {
-        pb->state = atomic_load(&n->serving) ? pb->state : (char *)"starting";
-    } else if (owner == NULL || owner->state == GOSSIP_DEAD || owner->state == GOSSIP_LEFT) {
-        pb->state = (char *)"unreachable";
-        pb->reason = owner == NULL                 ? (char *)"no known leader"
-                     : owner->state == GOSSIP_LEFT ? (char *)"the owner has left"
-                                                   : (char *)"the owner is dead";
-    } else if (!owner->meta.serving) {
-        bool told = owner->meta.note[0] != '\0';
-        pb->state = told ? (char *)"quarantined" : (char *)"starting";
-        pb->reason = told ? (char *)owner->meta.note : (char *)"the owner is not serving";
-    } else if (owner->state == GOSSIP_SUSPECT) {
-        pb->state = (char *)"unreachable";
-        pb->reason = (char *)"the owner is not responding";
-    } else if (!stream_live(st, now_ms)) {
-        pb->state = (char *)"stale";
-        pb->reason = (char *)"this node is behind on the slice's events";
-    } else if (owner->credential.slice_tag != st->tag) {
-        pb->reason = (char *)"not led by its home node: no new VMs on its machines";
-    }
-}
-
-static void fill_slice(struct node *n, struct slice_message *m, const struct stream *st,
-                       int64_t now_ms)
-{
-    const struct gossip_member *owner = directory_owner(&n->directory, st->tag);
-    struct catalog_slice_sums sums = {0};
-    uint64_t first = 0;
-    uint64_t last = 0;
-
-    m->pb = (Fly__V1__SliceInfo)FLY__V1__SLICE_INFO__INIT;
-    slice_format(st->tag, m->slice);
-    stream_range(st, &first, &last);
-    (void)catalog_slice_sums(n->catalog, st->tag, &sums);
-    m->pb.slice = m->slice;
-    m->pb.owner = st->local       ? n->name
-                  : owner != NULL ? (char *)owner->credential.name
-                                  : m->pb.owner;
-    m->pb.incarnation = st->incarnation;
-    m->pb.seq = last;
-    int64_t stale_ms = st->local ? 0 : follow_stale_ms(&st->follow, now_ms);
-    m->pb.stale_ms = stale_ms == INT64_MAX ? UINT64_MAX : (uint64_t)stale_ms;
-    m->pb.machines = sums.machines;
-    m->pb.cores_total = sums.cores_total;
-    m->pb.cores_free = sums.cores_free;
-    m->pb.memory_total_bytes = sums.memory_total_bytes;
-    m->pb.memory_free_bytes = sums.memory_free_bytes;
-    m->pb.cordoned = sums.cordoned;
-    judge(n, st, owner, now_ms, &m->pb);
-}
-
-/* A node that has restarted keeps no stream for such a slice. */
-static void fill_forgotten_slice(struct slice_message *m, uint32_t tag)
-{
-    m->pb = (Fly__V1__SliceInfo)FLY__V1__SLICE_INFO__INIT;
-    slice_format(tag, m->slice);
-    m->pb.slice = m->slice;
-    m->pb.state = (char *)"forgotten";
-    m->pb.reason = (char *)"declared lost";
-}
-
-static void slices(struct node *n, struct rpc_call *call, struct owner_now now)
-{
-    uint32_t count = streams_count(n->streams);
-    Fly__V1__SlicesReply reply = FLY__V1__SLICES_REPLY__INIT;
-    const uint32_t seen = n->seen != NULL ? seen_count(n->seen) : 0;
-    struct slice_message *messages = calloc(count + seen + 1, sizeof *messages);
-    Fly__V1__SliceInfo **pointers = calloc(count + seen + 1, sizeof(void *));
-
-    FLY_CHECK(messages != NULL && pointers != NULL);
-    for (uint32_t i = 0; i < count; i++) {
-        fill_slice(n, &messages[i], streams_at(n->streams, i), now.boot_ms);
-        pointers[i] = &messages[i].pb;
-    }
-    for (uint32_t i = 0; i < seen; i++) {
-        const struct seen_slice *s = seen_at(n->seen, i);
-        if (s->forgotten && streams_find(n->streams, s->tag) == NULL) {
-            fill_forgotten_slice(&messages[count], s->tag);
-            pointers[count] = &messages[count].pb;
-            count++;
-        }
-    }
-    reply.n_slices = count;
-    reply.slices = pointers;
-    rpc_call_reply(call, &reply.base);
-    free(pointers);
-    free(messages);
-}
-
 /* --- joining, on a thread of its own --- */
 
 void node_refuse_admission(struct node *n, struct rpc_call *call)
@@ -452,7 +350,7 @@ static void serve_members(struct front *f, const struct front_request *in)
 
 static void serve_slices(struct front *f, const struct front_request *in)
 {
-    slices(f->config.agent_user, in->call, in->now);
+    node_list_slices(f->config.agent_user, in->call, in->now);
 }
 
 static void serve_forget_member(struct front *f, const struct front_request *in)

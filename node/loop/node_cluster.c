@@ -18,7 +18,9 @@
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
+#include "proto/base/host_features.h"
 #include "proto/base/log.h"
+#include "proto/model/removal_note.h"
 #include "proto/model/software.h"
 
 enum {
@@ -187,6 +189,7 @@ void node_tell(struct node *n)
     meta.clock_jump = (uint8_t)node_clock_last_jump();
     memcpy(meta.env_key, node_agent_env_key(n), sizeof meta.env_key);
     meta.names_port = ingress_hosts_port(n->ingress);
+    meta.serves_routes = ingress_serves_routes(n->ingress);
     meta.shares = n->seating != NULL ? n->host != NULL && host_shares(n->host) : n->etcd != NULL;
     if (n->seating != NULL) {
         seating_tell(n->seating, &meta);
@@ -201,6 +204,9 @@ void node_tell(struct node *n)
                           n->note[0] != '\0' ? n->note : lan_problem(n->lan));
     if (meta.note[0] == '\0' && n->directory.member_count > 1) {
         (void)fly_copy_string(meta.note, sizeof meta.note, ingress_hosts_problem(n->ingress));
+    }
+    if (n->leaves_for_good) {
+        (void)fly_copy_string(meta.note, sizeof meta.note, REMOVAL_NOTE);
     }
     if (!packet_meta_same(&meta, &n->told)) {
         n->told = meta;
@@ -321,6 +327,7 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
         n->meta.pub_port = feed_publisher_port(n->publisher);
     }
     n->meta.nng_port = nng_port(n);
+    n->meta.unconfined = !host_has_landlock();
     n->meta.http_port = node_dash_told_port(n);
     n->meta.https = n->meta.http_port != 0 && n->http->https;
     (void)fly_copy_string(n->meta.region, sizeof n->meta.region, n->region);

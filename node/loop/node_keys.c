@@ -94,6 +94,16 @@ enum fly_status node_keys_open(struct node *n, struct fly_error *error)
     return status;
 }
 
+void node_keys_report_lost_address(struct node *n)
+{
+    struct fly_error error;
+
+    if (key_store_open(&n->keys.store, &n->identity, &error) == FLY_OK) {
+        key_exchange_report_stray(n->keys.store);
+        node_keys_close(n);
+    }
+}
+
 void node_keys_close(struct node *n)
 {
     key_sync_destroy(n->keys.sync);

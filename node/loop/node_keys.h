@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 
+#include "node/cluster/keys/strays.h"
 #include "node/cluster/keys/sync.h"
 #include "node/cluster/keys/worker.h"
 
@@ -25,6 +26,8 @@ struct node_keyring {
 /* After the identity, before all else. In a cluster, it first learns what this node missed, and
  * gets the roles of a key holder if an admin has granted them. UNAUTHENTICATED: revoked. */
 enum fly_status node_keys_open(struct node *n, struct fly_error *error);
+/* Instead of node_keys_open: tells other nodes that this one cannot start without its address. */
+void node_keys_report_lost_address(struct node *n);
 /* After gossip has started, if there is any. `opened` false: the node has failed to start, so it
  * knows no members and must not advance a rotation. */
 void node_keys_start(struct node *n, bool opened);

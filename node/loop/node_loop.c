@@ -61,7 +61,8 @@ static void step_phase(struct node *n, struct owner_now now)
 {
     bool may_speak = node_standing_turn(n, now);
 
-    if (may_speak && !n->inventory_applied && !n->reconcile.active && may_begin(n)) {
+    if (may_speak && !n->inventory_applied && !n->reconcile.active && may_begin(n) &&
+        node_settle_host_name(n, now.boot_ms)) {
         reconcile_begin(&n->reconcile, &n->inventory, n->host);
         n->reconcile.keep_cordons = true;
     }
@@ -83,7 +84,7 @@ static void step_phase(struct node *n, struct owner_now now)
         node_begin_drain(n);
     }
     if (n->phase == DRAINING && (front_idle(n->front) || now.boot_ms >= n->drain_until_ms) &&
-        !seating_leaving(n->seating, now.boot_ms)) {
+        !seating_leaving(n->seating, n->leaves_for_good, now.boot_ms)) {
         node_begin_close(n);
     }
     bool serves = n->phase == SERVING &&
@@ -187,7 +188,7 @@ static void turn(struct node *n)
     rpc_batch_begin();
     host_step(n, now);
     bool more = node_take_mail(n, now);
-    if (node_keys_turn(n)) {
+    if (node_keys_turn(n) || n->leaves_for_good) {
         node_begin_drain(n);
     }
     node_disk_turn(n, now.boot_ms);

@@ -67,6 +67,9 @@ static void deliver(struct node *n, const struct mail *letter, struct owner_now 
     case MAIL_AGENT_PACKETS:
         private_network_take_device(n->network, (int)(intptr_t)letter->what);
         break;
+    case MAIL_CARRIER_SOCKET:
+        private_network_take_socket(n->network, (int)(intptr_t)letter->what);
+        break;
     case MAIL_EXECS:
         atomic_store(&n->execs_rung, false);
         execs_turn(n->execs);

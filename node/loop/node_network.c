@@ -26,19 +26,30 @@ static bool ask(void *user, struct fly_bytes plan)
     return n->fetch != NULL && fetch_ask(n->fetch, AGENT_NETWORK, &about, on_told, n, 0);
 }
 
+static bool accepts(void *user, const struct node_id *id)
+{
+    const struct node *n = user;
+
+    return key_store_accepts(n->keys.store, id);
+}
+
 void node_network_open(struct node *n, const struct tunnels_config *tunnels, bool nat)
 {
-    const struct private_network_config config = {
-        .node = *tunnels, .nat = nat, .apps_version = records_version, .ask = ask};
+    const struct private_network_config config = {.node = *tunnels,
+                                                  .nat = nat,
+                                                  .directory = n->identity.folder.fd,
+                                                  .accepts = accepts,
+                                                  .apps_version = records_version,
+                                                  .ask = ask};
 
     n->network = private_network_create(&config);
 }
 
-void node_network_serve(void *user, struct rpc_call *call)
+void node_network_serve(void *user, struct rpc_call *call, struct fly_bytes key)
 {
     const struct node *n = user;
 
-    private_network_serve(n->network, call);
+    private_network_serve(n->network, call, key);
 }
 
 void node_network_turn(struct node *n, int64_t now_ms)

@@ -11,6 +11,7 @@
 
 #include "dash/dash.h"
 #include "node/auth/shared_gate.h"
+#include "node/domains/domains.h"
 #include "node/inventory/bring.h"
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
@@ -231,6 +232,7 @@ void node_make_ingress(struct node *n, uint16_t dashboard_port)
                                     .hosts = n->hosts,
                                     .node = n->name,
                                     .apps = node_app_source(n),
+                                    .routes = {domains_version, domains_each_port},
                                     .lan = n->lan,
                                     .haproxy = {.dir = n->config->state,
                                                 .settings = n->config,
@@ -255,6 +257,9 @@ void node_make_ingress(struct node *n, uint16_t dashboard_port)
                           directory_vm_host(host));
     if (n->run != NULL && !n->run->rpc.loopback) {
         (void)fly_copy_string(config.haproxy.lan_host, sizeof config.haproxy.lan_host, host);
+    }
+    if (names->on || names->hosts) {
+        config.access = private_network_add_proxy(n->network, config.haproxy.vm_host);
     }
     if ((names->on || names->hosts) && ingress_create(&n->ingress, &config, &error) != FLY_OK) {
         fly_log_warn(

@@ -193,6 +193,7 @@ struct node {
     atomic_bool execs_rung;          /* a letter for both is on its way */
     struct reconcile reconcile;
     bool inventory_applied;
+    int64_t host_name_until_ms; /* a new host waits so long for the names of other machines */
     struct descriptor_shares shares;
     struct rpc_server *server;
     struct feed_publisher *events_pub; /* --events-pub; or NULL */
@@ -208,6 +209,7 @@ struct node {
     int64_t close_until_ms;
     int exit_code;
     bool interrupted;      /* by a person: nobody will go on in its place */
+    bool leaves_for_good;  /* an admin removes this node */
     atomic_bool serving;   /* what health and gossip say */
     atomic_llong clock_ms; /* the directory's, for other threads */
     char slice_dir[JOURNAL_DIR_MAX];
@@ -315,7 +317,7 @@ void node_make_ports(struct node *n, const struct config_names *names);
 /* node_network.c */
 void node_network_open(struct node *n, const struct tunnels_config *tunnels, bool nat);
 /* For tunnels_config.packets. */
-void node_network_serve(void *user, struct rpc_call *call);
+void node_network_serve(void *user, struct rpc_call *call, struct fly_bytes key);
 void node_network_turn(struct node *n, int64_t now_ms);
 
 /* node_cluster.c. The feed's sockets are made before any thread of the node's own, gossip last. */
@@ -394,6 +396,14 @@ void node_launch_fini(struct node *n);
 /* notify.c. Ready once RPC listens; the status says the rest. For every turn: only changes are
  * sent. `serves` is what health says. */
 void notify_node(const struct node *n, bool serves);
+
+/* node_host_name.c */
+/* Sets inventory.node_name_is_free. False: ask again before the inventory is applied. This node
+ * leads its slice. */
+bool node_settle_host_name(struct node *n, int64_t now_ms);
+
+/* node_slices.c */
+void node_list_slices(struct node *n, struct rpc_call *call, struct owner_now now);
 
 /* node_admin.c */
 /* This node has no admission key; names one that has. */

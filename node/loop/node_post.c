@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "fly/v1/slice.rpc.h"
 #include "node/auth/shared_gate.h"
@@ -14,6 +15,7 @@
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "node/monitoring/monitor.h"
+#include "node/net/private/control.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -48,6 +50,15 @@ static void on_hello(void *user, struct rpc_hello *hello)
     if (!mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_HELLO, hello)) {
         rpc_hello_refuse(hello, FLY_RESOURCE_EXHAUSTED, "too many connections are being opened",
                          (struct fly_bytes){.size = 0});
+    }
+}
+
+static void on_divert(void *user, int fd)
+{
+    struct node *n = user;
+
+    if (!mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_CARRIER_SOCKET, (void *)(intptr_t)fd)) {
+        (void)close(fd);
     }
 }
 
@@ -170,6 +181,8 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         .on_peer_gone = on_peer_gone,
         .on_ended = on_ended,
         .connections_max = n->shares.rpc,
+        .divert_marker = CARRIER_MARKER,
+        .on_divert = on_divert,
     };
     url_of(n, url);
     status = rpc_server_create(&n->server, &config, error);

@@ -1,6 +1,7 @@
 /* node_seating - what the nodes' own etcd (node/cluster/managed_etcd) needs to know of this node.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/cluster/managed_etcd/council.h"
 #include "node/loop/node_parts.h"
@@ -24,6 +25,21 @@ static bool is_missing(void *user, const struct node_id *half)
         }
     }
     return false;
+}
+
+static bool is_revoked(void *user, const struct node_id *half)
+{
+    const struct node *n = user;
+    struct key_view view;
+    const struct trust *t = key_store_read_view(n->keys.store, &view);
+    bool found = false;
+
+    for (uint32_t i = 0; i < t->node_count && !found; i++) {
+        found = (t->nodes[i].flags & TRUST_REVOKED) != 0 && council_is_node(half, &t->nodes[i].id);
+    }
+    key_store_read_end(n->keys.store);
+    explicit_bzero(&view, sizeof view);
+    return found;
 }
 
 static void read_again(void *user)
@@ -72,6 +88,7 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .seen = n->seen,
                                           .leads_root = leads_root,
                                           .is_missing = is_missing,
+                                          .is_revoked = is_revoked,
                                           .read_again = read_again,
                                           .all_know = all_know,
                                           .ring = on_ring,

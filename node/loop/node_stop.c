@@ -1,6 +1,7 @@
 /* node_stop - a node's end: calls drain, logs close, connections let go, memory is freed. */
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "node/auth/shared_gate.h"
@@ -31,7 +32,7 @@ void node_begin_drain(struct node *n)
     front_stop(n->front);
     ports_stop(n->ports);
     tunnels_stop(n->tunnels);
-    private_network_stop(n->network);
+    private_network_stop(n->network, n->interrupted || n->exit_code == EX_NOPERM);
     node_turn_in(n, 0);
 }
 

@@ -43,6 +43,9 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
         if (workload_has_project_choices(workload)) {
             needs->software = SOFTWARE_PROJECT_CHOICES;
         }
+        if (workload->sticky) {
+            needs->software = SOFTWARE_PROXY_OPTIONS;
+        }
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =

@@ -3,18 +3,17 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/landlock.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/server/handler.h"
 #include "node/server/worker_pass.h"
 #include "proto/base/check.h"
+#include "proto/base/host_features.h"
 #include "proto/base/log.h"
 #include "proto/base/process.h"
 
@@ -82,11 +81,9 @@ static void warn_if_unconfined(void)
 {
     static bool checked;
 
-    if (!checked && syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) <
-                        EDGE_WORKER_LANDLOCK_MIN) {
+    if (!checked && !host_has_landlock()) {
         fly_log_warn(
-            "deploy.unconfined",
-            F_STR("cause", "Landlock is not available: it needs Linux 5.19 or later"),
+            "deploy.unconfined", F_STR("cause", "the kernel has no Landlock, or it is turned off"),
             F_STR("effect", "only flyrpc's own checks keep deploys from this node's files"));
     }
     checked = true;

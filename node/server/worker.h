@@ -33,7 +33,8 @@ struct deploy_worker {
 
 /* An unlinked file for an archive; -1: errno. */
 int deploy_archive_file(void);
-/* `file` is a deploy's archive, receives a backup's outcome, or is -1. It stays the caller's. */
+/* `file` is a deploy's archive, receives a download or a backup's outcome, or is -1. It stays the
+ * caller's. */
 enum fly_status worker_start(struct deploy_worker *w, const struct front *f,
                              const Fly__Worker__Order *order, const char *token, int file,
                              struct fly_error *error);

@@ -12,6 +12,7 @@
 #include "node/inventory/bring.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/host_features.h"
 #include "proto/base/process.h"
 
 /* With the PATH of programs in VMs, which see nothing of the host's but /usr. Java wants more
@@ -24,6 +25,7 @@ static const char ask_versions[] =
     "  case $name:$path in\n"
     "    java:/usr/*) version=$(grep -m 1 ^JAVA_VERSION= \"${path%/bin/java}/release\") ;;\n"
     "    go:/usr/*) version=$(timeout --foreground 5 go version) ;;\n"
+    "    buildah:/usr/*) version=$(timeout --foreground 30 buildah --version) ;;\n"
     "    perl:/usr/* | npm:/usr/* | pip3:/usr/*) version= ;;\n"
     "    *:/usr/*) version=$(timeout --foreground 5 $name --version) ;;\n"
     "    *) continue ;;\n"
@@ -173,6 +175,7 @@ void facts_read(struct facts *f, struct host_facts *out)
     }
     *out = f->fixed;
     out->memory_free_bytes = facts_memory_free(f);
+    (void)fly_copy_string(out->firewall, sizeof out->firewall, host_firewall());
     read_text("/proc/loadavg", text, sizeof text);
     out->load = strtod(text, NULL);
     read_text("/proc/uptime", text, sizeof text);

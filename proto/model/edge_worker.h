@@ -20,10 +20,10 @@
 enum {
     EDGE_WORKER_CA_FD = 3,            /* the cluster's CA certificate */
     EDGE_WORKER_ARGUMENTS_FD = 4,     /* the job; up to 0.13, each argument ends with a NUL */
-    EDGE_WORKER_ARCHIVE_FD = 5,       /* empty: there is no archive */
+    EDGE_WORKER_ARCHIVE_FD = 5,       /* empty: there is no archive, or it receives a download */
     EDGE_WORKER_ARGUMENTS_MAX = 2048, /* variables, volumes, words of a command, and options */
     EDGE_WORKER_ARGUMENT_BYTES_MAX = 640 << 10,
-    EDGE_WORKER_LANDLOCK_MIN = 2, /* older versions forbid moving files between directories */
+    EDGE_WORKER_OMITTED_MAX = 256, /* ImageFetch.omitted */
     /* What a deploy from a git URL needs, because a VM clones the repository. */
     EDGE_WORKER_GIT_SCOPES = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ |
                              TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_EXEC,

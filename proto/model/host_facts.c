@@ -26,6 +26,7 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
     message->pb.nat_fix = (char *)facts->network.nat_fix;
     message->pb.builder = (char *)facts->builder;
     message->pb.buildah = (char *)facts->buildah;
+    message->pb.firewall = (char *)facts->firewall;
     for (uint32_t i = 0; i < facts->runtime_count; i++) {
         message->runtimes[i] = (Fly__V1__HostRuntime)FLY__V1__HOST_RUNTIME__INIT;
         message->runtimes[i].name = (char *)facts->runtimes[i].name;
@@ -59,6 +60,7 @@ void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
     (void)fly_copy_string(out->model, sizeof out->model, pb->model);
     (void)fly_copy_string(out->builder, sizeof out->builder, pb->builder);
     (void)fly_copy_string(out->buildah, sizeof out->buildah, pb->buildah);
+    (void)fly_copy_string(out->firewall, sizeof out->firewall, pb->firewall);
     read_network(pb, &out->network);
     for (size_t i = 0; i < pb->n_runtimes && i < HOST_RUNTIMES_MAX; i++) {
         struct host_runtime *to = &out->runtimes[out->runtime_count++];

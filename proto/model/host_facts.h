@@ -45,13 +45,14 @@ struct host_facts {
     char buildah[24];
     uint32_t runtime_count;
     struct host_runtime runtimes[HOST_RUNTIMES_MAX];
+    char firewall[12];
 };
 
 /* The longest fly.v1.Host of these facts, packed. */
 enum {
     HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 12 + 5 * 4 +
                      sizeof(struct host_network) + (4 + BUILDER_SETTING_SIZE) + (3 + 24) +
-                     HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)),
+                     HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)) + (3 + 12),
 };
 
 struct host_message {

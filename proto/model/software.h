@@ -39,6 +39,9 @@ enum {
     SOFTWARE_OWN_DATABASES = 15 << 8,   /* an app and its added databases form one unit */
     SOFTWARE_PROJECT_CHOICES = 15 << 8, /* subdirectories, pinned machines and time zones */
     SOFTWARE_ENTRANCES = 15 << 8,       /* links keep their owner, and trashed apps their name */
+    SOFTWARE_CARRIER = 15 << 8,         /* a process of its own carries packets between hosts */
+    SOFTWARE_PROXY_OPTIONS = 15 << 8,   /* TLS passthrough, sticky sessions and options of routes */
+    SOFTWARE_MACHINE_REMOVAL = 15 << 8, /* one command removes a machine */
 };
 
 /* Names in released headers. Every member has these features, so they gate nothing. */

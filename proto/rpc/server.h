@@ -108,6 +108,12 @@ struct rpc_server_config {
      * `peer` is not NULL. May be NULL. */
     bool (*is_bulk)(const void *peer, const struct rpc_method *method);
     uint32_t bulk_calls_max; /* [0] in flight on one connection */
+
+    /* Shares the server's ports with another protocol. A client of that protocol sends this text,
+     * outside TLS, and then waits. `on_divert` takes over its socket, which is not authenticated.
+     * Without TLS, the server also sends its preface. The text is borrowed, and may be NULL. */
+    const char *divert_marker;
+    void (*on_divert)(void *user, int fd);
 };
 
 /* Since the start; `connections` and `calls_active` are now. */

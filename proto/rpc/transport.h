@@ -86,6 +86,10 @@ struct transport_config {
                                   connections are asked for a sign of life too */
     bool hold_back; /* stop reading while more than half of out_max waits (servers only: two sides
                        that both hold back can wait for each other for ever) */
+    /* As in struct rpc_server_config. `closed` follows `divert`. */
+    const char *divert_marker;
+    void (*divert)(void *user, int fd);
+    void *divert_user;
 };
 
 /* INVALID_ARGUMENT unless tcp:// or tls+tcp:// with a numeric address and a port, ipc:// with a

@@ -16,6 +16,7 @@
  * to the other end, if that end is idle. This saves two system calls and a thread switch.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +69,8 @@ struct plain {
     size_t kept_size;
     size_t kept_max;
     size_t wanted; /* of it, to go on */
+    bool has_read;
+    bool diverts; /* the first bytes were the divert_marker */
 };
 
 static struct plain *plain_of(struct transport *t)
@@ -291,6 +294,30 @@ static bool unseal(struct plain *p, uint8_t *room, size_t room_size, const uint8
     return alive && pushed != TLS_PUSH_BROKEN;
 }
 
+static bool is_divert_marker(const struct plain *p, const uint8_t *data, size_t size)
+{
+    const char *marker = p->base.config.divert_marker;
+
+    return !p->has_read && p->side == NULL && marker != NULL && size == strlen(marker) &&
+           memcmp(data, marker, size) == 0;
+}
+
+/* An unconnected socket takes over the descriptor, because other threads may still shut it down. */
+static void divert(struct plain *p)
+{
+    const int connection = fcntl(p->fd, F_DUPFD_CLOEXEC, 0);
+    const int substitute = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    if (connection >= 0 && substitute >= 0 && dup3(substitute, p->fd, O_CLOEXEC) >= 0) {
+        p->base.config.divert(p->base.config.divert_user, connection);
+    } else if (connection >= 0) {
+        (void)close(connection);
+    }
+    if (substitute >= 0) {
+        (void)close(substitute);
+    }
+}
+
 /* One recv, and what comes of it. False: the connection is over. */
 static bool read_some(struct plain *p, uint8_t *room, size_t room_size, int flags)
 {
@@ -304,6 +331,11 @@ static bool read_some(struct plain *p, uint8_t *room, size_t room_size, int flag
     if (count <= 0) {
         return count < 0 && (errno == EAGAIN || errno == EINTR);
     }
+    if (is_divert_marker(p, place, (size_t)count)) {
+        p->diverts = true;
+        return false;
+    }
+    p->has_read = true;
     rpc_batch_begin();
     bool alive = p->tls == NULL ? hand_over(p, place, (size_t)count)
                                 : unseal(p, room, room_size - max, place, (size_t)count);
@@ -316,6 +348,9 @@ static void end(struct plain *p)
 {
     struct transport *t = &p->base;
 
+    if (p->diverts) {
+        divert(p);
+    }
     transport_lock(t);
     bool first = transport_set_closing(t);
     bool writer = p->out_waits;

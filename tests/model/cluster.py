@@ -1,11 +1,14 @@
 """The nodes of one sequence. They need the namespaces of tests/runner/isolate, which also ends them."""
+import contextlib
 import json
 import os
 import re
 import shutil
 import signal
 import subprocess
+import tempfile
 import time
+from pathlib import Path
 
 from audiences import DOMAIN
 from clocks import Clocks
@@ -153,6 +156,22 @@ class Cluster:
     def restart(self, name, how):
         self.stop(name, how)
         self.start_agent() if name == "agent" else self.start(name)
+        self.restarted, self.restarted_at = True, time.monotonic()
+
+    def join_again(self, name):
+        """After a removal, with an empty disk. A machine's HAProxy outlives its node, and would keep its ports."""
+        self.processes.pop(name).wait(60)
+        state = self.directory / name
+        for process in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                words = (process / "cmdline").read_text(errors="replace")
+                if f"{state}/" in words or (process / "cwd").resolve().is_relative_to(state):
+                    os.kill(int(process.name), signal.SIGKILL)
+        state.rename(tempfile.mkdtemp(dir=self.directory))
+        token = output_of("flyrpc", "join-token", "create", "--roles", "peer,edge,dash,admit", "--json",
+                          env=os.environ | {"FLYRPC_TOKEN": self.tokens["admin"]})
+        output_of("flynode", "join", *self.identity(name), json.loads(token)["token"])
+        self.start(name)
         self.restarted, self.restarted_at = True, time.monotonic()
 
     def has_outage(self):

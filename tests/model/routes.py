@@ -41,7 +41,11 @@ def check_routes(edge, model):
             expect_answer(edge, ("404", None), host, "/in", PASSWORD)
             continue
         service = app.route.service
-        expect_answer(edge, ("200", f"{name}/{service * app.is_project}") if service in app.services and
-                      app.runs(service) else ("503", None), host, "/in/x", PASSWORD)
+        is_up = service in app.services and app.runs(service)
+        served = ("200", f"{name}/{service * app.is_project}") if is_up else ("503", None)
+        expect_answer(edge, served, host, "/in/x", PASSWORD)
+        expect_answer(edge, served, host, "/in/open/x")
+        expect_answer(edge, ("400", None), host, "/in/open/%2e%2e/x")
+        expect_answer(edge, ("308", "/in/"), host, "/in", PASSWORD)  # only for a stripped prefix
         expect_answer(edge, ("401", None), host, "/in/x")
         expect_answer(edge, ("308", f"{REDIRECT}/x?y"), host, "/old/x?y")

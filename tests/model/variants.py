@@ -41,7 +41,8 @@ VARIANTS = {
     "outages": Variant({**COMMON, "break_service": 5, "block_path": 2, "lose_node": 2, "let_app_sleep": 3,
                         "wake_app": 1, "add_http_check": 3}, edge_holds_keys=True, has_agent=True),
     "hosts": Variant({**COMMON, "write_file": 6, "protect": 8, "unprotect": 1, "restore_copy": 2, "edit_mounts": 1,
-                      "force_promotion": 4, "add_database": 2, "fail_over_unit": 4}, hosts=3, edge_holds_keys=True),
+                      "force_promotion": 4, "add_database": 2, "fail_over_unit": 4, "replace_machine": 2},
+                     hosts=3, edge_holds_keys=True),
     "clocks": Variant(COMMON | CLOCKS, shifts_clocks=True),
     "host-clocks": Variant(COMMON | CLOCKS | {"protect": 3}, hosts=3, edge_holds_keys=True, shifts_clocks=True),
 }

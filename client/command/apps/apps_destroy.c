@@ -79,6 +79,15 @@ static void warn_of_links(struct command *command, const Fly__V1__AppStatus *sta
     app_list_fini(&list);
 }
 
+/* The summary names them too, but only after the question. */
+static void warn_of_domains(const struct command *command, const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; status->address != NULL && i < status->address->n_domains; i++) {
+        command_say(command, "warning: %s will no longer lead to %s",
+                    status->address->domains[i]->name, status->app->name);
+    }
+}
+
 static int destroy_record(struct command *command, const Fly__V1__AppStatus *status,
                           struct deletion *deletion, json_t **summary)
 {
@@ -87,6 +96,9 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     struct rpc_reply written = {0};
 
     warn_of_links(command, status);
+    if (!deletion->yes && command_asks(command)) {
+        warn_of_domains(command, status);
+    }
     if (!deletion_confirm_app(command, deletion, status->app)) {
         return EXIT_ERROR;
     }

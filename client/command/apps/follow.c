@@ -109,14 +109,15 @@ static void put_status(const Fly__V1__App *app, const Fly__V1__AppFollow *follow
                        const Fly__V1__FollowHook *hook)
 {
     const char *paused = follow != NULL ? pause_cause(app) : NULL;
+    const char *waiting = follow != NULL && paused == NULL ? follow->waiting_commit : "";
 
     if (command.json) {
         json_t *details =
-            follow == NULL
-                ? json_null()
-                : json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?}", "url", follow->url, "branch",
-                            follow->branch, "by", follow->by, "commit", or_null(follow->commit),
-                            "failure", or_null(follow->failure), "paused", paused);
+            follow == NULL ? json_null()
+                           : json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?,s:s?}", "url", follow->url,
+                                       "branch", follow->branch, "by", follow->by, "commit",
+                                       or_null(follow->commit), "failure", or_null(follow->failure),
+                                       "paused", paused, "waiting_commit", or_null(waiting));
         if (follow != NULL) {
             (void)json_object_set_new(details, "webhook",
                                       hook != NULL ? shape_follow_hook(&hook->base) : json_null());
@@ -136,6 +137,12 @@ static void put_status(const Fly__V1__App *app, const Fly__V1__AppFollow *follow
         command_put_line("paused", paused);
     } else if (follow->failure[0] != '\0') {
         command_put_line("failure", follow->failure);
+    }
+    if (waiting[0] != '\0') {
+        char line[OPTION_SIZE];
+        (void)snprintf(line, sizeof line, "%s, until another deploy of %s ends", waiting,
+                       follow->by);
+        command_put_line("waiting", line);
     }
     if (hook != NULL) {
         put_delivery(hook);
@@ -226,6 +233,10 @@ static void put_hook(const char *dashboard, const Fly__V1__FollowHook *hook)
     command_put_line("url", url);
     command_put_line("secret", hook->secret);
     put_delivery(hook);
+    if (hook->delivered_ms == 0) {
+        command_say(&command, "Gitea and Forgejo deliver to a private address only if "
+                              "ALLOWED_HOST_LIST under [webhook] in their app.ini allows it");
+    }
 }
 
 static int webhook(int argc, char **argv)
@@ -317,9 +328,22 @@ static int store(const char *commit, const char *failure)
     fly_text_copy(failure, text, sizeof text, FLY_TEXT_LINE);
     follow.commit = commit != NULL ? (char *)(uintptr_t)commit : follow.commit;
     follow.failure = text;
+    follow.waiting_commit = (char *)(uintptr_t) "";
     return strcmp(follow.commit, old->commit) != 0 || strcmp(text, old->failure) != 0
                ? set_follow(&follow)
                : EXIT_DONE;
+}
+
+/* `commit` "": none waits. */
+static int store_waiting(const char *commit)
+{
+    Fly__V1__AppFollow follow = *view.app->follow;
+
+    if (strcmp(follow.waiting_commit, commit) == 0) {
+        return EXIT_DONE;
+    }
+    follow.waiting_commit = (char *)(uintptr_t)commit;
+    return set_follow(&follow);
 }
 
 /* Exits 0 after a broken commit too, because only a temporary failure makes the node back off. */
@@ -348,7 +372,8 @@ static int deploy_commit(const struct branch *branch, const char *commit)
     return EXIT_TRY_AGAIN;
 }
 
-static int sync_branch(const Fly__V1__AppFollow *follow)
+/* Without `has_turn`, it only records a new commit as waiting. */
+static int sync_branch(const Fly__V1__AppFollow *follow, bool has_turn)
 {
     const struct branch branch = {follow->url, follow->branch, true};
     const bool retrying = strncmp(follow->failure, RETRYING, strlen(RETRYING)) == 0;
@@ -367,7 +392,12 @@ static int sync_branch(const Fly__V1__AppFollow *follow)
         command_say(&command, "%s", unreadable);
         return EXIT_TRY_AGAIN;
     }
-    if (strcmp(commit, follow->commit) != 0) {
+    const bool is_new = strcmp(commit, follow->commit) != 0;
+    const int code = store_waiting(is_new && !has_turn ? commit : "");
+    if (code != EXIT_DONE || !has_turn) {
+        return code;
+    }
+    if (is_new) {
         return deploy_commit(&branch, commit);
     }
     return retrying ? store(NULL, "") : EXIT_DONE;
@@ -378,7 +408,8 @@ static int run_step(const Fly__Worker__Follow *order)
     if (order->step == FLY__WORKER__FOLLOW__STEP__RECORD) {
         return end(record(order));
     }
-    const bool syncs = order->step == FLY__WORKER__FOLLOW__STEP__SYNC;
+    const bool has_turn = order->step == FLY__WORKER__FOLLOW__STEP__SYNC;
+    const bool syncs = has_turn || order->step == FLY__WORKER__FOLLOW__STEP__QUEUE;
     if (!syncs && order->step != FLY__WORKER__FOLLOW__STEP__REVOKED) {
         command_usage("flyrpc does not know the node's action");
     }
@@ -386,7 +417,7 @@ static int run_step(const Fly__Worker__Follow *order)
     if (code != EXIT_DONE) {
         return end(code);
     }
-    return end(syncs ? sync_branch(view.app->follow) : store(NULL, GIT_FOLLOW_REVOKED));
+    return end(syncs ? sync_branch(view.app->follow, has_turn) : store(NULL, GIT_FOLLOW_REVOKED));
 }
 
 int follow_order_main(const Fly__Worker__Follow *order)

@@ -12,6 +12,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/source/image/edge_fetch.h"
 #include "client/source/image/pulled.h"
 #include "client/source/image/registry.h"
 #include "proto/base/check.h"
@@ -82,6 +83,7 @@ static json_t *judge(const struct survey *s, const struct deploy_target *t,
     (void)snprintf(key, sizeof key, "%s %s %s", image->name, arch,
                    image->manifest[0] != '\0' ? image->manifest : t->name);
     if (json_object_get(s->verdicts, key) == NULL) {
+        edge_fetch_allow(&s->command->session);
         (void)json_object_set_new_nocheck(s->verdicts, key, ask_registry(image, arch));
     }
     return json_incref(json_object_get(s->verdicts, key));

@@ -30,6 +30,32 @@ static uint32_t count_replicas(const struct deploy_target *t, const struct deplo
     return count;
 }
 
+/* The history no longer has the event of an old release. */
+static const char *describe(const Fly__V1__App *app, uint32_t number,
+                            char change[static RELEASE_CHANGE_SIZE])
+{
+    if (!release_change_find(app, number, change)) {
+        return "-";
+    }
+    return change[0] != '\0' ? change : "deploy";
+}
+
+/* Hosts drop a release that has failed, so only the history has it. */
+static void say_failures(const struct deploy_target *t)
+{
+    const Fly__V1__App *app = t->view.app;
+
+    for (size_t i = 0; app != NULL && i < app->n_history; i++) {
+        const Fly__V1__AppEvent *event = app->history[i];
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED) {
+            return;
+        }
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED) {
+            command_say(t->command, "%s", event->text);
+        }
+    }
+}
+
 static void put_table(const struct deploy_target *t)
 {
     const struct deploy_releases *of = &t->releases;
@@ -49,11 +75,13 @@ static void put_table(const struct deploy_target *t)
         (void)snprintf(number, sizeof number, "%u", one->number);
         (void)snprintf(copies, sizeof copies, "%u", count_replicas(t, one));
         fly_time_format(one->time_ms, time);
-        release_change_find(t->view.app, one->number, change);
         FLY_CHECK(
-            table_add(table, (const char *const[]){number, time, one->source, copies, change}));
+            table_add(table, (const char *const[]){number, time, one->source, copies,
+                                                   describe(t->view.app, one->number, change)}));
     }
     table_finish(table, stdout);
+    (void)fflush(stdout);
+    say_failures(t);
 }
 
 static void put_json(const struct deploy_target *t)

@@ -22,13 +22,74 @@ const Fly__V1__ClusterKey *key_active(Fly__V1__ClusterKey *const *keys, size_t c
     return NULL;
 }
 
-const char *key_gossip_step(const Fly__V1__ListKeysReply *list)
+static const char *gossip_step(const Fly__V1__ListKeysReply *list)
 {
     if (list->n_gossip_keys <= 1) {
         return NULL;
     }
     return strcmp(list->gossip_keys[0]->state, "staged") == 0 ? "distributing the new gossip key"
                                                               : "switching to the new gossip key";
+}
+
+static const Fly__V1__RevokedNode *find_revoked(const Fly__V1__ListKeysReply *list, const char *id)
+{
+    for (size_t i = 0; i < list->n_revoked; i++) {
+        if (strcmp(list->revoked[i]->id, id) == 0) {
+            return list->revoked[i];
+        }
+    }
+    return NULL;
+}
+
+const char *key_revoke_step(const Fly__V1__ListKeysReply *list,
+                            const Fly__V1__ChangeKeysReply *change)
+{
+    for (size_t i = 0; i < change->n_nodes; i++) {
+        if (find_revoked(list, change->nodes[i]) == NULL) {
+            return "distributing the revocation";
+        }
+    }
+    return gossip_step(list);
+}
+
+/* The edge that lists may not have heard of the change yet. */
+static bool has_arrived(Fly__V1__ClusterKey *const *keys, size_t count, const char *id)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(keys[i]->id, id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *key_rotate_gossip_step(const Fly__V1__ListKeysReply *list,
+                                   const Fly__V1__ChangeKeysReply *change)
+{
+    return has_arrived(list->gossip_keys, list->n_gossip_keys, change->key)
+               ? gossip_step(list)
+               : "distributing the new gossip key";
+}
+
+const char *key_rotate_token_step(const Fly__V1__ListKeysReply *list,
+                                  const Fly__V1__ChangeKeysReply *change)
+{
+    if (!has_arrived(list->token_keys, list->n_token_keys, change->key) ||
+        strcmp(list->token_keys[0]->state, "staged") == 0) {
+        return "distributing the new token key";
+    }
+    for (size_t i = 0; i < list->n_nodes; i++) {
+        if (list->nodes[i]->alive && list->nodes[i]->admits && !list->nodes[i]->has_token_key) {
+            return "switching to the new token key";
+        }
+    }
+    return NULL;
+}
+
+void key_warn_of_webhooks(const struct command *command)
+{
+    command_say(command, "any followed branch now has a new webhook secret, which `flyrpc follow "
+                         "webhook APP` shows");
 }
 
 /* True: the change is complete on all live nodes. Otherwise `line` says what is missing. */

@@ -30,7 +30,11 @@ void key_change_fini(struct key_change *change);
 
 /* NULL: there is none. */
 const Fly__V1__ClusterKey *key_active(Fly__V1__ClusterKey *const *keys, size_t count);
-/* The step of the gossip key's rotation; NULL: none is under way. */
-const char *key_gossip_step(const Fly__V1__ListKeysReply *list);
+
+key_change_step key_revoke_step;
+key_change_step key_rotate_gossip_step;
+key_change_step key_rotate_token_step;
+/* After a rotation of the token key. */
+void key_warn_of_webhooks(const struct command *command);
 
 #endif

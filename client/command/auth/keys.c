@@ -17,41 +17,7 @@ command_main command_keys_list;
 
 enum { KEY_RETIRE = 1, LINE_SIZE = 256, WATCH_TOKEN_S = 600, STORE_WAIT_MS = 90000, POLL_MS = 500 };
 
-/* The edge that lists may not have heard of the change yet. */
-static bool has_arrived(Fly__V1__ClusterKey *const *keys, size_t count, const char *id)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(keys[i]->id, id) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* --- rotate and retire --- */
-
-static const char *gossip_step(const Fly__V1__ListKeysReply *list,
-                               const Fly__V1__ChangeKeysReply *change)
-{
-    return has_arrived(list->gossip_keys, list->n_gossip_keys, change->key)
-               ? key_gossip_step(list)
-               : "distributing the new gossip key";
-}
-
-static const char *token_step(const Fly__V1__ListKeysReply *list,
-                              const Fly__V1__ChangeKeysReply *change)
-{
-    if (!has_arrived(list->token_keys, list->n_token_keys, change->key) ||
-        strcmp(list->token_keys[0]->state, "staged") == 0) {
-        return "distributing the new token key";
-    }
-    for (size_t i = 0; i < list->n_nodes; i++) {
-        if (list->nodes[i]->alive && list->nodes[i]->admits && !list->nodes[i]->has_token_key) {
-            return "switching to the new token key";
-        }
-    }
-    return NULL;
-}
 
 static const char *retire_step(const Fly__V1__ListKeysReply *list,
                                const Fly__V1__ChangeKeysReply *change)
@@ -174,11 +140,10 @@ static int rotate(int argc, char **argv)
     }
     struct key_change change = {.what = gossip ? FLY__V1__KEY_CHANGE__KEY_CHANGE_ROTATE_GOSSIP
                                                : FLY__V1__KEY_CHANGE__KEY_CHANGE_ROTATE_TOKEN,
-                                .step = gossip ? gossip_step : token_step};
+                                .step = gossip ? key_rotate_gossip_step : key_rotate_token_step};
     int code = key_change_run(&command, &change);
     if (code == EXIT_DONE && !gossip) {
-        command_say(&command, "any followed branch now has a new webhook secret, which `flyrpc "
-                              "follow webhook APP` shows");
+        key_warn_of_webhooks(&command);
     }
     if (code == EXIT_DONE && retire) {
         code = retire_keys(&command);

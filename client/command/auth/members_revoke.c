@@ -12,27 +12,6 @@
 
 enum { KEY_FORCE = 1, LINE_SIZE = 128 };
 
-static const Fly__V1__RevokedNode *find_revoked(const Fly__V1__ListKeysReply *list, const char *id)
-{
-    for (size_t i = 0; i < list->n_revoked; i++) {
-        if (strcmp(list->revoked[i]->id, id) == 0) {
-            return list->revoked[i];
-        }
-    }
-    return NULL;
-}
-
-static const char *revoke_step(const Fly__V1__ListKeysReply *list,
-                               const Fly__V1__ChangeKeysReply *change)
-{
-    for (size_t i = 0; i < change->n_nodes; i++) {
-        if (find_revoked(list, change->nodes[i]) == NULL) {
-            return "distributing the revocation";
-        }
-    }
-    return key_gossip_step(list);
-}
-
 static void report_revoked(struct command *command, const struct key_change *change)
 {
     const Fly__V1__ChangeKeysReply *reply = (const void *)change->changed.message;
@@ -87,7 +66,7 @@ COMMAND_MAIN(command_members_revoke)
         {0},
     };
     struct key_change change = {.what = FLY__V1__KEY_CHANGE__KEY_CHANGE_REVOKE,
-                                .step = revoke_step};
+                                .step = key_revoke_step};
     const struct command_spec spec = {
         .name = "flyrpc members revoke",
         .example = "beta",

@@ -41,11 +41,11 @@ static int open_signed_in(struct command *command, char *url)
                    url[strlen(url) - 1] == '/' ? "" : "/", (int)strspn(code, "0123456789abcdef"),
                    code);
     rpc_reply_fini(&reply);
-    const int result = command_open_url(command, address);
-    if (result != EXIT_DONE) {
-        command_say(command, "this address signs in once, within 2 minutes: %s", address);
-    }
-    return result;
+    /* xdg-open may last as long as the browser, so this command cannot learn whether one started.
+     */
+    command_say(command, "if no browser opens, this address signs in once, within 2 minutes: %s",
+                address);
+    return command_open_url(command, address);
 }
 
 static int show(struct command *command, const Fly__V1__MembersReply *reply, bool open)

@@ -17,6 +17,7 @@
 #include "client/cli/print.h"
 #include "client/command/auth/key_findings.h"
 #include "client/command/backup/backup_findings.h"
+#include "client/command/cluster/doctor_addresses.h"
 #include "client/command/cluster/doctor_disks.h"
 #include "client/command/cluster/doctor_network.h"
 #include "client/command/cluster/doctor_nodes.h"
@@ -247,6 +248,9 @@ static void look_at_apps(struct doctor *d, const Fly__V1__MembersReply *all)
                    doctor_text(d, "no app is degraded or has failed: %zu checked", list.count),
                    NULL);
     }
+    if (!d->is_worker) {
+        doctor_check_addresses(d, all, &list);
+    }
     failure_fini(&failure);
     app_list_fini(&list);
 }
@@ -356,18 +360,18 @@ static int run(int argc, char **argv, bool as_worker)
     const struct command_spec spec = {
         .name = "flyrpc doctor",
         .over_nng = !as_worker,
-        .doc =
-            "Checks the cluster for problems and suggests a fix for each.\v"
-            "Checks nodes, ports, clocks, certificates, keys, versions, runtimes, the disk "
-            "space and network of hosts, apps, volumes, backups, domains, notifications and your "
-            "token. On a "
-            "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
-            "scope read.",
+        .doc = "Checks the cluster for problems and suggests a fix for each.\v"
+               "Checks nodes, ports, clocks, certificates, keys, versions, runtimes, the disk "
+               "space and network of hosts, apps and their addresses, volumes, backups, domains, "
+               "notifications and your "
+               "token. On a "
+               "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
+               "scope read.",
     };
     Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct command command;
-    struct doctor d = {&command, json_array(), json_array(), json_array(), .wrong = 0};
+    struct doctor d = {&command, json_array(), json_array(), json_array(), .is_worker = as_worker};
     int code = EXIT_DONE;
 
     FLY_CHECK(d.findings != NULL && d.alerts != NULL && d.unknown != NULL);

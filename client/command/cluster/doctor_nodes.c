@@ -5,9 +5,11 @@
 
 #include "client/command/cluster/doctor_clock.h"
 #include "client/lib/session/address.h"
+#include "client/machines/roster.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/model/old_member.h"
+#include "proto/model/ports/firewall.h"
 
 enum { CONNECT_MS = 2000, CLOCK_MS = 500, CA_WARNING_DAYS = 90 };
 
@@ -28,25 +30,10 @@ static bool admits(const Fly__V1__Member *m)
     return false;
 }
 
-/* Whether a live node leads the member's slice. Such a slice need not be forgotten. */
-static bool is_taken_over(const Fly__V1__MembersReply *all, const Fly__V1__Member *m)
-{
-    for (size_t i = 0; m->n_slices > 0 && i < all->n_members; i++) {
-        const Fly__V1__Member *other = all->members[i];
-        for (size_t k = 0; lives(other) && k < other->n_slices; k++) {
-            if (strcmp(other->slices[k]->slice, m->slices[0]->slice) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Member *m,
                            char advice[static DOCTOR_TEXT_SIZE])
 {
     bool has_only_keys = admits(m);
-    char slice[48] = "";
 
     for (size_t i = 0; i < all->n_members; i++) {
         has_only_keys = has_only_keys && (all->members[i] == m || !admits(all->members[i]));
@@ -58,13 +45,10 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
                        m->name);
         return;
     }
-    if (m->n_slices > 0 && !is_taken_over(all, m)) {
-        (void)snprintf(slice, sizeof slice, "flyrpc slice forget %.6s, then ", m->slices[0]->slice);
-    }
     (void)snprintf(advice, DOCTOR_TEXT_SIZE,
                    "on %s: sudo systemctl restart flynode; if the node is permanently lost: "
-                   "%sflyrpc members revoke %s",
-                   m->name, slice, m->name);
+                   "flyrpc machines remove %s",
+                   m->name, m->name);
 }
 
 /* The summary is that of node/cluster/managed_etcd/replicas.c. */
@@ -113,6 +97,32 @@ static void leave_node_unknown(struct doctor *d, const char *name)
     doctor_unknown(d, "certificate:node/%s", name);
 }
 
+/* Returns whether the node is down because its machine has come back with another address. */
+static bool report_stray(struct doctor *d, const Fly__V1__MembersReply *all, const char *name)
+{
+    char fix[DOCTOR_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->n_strays; i++) {
+        const Fly__V1__StrayNode *stray = all->strays[i];
+        if (strcmp(stray->name, name) == 0) {
+            (void)snprintf(fix, sizeof fix,
+                           "give %s its former address again; or there, set \"advertise\" to the "
+                           "new one in /etc/flylight/flynode.json, and restart flynode",
+                           name);
+            doctor_put(d, "nodes",
+                       doctor_text(d,
+                                   "%s cannot start, because its machine has come back with "
+                                   "another address, %.64s",
+                                   name, stray->address),
+                       fix);
+            doctor_alert(d, "host:%s", name);
+            leave_node_unknown(d, name);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The roles of a missing node are not known, so it may hold the only keys. */
 static void report_missing(struct doctor *d, const Fly__V1__MembersReply *all, const char *name)
 {
@@ -124,9 +134,8 @@ static void report_missing(struct doctor *d, const Fly__V1__MembersReply *all, c
     }
     if (has_keys) {
         (void)snprintf(fix, sizeof fix,
-                       "start %s; if it is permanently lost: flyrpc slice forget for its slice, if "
-                       "flyrpc slice list shows that as unreachable, then flyrpc members revoke %s",
-                       name, name);
+                       "start %s; if it is permanently lost: flyrpc machines remove %s", name,
+                       name);
     } else {
         (void)snprintf(fix, sizeof fix, "start %s, which may hold the cluster's signing keys",
                        name);
@@ -168,6 +177,9 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
+        if (!has_successor(all, m) && report_stray(d, all, m->name)) {
+            continue;
+        }
         if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
             m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
             advise_on_loss(all, m, fix);
@@ -193,13 +205,33 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         }
     }
     for (size_t i = 0; i < all->n_missing; i++) {
-        report_missing(d, all, all->missing[i]);
+        if (!report_stray(d, all, all->missing[i])) {
+            report_missing(d, all, all->missing[i]);
+        }
     }
     if (d->wrong == before) {
         doctor_put(d, "nodes",
                    doctor_text(d, "all nodes are reachable and serving: %zu", all->n_members),
                    NULL);
     }
+}
+
+static void advise_on_firewall(struct doctor *d, const Fly__V1__Member *m,
+                               char fix[static DOCTOR_TEXT_SIZE])
+{
+    char firewall[ROSTER_FIREWALL_SIZE];
+    char advice[FIREWALL_ADVICE_SIZE];
+    struct address_parts rpc = {.port = ADDRESS_PORT_DEFAULT};
+
+    (void)member_endpoint(m->rpc, &rpc);
+    const struct port_range own = {(uint16_t)rpc.port, (uint16_t)rpc.port, false};
+    roster_firewall(d->command, m, firewall);
+    firewall_advise(firewall,
+                    rpc.port == ADDRESS_PORT_DEFAULT ? firewall_node_ports
+                                                     : (struct port_ranges){&own, 1},
+                    advice);
+    (void)snprintf(fix, DOCTOR_TEXT_SIZE, "on %.63s: %s; behind NAT, forward the port or use a VPN",
+                   m->name, advice);
 }
 
 /* Each edge is called from here: a firewall between is seen by nobody else. */
@@ -228,10 +260,7 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         session_init(&session, m->rpc, d->command->settings.token);
         session.ca_pem = d->command->session.ca_pem;
         if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
-            (void)snprintf(fix, sizeof fix,
-                           "on %s: open the firewall from this machine to %s, for example with "
-                           "sudo ufw allow 7401/tcp; behind NAT, forward the port or use a VPN",
-                           m->name, m->rpc);
+            advise_on_firewall(d, m, fix);
             doctor_put(d, "ports",
                        doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
                                    failure.message),
@@ -243,6 +272,21 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
     if (d->wrong == before) {
         doctor_put(d, "ports",
                    doctor_text(d, "all edges are reachable from this machine: %zu", edges), NULL);
+    }
+}
+
+static void look_at_sandboxes(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    for (size_t i = 0; i < all->n_members; i++) {
+        if (lives(all->members[i]) && all->members[i]->unconfined) {
+            doctor_warn(d, "sandbox",
+                        doctor_text(d,
+                                    "%s has no Landlock, so it processes uploads, pushes and "
+                                    "followed branches without a sandbox, beside its keys; boot a "
+                                    "kernel with Landlock there, or let only people whom you trust "
+                                    "deploy",
+                                    all->members[i]->name));
+        }
     }
 }
 
@@ -366,6 +410,7 @@ void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int6
     look_at_quorum(d, all);
     look_at_life(d, all);
     look_at_ports(d, all);
+    look_at_sandboxes(d, all);
     look_at_clocks(d, all);
     look_at_certificates(d, all, now_ms);
     look_at_ca_copies(d, all->earlier_ca_expires_at_ms, now_ms);

@@ -17,37 +17,49 @@ const char *doctor_text(struct doctor *d, const char *format, ...)
     return d->text;
 }
 
-void doctor_put(struct doctor *d, const char *about, const char *what, const char *fix)
+enum level { LEVEL_OK, LEVEL_WARNING, LEVEL_PROBLEM };
+
+static const struct {
+    const char *name;  /* in JSON */
+    const char *label; /* in the table */
+} levels[] = {[LEVEL_OK] = {"ok", "ok"},
+              [LEVEL_WARNING] = {"warning", "warn"},
+              [LEVEL_PROBLEM] = {"problem", "WRONG"}};
+
+/* The fields `ok` and `warning` follow from the level. Released programs read them. */
+static void add_finding(struct doctor *d, enum level level, const char *about, const char *what,
+                        const char *fix)
 {
     json_t *finding =
-        json_pack("{s:s,s:b,s:o,s:o}", "about", about, "ok", fix == NULL, "what", shape_text(what),
-                  "mend", fix != NULL ? shape_text(fix) : json_null());
+        json_pack("{s:s,s:s,s:b,s:o,s:o,s:o*}", "about", about, "level", levels[level].name, "ok",
+                  level != LEVEL_PROBLEM, "what", shape_text(what), "mend",
+                  fix != NULL ? shape_text(fix) : json_null(), "warning",
+                  level == LEVEL_WARNING ? json_true() : NULL);
     char clean[DOCTOR_TEXT_SIZE];
 
     FLY_CHECK(json_array_append_new(d->findings, finding) == 0);
-    d->wrong += fix != NULL;
+    if (level == LEVEL_PROBLEM) {
+        d->wrong++;
+    }
     if (d->command->json) {
         return;
     }
     text_clean(what, clean, sizeof clean);
-    (void)printf("%-5s  %-12s  %s\n", fix == NULL ? "ok" : "WRONG", about, clean);
+    (void)printf("%-5s  %-12s  %s\n", levels[level].label, about, clean);
     if (fix != NULL) {
         text_clean(fix, clean, sizeof clean);
         (void)printf("       %-12s  %s\n", "", clean);
     }
 }
 
+void doctor_put(struct doctor *d, const char *about, const char *what, const char *fix)
+{
+    add_finding(d, fix == NULL ? LEVEL_OK : LEVEL_PROBLEM, about, what, fix);
+}
+
 void doctor_warn(struct doctor *d, const char *about, const char *what)
 {
-    char clean[DOCTOR_TEXT_SIZE];
-
-    FLY_CHECK(json_array_append_new(d->findings, json_pack("{s:s,s:b,s:o,s:n,s:b}", "about", about,
-                                                           "ok", true, "what", shape_text(what),
-                                                           "mend", "warning", true)) == 0);
-    if (!d->command->json) {
-        text_clean(what, clean, sizeof clean);
-        (void)printf("%-5s  %-12s  %s\n", "warn", about, clean);
-    }
+    add_finding(d, LEVEL_WARNING, about, what, NULL);
 }
 
 void doctor_alert(struct doctor *d, const char *key, ...)

@@ -14,6 +14,7 @@ struct doctor {
     json_t *alerts; /* these two are as in proto/model/check_worker.h */
     json_t *unknown;
     size_t wrong;
+    bool is_worker; /* a node runs the checks, so the network is not that of a user */
     char text[DOCTOR_TEXT_SIZE];
 };
 

@@ -7,6 +7,8 @@
  * that person, which lives for minutes. A drain that broke off is typed again: the key of each
  * launch is made of the old VM's id, so none is made twice.
  */
+#include "client/command/cluster/drain.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,6 +44,7 @@ struct drain {
     struct table *table;
     json_t *array;
     size_t stay;
+    bool copies_stay;
     /* whom the token in use is of */
     char subject[TOKEN_SUBJECT_SIZE];
     char token[TOKEN_TEXT_MAX + 1];
@@ -236,10 +239,48 @@ static int move_all(struct drain *d)
     return code;
 }
 
-COMMAND_MAIN(command_drain)
+static int drain_vms(struct drain *d, struct command *command, const char *name)
 {
     static const struct table_column columns[] = {
         {"VM", false}, {"NAME", false}, {"SUBJECT", false}, {"MACHINE", false}, {"RESULT", false}};
+    json_t *machines = json_array();
+
+    *d = (struct drain){.command = command,
+                        .machine = name,
+                        .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
+                        .array = json_array()};
+    FLY_CHECK(machines != NULL && d->array != NULL);
+    int code = cordon_ask(command, name, true, machines);
+    json_decref(machines);
+    code = code == EXIT_DONE ? find_slice(d, name) : code;
+    return code == EXIT_DONE ? move_all(d) : code;
+}
+
+static void drain_fini(struct drain *d)
+{
+    if (d->ready) {
+        session_fini(&d->session);
+    }
+    explicit_bzero(d->token, sizeof d->token);
+    table_destroy(d->table);
+    json_decref(d->array);
+}
+
+int drain_node(struct command *command, const char *name)
+{
+    static struct drain d;
+    int code = drain_vms(&d, command, name);
+
+    if (json_array_size(d.array) > 0) {
+        table_print(d.table, stderr);
+    }
+    code = code == EXIT_DONE ? vacate_host(command, name, &d.copies_stay) : code;
+    drain_fini(&d);
+    return code;
+}
+
+COMMAND_MAIN(command_drain)
+{
     const struct command_spec spec = {
         .name = "flyrpc drain",
         .args_doc = "NAME",
@@ -253,23 +294,15 @@ COMMAND_MAIN(command_drain)
         .words_max = 1,
     };
     static struct drain d;
-    json_t *machines = json_array();
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    d = (struct drain){.command = &command,
-                       .machine = command.words[0],
-                       .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
-                       .array = json_array()};
-    FLY_CHECK(machines != NULL && d.array != NULL);
-    int code = cordon_ask(&command, command.words[0], true, machines);
-    code = code == EXIT_DONE ? find_slice(&d, command.words[0]) : code;
-    code = code == EXIT_DONE ? move_all(&d) : code;
-    bool copies_stay = false;
-    code = code == EXIT_DONE && d.stay == 0 ? vacate_host(&command, command.words[0], &copies_stay)
-                                            : code;
+    int code = drain_vms(&d, &command, command.words[0]);
+    code =
+        code == EXIT_DONE && d.stay == 0 ? vacate_host(&command, d.machine, &d.copies_stay) : code;
     const uint32_t slice = (uint32_t)strtoul(d.slice, NULL, 16);
-    code = code == EXIT_DONE ? vacate_name_volumes(&command, d.machine, slice, &copies_stay) : code;
+    code =
+        code == EXIT_DONE ? vacate_name_volumes(&command, d.machine, slice, &d.copies_stay) : code;
     if (code == EXIT_DONE && command.json) {
         command_put_json_lines(json_incref(d.array));
     } else if (code == EXIT_DONE) {
@@ -283,13 +316,7 @@ COMMAND_MAIN(command_drain)
     if (code == EXIT_DONE) {
         suspension_warn_of_shutdown(&command, d.slice);
     }
-    if (d.ready) {
-        session_fini(&d.session);
-    }
-    explicit_bzero(d.token, sizeof d.token);
-    table_destroy(d.table);
-    json_decref(d.array);
-    json_decref(machines);
-    return command_end(&command,
-                       code == EXIT_DONE && (d.stay > 0 || copies_stay) ? EXIT_NO_PLACEMENT : code);
+    drain_fini(&d);
+    return command_end(
+        &command, code == EXIT_DONE && (d.stay > 0 || d.copies_stay) ? EXIT_NO_PLACEMENT : code);
 }

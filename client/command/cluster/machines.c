@@ -53,10 +53,14 @@ static void take(int key, const char *value, void *user)
     command_region(value, input->region, sizeof input->region);
 }
 
-/* An edge of the previous release only tells of cordons. */
+/* The word in the table, which is also the dashboard's (machineLook in lib/status.ts). Unlike the
+ * state in JSON, it counts cores too. An edge of the previous release only tells of cordons. */
 static const char *state_of(const Fly__V1__Machine *m)
 {
-    return m->state[0] != '\0' ? m->state : machine_state(true, m->cordoned, m->memory_free_bytes);
+    const char *state =
+        m->state[0] != '\0' ? m->state : machine_state(true, m->cordoned, m->memory_free_bytes);
+
+    return strcmp(state, "free") == 0 && m->cores_free == 0 ? "full" : state;
 }
 
 /* "AMD EPYC (amd64), load 0.42, 21.9 GB of 25.3 GB free, up 6 h, node 20.20.2": as much as fits. */
@@ -131,7 +135,8 @@ COMMAND_MAIN(command_machines)
         .doc = "Lists the machines and their free capacity, as known to the edge.\v"
                "A cordoned machine accepts no new VMs. HOST describes a machine that runs a node; "
                "its free memory also reflects programs outside Flylight. 'flyrpc machines add "
-               "USER@HOST' installs a new machine, and 'flyrpc machines upgrade' upgrades all.",
+               "USER@HOST' installs a new machine, 'flyrpc machines remove NAME' removes one, "
+               "and 'flyrpc machines upgrade' upgrades all.",
         .options = options,
         .take = take,
         .user = &input,
@@ -141,6 +146,9 @@ COMMAND_MAIN(command_machines)
 
     if (argc > 1 && strcmp(argv[1], "add") == 0) {
         return command_machines_add(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], "remove") == 0) {
+        return command_machines_remove(argc - 1, argv + 1);
     }
     if (argc > 1 && strcmp(argv[1], "upgrade") == 0) {
         return command_machines_upgrade(argc - 1, argv + 1);

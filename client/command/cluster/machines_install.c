@@ -96,9 +96,9 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-static void check_destinations(const struct command *command)
+void machines_check_destinations(const struct command *command, int first)
 {
-    for (int i = 0; i < command->word_count; i++) {
+    for (int i = first; i < command->word_count; i++) {
         if (!ssh_destination_ok(command->words[i])) {
             command_usage("invalid destination '%.80s': must be USER@HOST, USER@HOST:PORT, or a "
                           "host of your ssh configuration",
@@ -107,9 +107,8 @@ static void check_destinations(const struct command *command)
     }
 }
 
-/* With --json, the error has `details` as its member `name`. Takes `details`. */
-static int fail(struct command *command, const struct fly_error *error, const char *hint,
-                const char *name, json_t *details)
+int machines_fail(struct command *command, const struct fly_error *error, const char *hint,
+                  const char *name, json_t *details)
 {
     struct failure failure = {.status = error->status, .connected = true};
     const bool json = command->json;
@@ -203,7 +202,7 @@ int command_machines_add(int argc, char **argv)
          "Keep the cluster's signing keys off the machine", 0},
         {"skip-check", KEY_SKIP, "LIST", 0,
          "Go on despite problems of these checks: systemd, kernel, cgroups, memory, disk, clock, "
-         "ports, network",
+         "ports, network, apt",
          0},
         {0},
     };
@@ -230,18 +229,18 @@ int command_machines_add(int argc, char **argv)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    check_destinations(&command);
+    machines_check_destinations(&command, 0);
     add->target.command = &command;
     add->target.release = &release;
     (void)fly_copy_string(add->target.ssh.destination, SSH_DESTINATION_SIZE, command.words[0]);
     if (release_open(input.release, &release, &error) != FLY_OK ||
         addition_run(add, &error) != FLY_OK) {
-        code = fail(&command, &error,
-                    add->has_changed ? "fix the cause and repeat the command, which continues"
-                    : add->target.findings.problems > 0
-                        ? "to go on despite a check, add --skip-check NAME"
-                        : "",
-                    "checks", findings_of(add));
+        code = machines_fail(
+            &command, &error,
+            add->has_changed ? "fix the cause and repeat the command, which continues"
+            : add->target.findings.problems > 0 ? "to go on despite a check, add --skip-check NAME"
+                                                : "",
+            "checks", findings_of(add));
     } else {
         put_addition(&command, add);
         warn_of_overrides(&command, add);
@@ -315,7 +314,7 @@ int command_machines_upgrade(int argc, char **argv)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    check_destinations(&command);
+    machines_check_destinations(&command, 0);
     upgrade->command = &command;
     upgrade->release = &release;
     const bool done = release_open(input.release, &release, &error) == FLY_OK &&
@@ -324,10 +323,10 @@ int command_machines_upgrade(int argc, char **argv)
         put_nodes(upgrade);
     }
     if (!done) {
-        code =
-            fail(&command, &error,
-                 upgrade->is_planned ? "fix the cause and repeat the command, which continues" : "",
-                 "nodes", nodes_of(upgrade));
+        code = machines_fail(
+            &command, &error,
+            upgrade->is_planned ? "fix the cause and repeat the command, which continues" : "",
+            "nodes", nodes_of(upgrade));
     } else if (command.json) {
         command_put_json(json_pack("{s:o,s:o}", "version", shape_text(release.version), "nodes",
                                    nodes_of(upgrade)));

@@ -70,6 +70,14 @@ void domain_when(int64_t time_ms, int64_t now_ms, char out[static DOMAIN_WHEN_SI
     }
 }
 
+static const char *describe_password(const Fly__V1__DomainRoute *route)
+{
+    if (route->user[0] == '\0') {
+        return "";
+    }
+    return route->n_exempt_paths > 0 ? " (password, with exempt paths)" : " (password)";
+}
+
 /* `route` is NULL if the edge is older than 0.14.0. */
 static void add_row(struct table *table, const Fly__V1__Domain *d,
                     const Fly__V1__DomainRoute *route, int64_t now_ms)
@@ -78,7 +86,7 @@ static void add_row(struct table *table, const Fly__V1__Domain *d,
     char expires[DOMAIN_WHEN_SIZE] = "";
     char name[DOMAIN_WORD_SIZE];
     char target[DOMAIN_WORD_SIZE] = "";
-    char route_text[DOMAIN_WORD_SIZE + 16];
+    char route_text[DOMAIN_WORD_SIZE + 64];
 
     if (d->certificate != NULL) {
         domain_when(d->certificate->not_after_ms, now_ms, expires);
@@ -88,8 +96,9 @@ static void add_row(struct table *table, const Fly__V1__Domain *d,
     if (route != NULL) {
         domain_route_target(d, route, target);
     }
-    (void)snprintf(route_text, sizeof route_text, "%s%s", target,
-                   route != NULL && route->user[0] != '\0' ? " (password)" : "");
+    (void)snprintf(route_text, sizeof route_text, "%s%s%s", target,
+                   route != NULL ? describe_password(route) : "",
+                   route != NULL && route->stripped_prefix[0] != '\0' ? " (strips a prefix)" : "");
     const char *const cells[] = {name,
                                  d->app,
                                  d->owner,

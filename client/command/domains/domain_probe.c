@@ -1,7 +1,6 @@
 #include "client/command/domains/domain_probe.h"
 
-#include <string.h>
-
+#include "client/command/domains/domain_routes.h"
 #include "client/command/vm/app_word.h"
 #include "client/command/vm/exec_call.h"
 #include "fly/v1/edge.rpc.h"
@@ -44,23 +43,9 @@ static void probe_replica(struct command *command, const Fly__V1__Domain *d,
     failure_fini(&failure);
 }
 
-static const Fly__V1__DomainRoute *find_route(const Fly__V1__Domain *d, const char *path)
-{
-    size_t size = strlen(path);
-
-    size -= size > 0 && path[size - 1] == '/';
-    for (size_t i = 0; i < d->n_routes; i++) {
-        const char *other = strcmp(d->routes[i]->path, "/") == 0 ? "" : d->routes[i]->path;
-        if (strlen(other) == size && strncmp(other, path, size) == 0) {
-            return d->routes[i];
-        }
-    }
-    return NULL;
-}
-
 void domain_probe_route(struct command *command, const Fly__V1__Domain *d, const char *path)
 {
-    const Fly__V1__DomainRoute *route = find_route(d, path);
+    const Fly__V1__DomainRoute *route = domain_find_route(d, path);
     struct app_view view = {0};
     struct failure failure = {0};
 

@@ -16,7 +16,7 @@ static void take_part(char out[static DOMAIN_WORD_SIZE], const char *text, size_
     out[size] = '\0';
 }
 
-void domain_words_parse(const char *target, const char *address, struct domain_words *out)
+static void parse_words(const char *target, const char *address, struct domain_words *out)
 {
     const char *service = target + strcspn(target, "/:");
     const char *port = service + strcspn(service, ":");
@@ -42,6 +42,15 @@ void domain_words_parse(const char *target, const char *address, struct domain_w
     }
 }
 
+void domain_words_take(const struct command *command, bool adds, struct domain_words *out)
+{
+    parse_words(command->word_count > 1 ? command_plain(command->words[0]) : "",
+                command_plain(command->words[command->word_count - 1]), out);
+    if (!adds && (out->service[0] != '\0' || out->port != 0)) {
+        command_usage("give the app without a service or port");
+    }
+}
+
 void domain_password_read(char out[static DOMAIN_WORD_SIZE])
 {
     out[0] = '\0';
@@ -61,6 +70,20 @@ void domain_password_read(char out[static DOMAIN_WORD_SIZE])
     if (!validate_utf8((const uint8_t *)out, strlen(out))) {
         command_usage("the password is not valid UTF-8");
     }
+}
+
+const Fly__V1__DomainRoute *domain_find_route(const Fly__V1__Domain *d, const char *path)
+{
+    size_t size = strlen(path);
+
+    size -= size > 0 && path[size - 1] == '/';
+    for (size_t i = 0; i < d->n_routes; i++) {
+        const char *other = strcmp(d->routes[i]->path, "/") == 0 ? "" : d->routes[i]->path;
+        if (strlen(other) == size && strncmp(other, path, size) == 0) {
+            return d->routes[i];
+        }
+    }
+    return NULL;
 }
 
 void domain_route_target(const Fly__V1__Domain *d, const Fly__V1__DomainRoute *route,
@@ -89,6 +112,27 @@ bool domain_has_routes(const Fly__V1__Domain *d)
                              first->user[0] != '\0' || first->problem[0] != '\0');
 }
 
+static void put_options(const Fly__V1__Domain *d, const Fly__V1__DomainRoute *route)
+{
+    char line[DOMAIN_WORD_SIZE];
+
+    if (route->stripped_prefix[0] != '\0') {
+        (void)snprintf(line, sizeof line, "%s reaches the program without the prefix %s",
+                       route->path, route->stripped_prefix);
+        command_put_line("strip", line);
+    }
+    for (size_t i = 0; i < route->n_exempt_paths; i++) {
+        (void)snprintf(line, sizeof line, "%s does not need the password of %s",
+                       route->exempt_paths[i], route->path);
+        command_put_line("exempt", line);
+    }
+    if (d->method == FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_PASSTHROUGH && route->http_port != 0) {
+        (void)snprintf(line, sizeof line, "plain HTTP leads to %s/%s:%u", d->app, route->service,
+                       route->http_port);
+        command_put_line("http", line);
+    }
+}
+
 void domain_put_routes(const Fly__V1__Domain *d)
 {
     char target[DOMAIN_WORD_SIZE];
@@ -103,6 +147,7 @@ void domain_put_routes(const Fly__V1__Domain *d)
                        route->problem[0] != '\0' ? ", because " : "", route->problem,
                        route->user[0] != '\0' ? ", with a password for " : "", route->user);
         command_put_line("route", line);
+        put_options(d, route);
     }
 }
 

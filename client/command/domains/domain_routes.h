@@ -19,10 +19,13 @@ struct domain_words {
 };
 
 /* These two leave the process if the input is invalid. */
-void domain_words_parse(const char *target, const char *address, struct domain_words *out);
+/* From the arguments [APP] DOMAIN. Only a command that adds may name a service or a port. */
+void domain_words_take(const struct command *command, bool adds, struct domain_words *out);
 /* From the terminal, or else from the first line of standard input. */
 void domain_password_read(char out[static DOMAIN_WORD_SIZE]);
 
+/* NULL: the domain has no route with this path, which may be empty or end with a slash. */
+const Fly__V1__DomainRoute *domain_find_route(const Fly__V1__Domain *d, const char *path);
 /* "shop/api:8000", "shop", "the dashboard" or the URL of a redirect. */
 void domain_route_target(const Fly__V1__Domain *d, const Fly__V1__DomainRoute *route,
                          char out[static DOMAIN_WORD_SIZE]);

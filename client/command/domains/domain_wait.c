@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/command/domains/domain_list.h"
+#include "client/command/domains/domain_visit.h"
 #include "client/lib/output/shape_domain.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/clock.h"
@@ -20,6 +21,7 @@ enum {
 struct waiting {
     struct command *command;
     const Fly__V1__Domain *changed;
+    const char *path;
     int64_t since_ms;
     int64_t heard_ms;
     int64_t issued_ms; /* 0: not yet */
@@ -98,6 +100,9 @@ static int finish(const struct waiting *w, const Fly__V1__ListDomainsReply *repl
     if (reply->n_edges == 0) {
         command_say(w->command, "warning: no edge runs a proxy");
     }
+    if (w->path != NULL && d->n_pending_edges == 0 && reply->n_edges > 0) {
+        domain_visit(w->command, d, w->path);
+    }
     domain_put_details(w->command, reply);
     return d->n_pending_edges < reply->n_edges ? EXIT_DONE : EXIT_TRY_AGAIN;
 }
@@ -162,10 +167,11 @@ static int look(struct waiting *w)
     return code;
 }
 
-int domain_wait(struct command *command, const Fly__V1__Domain *changed)
+int domain_wait(struct command *command, const Fly__V1__Domain *changed, const char *path)
 {
     const int64_t limit_ms = command->timeout_given_ms != 0 ? command->timeout_given_ms : WAIT_MS;
-    struct waiting w = {.command = command, .changed = changed, .since_ms = fly_clock_boot_ms()};
+    struct waiting w = {
+        .command = command, .changed = changed, .path = path, .since_ms = fly_clock_boot_ms()};
     struct failure failure = {.status = FLY_DEADLINE_EXCEEDED, .connected = true};
 
     w.heard_ms = w.since_ms;

@@ -7,7 +7,8 @@
 #include "client/cli/command.h"
 #include "fly/v1/domains.pb-c.h"
 
-/* Shows the progress, and then the domain or the failure. Returns the exit code. */
-int domain_wait(struct command *command, const Fly__V1__Domain *changed);
+/* Shows the progress, and then the domain or the failure. Unless `path` is NULL, it tests that
+ * route (domain_visit.h). Returns the exit code. */
+int domain_wait(struct command *command, const Fly__V1__Domain *changed, const char *path);
 
 #endif

@@ -6,21 +6,25 @@
 #include "client/apps/app_audience.h"
 #include "client/apps/app_calls.h"
 #include "client/cli/arguments.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/domains/domain_list.h"
 #include "client/command/domains/domain_probe.h"
 #include "client/command/domains/domain_routes.h"
+#include "client/command/domains/domain_show.h"
 #include "client/command/domains/domain_wait.h"
 #include "client/lib/output/shape_domain.h"
 #include "client/workload/variables.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
+#include "proto/model/ports/proxy_options.h"
+#include "proto/model/software.h"
 
 #define CHANGE(name) FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_##name
 
-enum { PEM_SIZE = 64 << 10, VARIABLES_MAX = 32 };
+enum { PEM_SIZE = 64 << 10, VARIABLES_MAX = 32, EXEMPT_MAX = 64 };
 enum {
     OPTION_HTTP = 0x300,
     OPTION_DNS,
@@ -35,6 +39,11 @@ enum {
     OPTION_USER,
     OPTION_NO_PASSWORD,
     OPTION_DASHBOARD,
+    OPTION_PASSTHROUGH,
+    OPTION_STRIP_PREFIX,
+    OPTION_KEEP_PREFIX,
+    OPTION_EXEMPT,
+    OPTION_NO_EXEMPT,
 };
 
 struct options {
@@ -44,6 +53,7 @@ struct options {
     bool asks_password;
     struct domain_words words;
     char password[DOMAIN_WORD_SIZE];
+    char *exempt_paths[EXEMPT_MAX]; /* the edge has a lower limit */
     struct variables variables;
     char certificate[PEM_SIZE];
     char key[PEM_SIZE];
@@ -63,7 +73,7 @@ struct options {
 static void take_method(struct options *o, Fly__V1__DomainMethod method)
 {
     if (o->request.method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DEFAULT) {
-        command_usage("give only one of --http, --dns, --cert and --no-https");
+        command_usage("give only one of --http, --dns, --cert, --passthrough and --no-https");
     }
     o->request.method = method;
 }
@@ -106,6 +116,25 @@ static void take(int key, const char *value, void *user)
     case OPTION_NO_HTTPS:
         take_method(o, FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE);
         break;
+    case OPTION_PASSTHROUGH:
+        take_method(o, FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_PASSTHROUGH);
+        break;
+    case OPTION_STRIP_PREFIX:
+        o->request.strip_prefix = true;
+        break;
+    case OPTION_KEEP_PREFIX:
+        o->request.keep_prefix = true;
+        break;
+    case OPTION_EXEMPT:
+        if (o->request.n_exempt_paths == EXEMPT_MAX) {
+            command_usage("--exempt is given too often");
+        }
+        o->request.exempt_paths = o->exempt_paths;
+        o->exempt_paths[o->request.n_exempt_paths++] = (char *)(uintptr_t)command_plain(value);
+        break;
+    case OPTION_NO_EXEMPT:
+        o->request.no_exempt_paths = true;
+        break;
     case OPTION_REDIRECT:
         o->request.redirect = (char *)(uintptr_t)command_plain(value);
         if (value[0] == '\0') {
@@ -131,23 +160,12 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-/* The arguments are [APP] DOMAIN. */
-static void take_words(const struct command *command, bool adds, struct domain_words *out)
-{
-    domain_words_parse(command->word_count > 1 ? command_plain(command->words[0]) : "",
-                       command_plain(command->words[command->word_count - 1]), out);
-    if (!adds && (out->service[0] != '\0' || out->port != 0)) {
-        command_usage("give the app without a service or port");
-    }
-}
-
-/* A plain domain keeps the change that 0.13.0 knows. */
 static void take_route(const struct command *command, struct options *o)
 {
     Fly__V1__ChangeDomainRequest *q = &o->request;
     const bool adds = q->change == CHANGE(ADD);
 
-    take_words(command, adds, &o->words);
+    domain_words_take(command, adds, &o->words);
     q->app = o->words.app;
     q->name = o->words.name;
     q->service = o->words.service;
@@ -166,9 +184,8 @@ static void take_route(const struct command *command, struct options *o)
         domain_password_read(o->password);
         q->password = o->password;
     }
-    if (adds && (strlen(q->path) > 1 || q->service[0] != '\0' || q->port != 0 || q->dashboard ||
-                 q->redirect[0] != '\0' || o->asks_password || q->no_password)) {
-        q->change = CHANGE(ADD_ROUTE);
+    if (adds) {
+        q->change = domain_request_adding(q);
     } else if (q->change == CHANGE(REMOVE) && q->path[0] != '\0') {
         q->change = CHANGE(REMOVE_ROUTE);
     }
@@ -206,11 +223,12 @@ static int put_result(struct command *command, const struct options *o, const Fl
     if (d->n_routes > 0 && !d->dashboard && what != CHANGE(RENEW)) {
         warn_of_routes(command, d);
     }
-    if (o->request.port != 0) {
+    if (o->request.port != 0 ||
+        o->request.method == FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_PASSTHROUGH) {
         domain_probe_route(command, d, o->request.path);
     }
     if (!removed && !o->detach) {
-        return domain_wait(command, d);
+        return domain_wait(command, d, what != CHANGE(RENEW) ? o->request.path : NULL);
     }
     if (removed && d->n_routes > 0) {
         command_say(command,
@@ -233,9 +251,25 @@ static int put_result(struct command *command, const struct options *o, const Fl
     return EXIT_DONE;
 }
 
-/* An older node knows neither of the changes for routes. */
+static int fail_for_old_node(const struct command *command)
+{
+    const struct failure failure = {.status = FLY_FAILED_PRECONDITION,
+                                    .connected = true,
+                                    .message =
+                                        "TLS passthrough and the options for a prefix or exempt "
+                                        "paths require 0.15.0 on every node; nothing was changed",
+                                    .hint = "finish the upgrade: see `flyrpc members`"};
+
+    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
+}
+
+/* An older node calls a change that it does not know invalid. */
 static int fail_change(struct command *command, const struct options *o, struct failure *failure)
 {
+    if (o->request.change == CHANGE(ADD_ROUTE_OPTIONS) && failure->status == FLY_INVALID_ARGUMENT &&
+        cluster_version_below(command, SOFTWARE_PROXY_OPTIONS)) {
+        return fail_for_old_node(command);
+    }
     const bool is_new = o->request.change > CHANGE(RENEW) || o->request.dashboard;
     const int code = is_new && failure->status == FLY_INVALID_ARGUMENT
                          ? app_audience_require(command, "a route, or the dashboard's domain,")
@@ -284,6 +318,10 @@ static int change(struct command_spec spec, int argc, char **argv, Fly__V1__Doma
     for (size_t i = 0; i < o.variables.count; i++) {
         const Fly__V1__Variable *v = o.variables.list[i];
         FLY_CHECK(asprintf(&env[i], "%s=%s", v->name, v->value) >= 0);
+        if (strcmp(v->name, "HETZNER_API_KEY") == 0) {
+            command_say(&command, "warning: Hetzner has closed the API of HETZNER_API_KEY: use "
+                                  "HETZNER_API_TOKEN, with lego 4.27 or a later 4.x on every peer");
+        }
     }
     o.request.change = what;
     o.request.dns_env = env;
@@ -305,18 +343,27 @@ static int add_main(int argc, char **argv)
          .doc = "redirect there, keeping the rest of the path"},
         {.name = "password",
          .key = OPTION_PASSWORD,
-         .doc = "require a password, read from the terminal or stdin"},
+         .doc = "require a password, from the terminal or stdin"},
         {.name = "user",
          .key = OPTION_USER,
          .arg = "NAME",
          .doc = "the user of that password [admin]"},
         {.name = "no-password", .key = OPTION_NO_PASSWORD, .doc = "require none"},
+        {.name = "exempt",
+         .key = OPTION_EXEMPT,
+         .arg = "PATH",
+         .doc = "a longer path that needs no password; repeatable"},
+        {.name = "no-exempt", .key = OPTION_NO_EXEMPT, .doc = "exempt no path"},
+        {.name = "strip-prefix",
+         .key = OPTION_STRIP_PREFIX,
+         .doc = "remove /PATH from the requests"},
+        {.name = "keep-prefix", .key = OPTION_KEEP_PREFIX, .doc = "give the app the whole path"},
         DASHBOARD_OPTION,
         {.name = "http", .key = OPTION_HTTP, .doc = "use the HTTP-01 challenge [for a new domain]"},
         {.name = "dns",
          .key = OPTION_DNS,
          .arg = "PROVIDER",
-         .doc = "use the DNS-01 challenge with one of lego's providers"},
+         .doc = "use the DNS-01 challenge with a lego provider"},
         {.name = "dns-env",
          .key = OPTION_DNS_ENV,
          .arg = "NAME[=VALUE]",
@@ -327,6 +374,9 @@ static int add_main(int argc, char **argv)
          .doc = "its credentials, as NAME=VALUE lines"},
         {.name = "cert", .key = OPTION_CERT, .arg = "FILE", .doc = "use your own chain, in PEM"},
         {.name = "key", .key = OPTION_KEY, .arg = "FILE", .doc = "its private key [in --cert]"},
+        {.name = "passthrough",
+         .key = OPTION_PASSTHROUGH,
+         .doc = "pass TLS on to an app with its own certificate"},
         {.name = "no-https", .key = OPTION_NO_HTTPS, .doc = "serve plain HTTP only"},
         DETACH_OPTION,
         {0},
@@ -377,71 +427,13 @@ static int remove_main(int argc, char **argv)
     return change(spec, argc, argv, FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_REMOVE);
 }
 
-static int read_and_put(const struct command_spec *spec, int argc, char **argv, bool shows_one)
-{
-    struct command command;
-    struct domain_list list = {.count = 0};
-    struct failure failure = {0};
-    struct domain_words words = {.app = ""};
-    const char *app = words.app;
-    int code = EXIT_DONE;
-
-    command_begin(&command, spec, argc, argv);
-    if (shows_one) {
-        take_words(&command, false, &words);
-    } else if (command.word_count > 0) {
-        app = command_plain(command.words[0]);
-    }
-    if (domain_list_read(&command, app, words.name, &list, &failure) != FLY_OK) {
-        command_explain_old(&command, &failure);
-        code = command_fail(&command, &failure);
-    } else if (!shows_one) {
-        domain_list_put(&command, &list);
-    } else if (domain_list_page(&list, 0)->n_domains > 0) {
-        domain_list_warn(&command, &list);
-        domain_put_details(&command, domain_list_page(&list, 0));
-    } else {
-        code = command_fail_text(&command, "the edge reported success but returned no domain");
-    }
-    failure_fini(&failure);
-    domain_list_fini(&list);
-    return command_end(&command, code);
-}
-
-static int list_main(int argc, char **argv)
-{
-    const struct command_spec spec = {
-        .name = "flyrpc domains list",
-        .args_doc = "[APP]",
-        .app = &app_argument_explicit,
-        .doc = "Lists the domains of one app, or of all apps that you may change.",
-        .words_max = 1,
-    };
-
-    return read_and_put(&spec, argc, argv, false);
-}
-
-static int show_main(int argc, char **argv)
-{
-    const struct command_spec spec = {
-        .name = "flyrpc domains show",
-        .args_doc = "[APP] DOMAIN",
-        .app = &app_argument_explicit,
-        .doc = "Shows a domain's certificate, its last error, and the edges that serve it.",
-        .words_min = 1,
-        .words_max = 2,
-    };
-
-    return read_and_put(&spec, argc, argv, true);
-}
-
 COMMAND_MAIN(command_domains)
 {
     static const struct command_entry commands[] = {
         {"add", add_main, "Serve an app at a domain, with HTTPS", "shop shop.example.org"},
-        {"list", list_main, "List domains", "shop"},
-        {"ls", list_main, NULL, NULL},
-        {"show", show_main, "Show a domain and its certificate", "shop.example.org"},
+        {"list", domain_list_main, "List domains", "shop"},
+        {"ls", domain_list_main, NULL, NULL},
+        {"show", domain_show_main, "Show a domain and its certificate", "shop.example.org"},
         {"renew", renew_main, "Order a new certificate now", "shop.example.org"},
         {"remove", remove_main, "Remove a domain", "shop shop.example.org"},
         {"rm", remove_main, NULL, NULL},

@@ -121,20 +121,33 @@ static void announce(const struct command *command, const struct exec_target *ta
     (void)fly_program_flush();
 }
 
+static bool looks_like_ports(const char *word)
+{
+    return word[0] != '\0' && word[strspn(word, "0123456789:")] == '\0';
+}
+
+static const char *find_app(struct command *command, const struct command_spec *spec)
+{
+    return command->word_count == spec->words_max ? NULL : app_argument.find(command, spec);
+}
+
 COMMAND_MAIN(command_proxy)
 {
     static const struct argp_option options[] = {
         {"bind", KEY_BIND, "ADDRESS", 0, "Listen on this IP address (default: 127.0.0.1)", 0}, {0}};
+    const struct command_app app = {.help = app_argument.help, .find = find_app};
     struct input in = {.bind = "127.0.0.1"};
     const struct command_spec spec = {
         .name = "flyrpc proxy",
-        .args_doc = "APP[/SERVICE]|VM [LOCAL:]PORT",
+        .args_doc = "APP[/SERVICE]|VM [[LOCAL:]PORT]",
         .doc = "Forwards a local TCP port to a port of an app or a VM, even a private one.\v"
-               "LOCAL is PORT by default, and 0 chooses a free port. Each connection goes to a "
+               "PORT may be omitted if the app has only one. LOCAL is PORT by default, and 0 "
+               "chooses a free port. Each connection goes to a "
                "replica that runs at that time, and waits for one for 15s, or for --timeout. Needs "
                "a token with scope exec.",
-        .app = &app_argument,
-        .words_min = 2,
+        .app = &app,
+        .follows_app = looks_like_ports,
+        .words_min = 1,
         .words_max = 2,
         .options = options,
         .take = take,
@@ -144,10 +157,19 @@ COMMAND_MAIN(command_proxy)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    take_ports(&in, command.words[1]);
+    if (command.word_count > 1) {
+        take_ports(&in, command.words[1]);
+    }
     union address at = parse_address(&in);
     target.process = app_service_take(&command, NULL);
     int code = exec_target_choose(&command, &target);
+    if (code == EXIT_DONE && in.port == 0) {
+        if (target.port == 0) {
+            command_usage("PORT is missing, and %.80s has no port or several", command.words[0]);
+        }
+        in.port = in.local_port = target.port;
+        at = parse_address(&in);
+    }
     const int listener = code == EXIT_DONE ? listen_at(&at) : -1;
     if (listener >= 0) {
         announce(&command, &target, &in, &at);

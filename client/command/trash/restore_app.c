@@ -328,6 +328,9 @@ static void say_how_to_add(const struct revival *r, const char *domain)
     command_say(command,
                 "if the domain had --cert, --dns or --no-https, add that option too, or the "
                 "cluster orders a public certificate");
+    if (has_route) {
+        command_say(command, "the same applies to --passthrough, --strip-prefix and --exempt");
+    }
 }
 
 /* False: the outcome is unknown, or a later attempt may succeed. */

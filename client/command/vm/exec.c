@@ -384,7 +384,7 @@ COMMAND_MAIN(command_exec)
     static struct talk t = {.program = FLY__V1__EXEC_PROGRAM__INIT};
     const struct command_spec spec = {
         .name = "flyrpc exec",
-        .args_doc = "APP[/SERVICE]|VM [-- PROGRAM [ARGUMENT...]]",
+        .args_doc = "APP[/SERVICE]|VM [[--] PROGRAM [ARGUMENT...]]",
         .app = &app_argument,
         .doc =
             "Runs a program in a replica of an app, or in a VM. The default program is a shell.\v"
@@ -396,6 +396,7 @@ COMMAND_MAIN(command_exec)
         .words_min = 1,
         .words_max = 1,
         .program = true,
+        .bare_program = true,
         .options = exec_options,
         .usual = " user env workdir tty ",
         .take = take_option,

@@ -12,6 +12,38 @@
 
 enum { PAUSE_MS = 200 };
 
+struct port_count {
+    uint32_t port;
+    bool has_several;
+};
+
+static void count_port(struct port_count *count, uint32_t port)
+{
+    count->has_several =
+        count->has_several || (count->port != 0 && port != 0 && port != count->port);
+    count->port = port != 0 ? port : count->port;
+}
+
+static uint16_t find_only_port(const Fly__V1__AppRelease *release, const char *process)
+{
+    struct port_count count = {.port = 0};
+
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (strcmp(p->name, process) != 0) {
+            continue;
+        }
+        count_port(&count, p->port);
+        for (size_t k = 0; k < p->n_publish; k++) {
+            count_port(&count, p->publish[k]->udp ? 0 : p->publish[k]->target);
+        }
+        for (size_t k = 0; p->service != NULL && k < p->service->n_link_ports; k++) {
+            count_port(&count, p->service->link_ports[k]);
+        }
+    }
+    return count.has_several ? 0 : (uint16_t)count.port;
+}
+
 static int choose_replica(struct command *command, struct exec_target *t,
                           const struct app_view *view)
 {
@@ -42,6 +74,7 @@ static int choose_replica(struct command *command, struct exec_target *t,
     for (size_t i = 0; i < view->status->n_replicas; i++) {
         t->replicas += strcmp(view->status->replicas[i]->process, process) == 0;
     }
+    t->port = find_only_port(view->app->current, process);
     (void)fly_copy_string(t->vm, sizeof t->vm, vm->id);
     (void)fly_copy_string(t->app, sizeof t->app, name);
     (void)fly_copy_string(t->owner, sizeof t->owner, view->app->owner);

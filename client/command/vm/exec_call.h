@@ -12,6 +12,7 @@ struct exec_target {
     char app[FLY_NAME_SIZE]; /* "": the argument names a VM */
     char owner[TOKEN_SUBJECT_SIZE];
     size_t replicas; /* of the process */
+    uint16_t port;   /* its only TCP port; 0: it has none or several, or it is no app's */
 };
 
 /* Chooses the VM that the first argument means. Returns an exit code, and has shown any failure. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/confirm.h"
 #include "client/cli/vm_word.h"
 #include "client/command/vm/app_word.h"
 #include "fly/v1/app_logs.rpc.h"
@@ -261,6 +262,19 @@ static bool read_logs(struct reading *r, int64_t until_ms)
     return true;
 }
 
+static void mention_earlier_logs(struct command *command, const Fly__V1__App *app)
+{
+    const Fly__V1__RetainedLogsRequest request = retained_request(app);
+    struct rpc_reply reply = {0};
+
+    if (session_call(&command->session, &rpc_app_logs_retained, &request.base, POLL_TIMEOUT_MS,
+                     &reply, NULL) == FLY_OK &&
+        ((const Fly__V1__RetainedLogsReply *)reply.message)->n_logs > 0) {
+        command_say(command, "these are the current replicas; --since 24h adds the earlier ones");
+    }
+    rpc_reply_fini(&reply);
+}
+
 static int fail_empty(struct command *command, const Fly__V1__App *app, uint32_t release)
 {
     struct failure failure = {.connected = true,
@@ -306,6 +320,11 @@ int logs_app_read(struct command *command, const struct app_view *view,
     }
     if (log_merge_failure(merge) != NULL) {
         return command_fail_vm(command, log_merge_failure(merge), false);
+    }
+    if (complete && !follow && view != NULL && view->status->n_replicas > 0 &&
+        choice->since == NULL && choice->release == 0 && command_asks(command)) {
+        (void)fflush(stdout);
+        mention_earlier_logs(command, view->app);
     }
     if (complete || follow || fly_clock_boot_ms() < until_ms) {
         return r.incomplete ? EXIT_TRY_AGAIN : EXIT_DONE;

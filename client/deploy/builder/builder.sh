@@ -6,7 +6,7 @@
 #   /cache/tmp/NAME/     buildah's temporary files for one image, and the directories of RUN --mount=type=cache
 #   /cache/work/VM/      the context, the settings of inputs.c, and the result
 #
-# It needs only buildah, tar, flock and the core utilities.
+# It needs only buildah, tar, flock and the core utilities, and uses crun if there is one.
 # shellcheck shell=sh
 
 work=/cache/work/$FLY_VM
@@ -135,7 +135,8 @@ counts() {
     return 1
 }
 
-# buildah gives a step's output pipes to root, so another user cannot open them by name. Logs often link to them.
+# In a chroot, buildah gives a step's output pipes to root, so another user cannot open them by name. Logs often link
+# to them.
 was_denied_output() {
     case $(tail -n 30 output 2>/dev/null) in
     */dev/std???": Permission denied"* | *'.log" failed (13: Permission denied)'*) return 0 ;;
@@ -178,10 +179,10 @@ list_resolver() {
     done </etc/resolv.conf
 }
 
-# By default, buildah 1.28 asks the registry about each image that it already has.
+# run_buildah OPTION... - by default, buildah 1.28 asks the registry about each image that it already has
 run_buildah() (
     # shellcheck disable=SC2046
-    set -- bud --isolation=chroot --layers --format=docker --force-rm=false "$policy" $(list_limits) \
+    set -- bud "$@" --layers --format=docker --force-rm=false "$policy" $(list_limits) \
         $(list_resolver) --pull=missing --file=Dockerfile --ignorefile=Dockerfile.dockerignore --iidfile=id
     set -- "$(command -v buildah)" "$@"
     # shellcheck disable=SC1091
@@ -203,9 +204,33 @@ send_image() {
     tar -c -f - -C out built.json index.json blobs
 }
 
+# With a container runtime, buildah gives the pipes to the step's user. The VM allows no new cgroup or keyring.
+repeat_with_crun() {
+    cat >runtime <<'END'
+#!/bin/sh
+for word; do
+    shift
+    set -- "$@" "$word"
+    [ "$word" != create ] || set -- "$@" --no-new-keyring
+done
+exec crun --cgroup-manager=disabled --root=/dev/shm/crun "$@"
+END
+    chmod +x runtime || return
+    echo "building again with crun, so that the step's user can open its output" >&2
+    run_buildah --isolation=oci --runtime="$work/runtime" --network=host --pid=host --ipc=host --uts=host \
+        --cgroupns=host </dev/null 2>&1 | tee -i repeated >&2
+    case $(tail -n 5 repeated) in
+    *"creating container for"*) ;; # crun does not work here, so the first failure stands
+    *) mv repeated output ;;
+    esac
+}
+
 # buildah writes the file `id` last.
 build() {
-    run_buildah </dev/null 2>&1 | tee -i output >&2
+    run_buildah --isolation=chroot </dev/null 2>&1 | tee -i output >&2
+    if [ ! -s id ] && was_denied_output && command -v crun >/dev/null; then
+        repeat_with_crun
+    fi
     [ -s id ] && send_image || explain
 }
 

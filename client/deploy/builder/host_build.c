@@ -14,6 +14,7 @@
 #include "client/deploy/deploy_calls.h"
 #include "client/lib/scratch.h"
 #include "client/source/dockerfile/mount_targets.h"
+#include "client/source/image/edge_fetch.h"
 #include "client/source/image/manifest.h"
 #include "client/source/image/skopeo.h"
 #include "client/workload/host_arch.h"
@@ -214,9 +215,10 @@ static enum fly_status explain(const struct job *job, int ended)
                        "--memory shared:SIZE",
                        limit);
     } else if (ended == OUTPUT_DENIED) {
-        (void)fly_copy_string(cause, sizeof cause,
-                              "; on a host, only root can open /dev/stdout, /dev/stderr and logs "
-                              "that link to them: write >&2, or move the step above USER");
+        (void)fly_copy_string(
+            cause, sizeof cause,
+            "; without crun, only root can open /dev/stdout, /dev/stderr and logs "
+            "that link to them: write >&2, or move the step above USER");
     } else if (ended >= OUT_OF_DISK && ended <= NO_OVERLAY) {
         (void)fly_copy_string(
             cause, sizeof cause,
@@ -328,6 +330,7 @@ static enum fly_status build_on_host(struct job *job, const char *text,
                              shown_file(job), found.line, found.name);
     }
     describe_vm(job);
+    edge_fetch_allow(&job->request->command->session);
     if (take_builder_image(job) != FLY_OK) {
         return job->error->status;
     }

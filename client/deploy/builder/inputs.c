@@ -14,6 +14,7 @@
 #include "client/source/dockerfile/bases.h"
 #include "client/source/dockerfile/build_args.h"
 #include "client/source/dockerfile/cache_keys.h"
+#include "client/source/dockerfile/triggers.h"
 #include "client/source/files/tool.h"
 #include "client/source/image/head.h"
 #include "client/source/image/manifest.h"
@@ -27,6 +28,7 @@ enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64, KEY_BYTES = 16, KEY_SIZE = 4 * KEY_BY
 
 struct packing {
     struct builder_inputs *in;
+    struct build_args args;
     json_t *names;                /* of dockerfile_list_bases */
     char context[PATH_SIZE + 32]; /* the filtered copy */
 };
@@ -88,15 +90,10 @@ static enum fly_status add_digest(const json_t *base, char key[static KEY_SIZE],
 static enum fly_status find_bases(struct packing *p, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
-    json_t *args = json_object();
+    json_t *args = build_args_values(&p->args);
     const char *name = NULL;
     json_t *value = NULL;
 
-    json_object_foreach(p->in->build->args, name, value)
-    {
-        const char *text = json_is_string(value) ? json_string_value(value) : getenv(name);
-        (void)json_object_set_new(args, name, text != NULL ? json_string(text) : NULL);
-    }
     p->names = dockerfile_list_bases(p->in->text, args, p->in->build->target, p->in->arch);
     json_decref(args);
     json_object_foreach(p->names, name, value)
@@ -120,9 +117,8 @@ static enum fly_status find_bases(struct packing *p, struct fly_error *error)
 
 static void put_dockerfile(const struct packing *p, FILE *out)
 {
-    const struct build_args args = {.given = p->in->build->args};
-    char *keyed = dockerfile_add_cache_keys(p->in->text, p->context, args.given);
-    char *aliased = build_args_declare_aliases(&args, keyed);
+    char *keyed = dockerfile_add_cache_keys(p->in->text, p->context, p->args.given);
+    char *aliased = build_args_declare_aliases(&p->args, keyed);
 
     (void)fputs(aliased, out);
     free(aliased);
@@ -172,9 +168,10 @@ static void put_option(FILE *out, const char *option, const char *first, const c
 }
 
 /* A value may be a token, so it stays out of the host's list of processes. */
-static void put_build_args(FILE *out, json_t *given)
+static void put_build_args(FILE *out, const struct build_args *args)
 {
-    json_t *variables = build_args_variables(&(struct build_args){.given = given});
+    json_t *variables = build_args_variables(args);
+    json_t *options = build_args_options(args);
     const char *name = NULL;
     const json_t *value = NULL;
 
@@ -183,8 +180,11 @@ static void put_build_args(FILE *out, json_t *given)
         (void)fprintf(out, "export %s=", name);
         text_put_shell_word(out, json_string_value(value));
         (void)fputc('\n', out);
-        put_option(out, "--build-arg", name, NULL);
     }
+    for (size_t i = 0; i < json_array_size(options); i++) {
+        put_option(out, "--build-arg", json_string_value(json_array_get(options, i)), NULL);
+    }
+    json_decref(options);
     json_decref(variables);
 }
 
@@ -201,7 +201,7 @@ static void put_arguments(const struct packing *p, FILE *out)
     if (build->target != NULL) {
         put_option(out, "--target", build->target, NULL);
     }
-    put_build_args(out, build->args);
+    put_build_args(out, &p->args);
     json_object_foreach(p->names, name, value)
     {
         json_t *base = describe_base(json_string_value(value));
@@ -281,10 +281,11 @@ int inputs_pack_directory(const char *directory, struct fly_error *error)
 
 int inputs_pack(struct builder_inputs *inputs, const char *directory, struct fly_error *error)
 {
-    struct packing p = {.in = inputs};
+    struct packing p = {.in = inputs, .args = {.given = inputs->build->args}};
     char path[PATH_SIZE];
 
     inputs->bases = json_object();
+    p.args.inlined = triggers_find_inlined(inputs->build, inputs->text, &p.args);
     (void)snprintf(path, sizeof path, "%s/inputs", directory);
     (void)snprintf(p.context, sizeof p.context, "%s/context", path);
     enum fly_status status = mkdir(path, 0755) == 0 ? FLY_OK : refuse_file(path, error);
@@ -292,5 +293,6 @@ int inputs_pack(struct builder_inputs *inputs, const char *directory, struct fly
     status = status == FLY_OK ? copy_context(inputs, p.context, error) : status;
     status = status == FLY_OK ? write_files(&p, path, error) : status;
     json_decref(p.names);
+    json_decref(p.args.inlined);
     return status == FLY_OK ? inputs_pack_directory(path, error) : -1;
 }

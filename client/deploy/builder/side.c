@@ -59,6 +59,7 @@ static int launch(struct command *command, const struct launch_input *like,
     workload->subnet = 0;
     workload->check = NULL;
     workload->sleep_ms = 0;
+    workload->sticky = false;
     workload->stop_signal = 0;
     FLY_CHECK(workload->n_volumes <= WORKLOAD_VOLUMES_MAX);
     for (size_t i = 0; i < workload->n_volumes; i++) {

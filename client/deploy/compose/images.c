@@ -11,6 +11,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/source/source.h"
 #include "client/source/files/placeholders.h"
+#include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
 
 struct loading {
@@ -74,14 +75,12 @@ static struct build_paths find_paths(const struct stack_service *service, const 
     struct build_paths paths = {local_path_find(place, context[0] != '\0' ? context : ".").real,
                                 NULL};
 
-    file = file[0] != '\0' ? file : "Dockerfile";
     if (paths.context != NULL &&
         stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")) != NULL) {
         paths.file = "dockerfile_inline";
     } else if (paths.context != NULL) {
-        paths.file = local_path_find(
-                         place, file[0] == '/' ? file : stack_format("%s/%s", paths.context, file))
-                         .real;
+        paths.file =
+            local_path_find(place, local_path_of_dockerfile(place, paths.context, file)).real;
     }
     return paths;
 }
@@ -407,6 +406,7 @@ int images_load(const struct stack *stack, struct deploy *d)
         service_arguments_say_dropped(stack, d);
     }
     image_prefer_arch(ask_hosts, l.command);
+    edge_fetch_allow(&l.command->session);
     for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
         code = choose_source(&l, &stack->services[i], &sources[i], &live[i]);
     }

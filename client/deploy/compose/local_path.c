@@ -67,3 +67,16 @@ json_t *local_path_list_files(const char *directory, size_t count_max, uint64_t 
     }
     return files;
 }
+
+const char *local_path_of_dockerfile(const struct stack *stack, const char *context,
+                                     const char *name)
+{
+    if (name[0] != '\0' && strcmp(name, "Dockerfile") != 0) {
+        return name[0] == '/' ? name : stack_format("%s/%s", context, name);
+    }
+    const char *usual = stack_format("%s/Dockerfile", context);
+    const char *lower = stack_format("%s/dockerfile", context);
+    return local_path_find(stack, usual).real == NULL && local_path_find(stack, lower).real != NULL
+               ? lower
+               : usual;
+}

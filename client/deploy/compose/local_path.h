@@ -13,6 +13,10 @@ struct local_path {
 /* `written` is absolute, relative to the project, or begins with ~. A path that leads out of
  * stack->root counts as missing. */
 struct local_path local_path_find(const struct stack *stack, const char *written);
+/* The path for local_path_find. `name` is a service's build.dockerfile, and may be empty. As in
+ * Docker, a missing Dockerfile may be spelled in lower case. */
+const char *local_path_of_dockerfile(const struct stack *stack, const char *context,
+                                     const char *name);
 
 /* The relative paths of all files below a directory, sorted. The caller frees the array. NULL: the
  * directory exceeds a limit, or has a symlink, a special file or an empty directory. */

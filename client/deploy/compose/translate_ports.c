@@ -217,8 +217,11 @@ static void publish(const struct ports *ports, struct port *port, bool is_web)
     } else if (!m->udp && number_is_one_of(wanted, PROXY_PORTS) &&
                !(wanted == HTTPS_PORT && port->service->stack->may_publish_https)) {
         m->port = choose_number(ports, port);
-        stack_note(key, "port %u belongs to the edges' proxy, so port %u is published instead",
-                   wanted, m->port);
+        stack_note(key, "port %u belongs to the edges' proxy, so port %u is published instead%s",
+                   wanted, m->port,
+                   wanted == HTTPS_PORT ? "; to let the service answer a domain's HTTPS itself, "
+                                          "use `flyrpc domains add --passthrough`"
+                                        : "");
     }
     if (w->publish == NULL) {
         w->publish = (Fly__V1__PublishedPort **)deploy_allocate(ports->count *

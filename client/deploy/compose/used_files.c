@@ -226,8 +226,7 @@ static void add_build(struct collection *c, const json_t *build)
     const char *name = value_member(build, "dockerfile");
 
     written = written[0] != '\0' ? written : ".";
-    name = name[0] != '\0' ? name : "Dockerfile";
-    const char *file = name[0] == '/' ? name : stack_format("%s/%s", written, name);
+    const char *file = local_path_of_dockerfile(c->stack, written, name);
     struct context context = {.root = local_path_find(c->stack, written).real,
                               .without = without,
                               .untrusted = c->stack->root != NULL};

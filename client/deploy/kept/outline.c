@@ -98,6 +98,7 @@ void outline_program(struct outline *o, struct summary_process *planned,
     w->port = known->port;
     w->unpublished = known->unpublished;
     w->http2 = known->http2;
+    w->sticky = known->sticky;
     w->open = known->open;
     w->sleep_ms = known->sleep_ms;
     w->subnet = known->subnet;

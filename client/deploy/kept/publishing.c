@@ -281,6 +281,7 @@ void publishing_describe(const Fly__V1__Workload *workload, Fly__V1__AppProcess 
     out->n_publish = workload->n_publish;
     out->unpublished = workload->unpublished;
     out->http2 = workload->http2;
+    out->sticky = workload->sticky;
     out->open = workload->open;
     out->port = workload->port;
     out->tcp = is_not_http(workload);

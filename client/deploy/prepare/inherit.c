@@ -11,6 +11,7 @@
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/release_files.h"
+#include "client/source/files/tool.h"
 #include "client/worker/push.h"
 #include "proto/base/check.h"
 
@@ -74,6 +75,25 @@ static void check_push(struct deploy_target *t, json_t *notes)
     }
 }
 
+/* A checkout whose history has the pushed commit is the same project. */
+static bool continues_push(const struct deploy_inherit *in, const char *origin)
+{
+    const struct deploy_source *source = &in->plan->source;
+    const char *live = in->target->live != NULL ? in->target->live->source : "";
+    const size_t digits = strspn(live, "0123456789abcdef");
+    char commit[WORKLOAD_SOURCE_MAX + 1];
+    char base[WORKLOAD_SOURCE_MAX + 1];
+    const char *const argv[] = {"git", "-C", source->path, "merge-base", commit, "HEAD", NULL};
+
+    if (strcmp(origin, DEPLOY_PUSH_ORIGIN) != 0 || digits == 0 || source->kind != DEPLOY_FOLDER ||
+        source->is_copy) {
+        return false;
+    }
+    (void)snprintf(commit, sizeof commit, "%.*s", (int)digits, live);
+    tool_ask_line(argv, base, sizeof base);
+    return strncmp(base, commit, digits) == 0;
+}
+
 bool deploy_inherit_check_name(const struct deploy_inherit *in, const json_t *record, json_t *notes)
 {
     const struct deploy_plan *plan = in->plan;
@@ -92,7 +112,7 @@ bool deploy_inherit_check_name(const struct deploy_inherit *in, const json_t *re
                          (repository == NULL || strcmp(repository, plan->source.repository) != 0);
     if (deploy_target_name_taken(in->target, why)) {
         (void)snprintf(text, sizeof text, "%s: choose another --name", why);
-    } else if (differs && !plan->named) {
+    } else if (differs && !plan->named && !continues_push(in, origin)) {
         (void)snprintf(text, sizeof text,
                        "the app %s was deployed from %s: choose another --name, or replace that "
                        "app with --name %s",

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_calls.h"
 #include "client/deploy/builder/first_test.h"
 #include "client/lib/output/app_state.h"
 #include "client/workload/launch_wait.h"
@@ -50,6 +51,10 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
         break;
     default:
         break;
+    }
+    if (strstr(failed->text, "exited with code 127") != NULL) {
+        hint = "a program was not found: check the command, and that its script has no Windows "
+               "line ends (CRLF)";
     }
     if (failed->vm[0] != '\0' &&
         !(command_output_shown && failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_COMMAND)) {
@@ -114,4 +119,33 @@ void deploy_failure_say_volumes(const struct deploy_target *t)
         }
     }
     rpc_reply_fini(&reply);
+}
+
+void deploy_failure_warn(const struct deploy_target *t, const Fly__V1__AppEvent *failed,
+                         bool command_unfinished)
+{
+    if (command_unfinished && (failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_HOST ||
+                               failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED)) {
+        command_say(t->command, "warning: the release command may have run only in part");
+    }
+}
+
+/* If the change is lost, the webhook only hears of a failure that the user already knows. */
+void deploy_failure_confirm(const struct deploy_target *t, const Fly__V1__AppEvent *failed)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    if (!failed->unwatched) {
+        return;
+    }
+    request.name = (char *)(uintptr_t)t->name;
+    request.owner = (char *)(uintptr_t)t->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_CONFIRM_FAILURE;
+    request.any_revision = true;
+    request.number = failed->release;
+    (void)app_try_change(t->command, &request, &reply, &failure);
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
 }

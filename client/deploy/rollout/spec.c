@@ -390,7 +390,7 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->baseline = t->first_answer;
     out->guesses_port = t->worker_after_ms != 0;
     out->min_uptime_ms = min_uptime_read(&t->processes[0].program->variables);
-    out->unwatched = t->detaches && !out->guesses_port; /* a guess needs the client's next step */
+    out->unwatched = true; /* the cluster cannot see whether this command still waits */
     out->timeout_ms = (uint32_t)t->command->timeout_given_ms;
     if (out->timeout_ms == 0 && (t->installs || t->worker_after_ms != 0)) {
         out->timeout_ms = (uint32_t)(t->installs ? INSTALL_MS : t->worker_after_ms) +

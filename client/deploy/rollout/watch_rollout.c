@@ -10,6 +10,7 @@
 #include "client/cli/print.h"
 #include "client/deploy/follow/branch.h"
 #include "client/deploy/rollout/failure.h"
+#include "client/deploy/rollout/missing_server.h"
 #include "client/deploy/rollout/report.h"
 #include "client/lib/logs.h"
 #include "proto/base/clock.h"
@@ -356,6 +357,7 @@ static int finish_deployed(struct watch *w, const Fly__V1__AppEvent *event)
     if (code == EXIT_INTERRUPTED) {
         return code;
     }
+    missing_server_warn(t, w->view.status);
     deploy_report_done(t, w->view.status, w->number);
     return EXIT_DONE;
 }
@@ -373,11 +375,8 @@ static int finish_failed(struct watch *w, const Fly__V1__AppEvent *event, bool i
         code = t->is_worker ? EXIT_ERROR : deploy_failure_report(t, event, w->log_offset > 0);
     }
     deploy_report_warning(t, event);
-    if (w->command_vm[0] != '\0' && !w->command_ended &&
-        (event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_HOST ||
-         event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED)) {
-        command_say(t->command, "warning: the release command may have run only in part");
-    }
+    deploy_failure_warn(t, event, w->command_vm[0] != '\0' && !w->command_ended);
+    deploy_failure_confirm(t, event);
     report_recovery(w);
     return session_interrupted() ? EXIT_INTERRUPTED : code;
 }

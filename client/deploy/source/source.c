@@ -250,7 +250,7 @@ void deploy_source_given(struct deploy_source *source, const char *word, enum de
         origin_of_image(word, source->origin);
         deploy_name_of_image(word, source->name);
     } else if (push_commit() != NULL) {
-        (void)fly_copy_string(source->origin, sizeof source->origin, "a git push");
+        (void)fly_copy_string(source->origin, sizeof source->origin, DEPLOY_PUSH_ORIGIN);
         fly_text_copy(push_commit(), source->commit, sizeof source->commit, FLY_TEXT_LINE);
     } else { /* with a commit, git never runs in the directory */
         (void)fly_copy_string(source->origin, sizeof source->origin, "an archive");

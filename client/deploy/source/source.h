@@ -13,6 +13,8 @@
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 
+#define DEPLOY_PUSH_ORIGIN "a git push"
+
 enum deploy_kind { DEPLOY_FOLDER, DEPLOY_IMAGE };
 
 struct deploy_source {

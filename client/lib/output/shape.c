@@ -281,6 +281,9 @@ json_t *shape_host(const Fly__V1__Host *host)
     put(&object, "load", json_real(host->load));
     put(&object, "memory_bytes", number(host->memory_bytes));
     put(&object, "memory_free_bytes", number(host->memory_free_bytes));
+    put(&object, "disk_bytes", host->disk_bytes != 0 ? number(host->disk_bytes) : json_null());
+    put(&object, "disk_free_bytes",
+        host->disk_bytes != 0 ? number(host->disk_free_bytes) : json_null());
     put(&object, "uptime_s", number(host->uptime_s));
     put(&object, "runtimes", runtimes);
     return object;

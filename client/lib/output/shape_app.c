@@ -162,6 +162,7 @@ static json_t *process_of(const Fly__V1__App *app, const Fly__V1__AppProcess *pr
 
     (void)shape_reservation(object, RESERVATION_OF(process));
     (void)json_object_set_new(object, "machine", text_or_null(process->machine));
+    (void)json_object_set_new(object, "sticky", json_boolean(process->sticky));
     return object;
 }
 

@@ -10,7 +10,9 @@ static const char *const methods[] = {[FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DEF
                                       [FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_HTTP] = "http",
                                       [FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DNS] = "dns",
                                       [FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_CUSTOM] = "custom",
-                                      [FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE] = "none"};
+                                      [FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE] = "none",
+                                      [FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_PASSTHROUGH] =
+                                          "passthrough"};
 
 const char *shape_domain_method(Fly__V1__DomainMethod method)
 {
@@ -61,21 +63,35 @@ static json_t *order(const Fly__V1__Domain *d)
                      text_or_null(d->progress));
 }
 
+static json_t *texts(char *const *list, size_t count)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        FLY_CHECK(json_array_append_new(all, shape_text(list[i])) == 0);
+    }
+    return all;
+}
+
+static json_t *port_or_null(uint32_t port)
+{
+    return port != 0 ? json_integer(port) : json_null();
+}
+
 static json_t *routes(const Fly__V1__Domain *d)
 {
     json_t *all = json_array();
 
     for (size_t i = 0; i < d->n_routes; i++) {
         const Fly__V1__DomainRoute *r = d->routes[i];
-        json_t *open = json_array();
-        for (size_t k = 0; k < r->n_open_addresses; k++) {
-            FLY_CHECK(json_array_append_new(open, shape_text(r->open_addresses[k])) == 0);
-        }
-        json_t *route = json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "path", shape_text(r->path),
-                                  "service", text_or_null(r->service), "port",
-                                  r->port != 0 ? json_integer(r->port) : json_null(), "redirect",
-                                  text_or_null(r->redirect), "user", text_or_null(r->user),
-                                  "problem", text_or_null(r->problem), "open_addresses", open);
+        json_t *route = json_pack(
+            "{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "path", shape_text(r->path), "service",
+            text_or_null(r->service), "port", port_or_null(r->port), "redirect",
+            text_or_null(r->redirect), "user", text_or_null(r->user), "problem",
+            text_or_null(r->problem), "open_addresses",
+            texts(r->open_addresses, r->n_open_addresses), "stripped_prefix",
+            text_or_null(r->stripped_prefix), "exempt_paths",
+            texts(r->exempt_paths, r->n_exempt_paths), "http_port", port_or_null(r->http_port));
         FLY_CHECK(json_array_append_new(all, route) == 0);
     }
     return all;
@@ -83,11 +99,8 @@ static json_t *routes(const Fly__V1__Domain *d)
 
 json_t *shape_domain(const Fly__V1__Domain *d)
 {
-    json_t *pending = json_array();
+    json_t *pending = texts(d->pending_edges, d->n_pending_edges);
 
-    for (size_t i = 0; i < d->n_pending_edges; i++) {
-        FLY_CHECK(json_array_append_new(pending, shape_text(d->pending_edges[i])) == 0);
-    }
     return json_pack("{s:o,s:o,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:I,s:o,s:o,s:o,s:o,s:b}", "name",
                      shape_text(d->name), "app", shape_text(d->app), "owner", shape_text(d->owner),
                      "state", shape_text(d->state), "url", text_or_null(d->url), "method",
@@ -105,10 +118,9 @@ static json_t *edges(const Fly__V1__ListDomainsReply *reply)
 
     for (size_t i = 0; i < reply->n_edges; i++) {
         const Fly__V1__DomainEdge *e = reply->edges[i];
-        json_t *edge =
-            json_pack("{s:o,s:b,s:o,s:o}", "node", shape_text(e->node), "reachable", e->reachable,
-                      "https_port", e->https_port != 0 ? json_integer(e->https_port) : json_null(),
-                      "problem", text_or_null(e->problem));
+        json_t *edge = json_pack("{s:o,s:b,s:o,s:o}", "node", shape_text(e->node), "reachable",
+                                 e->reachable, "https_port", port_or_null(e->https_port), "problem",
+                                 text_or_null(e->problem));
         FLY_CHECK(json_array_append_new(all, edge) == 0);
     }
     return all;

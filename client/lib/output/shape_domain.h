@@ -9,7 +9,7 @@
 #include "client/lib/output/shape_reply.h"
 #include "fly/v1/domains.pb-c.h"
 
-/* "http", "dns", "custom" or "none". */
+/* "http", "dns", "custom", "none" or "passthrough". */
 const char *shape_domain_method(Fly__V1__DomainMethod method);
 /* False: there is no method of this name. */
 bool shape_domain_method_find(const char *name, Fly__V1__DomainMethod *out);

@@ -115,12 +115,23 @@ struct removed_feature {
     char path[APP_WORD_SIZE];
 };
 
+/* Whether the line of `at` begins like a line of a comment. */
+static bool is_in_comment(const char *text, const char *at)
+{
+    while (at > text && at[-1] != '\n') {
+        at--;
+    }
+    at += strspn(at, " \t");
+    return at[0] == '*' || at[0] == '#' || strncmp(at, "//", 2) == 0 || strncmp(at, "/*", 2) == 0;
+}
+
 /* "$text{0}" */
 static bool has_brace_offset(const char *text)
 {
     for (const char *at = strchr(text, '$'); at != NULL; at = strchr(at + 1, '$')) {
         const char *end = at + 1 + strspn(at + 1, PLAIN);
-        if (end > at + 1 && end[0] == '{' && isdigit((unsigned char)end[1]) && end[2] == '}') {
+        if (end > at + 1 && end[0] == '{' && isdigit((unsigned char)end[1]) && end[2] == '}' &&
+            !is_in_comment(text, at)) {
             return true;
         }
     }

@@ -60,6 +60,18 @@ bool detect_find_page_directory(const char *folder, char out[static NAME_MAX + 1
     return find_entries(folder, has_page, out) > 0;
 }
 
+const char *detect_find_other_dockerfile(const char *folder)
+{
+    static const char *const names[] = {"dockerfile", "DockerFile", "Containerfile"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        if (app_has(folder, names[i])) {
+            return names[i];
+        }
+    }
+    return NULL;
+}
+
 enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *error)
 {
     static const char *const others[] = {"captain-definition", "config/deploy.yml"};
@@ -74,6 +86,12 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
                                  "python3 app.py, or deploy the app's image by name",
                                  others[i]);
         }
+    }
+    const char *other = detect_find_other_dockerfile(folder);
+    if (other != NULL) {
+        return fly_error_set(error, FLY_NOT_FOUND,
+                             "cannot detect a start command: to build %s, rename it to Dockerfile",
+                             other);
     }
     if (find_entries(folder, has_project, name) > 0) {
         (void)snprintf(advice, sizeof advice,

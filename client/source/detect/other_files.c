@@ -5,6 +5,7 @@
 
 #include "client/source/compose/compose.h"
 #include "client/source/detect/app_parts.h"
+#include "client/source/detect/detect.h"
 #include "proto/base/check.h"
 #include "proto/model/word_list.h"
 
@@ -187,6 +188,10 @@ void app_note_other_files(struct app *app, const char *folder)
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
         note_file(app, folder, files[i].name, files[i].syntax, files[i].advice);
+    }
+    const char *other = detect_find_other_dockerfile(folder);
+    if (other != NULL && app->build[0] == '\0' && app->kind != APP_IMAGE) {
+        note_file(app, folder, other, WHOLE, "to build it instead, rename it to Dockerfile");
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(compose_files); i++) {
         if (!app->declines_compose && app_has(folder, compose_files[i])) {

@@ -15,6 +15,7 @@
 #include "client/source/dockerfile/features.h"
 #include "client/source/dockerfile/mount_targets.h"
 #include "client/source/dockerfile/store.h"
+#include "client/source/dockerfile/triggers.h"
 #include "client/source/files/context.h"
 #include "client/source/files/tool.h"
 #include "client/source/image/image.h"
@@ -35,6 +36,7 @@ struct job {
     char file[PATH_SIZE];
     char image[PATH_SIZE];
     struct build_store store;
+    struct build_args args;
     struct job *earlier;
 };
 
@@ -290,12 +292,6 @@ static enum fly_status refuse_local_image(const struct job *job, const char *tex
                : FLY_OK;
 }
 
-/* The files of a cloned repository must not choose the environment of a program on this machine. */
-static struct build_args args_of(const struct dockerfile_build *build)
-{
-    return (struct build_args){.given = build->args, .aliases_all = build->cloned};
-}
-
 /* The builder gets a filtered copy and an empty ignore file, because builders differ in which
  * ignore files they read and in how they match patterns. */
 static enum fly_status prepare_context(struct job *job, const char *text)
@@ -314,8 +310,10 @@ static enum fly_status prepare_context(struct job *job, const char *text)
     }
     context_fini(&context);
     char *keyed = job->docker ? NULL : dockerfile_add_cache_keys(text, job->context, build->args);
-    const struct build_args args = args_of(build);
-    char *aliased = build_args_declare_aliases(&args, keyed != NULL ? keyed : text);
+    /* A repository's files must not choose the environment of a program on this machine. */
+    job->args = (struct build_args){.given = build->args, .aliases_all = build->cloned};
+    job->args.inlined = triggers_find_inlined(build, text, &job->args);
+    char *aliased = build_args_declare_aliases(&job->args, keyed != NULL ? keyed : text);
     status = status == FLY_OK ? write_text(job, "Dockerfile", aliased, "") : status;
     free(aliased);
     free(keyed);
@@ -377,10 +375,7 @@ static json_t *make_command(const struct job *job, const char *tag)
 {
     const struct dockerfile_build *build = job->build;
     json_t *words = job->docker ? json_pack("[ss]", "docker", "build") : begin_buildah(job, "bud");
-    const struct build_args args = args_of(build);
-    json_t *variables = build_args_variables(&args);
-    const char *name = NULL;
-    const json_t *unused = NULL;
+    json_t *options = build_args_options(&job->args);
 
     if (build->pull || (job->docker && build->cloned)) { /* Docker would prefer a local image */
         add_word(words, job->docker ? "--pull" : "--pull=always", "", "");
@@ -408,12 +403,11 @@ static json_t *make_command(const struct job *job, const char *tag)
     if (build->target != NULL) {
         add_word(words, "--target=", build->target, "");
     }
-    json_object_foreach(variables, name, unused)
-    {
+    for (size_t i = 0; i < json_array_size(options); i++) {
         add_word(words, "--build-arg", "", "");
-        add_word(words, name, "", "");
+        (void)json_array_append(words, json_array_get(options, i));
     }
-    json_decref(variables);
+    json_decref(options);
     add_word(words, job->context[0] == '-' ? "./" : "", job->context, "");
     return words;
 }
@@ -438,7 +432,6 @@ static json_t *make_export(const struct job *job, const char *tag)
 static enum fly_status run_builder(struct job *job)
 {
     const struct dockerfile_build *build = job->build;
-    const struct build_args args = args_of(build);
     struct login login = {.earlier = NULL};
     char tag[128];
 
@@ -447,7 +440,7 @@ static enum fly_status run_builder(struct job *job)
     if (!job->docker) {
         (void)login_begin(&login, NULL);
     }
-    const bool built = tool_run_words(make_command(job, tag), build_args_environment(&args));
+    const bool built = tool_run_words(make_command(job, tag), build_args_environment(&job->args));
     login_end(&login);
     if (built && tool_run_words(make_export(job, tag), NULL)) {
         return FLY_OK;
@@ -489,6 +482,7 @@ const char *dockerfile_build(const struct dockerfile_build *build, struct fly_er
     status = status == FLY_OK && !job->docker ? choose_store(job) : status;
     status = status == FLY_OK && !job->docker && build->cloned ? write_policy(job) : status;
     status = status == FLY_OK ? run_builder(job) : status;
+    json_decref(job->args.inlined);
     free(text);
     return status == FLY_OK ? job->image : NULL;
 }

@@ -74,9 +74,54 @@ static const char *value_of(const struct build_args *args, const char *name)
     return json_is_null(value) ? getenv(name) : json_string_value(value);
 }
 
+static bool is_inlined(const struct build_args *args, const char *name)
+{
+    return json_object_get(args->inlined, name) != NULL;
+}
+
 static bool has_alias(const struct build_args *args, const char *name)
 {
-    return value_of(args, name) != NULL && (args->aliases_all || !fits_environment(name));
+    return value_of(args, name) != NULL && !is_inlined(args, name) &&
+           (args->aliases_all || !fits_environment(name));
+}
+
+bool build_args_is_proxy(const char *name)
+{
+    static const char *const proxies[] = {"ALL_PROXY", "FTP_PROXY", "HTTP_PROXY", "HTTPS_PROXY",
+                                          "NO_PROXY"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(proxies); i++) {
+        if (strcasecmp(name, proxies[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static json_t *list_values(const struct build_args *args, bool only_aliased)
+{
+    json_t *values = json_object();
+    const char *name = NULL;
+    const json_t *unused = NULL;
+
+    json_object_foreach(args->given, name, unused)
+    {
+        const char *value = value_of(args, name);
+        if (value != NULL && (!only_aliased || has_alias(args, name))) {
+            (void)json_object_set_new(values, name, json_string_nocheck(value));
+        }
+    }
+    return values;
+}
+
+json_t *build_args_values(const struct build_args *args)
+{
+    return list_values(args, false);
+}
+
+json_t *build_args_list_aliased(const struct build_args *args)
+{
+    return list_values(args, true);
 }
 
 /* The caller frees it. */
@@ -109,13 +154,41 @@ json_t *build_args_variables(const struct build_args *args)
     {
         const char *value = value_of(args, name);
         char *alias = has_alias(args, name) ? make_alias(name) : NULL;
-        if (value != NULL) {
+        if (value != NULL && !is_inlined(args, name)) {
             (void)json_object_set_new(variables, alias != NULL ? alias : name,
                                       json_string_nocheck(value));
         }
         free(alias);
     }
     return variables;
+}
+
+static void add_assignment(json_t *words, const char *name, const char *value)
+{
+    char *word = NULL;
+
+    FLY_CHECK(asprintf(&word, "%s=%s", name, value) > 0);
+    (void)json_array_append_new(words, json_string_nocheck(word));
+    free(word);
+}
+
+json_t *build_args_options(const struct build_args *args)
+{
+    json_t *variables = build_args_variables(args);
+    json_t *words = json_array();
+    const char *name = NULL;
+    const json_t *unused = NULL;
+
+    json_object_foreach(variables, name, unused)
+    {
+        (void)json_array_append_new(words, json_string_nocheck(name));
+    }
+    json_object_foreach(args->inlined, name, unused)
+    {
+        add_assignment(words, name, value_of(args, name));
+    }
+    json_decref(variables);
+    return words;
 }
 
 json_t *build_args_environment(const struct build_args *args)
@@ -132,10 +205,7 @@ json_t *build_args_environment(const struct build_args *args)
     }
     json_object_foreach(variables, name, value)
     {
-        char *word = NULL;
-        FLY_CHECK(asprintf(&word, "%s=%s", name, json_string_value(value)) > 0);
-        (void)json_array_append_new(words, json_string_nocheck(word));
-        free(word);
+        add_assignment(words, name, json_string_value(value));
     }
     json_decref(variables);
     return words;
@@ -192,20 +262,15 @@ static void put_declarations(const struct build_args *args, const char *instruct
     }
 }
 
-/* Builders give these arguments to every stage, even without an ARG. */
 static void put_proxies(const struct build_args *args, FILE *out)
 {
-    static const char *const proxies[] = {"ALL_PROXY", "FTP_PROXY", "HTTP_PROXY", "HTTPS_PROXY",
-                                          "NO_PROXY"};
     const char *name = NULL;
     const json_t *unused = NULL;
 
     json_object_foreach(args->given, name, unused)
     {
-        for (size_t i = 0; i < FLY_ARRAY_COUNT(proxies); i++) {
-            if (strcasecmp(name, proxies[i]) == 0 && has_alias(args, name)) {
-                put_aliased(out, name);
-            }
+        if (build_args_is_proxy(name) && has_alias(args, name)) {
+            put_aliased(out, name);
         }
     }
 }

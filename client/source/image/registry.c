@@ -5,7 +5,6 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/cli/source_failure.h"
@@ -26,7 +25,7 @@ static void write_source(const char *name, const char *digest, char out[static S
 
     /* Docker ignores a tag beside a digest, and skopeo refuses it. */
     digest = digest[0] == '\0' && at != NULL ? at + 1 : digest;
-    (void)snprintf(out, SOURCE_SIZE, "docker://%.*s%s%s",
+    (void)snprintf(out, SOURCE_SIZE, SKOPEO_TRANSPORT "%.*s%s%s",
                    digest[0] != '\0' ? reference_repository_length(name) : IMAGE_NAME_MAX, name,
                    digest[0] != '\0' ? "@" : "", digest);
 }
@@ -207,23 +206,18 @@ static bool is_wanted(const struct image_layer *layer)
     return layer->fd < 0 && !layer->on_host;
 }
 
-/* skopeo skips each blob for which the layout has a file, so other layers get empty ones. */
 static bool prepare_layout(const struct image *image, const char *layout, uint64_t *wanted_bytes)
 {
-    char path[PATH_SIZE];
+    char hex[2 * IMAGE_DIGEST_SIZE + 1];
+    bool prepared = skopeo_prepare_layout(layout);
 
-    (void)snprintf(path, sizeof path, "%s/blobs", layout);
-    bool prepared = mkdir(path, 0700) == 0;
-    (void)snprintf(path, sizeof path, "%s/blobs/sha256", layout);
-    prepared = prepared && mkdir(path, 0700) == 0;
     for (size_t i = 0; prepared && i < image->layer_count; i++) {
         if (is_wanted(&image->layers[i])) {
             *wanted_bytes += image->layers[i].size;
             continue;
         }
-        write_blob_path(layout, &image->layers[i], path);
-        const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-        prepared = fd >= 0 && close(fd) == 0;
+        fly_hex_encode(image->layers[i].digest, IMAGE_DIGEST_SIZE, hex);
+        prepared = skopeo_omit_blob(layout, hex);
     }
     return prepared;
 }

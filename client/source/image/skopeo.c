@@ -15,6 +15,7 @@
 #include "client/lib/scratch.h"
 #include "client/lib/session/session.h"
 #include "client/source/credentials/stored.h"
+#include "client/source/image/edge_fetch.h"
 #include "client/source/image/login.h"
 #include "proto/base/check.h"
 #include "proto/base/process.h"
@@ -30,6 +31,7 @@ struct run {
     int out;
     const char *directory; /* of a download, whose progress is shown; NULL: it is none */
     uint64_t total_bytes;
+    struct edge_fetch fetch;    /* the same job, for an edge */
     char message[MESSAGE_SIZE]; /* why it failed */
 };
 
@@ -45,13 +47,6 @@ void skopeo_init(struct skopeo *skopeo, const char *name)
     skopeo->local = !loopback_distrusted && skopeo->reference.certain &&
                     reference_is_loopback(skopeo->reference.host);
     skopeo->reference.insecure = skopeo->reference.insecure || skopeo->local;
-}
-
-enum fly_status skopeo_no_room(struct fly_error *error)
-{
-    return fly_error_set(error, FLY_UNAVAILABLE,
-                         "cannot be fetched: %s; set $TMPDIR to a directory with free space",
-                         strerror(errno));
 }
 
 /* --- failures --- */
@@ -77,48 +72,6 @@ static void read_message(int fd, char out[static MESSAGE_SIZE])
         to--;
     }
     *to = '\0';
-}
-
-enum skopeo_fault skopeo_classify(const char *message)
-{
-    /* Each text has a space or a colon, so that no image's name matches it. */
-    static const struct {
-        const char *text;
-        enum skopeo_fault fault;
-    } signs[] = {
-        {"toomanyrequests: ", SKOPEO_RATE_LIMIT},
-        {"too many requests", SKOPEO_RATE_LIMIT},
-        {"StatusCode: 429", SKOPEO_RATE_LIMIT},
-        {" unauthorized", SKOPEO_UNAUTHORIZED},
-        {"(unauthorized)", SKOPEO_UNAUTHORIZED},
-        {"authentication required", SKOPEO_UNAUTHORIZED},
-        {"invalid username/password", SKOPEO_UNAUTHORIZED},
-        {": denied", SKOPEO_UNAUTHORIZED},
-        {"resource is denied", SKOPEO_UNAUTHORIZED},
-        {"403 (Forbidden)", SKOPEO_UNAUTHORIZED},
-        {"403 Forbidden", SKOPEO_UNAUTHORIZED},
-        {"not look like a TLS handshake", SKOPEO_PLAIN_HTTP},
-        {"HTTP response to HTTPS client", SKOPEO_PLAIN_HTTP},
-        {"dial tcp", SKOPEO_UNREACHABLE},
-        {"unexpected EOF", SKOPEO_INTERRUPTION},
-        {": EOF", SKOPEO_INTERRUPTION},
-        {"connection reset", SKOPEO_INTERRUPTION},
-        {"broken pipe", SKOPEO_INTERRUPTION},
-        {"stream error", SKOPEO_INTERRUPTION},
-        {"sent GOAWAY", SKOPEO_INTERRUPTION},
-        {" timeout", SKOPEO_INTERRUPTION},
-        {"timed out", SKOPEO_INTERRUPTION},
-        {"Internal Server Error", SKOPEO_INTERRUPTION},
-        {"Bad Gateway", SKOPEO_INTERRUPTION},
-        {"Service Unavailable", SKOPEO_INTERRUPTION},
-    };
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(signs); i++) {
-        if (strcasestr(message, signs[i].text) != NULL) {
-            return signs[i].fault;
-        }
-    }
-    return SKOPEO_OTHER;
 }
 
 /* A message begins with the steps that were in progress, and ends with the cause. */
@@ -217,11 +170,14 @@ static uint64_t bytes_in(const char *layout, const char *below)
 /* A layer that is still arriving is a temporary file at the top of the layout. */
 static void show_progress(const struct run *run)
 {
-    if (run->directory != NULL) {
-        const uint64_t bytes =
-            bytes_in(run->directory, "blobs/sha256") + bytes_in(run->directory, ".");
-        progress_transfer("pulling the image", bytes < run->total_bytes ? bytes : run->total_bytes,
-                          run->total_bytes);
+    if (run->directory == NULL) {
+        return;
+    }
+    const uint64_t bytes = bytes_in(run->directory, "blobs/sha256") + bytes_in(run->directory, ".");
+    if (run->total_bytes == 0) {
+        progress_stream("pulling the image", bytes);
+    } else {
+        progress_transfer("pulling the image", bytes, run->total_bytes);
     }
 }
 
@@ -316,6 +272,9 @@ static enum fly_status run_with_retries(struct skopeo *skopeo, struct run *run,
         status = run_once(skopeo, run, error);
     }
     login_end(&login);
+    if (status != FLY_OK && skopeo->fault == SKOPEO_MISSING && edge_fetch_is_possible(skopeo)) {
+        return edge_fetch_run(skopeo, &run->fetch, error);
+    }
     return status;
 }
 
@@ -326,6 +285,10 @@ char *skopeo_inspect(struct skopeo *skopeo, const char *source, bool config, siz
     struct run run = {.argv = argv, .out = scratch_file()};
     size_t count = 4;
 
+    run.fetch = (struct edge_fetch){.part = config ? FLY__V1__IMAGE_FETCH__PART__CONFIG
+                                                   : FLY__V1__IMAGE_FETCH__PART__MANIFEST,
+                                    .source = source,
+                                    .file = run.out};
     if (config) {
         argv[count++] = "--config";
     }
@@ -347,6 +310,28 @@ char *skopeo_inspect(struct skopeo *skopeo, const char *source, bool config, siz
     return text;
 }
 
+bool skopeo_prepare_layout(const char *directory)
+{
+    char path[SCRATCH_PATH_SIZE + 16];
+
+    (void)snprintf(path, sizeof path, "%s/blobs", directory);
+    if (mkdir(path, 0700) != 0) {
+        return false;
+    }
+    (void)snprintf(path, sizeof path, "%s/blobs/sha256", directory);
+    return mkdir(path, 0700) == 0;
+}
+
+/* skopeo skips each blob for which the layout has a file. */
+bool skopeo_omit_blob(const char *directory, const char *hex)
+{
+    char path[SCRATCH_PATH_SIZE + 80];
+
+    (void)snprintf(path, sizeof path, "%s/blobs/sha256/%.64s", directory, hex);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    return fd >= 0 && close(fd) == 0;
+}
+
 enum fly_status skopeo_copy(struct skopeo *skopeo, const char *source, const char *directory,
                             uint64_t bytes, struct fly_error *error)
 {
@@ -360,8 +345,13 @@ enum fly_status skopeo_copy(struct skopeo *skopeo, const char *source, const cha
                                 "oci:.:image",
                                 skopeo->local ? "--src-tls-verify=false" : NULL,
                                 NULL};
-    struct run run = {
-        .argv = argv, .out = scratch_file(), .directory = directory, .total_bytes = bytes};
+    struct run run = {.argv = argv,
+                      .out = scratch_file(),
+                      .directory = directory,
+                      .total_bytes = bytes,
+                      .fetch = {.part = FLY__V1__IMAGE_FETCH__PART__LAYERS,
+                                .source = source,
+                                .directory = directory}};
 
     if (run.out < 0) {
         return skopeo_no_room(error);
@@ -385,7 +375,12 @@ enum fly_status skopeo_save(struct skopeo *skopeo, const char *source, const cha
                                 destination,
                                 skopeo->local ? "--src-tls-verify=false" : NULL,
                                 NULL};
-    struct run run = {.argv = argv, .out = scratch_file()};
+    struct run run = {.argv = argv,
+                      .out = scratch_file(),
+                      .fetch = {.part = FLY__V1__IMAGE_FETCH__PART__DIRECTORY,
+                                .source = source,
+                                .arch = arch,
+                                .directory = directory}};
 
     if (run.out < 0) {
         return skopeo_no_room(error);

@@ -1,5 +1,6 @@
 /* skopeo - runs skopeo against a registry, repeats it after a passing fault, and explains why it
- * failed. Errors go on after the image's name, as in image.h. */
+ * failed. Without skopeo, an edge runs it (edge_fetch.h). Errors go on after the image's name, as
+ * in image.h. */
 #ifndef FLY_CLIENT_SOURCE_IMAGE_SKOPEO_H
 #define FLY_CLIENT_SOURCE_IMAGE_SKOPEO_H
 
@@ -7,6 +8,8 @@
 
 #include "client/source/image/reference.h"
 #include "proto/base/status.h"
+
+#define SKOPEO_TRANSPORT "docker://"
 
 enum skopeo_fault {
     SKOPEO_OTHER,
@@ -36,8 +39,12 @@ void skopeo_init(struct skopeo *skopeo, const char *name);
  * NULL: `error` says why. */
 char *skopeo_inspect(struct skopeo *skopeo, const char *source, bool config, size_t *size,
                      struct fly_error *error);
-/* Copies the image into the OCI layout `directory`, but for the blobs that have a file there.
- * `bytes` is the size of the others, for the progress display. */
+/* Makes the empty directory a layout for skopeo_copy. False: errno. */
+bool skopeo_prepare_layout(const char *directory);
+/* skopeo_copy will skip the blob with this SHA-256. False: errno. */
+bool skopeo_omit_blob(const char *directory, const char *hex);
+/* Copies the image into the OCI layout `directory`, but for the omitted blobs. `bytes` is the size
+ * of the others, for the progress display; 0: it is unknown. */
 enum fly_status skopeo_copy(struct skopeo *skopeo, const char *source, const char *directory,
                             uint64_t bytes, struct fly_error *error);
 /* Copies the image for `arch` into `directory` in skopeo's own format, which changes nothing. */
@@ -46,6 +53,9 @@ enum fly_status skopeo_save(struct skopeo *skopeo, const char *source, const cha
 
 /* The kind of fault that a message of skopeo describes. */
 enum skopeo_fault skopeo_classify(const char *message);
+/* Names that an edge sends to its caller. An unknown name is SKOPEO_OTHER. */
+const char *skopeo_fault_name(enum skopeo_fault fault);
+enum skopeo_fault skopeo_fault_by_name(const char *name);
 /* For a failure of this machine's temporary directory; reads errno. */
 enum fly_status skopeo_no_room(struct fly_error *error);
 

@@ -9,6 +9,7 @@
 #include "dash/api/task.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/proxy_options.h"
 #include "proto/wire/validate.h"
 
 enum { NAME_SIZE = 256, APP_SIZE = 64 };
@@ -108,14 +109,14 @@ static bool take_method(struct http_call *call, const json_t *body, Fly__V1__Dom
         *out = FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DNS;
     }
     if (input_has(body, "method") && !shape_domain_method_find(input_text(body, "method"), out)) {
-        api_refuse_input(call, "", "method must be http, dns, custom or none");
+        api_refuse_input(call, "", "method must be http, dns, custom, none or passthrough");
         return false;
     }
     return true;
 }
 
-/* A plain domain keeps the change that 0.13.0 knows. */
-static void take_route(const json_t *body, Fly__V1__ChangeDomainRequest *q)
+static void take_route(const json_t *body, char *exempt_paths[static INPUT_ITEMS_MAX],
+                       Fly__V1__ChangeDomainRequest *q)
 {
     q->path = input_text(body, "path");
     q->service = input_text(body, "service");
@@ -124,10 +125,12 @@ static void take_route(const json_t *body, Fly__V1__ChangeDomainRequest *q)
     q->user = input_text(body, "user");
     q->password = input_text(body, "password");
     q->no_password = json_is_true(json_object_get(body, "no_password"));
-    q->change = strlen(q->path) > 1 || q->service[0] != '\0' || q->port != 0 || q->dashboard ||
-                        q->redirect[0] != '\0' || q->password[0] != '\0' || q->no_password
-                    ? FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD_ROUTE
-                    : FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD;
+    q->strip_prefix = json_is_true(json_object_get(body, "strip_prefix"));
+    q->keep_prefix = json_is_false(json_object_get(body, "strip_prefix"));
+    q->exempt_paths = exempt_paths;
+    q->n_exempt_paths = input_texts(body, "exempt_paths", exempt_paths);
+    q->no_exempt_paths = input_has(body, "exempt_paths") && q->n_exempt_paths == 0;
+    q->change = domain_request_adding(q);
 }
 
 /* An empty `app` means the dashboard. */
@@ -136,6 +139,7 @@ static void add(struct api *api, struct http_call *call, const char *app, const 
     Fly__V1__ChangeDomainRequest request = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
     json_t *variables = json_object_get(body, "dns_env");
     char *env[INPUT_ITEMS_MAX];
+    char *exempt_paths[INPUT_ITEMS_MAX];
     const char *name = NULL;
     const json_t *value = NULL;
 
@@ -143,7 +147,7 @@ static void add(struct api *api, struct http_call *call, const char *app, const 
         return;
     }
     request.dashboard = app[0] == '\0';
-    take_route(body, &request);
+    take_route(body, exempt_paths, &request);
     request.app = (char *)(uintptr_t)app;
     request.name = input_text(body, "name");
     request.dns_provider = input_text(body, "dns_provider");
@@ -176,7 +180,9 @@ static void read_and_add(struct api *api, struct http_call *call, const char *ap
         {"redirect", .type = INPUT_TEXT},
         {"user", .type = INPUT_TEXT},
         {"password", .type = INPUT_TEXT},
-        {"no_password", .type = INPUT_BOOLEAN}};
+        {"no_password", .type = INPUT_BOOLEAN},
+        {"strip_prefix", .type = INPUT_BOOLEAN},
+        {"exempt_paths", .type = INPUT_TEXTS}};
     json_t *body =
         api_params(call, NULL, 0) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
 

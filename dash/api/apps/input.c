@@ -68,6 +68,11 @@ static bool is_map(const struct input_field *field, json_t *object)
     return valid;
 }
 
+static bool is_shared(const json_t *value)
+{
+    return is_text(value) && strncmp(json_string_value(value), "shared", strlen("shared")) == 0;
+}
+
 static bool check(struct http_call *call, const struct input_field *field, json_t *value)
 {
     const char *name = field->name;
@@ -84,6 +89,14 @@ static bool check(struct http_call *call, const struct input_field *field, json_
         api_refuse_input(call, "", "%s must be a whole number from %lld to %lld", name, min, max);
     } else if (field->type == INPUT_CORES && millicores_of(value) == 0) {
         api_refuse_input(call, "", "%s must be a number from 0.01 to %d", name, INPUT_CORES_MAX);
+    } else if (field->type == INPUT_NUMBER_OR_SHARED && !is_number(field, value) &&
+               !is_shared(value)) {
+        api_refuse_input(call, "", "%s must be a whole number from %lld to %lld, or \"shared\"",
+                         name, min, max);
+    } else if (field->type == INPUT_CORES_OR_SHARED && millicores_of(value) == 0 &&
+               !is_shared(value)) {
+        api_refuse_input(call, "", "%s must be a number from 0.01 to %d, or \"shared\"", name,
+                         INPUT_CORES_MAX);
     } else if (field->type == INPUT_BOOLEAN && !json_is_boolean(value)) {
         api_refuse_input(call, "", "%s must be true or false", name);
     } else if (field->type == INPUT_TEXTS && !is_texts(field, value)) {

@@ -25,6 +25,9 @@ enum input_type {
     INPUT_VARIABLES, /* an object whose values are strings */
     INPUT_ANY,       /* the caller checks it */
     INPUT_COUNTS,    /* an object whose values are numbers */
+    /* These two also take a text that begins with "shared". */
+    INPUT_NUMBER_OR_SHARED,
+    INPUT_CORES_OR_SHARED,
 };
 
 struct input_field {

@@ -17,15 +17,18 @@ static const char *refusal(const struct named_settings *settings, const struct a
                : reason;
 }
 
-static struct input_field field_of(const struct app_setting *setting, const char *name)
+static struct input_field field_of(const struct app_setting *setting, const char *name,
+                                   bool changes_app)
 {
     switch (setting->type) {
     case SETTING_NUMBER:
         return (struct input_field){name, INPUT_NUMBER, 1, setting->max};
     case SETTING_MEMORY:
-        return (struct input_field){name, INPUT_NUMBER, 1, INT32_MAX};
+        return (struct input_field){name, changes_app ? INPUT_NUMBER_OR_SHARED : INPUT_NUMBER, 1,
+                                    INT32_MAX};
     case SETTING_CORES:
-        return (struct input_field){name, .type = INPUT_CORES};
+        return (struct input_field){name,
+                                    .type = changes_app ? INPUT_CORES_OR_SHARED : INPUT_CORES};
     case SETTING_FLAG:
         return (struct input_field){name, .type = INPUT_BOOLEAN};
     case SETTING_LIST:
@@ -49,7 +52,8 @@ size_t named_settings_fields(struct named_settings *settings,
 
     for (size_t i = 0; i < app_setting_count; i++) {
         out[i] =
-            field_of(&app_settings[i], app_setting_api_name(&app_settings[i], settings->keys[i]));
+            field_of(&app_settings[i], app_setting_api_name(&app_settings[i], settings->keys[i]),
+                     settings->changes_app);
         if (refusal(settings, &app_settings[i], text) != NULL) {
             out[i].type = INPUT_ANY;
         }

@@ -141,6 +141,44 @@ static bool persists(const Fly__V1__Workload *all, const char *name)
                             name);
 }
 
+/* A kept option is a text or a list of texts. It is null if it contains a secret. */
+static void add_options(json_t *out, const struct release_view *release, json_t *options)
+{
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    json_object_foreach(options, name, value)
+    {
+        bool hidden = json_is_string(value) && reveals(release, json_string_value(value));
+        for (size_t i = 0; i < json_array_size(value); i++) {
+            const char *text = json_string_value(json_array_get(value, i));
+            hidden = hidden || text == NULL || reveals(release, text);
+        }
+        if (json_is_string(value) || json_is_array(value)) {
+            (void)json_object_set(out, name, hidden ? json_null() : value);
+        }
+    }
+}
+
+/* The options that later deploys keep (client/deploy/kept/record.h). */
+static json_t *options_json(const struct release_view *release, const struct release_process *p)
+{
+    const Fly__V1__Workload *first = release->processes[0].variables;
+    json_t *out = json_object();
+
+    for (size_t i = 0; i < first->n_env; i++) {
+        if (strcmp(first->env[i]->name, INTERNAL "DEPLOY") == 0) {
+            json_t *record = json_loads(first->env[i]->value, 0, NULL);
+            json_t *options = json_object_get(record, "options");
+            json_t *services = json_object_get(json_object_get(options, "compose"), "services");
+            add_options(out, release, options);
+            add_options(out, release, json_object_get(services, p->name));
+            json_decref(record);
+        }
+    }
+    return out;
+}
+
 static json_t *process_json(const struct release_view *release, const struct release_process *p)
 {
     const Fly__V1__Workload *w = p->workload;
@@ -167,11 +205,11 @@ static json_t *process_json(const struct release_view *release, const struct rel
                               shape_text(v->path), "read_only", v->read_only));
     }
     json_t *object =
-        json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(p->name), "image",
+        json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(p->name), "image",
                   w->image != NULL ? shape_text(w->image->name) : json_null(), "command",
                   has_secret_command(p->variables) ? json_null() : visible(release, command),
                   "port", w->port != 0 ? json_integer(w->port) : json_null(), "env", env, "secrets",
-                  secrets, "mounts", mounts);
+                  secrets, "mounts", mounts, "options", options_json(release, p));
     free(command);
     return object;
 }

@@ -14,7 +14,7 @@
   import { count } from './lib/format'
   import { listen } from './lib/keys'
   import { fleet, live } from './lib/live.svelte'
-  import { PAGES, PLACES, route, type View } from './lib/route.svelte'
+  import { INSIDE, PAGES, PLACES, route, type View } from './lib/route.svelte'
   import { link } from './lib/session.svelte'
   import { theme } from './lib/theme.svelte'
   import { worst } from './lib/trouble'
@@ -69,7 +69,7 @@
   }
 
   /** The entry of the menu under which each page stands. */
-  const UNDER: Partial<Record<View, View>> = { vm: 'vms', machine: 'machines', app: 'apps', deploy: 'apps', trash: 'apps', backups: 'settings' }
+  const UNDER: Partial<Record<View, View>> = { vm: 'vms', machine: 'machines', app: 'apps', deploy: 'apps', trash: 'backups' }
   const here = $derived(UNDER[route.view] ?? route.view)
   const title = $derived(route.id !== '' ? route.id : (PAGES.find((place) => place.view === route.view)?.title ?? 'Not found'))
   $effect(() => {
@@ -122,7 +122,7 @@
   $effect(() => (live.link === 'live' ? untrack(() => apps.watch(MENU_MS)) : undefined))
   $effect(() => (live.link === 'live' ? untrack(() => checks.watch()) : undefined))
   /** On a small screen these are tabs, and the others stand behind "More". */
-  const TABS: readonly View[] = ['overview', 'apps', 'vms', 'machines']
+  const TABS: readonly View[] = ['overview', 'apps', 'backups', 'machines']
 </script>
 
 {#snippet mark(tone: 'bad' | 'warn' | null)}
@@ -152,12 +152,12 @@
       {/if}
       <nav aria-label="Views">
         {#each PLACES as place, i (place.view)}
+          {#if place.view === INSIDE}<p class="group">Inside the cluster</p>{/if}
           <a
             class="go"
-            class:apart={place.view === 'machines' || place.view === 'useless'}
             href={place.path}
             aria-current={here === place.view ? 'page' : undefined}
-            title="{place.title} ({i + 1})">{@render entry(place.view, place.title, false)}</a
+            title={i < 9 ? `${place.title} (${i + 1})` : undefined}>{@render entry(place.view, place.title, false)}</a
           >
         {/each}
       </nav>
@@ -194,11 +194,11 @@
     <nav class="tabs" aria-label="Views">
       {#each PLACES.filter((place) => TABS.includes(place.view)) as place (place.view)}
         <a href={place.path} aria-current={here === place.view ? 'page' : undefined}
-          >{@render entry(place.view, place.title, true)}</a
+          >{@render entry(place.view, place.view === 'backups' ? 'Data' : place.title, true)}</a
         >
       {/each}
       <button aria-current={TABS.includes(here) ? undefined : 'page'} onclick={() => more?.open()}>
-        <NavIcon icon="more" /><span>More</span><span class="count">{@render mark(worst(trouble.all, 'members') ?? worst(trouble.all, 'settings'))}</span>
+        <NavIcon icon="more" /><span>More</span><span class="count">{@render mark(worst(trouble.all, 'members') ?? worst(trouble.all, 'vms') ?? worst(trouble.all, 'settings'))}</span>
       </button>
     </nav>
     <More bind:this={more} {here} onhelp={() => help.open()} />
@@ -271,8 +271,10 @@
     color: var(--text);
     font-weight: 600;
   }
-  .go.apart {
-    margin-top: var(--s4);
+  .group {
+    margin: var(--s5) var(--s2) var(--s1);
+    color: var(--soft);
+    font-size: var(--t-tiny);
   }
   .title {
     white-space: nowrap;

@@ -69,11 +69,11 @@ test('a time survives a form field', () => {
 })
 
 test('a failed check is trouble, unless the live picture shows the same', () => {
-  const finding = (about: string, what: string, ok = false) => ({ about, ok, what, mend: ok ? null : 'fix it' })
+  const finding = (about: string, what: string, ok = false) => ({ about, level: ok ? ('ok' as const) : ('problem' as const), what, mend: ok ? null : 'fix it' })
   const known = troubles([], [], [], 0, [appOf({ name: 'shop', state: 'failed', desired: 1 })])
   const all = withFindings(known, [finding('apps', 'shop has 0 of 1'), finding('apps', 'shop-2 has 0 of 1'), finding('clocks', 'in sync', true)])
   expect(all.map((one) => one.what)).toEqual(['shop is down', 'shop-2 has 0 of 1'])
-  expect(verdict(withFindings([], [finding('backups', 'the last backup failed')]))).toBe('1 check needs attention')
+  expect(verdict(withFindings([], [finding('backups', 'the last backup failed')]))).toBe('Cluster has 1 problem')
 })
 
 test('a summary shows every loss, and counts what it leaves out', () => {

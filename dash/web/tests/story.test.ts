@@ -52,7 +52,7 @@ test('a replica is named after its service if the app has several', () => {
 })
 
 test('one missing setting is one warning', () => {
-  const finding = (what: string, mend: string) => ({ about: 'backups', ok: false, what, mend })
+  const finding = (what: string, mend: string) => ({ about: 'backups', level: 'problem' as const, what, mend })
   const found = withFindings([], [finding('a has no backup', 'setup'), finding('b has no backup', 'setup'), finding('c is old', 'now')])
   expect(found.map((one) => one.what)).toEqual(['a has no backup, and 1 similar problem', 'c is old'])
 })

@@ -73,6 +73,16 @@ const Fly__V1__AppProcess *app_process_by_key(const Fly__V1__App *app, uint32_t 
     return p != NULL || app == NULL ? p : find_key(app_target(app), key);
 }
 
+/* Only a Compose service has settings of its own. Other processes follow the main one. */
+bool app_process_is_sticky(const Fly__V1__App *app, const Fly__V1__AppProcess *process)
+{
+    if (app == NULL || process == NULL) {
+        return false;
+    }
+    return process->sticky ||
+           (process->service == NULL && app->current != NULL && app->current->processes[0]->sticky);
+}
+
 uint16_t app_claim_target(const Fly__V1__AppProcess *process, struct app_claim claim)
 {
     if (process->unpublished && !claim.loopback) {

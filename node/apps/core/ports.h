@@ -29,6 +29,8 @@ bool app_is_public(const Fly__V1__App *app);
 
 /* The process with this process_key; NULL: the record has none. `app` may be NULL. */
 const Fly__V1__AppProcess *app_process_by_key(const Fly__V1__App *app, uint32_t key);
+/* Whether visitors return to the same replica of the process. Both may be NULL. */
+bool app_process_is_sticky(const Fly__V1__App *app, const Fly__V1__AppProcess *process);
 /* The port to which the claim leads in a replica of the process; 0: the process does not serve it.
  */
 uint16_t app_claim_target(const Fly__V1__AppProcess *process, struct app_claim claim);

@@ -25,6 +25,7 @@ struct app_timers {
     int64_t healthy_ms;  /* since when all new replicas have been healthy; 0: they are not */
     uint32_t restarts;   /* of those replicas at that time */
     uint64_t observed;   /* a hash of their ids, if they need a minimum uptime */
+    bool has_run;        /* they have all run for APP_OBSERVE_MS, so a worker may end with code 0 */
     int64_t
         crashing_ms;    /* since when only crashing services have held the rollout up; 0: more do */
     uint32_t crashes;   /* their highest count of restarts, when the others had surely started */

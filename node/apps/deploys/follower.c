@@ -45,6 +45,8 @@ struct branch {
     int64_t began_ms; /* of the latest poll */
     bool woken;       /* a webhook has arrived since then */
     bool revoked;     /* the running command only records that */
+    bool queues;      /* the running command only records a commit that waits for its turn */
+    int64_t queue_ms; /* when such a command may run next */
     struct deploy_worker worker;
     struct deploy_output output;
 };
@@ -216,8 +218,13 @@ static void finish(struct follower *follower, struct branch *b, const char *fail
         fly_log_warn("follow.failed", F_STR("app", b->app), F_STR("owner", b->owner),
                      F_STR("error", failure));
     }
-    b->due_ms = now_ms + (failure != NULL ? b->pause_ms : POLL_MS);
-    b->pause_ms = failure != NULL ? doubled_ms : POLL_MS;
+    if (b->queues) { /* the branch still waits for its turn */
+        b->due_ms = now_ms;
+        b->queue_ms = now_ms + POLL_MS;
+    } else {
+        b->due_ms = now_ms + (failure != NULL ? b->pause_ms : POLL_MS);
+        b->pause_ms = failure != NULL ? doubled_ms : POLL_MS;
+    }
     deploy_output_fini(&b->output);
     follower->running--;
 }
@@ -237,7 +244,9 @@ static void begin(struct front *f, struct branch *b, const Fly__V1__AppFollow *f
     b->began_ms = now.boot_ms;
     b->due_ms = now.boot_ms + DEPLOY_WORKER_LIFE_MS;
     deploys_state(f)->follower->running++;
-    step.step = b->revoked ? FLY__WORKER__FOLLOW__STEP__REVOKED : FLY__WORKER__FOLLOW__STEP__SYNC;
+    step.step = b->revoked  ? FLY__WORKER__FOLLOW__STEP__REVOKED
+                : b->queues ? FLY__WORKER__FOLLOW__STEP__QUEUE
+                            : FLY__WORKER__FOLLOW__STEP__SYNC;
     step.app = b->app;
     if (sign_token(f, follow, b->revoked, front_wall_ms(f, now), token, &error) != FLY_OK ||
         worker_start(&b->worker, f, &WORKER_ORDER(FOLLOW, follow, &step), token, -1, &error) !=
@@ -261,26 +270,39 @@ static void watch(struct front *f, struct branch *b, bool wanted, int64_t now_ms
     }
 }
 
+enum room { ROOM_NONE, ROOM_TO_QUEUE, ROOM_TO_DEPLOY };
+
 /* A slow command counts only against its own user, so it delays no other user's branch. */
-static bool has_room_for(const struct follower *follower, const struct branch *b, int64_t now_ms)
+static enum room find_room(const struct follower *follower, const struct branch *b, int64_t now_ms)
 {
     uint32_t brief = 0;
     uint32_t own = 0;
+    uint32_t own_slow = 0;
+    bool user_queues = false;
 
     for (const struct fly_list *at = follower->branches.prev; at != &follower->branches;
          at = at->prev) { /* a branch that begins moves to the end */
         const struct branch *other = branch_at(at);
-        if (other->worker.pid != 0 && now_ms - other->began_ms < BRIEF_MS) {
-            brief++;
+        if (other->worker.pid == 0) {
+            continue;
         }
-        if (other->worker.pid != 0 && strcmp(other->user, b->user) == 0) {
+        const bool is_brief = now_ms - other->began_ms < BRIEF_MS;
+        const bool is_own = strcmp(other->user, b->user) == 0;
+        if (is_brief && ++brief >= BRIEF_MAX) {
+            return ROOM_NONE;
+        }
+        if (is_own && other->queues) {
+            user_queues = true;
+        } else if (is_own) {
             own++;
-        }
-        if (brief >= BRIEF_MAX || own >= RUNNING_PER_USER_MAX) {
-            return false;
+            own_slow += is_brief ? 0 : 1;
         }
     }
-    return true;
+    if (own < RUNNING_PER_USER_MAX) {
+        return ROOM_TO_DEPLOY;
+    }
+    const bool is_due = now_ms >= b->queue_ms || (b->woken && now_ms >= b->began_ms + WAKE_GAP_MS);
+    return is_due && own_slow == own && !user_queues ? ROOM_TO_QUEUE : ROOM_NONE;
 }
 
 static void advance(struct front *f, struct branch *b, struct owner_now now)
@@ -296,8 +318,12 @@ static void advance(struct front *f, struct branch *b, struct owner_now now)
     } else if (!current) {
         branch_free(b);
         follower->version = 0; /* the app may follow another branch */
-    } else if (due && now.boot_ms >= follower->yield_ms && !f->stopping &&
-               has_room_for(follower, b, now.boot_ms)) {
+    } else if (due && now.boot_ms >= follower->yield_ms && !f->stopping) {
+        const enum room room = find_room(follower, b, now.boot_ms);
+        if (room == ROOM_NONE) {
+            return;
+        }
+        b->queues = room == ROOM_TO_QUEUE;
         begin(f, b, app->follow, now);
         fly_list_drop(&b->link);
         fly_list_append(&follower->branches, &b->link);

@@ -48,7 +48,8 @@ static void drop_report(struct deploy_job *job)
 
 /* --- replies --- */
 
-void deploy_job_reply(struct deploy_job *job, struct rpc_call *call, uint64_t from_line)
+static void reply_with(struct deploy_job *job, struct rpc_call *call, uint64_t from_line,
+                       ProtobufCBinaryData download)
 {
     const struct deploy_output *o = &job->output;
     const uint64_t skipped = from_line > o->dropped ? from_line - o->dropped : 0;
@@ -66,9 +67,25 @@ void deploy_job_reply(struct deploy_job *job, struct rpc_call *call, uint64_t fr
         reply.exit_code = job->exit_code;
         reply.result = o->result != NULL ? o->result : reply.result;
         reply.error = (char *)(uintptr_t)job->error;
+        reply.download_size = job->download.size;
+        reply.download = download;
         drop_report(job);
     }
     rpc_call_reply(call, &reply.base);
+}
+
+void deploy_job_reply(struct deploy_job *job, struct rpc_call *call, uint64_t from_line)
+{
+    reply_with(job, call, from_line, (ProtobufCBinaryData){0});
+}
+
+void deploy_job_reply_download(struct deploy_job *job, struct rpc_call *call, uint64_t from_line,
+                               uint64_t offset, int64_t now_ms)
+{
+    const ProtobufCBinaryData part = download_read(&job->download, offset, now_ms);
+
+    reply_with(job, call, from_line, part);
+    free(part.data);
 }
 
 static bool has_news(const struct deploy_job *job, uint64_t from_line)
@@ -140,6 +157,7 @@ static void job_free(struct deploy_job *job)
         deploy_worker_abandon(&job->worker);
     }
     fly_list_drop(&job->link);
+    download_drop(&job->download);
     drop_input(job);
     message_free(job->request);
     deploy_output_fini(&job->output);
@@ -163,6 +181,11 @@ static void end(struct front *f, struct deploy_job *job, int exit_code, const ch
     job->exit_code = (uint32_t)exit_code;
     job->deadline_ms = now_ms + KEPT_MS;
     (void)snprintf(job->error, sizeof job->error, "%s", exit_code != 0 ? error : "");
+    if (exit_code == 0 && !job->cancelled) {
+        download_offer(&job->download, now_ms);
+    } else {
+        download_drop(&job->download);
+    }
     if (has_failed_change) {
         job->report_ms = now_ms + UNWATCHED_MS;
     } else {
@@ -179,8 +202,8 @@ static void end(struct front *f, struct deploy_job *job, int exit_code, const ch
 static enum fly_status run(struct front *f, struct deploy_job *job, const Fly__Worker__Order *order,
                            int64_t now_ms, struct fly_error *error)
 {
-    const enum fly_status status =
-        worker_start(&job->worker, f, order, job->token, job->archive, error);
+    const int file = job->download.file >= 0 ? job->download.file : job->archive;
+    const enum fly_status status = worker_start(&job->worker, f, order, job->token, file, error);
 
     drop_input(job);
     job->state = FLY__V1__DEPLOY_STATE__DEPLOY_STATE_RUNNING;
@@ -286,6 +309,9 @@ static int64_t due_ms_of(const struct deploy_job *job, int64_t now_ms)
     if (!has_ended(job) || job->worker.pid != 0) {
         return now_ms + DEPLOY_WORKER_POLL_MS;
     }
+    if (job->download.file >= 0) {
+        return job->download.expires_ms;
+    }
     return job->report_ms != 0 ? job->report_ms : job->deadline_ms;
 }
 
@@ -316,6 +342,8 @@ void deploy_job_cancel(struct front *f, struct deploy_job *job, int64_t now_ms)
         end(f, job, EXIT_INTERRUPTED, "the deploy was cancelled; nothing was changed", now_ms);
     } else if (!has_ended(job)) {
         deploy_worker_interrupt(&job->worker);
+    } else {
+        download_drop(&job->download);
     }
 }
 
@@ -332,10 +360,11 @@ static enum fly_status make_room(struct deploy_jobs *jobs, const char *subject,
 
     for (const struct fly_list *at = jobs->list.next; at != &jobs->list; at = at->next) {
         struct deploy_job *job = job_at(at);
+        const bool is_active = !has_ended(job) || job->download.file >= 0;
         count++;
-        active += !has_ended(job);
-        own += !has_ended(job) && strcmp(job->user.subject, subject) == 0;
-        oldest = oldest == NULL && has_ended(job) ? job : oldest;
+        active += is_active;
+        own += is_active && strcmp(job->user.subject, subject) == 0;
+        oldest = oldest == NULL && !is_active ? job : oldest;
     }
     if (active >= ACTIVE_MAX || own >= ACTIVE_PER_USER_MAX) {
         return fly_error_set(error, FLY_UNAVAILABLE,
@@ -366,6 +395,7 @@ static struct deploy_job *job_create(struct front *f, const struct front_request
     (void)fly_copy_string(job->app, sizeof job->app, job->plans ? "" : q->app);
     job->pushed = q->git_push;
     job->archive = -1;
+    job->download.file = -1;
     job->archive_size = q->archive_size;
     job->deadline_ms = in->now.boot_ms + UPLOAD_IDLE_MS;
     fly_list_append(&deploys_state(f)->deploys->list, &job->link);
@@ -381,14 +411,16 @@ struct deploy_job *deploy_job_start(struct front *f, const struct front_request 
         return NULL;
     }
     struct deploy_job *job = job_create(f, in);
-    if (job->archive_size == 0) {
-        status = run_request(f, job, in->now.boot_ms, error);
-    } else {
-        job->archive = deploy_archive_file();
-        status = job->archive >= 0
+    int *file = job->request->fetch != NULL ? &job->download.file : &job->archive;
+    if (job->archive_size != 0 || job->request->fetch != NULL) {
+        *file = deploy_archive_file();
+        status = *file >= 0
                      ? FLY_OK
                      : fly_error_set(error, FLY_UNAVAILABLE, "node %s cannot store the archive: %s",
                                      f->config.node_name, strerror(errno));
+    }
+    if (status == FLY_OK && job->archive_size == 0) {
+        status = run_request(f, job, in->now.boot_ms, error);
     }
     if (status != FLY_OK) {
         job_free(job);
@@ -423,6 +455,10 @@ void deploy_jobs_turn(struct front *f, int64_t now_ms)
         at = at->next;
         if (!has_ended(job)) {
             advance(f, job, now_ms);
+        } else if (job->download.file >= 0) {
+            if (now_ms >= job->download.expires_ms) {
+                download_drop(&job->download);
+            }
         } else if (now_ms >= job->deadline_ms) {
             job_free(job);
             continue;

@@ -5,6 +5,7 @@
 #ifndef FLY_NODE_APPS_DEPLOYS_JOBS_H
 #define FLY_NODE_APPS_DEPLOYS_JOBS_H
 
+#include "node/apps/deploys/download.h"
 #include "node/apps/deploys/request.h"
 #include "node/server/method.h"
 #include "node/server/worker.h"
@@ -41,6 +42,7 @@ struct deploy_job {
     int archive; /* -1: none */
     uint64_t archive_size;
     uint64_t received;
+    struct download download; /* of FETCH_IMAGE */
     struct deploy_worker worker;
     struct deploy_output output;
     uint32_t exit_code;
@@ -69,6 +71,9 @@ void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinary
                         bool last, int64_t now_ms);
 void deploy_job_cancel(struct front *f, struct deploy_job *job, int64_t now_ms);
 void deploy_job_reply(struct deploy_job *job, struct rpc_call *call, uint64_t from_line);
+/* For a job that has ended. The reply also has the part of its download at `offset`. */
+void deploy_job_reply_download(struct deploy_job *job, struct rpc_call *call, uint64_t from_line,
+                               uint64_t offset, int64_t now_ms);
 /* Replies once the job has such a line or has ended, and at `until_ms` at the latest. */
 void deploy_job_wait(struct front *f, struct deploy_job *job, struct rpc_call *call,
                      uint64_t from_line, int64_t until_ms);

@@ -164,7 +164,9 @@ static void get(struct front *f, const struct front_request *in)
     if (deadline_ms != 0 && until_ms > deadline_ms - REPLY_MARGIN_MS) {
         until_ms = deadline_ms - REPLY_MARGIN_MS;
     }
-    if (until_ms > in->now.boot_ms) {
+    if (job->download.size != 0) {
+        deploy_job_reply_download(job, in->call, q->from_line, q->download_offset, in->now.boot_ms);
+    } else if (until_ms > in->now.boot_ms) {
         deploy_job_wait(f, job, in->call, q->from_line, until_ms);
     } else {
         deploy_job_reply(job, in->call, q->from_line);

@@ -51,6 +51,7 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CHECK_IMAGES] = {"", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ADD_DATABASE] =
         {" database image process allow_downtime ", NULL},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_FETCH_IMAGE] = {" image fetch ", NULL},
 };
 
 static bool has_source(const Fly__V1__StartDeployRequest *q)
@@ -141,6 +142,16 @@ static enum fly_status check_database(const Fly__V1__StartDeployRequest *q, stru
     return FLY_OK;
 }
 
+static enum fly_status check_image(const char *name, struct fly_error *error)
+{
+    if (strspn(name, ALPHANUMERIC) == 0 || strlen(name) > TEXT_MAX ||
+        name[strspn(name, ALPHANUMERIC "._-/:@")] != '\0' || strstr(name, "..") != NULL ||
+        strstr(name, "//") != NULL) {
+        return INVALID("image must name an image in a registry, such as nginx:1.27");
+    }
+    return FLY_OK;
+}
+
 static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
 {
     const bool git = q->git_url[0] != '\0';
@@ -153,10 +164,8 @@ static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct
     if (q->archive_size > DEPLOY_ARCHIVE_MAX) {
         return INVALID("archive_size exceeds the limit of %d MiB", DEPLOY_ARCHIVE_MAX >> 20);
     }
-    if (image && (strspn(q->image, ALPHANUMERIC) == 0 || strlen(q->image) > TEXT_MAX ||
-                  q->image[strspn(q->image, ALPHANUMERIC "._-/:@")] != '\0' ||
-                  strstr(q->image, "..") != NULL || strstr(q->image, "//") != NULL)) {
-        return INVALID("image must name an image in a registry, such as nginx:1.27");
+    if (image && check_image(q->image, error) != FLY_OK) {
+        return error->status;
     }
     if (git && !git_url_is_allowed(q->git_url)) {
         return INVALID("the git URL must be an https URL without a user name or password, or an "
@@ -262,6 +271,32 @@ static enum fly_status check_trash(const Fly__V1__StartDeployRequest *q, struct 
                : INVALID("the name is not a valid volume name");
 }
 
+static enum fly_status check_fetch(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    const Fly__V1__ImageFetch *fetch = q->fetch;
+    uint8_t digest[32];
+
+    if (fetch == NULL || q->app[0] != '\0' || fetch->base.n_unknown_fields != 0 ||
+        (unsigned)fetch->part > FLY__V1__IMAGE_FETCH__PART__DIRECTORY) {
+        return INVALID("this action needs fetch with a known part, and takes no app");
+    }
+    if (fetch->part == FLY__V1__IMAGE_FETCH__PART__DIRECTORY
+            ? !fly_name_ok(fetch->arch) || fetch->arch[0] == '-'
+            : fetch->arch[0] != '\0') {
+        return INVALID("the part DIRECTORY needs an arch, and other parts take none");
+    }
+    if (fetch->n_omitted >
+        (fetch->part == FLY__V1__IMAGE_FETCH__PART__LAYERS ? EDGE_WORKER_OMITTED_MAX : 0)) {
+        return INVALID("only the part LAYERS omits blobs, and at most %d", EDGE_WORKER_OMITTED_MAX);
+    }
+    for (size_t i = 0; i < fetch->n_omitted; i++) {
+        if (!fly_hex_decode(fetch->omitted[i], strlen(fetch->omitted[i]), digest, sizeof digest)) {
+            return INVALID("omitted: each name must be a SHA-256 in hex");
+        }
+    }
+    return check_image(q->image, error) == FLY_OK ? check_fields(q, error) : error->status;
+}
+
 enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
 {
     if ((size_t)q->action >= FLY_ARRAY_COUNT(actions) || actions[q->action].fields == NULL) {
@@ -269,6 +304,9 @@ enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struc
     }
     if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH) {
         return check_trash(q, error);
+    }
+    if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_FETCH_IMAGE) {
+        return check_fetch(q, error);
     }
     if ((q->app[0] != '\0' || !has_source(q)) && (!fly_name_ok(q->app) || q->app[0] == '-')) {
         return INVALID("the app's name must be 1 to 63 characters from a-z, 0-9 and -, and must "

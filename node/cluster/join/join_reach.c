@@ -11,7 +11,9 @@
 #include "node/cluster/peers/own_address.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/host_features.h"
 #include "proto/base/program.h"
+#include "proto/model/ports/firewall.h"
 
 enum { BACKLOG = 128 };
 
@@ -214,8 +216,11 @@ void join_reach_explain(const struct join_reach *reach)
                         address, admitter, reach->source);
         fly_program_say("fix: join with --advertise %s, or allow the ports", reach->source);
     } else {
+        char advice[FIREWALL_ADVICE_SIZE];
+        firewall_advise(host_firewall(), firewall_node_ports, advice);
         fly_program_say("cause: a firewall lets this machine connect out, but blocks these ports");
         fly_program_say("fix: allow them from all other nodes, here and on any router in between. "
-                        "With ufw, for each port: sudo ufw allow from NODES to any port PORT");
+                        "For all of a node's default ports: %s",
+                        advice);
     }
 }

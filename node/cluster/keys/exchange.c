@@ -6,6 +6,8 @@
 
 #include "fly/v1/keys.rpc.h"
 #include "node/cluster/keys/packed.h"
+#include "node/cluster/keys/store_parts.h"
+#include "node/cluster/keys/strays.h"
 #include "node/cluster/peers/answer.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -207,6 +209,8 @@ void key_exchange_serve(struct key_store *store, struct rpc_call *call)
         key_store_unlock(store);
     }
     if (status == FLY_OK) {
+        const Fly__V1__KeySyncBody *told = body.message;
+        strays_note(store, &caller, told->lacks_address ? rpc_call_remote(call) : NULL);
         rpc_call_reply(call, &reply.message.base);
     } else {
         struct refusal r;
@@ -216,4 +220,22 @@ void key_exchange_serve(struct key_store *store, struct rpc_call *call)
     unpacked_fini(&body);
     free(reply.message.box.data);
     sodium_memzero(key, sizeof key);
+}
+
+void key_exchange_report_stray(struct key_store *store)
+{
+    enum { CALL_MS = 1000, REPORT_MS = 10000 };
+    const int64_t until_ms = fly_clock_boot_ms() + REPORT_MS;
+    struct contacts *contacts = contacts_open(&store->source->folder);
+    uint32_t count = 0;
+    struct contact *all = contacts_copy(contacts, &count);
+
+    store->lacks_address = true;
+    for (uint32_t i = 0; i < count && fly_clock_boot_ms() < until_ms; i++) {
+        struct fly_error error;
+        bool revoked = false;
+        (void)key_exchange_call(store, &all[i], CALL_MS, &revoked, &error);
+    }
+    free(all);
+    contacts_close(contacts);
 }

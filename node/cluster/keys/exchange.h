@@ -19,4 +19,7 @@ enum fly_status key_exchange_call(struct key_store *store, const struct contact 
 /* Answers the call. */
 void key_exchange_serve(struct key_store *store, struct rpc_call *call);
 
+/* Tells this node's contacts that it is a stray (strays.h). Blocks for some seconds. */
+void key_exchange_report_stray(struct key_store *store);
+
 #endif

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "node/cluster/keys/store.h"
+#include "node/cluster/keys/strays.h"
 
 enum { KEY_STORE_SECRETS_MAX = 2 * TRUST_KEYS_MAX }; /* before a commit drops the unused ones */
 
@@ -15,9 +16,10 @@ struct key_store {
     const struct identity *source;
     atomic_uint_fast64_t version;
 
-    pthread_mutex_t read_lock; /* a writer holds both locks to change these two */
+    pthread_mutex_t read_lock; /* a writer holds both locks to change the next two */
     struct trust *trust;
     struct key_view view;
+    struct stray strays[STRAYS_MAX];
 
     pthread_mutex_t write_lock; /* everything below */
     struct identity identity;   /* as on the disk */
@@ -31,6 +33,7 @@ struct key_store {
     struct token_secret_key secrets[KEY_STORE_SECRETS_MAX];
     bool unsaved;                 /* of `secrets` */
     struct gossip_keys published; /* at the last change of `version` */
+    bool lacks_address;           /* this node tells others so */
     void (*changed)(void *user);
     void *user;
 };

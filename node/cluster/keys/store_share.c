@@ -29,6 +29,7 @@ uint8_t *key_store_tell(struct key_store *s, uint32_t roles, struct fly_bytes re
     char *join_tokens = NULL;
 
     body.reply_to = (ProtobufCBinaryData){reply_to.size, (uint8_t *)reply_to.data};
+    body.lacks_address = s->lacks_address;
     body.trust = s->relayed;
     if (s->book != NULL) {
         node_sign(&id->keys, domain, (struct fly_bytes){s->encoded, s->encoded_size}, signature);

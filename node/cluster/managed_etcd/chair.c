@@ -1,8 +1,11 @@
 /* chair - who leads the root slice decides which nodes have a member; and whoever stops, when it
  * may. */
+#include <string.h>
+
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "proto/base/log.h"
+#include "proto/model/removal_note.h"
 
 enum {
     LIST_MS = 10000,  /* when nothing is to be done */
@@ -44,25 +47,34 @@ static bool root_is_orphan(const struct seating *s)
 {
     const struct gossip_member *host = directory_host(s->config.directory, s->config.root_tag);
     const struct gossip_member *leader = directory_owner(s->config.directory, s->config.root_tag);
+    const bool is_gone = host == NULL || host->state == GOSSIP_DEAD ||
+                         (host->state == GOSSIP_LEFT && strcmp(host->meta.note, REMOVAL_NOTE) == 0);
 
-    return !seats_lack_root(s) && (host == NULL || host->state == GOSSIP_DEAD) && leader != NULL &&
-           leader != host;
+    return !seats_lack_root(s) && is_gone && leader != NULL && leader != host;
 }
 
 static struct council_view look(struct seating *s, int64_t now_ms)
 {
-    return (struct council_view){.nodes = s->nodes,
-                                 .node_count = seats_gather(s),
-                                 .members = s->members,
-                                 .member_count = s->member_count,
-                                 .wanted = council_is_local(s->choice) ? 0 : s->config.members,
-                                 .absent = absent(s->config.directory),
-                                 .missing = missing(s),
-                                 .now_ms = now_ms,
-                                 .began_ms = s->began_ms,
-                                 .strange_ms = s->strange_ms,
-                                 .leases = seats_leases(s),
-                                 .root_is_orphan = root_is_orphan(s)};
+    struct council_view v = {.nodes = s->nodes,
+                             .node_count = seats_gather(s),
+                             .members = s->members,
+                             .member_count = s->member_count,
+                             .wanted = council_is_local(s->choice) ? 0 : s->config.members,
+                             .absent = absent(s->config.directory),
+                             .missing = missing(s),
+                             .now_ms = now_ms,
+                             .began_ms = s->began_ms,
+                             .strange_ms = s->strange_ms,
+                             .leases = seats_leases(s),
+                             .root_is_orphan = root_is_orphan(s)};
+
+    for (size_t i = 0; i < s->member_count; i++) {
+        v.revoked[i] = s->config.is_revoked(s->config.user, &s->members[i].node);
+    }
+    if (s->leaves_for_good) { /* it keeps no seat for a return */
+        v.leases = COUNCIL_NO_LEASES;
+    }
+    return v;
 }
 
 /* Only once, and by the root slice's own node: nobody else does so at the same time. */
@@ -240,7 +252,7 @@ static bool gives_up(struct seating *s, int64_t now_ms)
 /* With too few others its slice comes home first, and is there when this node returns alone; else
  * another node takes it. Then its member leaves those of the others, or stops while they can still
  * reach it, so that it can hand etcd's leadership over. */
-bool seating_leaving(struct seating *s, int64_t now_ms)
+bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms)
 {
     struct host *host = s != NULL ? *s->config.host : NULL;
 
@@ -249,6 +261,7 @@ bool seating_leaving(struct seating *s, int64_t now_ms)
     }
     if (!s->leaves) {
         s->leaves = true;
+        s->leaves_for_good = for_good;
         s->leave_until_ms = now_ms + LEAVE_MS;
         s->listed_ms = INT64_MIN;
         s->next_ms = now_ms;
@@ -260,7 +273,8 @@ bool seating_leaving(struct seating *s, int64_t now_ms)
         return member_stop(s->member);
     }
     const struct council_view v = look(s, now_ms);
-    s->hands_over = council_hands_over(&v, &s->config.node);
+    s->hands_over =
+        council_hands_over(&v, &s->config.node) || (for_good && s->together && host_shares(host));
     host_want(host, !s->hands_over);
     if (!s->hands_over && (host_shares(host) || host_owner(host) == NULL)) {
         host_share(host, false);

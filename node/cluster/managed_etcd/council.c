@@ -230,6 +230,9 @@ struct council_step council_next(const struct council_view *v)
         if (m->learns) {
             return teach(v, m);
         }
+        if (v->revoked[i] && has_majority(v)) {
+            return step(COUNCIL_REMOVES, NULL, m);
+        }
         lost = is_lost(v, m) ? m : lost;
     }
     /* a node that may return with its member is waited for, unless another can follow it */

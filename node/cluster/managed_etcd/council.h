@@ -6,6 +6,7 @@
  *   3 of them, for a minute ─▶ a member ─▶ a second one learns, votes ─▶ a third ─▶ logs move there
  *   a member's node is dead for a minute, and another could have one ─▶ it goes, and one is added
  *   a member fails, or its node is back without it ─▶ the same, and that node may have the new one
+ *   a member's node is revoked ─▶ it goes at once
  *   a member's disk is slow, and a node with a quick one has none ─▶ the same
  *   2 nodes are left, the others stopped in order ─▶ logs go home
  *
@@ -90,6 +91,7 @@ struct council_view {
     /* The root slice is in etcd, and its own node is dead or gone. Only a node whose slice is there
      * too can lead it, and without that leader nobody decides. */
     bool root_is_orphan;
+    bool revoked[COUNCIL_SEATS_MAX + 1]; /* the node of each member */
 };
 
 enum council_act {

@@ -36,6 +36,7 @@ struct seating_config {
     /* The node of this member was in the cluster and is not revoked, but gossip does not list it.
      */
     bool (*is_missing)(void *user, const struct node_id *half);
+    bool (*is_revoked)(void *user, const struct node_id *half);
     /* The members began anew: logs there may end earlier than they did. */
     void (*read_again)(void *user);
     /* All nodes run at least this version. */
@@ -73,8 +74,9 @@ void seating_summary(const struct directory *directory, const char *missing,
 const char *seating_note(const struct gossip_member *m);
 /* It has a member. NULL is fine. */
 bool seating_sits(const struct seating *s);
-/* The node stops: true until it can do so without harm to the others. NULL is fine. */
-bool seating_leaving(struct seating *s, int64_t now_ms);
+/* The node stops: true until it can do so without harm to the others. `for_good`: it never
+ * returns, so it leaves its slice in etcd and keeps no seat. NULL is fine. */
+bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms);
 /* closed() follows from the loop. */
 void seating_close(struct seating *s, void (*closed)(void *user), void *user);
 /* After the loop's last turn. NULL is fine. */

@@ -50,6 +50,7 @@ struct seating {
     /* chair.c */
     struct council_node nodes[SEATING_NODES_MAX];
     bool leaves;
+    bool leaves_for_good;
     bool hands_over; /* its slices, to others */
     bool keeps_seat; /* its member stops, and is one again when the node returns */
     int64_t leave_until_ms;

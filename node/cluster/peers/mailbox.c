@@ -39,9 +39,10 @@ static uint32_t waiting(const struct mailbox *m)
 bool mailbox_post(struct mailbox *m, enum mail_lane lane, enum mail_kind kind, void *what)
 {
     struct mail_ring *r = &m->lanes[lane];
+    const bool from_stranger = kind == MAIL_HELLO || kind == MAIL_CARRIER_SOCKET;
 
     (void)pthread_mutex_lock(&m->mutex);
-    bool room = r->count < (kind == MAIL_HELLO ? r->max / 2 : r->max);
+    bool room = r->count < (from_stranger ? r->max / 2 : r->max);
     bool first = waiting(m) == 0;
     if (room) {
         r->items[(r->first + r->count) % r->max] = (struct mail){.kind = kind, .what = what};
@@ -51,7 +52,7 @@ bool mailbox_post(struct mailbox *m, enum mail_lane lane, enum mail_kind kind, v
     }
     (void)pthread_mutex_unlock(&m->mutex);
     FLY_CHECK(room || lane == MAIL_FINISH || lane == MAIL_START || lane == MAIL_STREAM ||
-              kind == MAIL_HELLO);
+              from_stranger);
     if (room && first) {
         FLY_CHECK(uv_async_send(&m->wake) == 0);
     }

@@ -34,6 +34,7 @@ enum mail_kind {
     MAIL_AGENT_OPENED,
     MAIL_AGENT_LINK,
     MAIL_AGENT_PACKETS,
+    MAIL_CARRIER_SOCKET, /* a descriptor, like the two above */
     MAIL_EXECS,
 };
 

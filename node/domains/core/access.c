@@ -37,11 +37,22 @@ const Fly__V1__DomainRecord *domain_serving(const struct domain_set *set, const 
                                           : longest_match(set, wildcard, path);
 }
 
+static bool exempts_more(const Fly__V1__StoredRoute *old, const Fly__V1__StoredRoute *route)
+{
+    for (size_t i = 0; i < route->n_exempt_paths; i++) {
+        if (route_protects(old, route->exempt_paths[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool widens(const Fly__V1__StoredRoute *old, const Fly__V1__StoredRoute *route)
 {
     return old == NULL || old->port != route->port || strcmp(old->service, route->service) != 0 ||
            strcmp(old->redirect, route->redirect) != 0 ||
-           (route_has_password(old) && !route_has_password(route));
+           strcmp(old->stripped_prefix, route->stripped_prefix) != 0 ||
+           (route_has_password(old) && !route_has_password(route)) || exempts_more(old, route);
 }
 
 void domain_note_author(const Fly__V1__DomainRecord *present, Fly__V1__DomainRecord *next,

@@ -30,7 +30,8 @@ static bool check_provider(const Fly__V1__ChangeDomainRequest *q, bool admin,
 
 bool domain_change_adds(const Fly__V1__ChangeDomainRequest *q)
 {
-    return q->change == CHANGE(ADD) || q->change == CHANGE(ADD_ROUTE);
+    return q->change == CHANGE(ADD) || q->change == CHANGE(ADD_ROUTE) ||
+           q->change == CHANGE(ADD_ROUTE_OPTIONS);
 }
 
 bool domain_change_check(const Fly__V1__ChangeDomainRequest *q, bool admin,
@@ -43,8 +44,9 @@ bool domain_change_check(const Fly__V1__ChangeDomainRequest *q, bool admin,
     if (invalid != NULL) {
         return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL, "invalid domain: %s", invalid);
     }
-    if (q->change < CHANGE(ADD) || q->change > CHANGE(RESTORE) || q->id == 0 ||
-        (q->change == CHANGE(RESTORE) && q->app[0] == '\0') || (unsigned)q->method > METHOD(NONE) ||
+    if (q->change < CHANGE(ADD) || q->change > CHANGE(ADD_ROUTE_OPTIONS) || q->id == 0 ||
+        (q->change == CHANGE(RESTORE) && q->app[0] == '\0') ||
+        (unsigned)q->method > METHOD(PASSTHROUGH) ||
         (!domain_change_adds(q) && q->method != METHOD(DEFAULT))) {
         return domain_refuse(r, FLY_INVALID_ARGUMENT, NULL,
                              "`change`, `app`, `id` or `method` is invalid");

@@ -17,7 +17,8 @@ static const struct {
     {"dynu", "DYNU_API_KEY"},
     {"gandiv5", "GANDIV5_API_KEY"},
     {"godaddy", "GODADDY_API_KEY GODADDY_API_SECRET"},
-    {"hetzner", "HETZNER_API_KEY"},
+    {"hetzner", "HETZNER_API_TOKEN"},
+    {"hetzner", "HETZNER_API_KEY"}, /* of the former API */
     {"infomaniak", "INFOMANIAK_ACCESS_TOKEN"},
     {"ionos", "IONOS_API_KEY"},
     {"netcup", "NETCUP_CUSTOMER_NUMBER NETCUP_API_KEY NETCUP_API_PASSWORD"},
@@ -44,7 +45,7 @@ const char *provider_check_form(const char *code, char *const *env, size_t count
     size_t bytes = 0;
 
     if (code_size == 0 || code_size > CODE_MAX || code[code_size] != '\0' || code[0] == '-') {
-        return "the DNS provider must be a code from `lego dnshelp`, such as hetzner";
+        return "the DNS provider must be a code from `lego dnshelp`, such as desec";
     }
     if (strcmp(code, "manual") == 0) {
         return "the DNS provider manual cannot renew certificates unattended";
@@ -76,14 +77,10 @@ const char *provider_credentials(const char *code)
     return NULL;
 }
 
-bool provider_is_open(const char *code, char *const *env, size_t count)
+static bool has_exactly(const char *names, char *const *env, size_t count)
 {
-    const char *names = provider_credentials(code);
     size_t found = 0;
 
-    if (names == NULL) {
-        return false;
-    }
     for (; *names != '\0'; found++) {
         const size_t size = strcspn(names, " ");
         if (!has_variable(env, count, names, size)) {
@@ -92,4 +89,15 @@ bool provider_is_open(const char *code, char *const *env, size_t count)
         names += size + (names[size] == ' ');
     }
     return found == count;
+}
+
+bool provider_is_open(const char *code, char *const *env, size_t count)
+{
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(open_providers); i++) {
+        if (strcmp(open_providers[i].code, code) == 0 &&
+            has_exactly(open_providers[i].credentials, env, count)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -6,6 +6,7 @@
 #include "node/domains/core/provider.h"
 #include "proto/base/check.h"
 #include "proto/model/placement.h"
+#include "proto/model/software.h"
 
 /* Far beyond any certificate, and far from an overflow. */
 #define TIME_MAX_MS (INT64_C(1) << 50)
@@ -32,12 +33,23 @@ static bool certificate_valid(const Fly__V1__DomainRecord *r)
            fits(c->issuer, DOMAIN_TEXT_SIZE) && fits(c->fingerprint, DOMAIN_TEXT_SIZE);
 }
 
+/* The proxy cannot read the requests, so it could apply no other route and no password. */
+static bool passthrough_valid(const Fly__V1__DomainRecord *r)
+{
+    const Fly__V1__StoredRoute *route = r->n_routes == 1 ? r->routes[0] : NULL;
+
+    return route != NULL && strcmp(route->path, "/") == 0 && route->service[0] != '\0' &&
+           route->port != 0 && route->redirect[0] == '\0' && !route_has_password(route) &&
+           r->certificate == NULL;
+}
+
 bool domain_record_valid(const Fly__V1__DomainRecord *r)
 {
     static const char base64url[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    const bool has_method = r->method >= FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_HTTP &&
-                            r->method <= FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE;
+    const bool has_method = (r->method >= FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_HTTP &&
+                             r->method <= FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE) ||
+                            (domain_passes_tls(r) && passthrough_valid(r));
 
     return domain_name_is_canonical(r->name) && r->owner[0] != '\0' && r->app[0] != '\0' &&
            fits(r->owner, FLY_SUBJECT_SIZE) && fits(r->app, FLY_NAME_SIZE) &&
@@ -103,6 +115,23 @@ Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t w
     return out;
 }
 
+Fly__V1__DomainRecord domain_placeholder(const Fly__V1__DomainRecord *r)
+{
+    Fly__V1__DomainRecord out = domain_tombstone(r, (int64_t)r->revision);
+
+    out.revision = r->revision > 0 ? r->revision - 1 : 0;
+    out.change_id = r->revision > 0 ? UINT64_MAX : 0;
+    return out;
+}
+
+uint32_t domain_software(const Fly__V1__DomainRecord *r)
+{
+    if (domain_has_proxy_options(r)) {
+        return SOFTWARE_PROXY_OPTIONS;
+    }
+    return r->n_routes > 0 ? SOFTWARE_ACCESS_ENDS : 0;
+}
+
 bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, const struct timeline *timeline)
 {
     return r->removed_ms != 0 && timeline_age_ms(timeline, r->removed_ms) > DOMAIN_TOMBSTONE_MS;
@@ -114,6 +143,9 @@ bool domain_conflicts(const Fly__V1__DomainRecord *older, const Fly__V1__DomainR
 
     if (strcmp(older->owner, newer->owner) != 0) {
         return same_name || (!newer->by_admin && domain_is_related(older->name, newer->name));
+    }
+    if (same_name && (domain_passes_tls(older) || domain_passes_tls(newer))) {
+        return true;
     }
     for (size_t i = 0; same_name && i < route_count(newer); i++) {
         if (route_find(older, route_at(newer, i)->path) != NULL) {
@@ -225,6 +257,21 @@ bool domain_in_effect(const struct domain_entry *entry)
 const Fly__V1__DomainRecord *domain_lead_of(const struct domain_entry *entry)
 {
     return entry->follows != NULL ? entry->follows : entry->record;
+}
+
+const Fly__V1__StoredRoute *domain_route_for(const struct domain_set *set, const char *name,
+                                             const char *path)
+{
+    const Fly__V1__StoredRoute *best = NULL;
+
+    for (size_t i = domain_seek(set, name, "", ""); domain_is_at(set, i, name); i++) {
+        const Fly__V1__StoredRoute *route =
+            domain_in_effect(&set->entries[i]) ? route_match(set->entries[i].record, path) : NULL;
+        if (route != NULL && (best == NULL || strlen(route->path) > strlen(best->path))) {
+            best = route;
+        }
+    }
+    return best;
 }
 
 const Fly__V1__DomainRecord *domain_lead(const struct domain_set *set, const char *name)

@@ -19,6 +19,7 @@
 #include "node/domains/core/name.h"
 #include "node/domains/core/route.h"
 #include "proto/base/timeline.h"
+#include "proto/model/ports/proxy_options.h"
 
 enum {
     DOMAIN_RECORDS_MAX = 16384, /* including tombstones, as is the next limit */
@@ -54,6 +55,11 @@ bool domain_uses_acme(const Fly__V1__DomainRecord *r);
 bool domain_is_dashboard(const Fly__V1__DomainRecord *r);
 /* The version that replaces `r` when it is removed. It borrows the key. */
 Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t wall_ms);
+/* What a node that cannot read `r` gets in its place: a tombstone that prevails over all earlier
+ * versions, but not over `r`. */
+Fly__V1__DomainRecord domain_placeholder(const Fly__V1__DomainRecord *r);
+/* The oldest version of Flylight that serves the record as it is meant; 0: any. */
+uint32_t domain_software(const Fly__V1__DomainRecord *r);
 bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, const struct timeline *timeline);
 /* Whether the claim `newer` must give way to the claim `older`. */
 bool domain_conflicts(const Fly__V1__DomainRecord *older, const Fly__V1__DomainRecord *newer);
@@ -75,6 +81,9 @@ void domain_resolve(const struct domain_set *set, domain_app_finder *find_app, c
 bool domain_in_effect(const struct domain_entry *entry);
 /* The record that has the certificate and the order for this entry. */
 const Fly__V1__DomainRecord *domain_lead_of(const struct domain_entry *entry);
+/* The route that serves the path, among those of all claims in effect; NULL: there is none. */
+const Fly__V1__StoredRoute *domain_route_for(const struct domain_set *set, const char *name,
+                                             const char *path);
 /* The lead of the name; NULL: no claim to it is in effect. */
 const Fly__V1__DomainRecord *domain_lead(const struct domain_set *set, const char *name);
 /* Gives `r` the method, credentials and certificate of `lead`, from which it then borrows. */

@@ -64,12 +64,36 @@ bool route_name_valid(const char *text)
     return strlen(text) <= ROUTE_NAME_MAX && consists_of(text, ALPHANUMERIC "-._@");
 }
 
+static bool is_canonical(const char *path)
+{
+    char parsed[ROUTE_PATH_MAX + 1];
+
+    return route_path_parse(path, parsed) == NULL && strcmp(parsed, path) == 0;
+}
+
+static bool options_valid(const Fly__V1__StoredRoute *route)
+{
+    const char *prefix = route->stripped_prefix;
+
+    if (prefix[0] != '\0' && (!is_canonical(prefix) || route_path_depth(prefix) == 0 ||
+                              !route_path_covers(prefix, route->path))) {
+        return false;
+    }
+    for (size_t i = 0; i < route->n_exempt_paths; i++) {
+        if (!is_canonical(route->exempt_paths[i]) ||
+            !route_path_is_above(route->path, route->exempt_paths[i])) {
+            return false;
+        }
+    }
+    return route->n_exempt_paths <= (route_has_password(route) ? ROUTE_EXEMPT_MAX : 0);
+}
+
 static bool route_valid(const Fly__V1__StoredRoute *route)
 {
     char text[ROUTE_REDIRECT_MAX + 1];
     const bool protected = route_has_password(route);
 
-    if (route_path_parse(route->path, text) != NULL || strcmp(text, route->path) != 0) {
+    if (!is_canonical(route->path) || !options_valid(route)) {
         return false;
     }
     if (route->redirect[0] != '\0' && (route_redirect_parse(route->redirect, text) != NULL ||
@@ -122,6 +146,11 @@ bool route_path_covers(const char *prefix, const char *path)
            (prefix[size] == '\0' && (path[size] == '\0' || path[size] == '/'));
 }
 
+bool route_path_is_above(const char *prefix, const char *path)
+{
+    return route_path_covers(prefix, path) && route_path_compare(prefix, path) != 0;
+}
+
 unsigned route_path_depth(const char *path)
 {
     unsigned depth = 0;
@@ -144,7 +173,8 @@ const Fly__V1__StoredRoute *route_at(const Fly__V1__DomainRecord *r, size_t inde
         .path = "/",
         .service = "",
         .redirect = "",
-        .user = ""};
+        .user = "",
+        .stripped_prefix = ""};
 
     return r->n_routes > 0 ? r->routes[index] : &root;
 }
@@ -176,14 +206,42 @@ bool route_has_password(const Fly__V1__StoredRoute *route)
     return route->user[0] != '\0';
 }
 
+bool route_protects(const Fly__V1__StoredRoute *route, const char *path)
+{
+    for (size_t i = 0; i < route->n_exempt_paths; i++) {
+        if (route_path_covers(route->exempt_paths[i], path)) {
+            return false;
+        }
+    }
+    return route_has_password(route);
+}
+
+const char *route_inner_path(const Fly__V1__StoredRoute *route, const char *path)
+{
+    const char *rest = path + strlen(route->stripped_prefix);
+
+    return rest[0] != '\0' ? rest : "/";
+}
+
+static uint64_t digest_bytes(uint64_t digest, const uint8_t *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        digest = ((digest ^ bytes[i]) * UINT64_C(0x100000001b3)) | 1;
+    }
+    return digest;
+}
+
 /* Each password has its own random salt, which also reveals nothing about the password. */
 uint64_t routes_password_digest(const Fly__V1__DomainRecord *r)
 {
     uint64_t digest = 0;
 
     for (size_t i = 0; i < r->n_routes; i++) {
-        for (size_t k = 0; k < r->routes[i]->salt.len; k++) {
-            digest = ((digest ^ r->routes[i]->salt.data[k]) * UINT64_C(0x100000001b3)) | 1;
+        const Fly__V1__StoredRoute *route = r->routes[i];
+        digest = digest_bytes(digest, route->salt.data, route->salt.len);
+        for (size_t k = 0; k < route->n_exempt_paths; k++) {
+            const char *path = route->exempt_paths[k];
+            digest = digest_bytes(digest, (const uint8_t *)path, strlen(path) + 1);
         }
     }
     return r->removed_ms != 0 ? r->last_passwords : digest;

@@ -17,6 +17,7 @@ enum {
     ROUTES_MAX = 32, /* in one record */
     ROUTES_OF_OWNER_MAX = 256,
     ROUTE_DEPTH_MAX = 4,
+    ROUTE_EXEMPT_MAX = 8,
     ROUTE_PATH_MAX = 127,
     ROUTE_REDIRECT_MAX = 511,
     ROUTE_NAME_MAX = 63, /* of a service or a user */
@@ -40,6 +41,8 @@ bool routes_valid(const Fly__V1__DomainRecord *r);
 int route_path_compare(const char *a, const char *b);
 /* Whether `path` is `prefix`, or lies below it by whole segments. */
 bool route_path_covers(const char *prefix, const char *path);
+/* The same, but false if the two are equal. */
+bool route_path_is_above(const char *prefix, const char *path);
 /* The number of segments. */
 unsigned route_path_depth(const char *path);
 
@@ -54,8 +57,12 @@ const Fly__V1__StoredRoute *route_match(const Fly__V1__DomainRecord *r, const ch
 /* Whether it leads to the app's address, wherever a deploy puts that. */
 bool route_is_default(const Fly__V1__StoredRoute *route);
 bool route_has_password(const Fly__V1__StoredRoute *route);
-/* Identifies the record's passwords and their paths; 0: it has none. For a tombstone, those that it
- * had. */
+/* Whether the route has a password that `path`, which the route covers, needs. */
+bool route_protects(const Fly__V1__StoredRoute *route, const char *path);
+/* What the program gets for `path`, which the route covers. It may borrow from `path`. */
+const char *route_inner_path(const Fly__V1__StoredRoute *route, const char *path);
+/* Identifies the record's passwords, their paths and their exemptions; 0: it has none. For a
+ * tombstone, those that it had. */
 uint64_t routes_password_digest(const Fly__V1__DomainRecord *r);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/domains/core/route_options.h"
 #include "node/domains/core/target.h"
 
 enum { REDIRECTS_MAX = 20 }; /* as in browsers */
@@ -44,7 +45,10 @@ bool route_change_check(const Fly__V1__ChangeDomainRequest *q, struct domain_ref
     if (invalid != NULL) {
         return INVALID(r, "invalid path: %s", invalid);
     }
-    if (q->change != CHANGE(ADD_ROUTE) &&
+    if (!route_options_check(q, text, r)) {
+        return false;
+    }
+    if (q->change != CHANGE(ADD_ROUTE) && q->change != CHANGE(ADD_ROUTE_OPTIONS) &&
         (has_settings || (has_path && q->change != CHANGE(REMOVE_ROUTE)))) {
         return INVALID(r, "this change takes no path, service, port, redirect or password");
     }
@@ -62,22 +66,6 @@ bool route_change_check(const Fly__V1__ChangeDomainRequest *q, struct domain_ref
         return INVALID(r, "the service or the port is invalid");
     }
     return check_password(q, r);
-}
-
-/* The route that serves the path now, among those of all apps. */
-static const Fly__V1__StoredRoute *match_in_domain(const struct domain_set *set, const char *name,
-                                                   const char *path)
-{
-    const Fly__V1__StoredRoute *best = NULL;
-
-    for (size_t i = domain_seek(set, name, "", ""); domain_is_at(set, i, name); i++) {
-        const Fly__V1__StoredRoute *route =
-            domain_in_effect(&set->entries[i]) ? route_match(set->entries[i].record, path) : NULL;
-        if (route != NULL && (best == NULL || strlen(route->path) > strlen(best->path))) {
-            best = route;
-        }
-    }
-    return best;
 }
 
 /* Returns the URL's path. `name` is the domain that serves the URL, which may be a wildcard; "":
@@ -112,7 +100,7 @@ static bool is_loop(const struct domain_set *set, const char *own,
 
     for (size_t hop = 0; hop < REDIRECTS_MAX; hop++) {
         const char *path = locate(set, own, url, name);
-        const Fly__V1__StoredRoute *next = match_in_domain(set, name, path);
+        const Fly__V1__StoredRoute *next = domain_route_for(set, name, path);
         if (strcmp(name, own) == 0 && route_path_covers(route->path, path) &&
             (next == NULL || strlen(next->path) <= strlen(route->path))) {
             return true;
@@ -147,15 +135,20 @@ static bool take_target(const struct route_request *request, const char *name,
     const Fly__V1__ChangeDomainRequest *q = request->q;
     struct route_draft *draft = request->draft;
     Fly__V1__StoredRoute *route = &draft->route;
+    const bool passes_tls = route_options_pass_tls(request, name);
+    /* A port speaks either TLS or plain HTTP, so the other kind of domain needs another port. */
+    const bool fits =
+        passes_tls == (request->present != NULL && domain_passes_tls(request->present));
 
-    if (q->dashboard || (!names_target(q) && !route_is_default(route))) {
+    if (q->dashboard || (!names_target(q) && !route_is_default(route) && fits)) {
         return true;
     }
     route->service = q->service;
     route->port = q->port;
     route->redirect = "";
     if (q->redirect[0] == '\0') {
-        return target_choose(request->app, route, r);
+        return passes_tls ? target_choose_tls(request->app, route, r)
+                          : target_choose(request->app, route, r);
     }
     (void)route_redirect_parse(q->redirect, draft->redirect);
     if (strstr(q->redirect, "://") == NULL && lacks_https(request, name, draft->redirect)) {
@@ -172,7 +165,7 @@ static bool take_password(const struct route_request *request, const char *name,
 {
     struct route_draft *draft = request->draft;
     Fly__V1__StoredRoute *route = &draft->route;
-    const Fly__V1__StoredRoute *above = match_in_domain(request->set, name, route->path);
+    const Fly__V1__StoredRoute *above = domain_route_for(request->set, name, route->path);
 
     if (request->q->password[0] != '\0') {
         route->user = draft->user;
@@ -182,7 +175,7 @@ static bool take_password(const struct route_request *request, const char *name,
     } else if (request->q->no_password) {
         route->user = "";
         route->salt = route->password_hash = (ProtobufCBinaryData){0};
-    } else if (is_new && above != NULL && route_has_password(above) &&
+    } else if (is_new && above != NULL && route_protects(above, route->path) &&
                route_path_compare(above->path, route->path) != 0) {
         return domain_refuse(r, FLY_FAILED_PRECONDITION, "give --password, or --no-password",
                              "%s%s has a password, which would not cover the new path %s", name,
@@ -195,7 +188,7 @@ static bool is_same(const Fly__V1__StoredRoute *a, const Fly__V1__StoredRoute *b
 {
     return strcmp(a->path, b->path) == 0 && strcmp(a->service, b->service) == 0 &&
            a->port == b->port && strcmp(a->redirect, b->redirect) == 0 &&
-           a->salt.data == b->salt.data;
+           a->salt.data == b->salt.data && route_options_equal(a, b);
 }
 
 /* Stores the present routes without the draft's path, and then `added` unless it is NULL. Returns
@@ -257,7 +250,9 @@ bool route_change_add(const struct route_request *request, Fly__V1__DomainRecord
         request->present != NULL ? route_find(request->present, draft->path) : NULL;
     draft->route = old != NULL ? *old : (Fly__V1__StoredRoute)FLY__V1__STORED_ROUTE__INIT;
     draft->route.path = draft->path;
-    if (!take_target(request, out->name, r) || !take_password(request, out->name, old == NULL, r)) {
+    if (!route_options_check_tls(request, out->name, r) || !take_target(request, out->name, r) ||
+        !take_password(request, out->name, old == NULL, r) ||
+        !route_options_take(request, out->name, old == NULL, r)) {
         return false;
     }
     *changed = old == NULL || !is_same(old, &draft->route);

@@ -17,6 +17,8 @@ struct route_draft {
     Fly__V1__StoredRoute *routes[ROUTES_MAX + 1];
     char path[ROUTE_PATH_MAX + 1];
     char redirect[ROUTE_REDIRECT_MAX + 1];
+    char exempt_texts[ROUTE_EXEMPT_MAX][ROUTE_PATH_MAX + 1];
+    char *exempt_paths[ROUTE_EXEMPT_MAX];
 };
 
 struct route_request {

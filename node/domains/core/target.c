@@ -7,6 +7,8 @@
 
 #define NAME_HINT "name the service and its port, as in APP/SERVICE:PORT"
 
+enum { HTTP_PORT = 80, HTTPS_PORT = 443 };
+
 static const Fly__V1__AppRelease *next_release(const Fly__V1__App *app)
 {
     return app == NULL ? NULL : app->rollout != NULL ? app->rollout->release : app->current;
@@ -82,6 +84,14 @@ static void consider_process(struct choice *c, const Fly__V1__AppProcess *p,
     }
 }
 
+static bool refuse_tie(const Fly__V1__App *app, const struct choice *c, struct domain_refusal *r)
+{
+    return domain_refuse(r, FLY_FAILED_PRECONDITION, NAME_HINT,
+                         "the domain could lead to %s/%s:%u or to %s/%s:%u", app->name,
+                         c->best.process->name, c->best.port, app->name, c->tied.process->name,
+                         c->tied.port);
+}
+
 static bool choose_listed_port(const Fly__V1__App *app, Fly__V1__StoredRoute *route,
                                struct domain_refusal *r)
 {
@@ -94,10 +104,7 @@ static bool choose_listed_port(const Fly__V1__App *app, Fly__V1__StoredRoute *ro
         }
     }
     if (c.tied.process != NULL) {
-        return domain_refuse(r, FLY_FAILED_PRECONDITION, NAME_HINT,
-                             "the domain could lead to %s/%s:%u or to %s/%s:%u", app->name,
-                             c.best.process->name, c.best.port, app->name, c.tied.process->name,
-                             c.tied.port);
+        return refuse_tie(app, &c, r);
     }
     if (c.best.process == NULL && route->port != 0) {
         return domain_refuse(r, FLY_FAILED_PRECONDITION, NAME_HINT,
@@ -167,6 +174,49 @@ bool target_choose(const Fly__V1__App *app, Fly__V1__StoredRoute *route, struct 
                : choose_listed_port(app, route, r);
 }
 
+static void consider_tls(struct choice *c, const Fly__V1__AppProcess *p, uint32_t port)
+{
+    if (port == HTTPS_PORT) {
+        consider(c, (struct candidate){p, port}, WEB_PORT_USUAL);
+    } else if (port == 8443 || port == 9443) {
+        consider(c, (struct candidate){p, port}, WEB_PORT_UNKNOWN);
+    }
+}
+
+bool target_choose_tls(const Fly__V1__App *app, Fly__V1__StoredRoute *route,
+                       struct domain_refusal *r)
+{
+    const Fly__V1__AppRelease *release = next_release(app);
+    const bool is_named = route->service[0] != '\0';
+    struct choice c = {.rank = WEB_PORT_OTHER_PROTOCOL};
+
+    if (route->port != 0 || is_private(release) ||
+        (is_named && find_process(release, route->service) == NULL)) {
+        return target_choose(app, route, r);
+    }
+    for (size_t i = 0; i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (is_named && strcmp(route->service, p->name) != 0) {
+            continue;
+        }
+        consider_tls(&c, p, p->port);
+        for (size_t k = 0; k < p->n_publish; k++) {
+            consider_tls(&c, p, p->publish[k]->udp ? 0 : p->publish[k]->target);
+        }
+    }
+    if (c.tied.process != NULL) {
+        return refuse_tie(app, &c, r);
+    }
+    if (c.best.process == NULL) {
+        return domain_refuse(r, FLY_FAILED_PRECONDITION, NAME_HINT,
+                             "%s%s%s lists none of the HTTPS ports 443, 8443 and 9443", app->name,
+                             is_named ? "/" : "", route->service);
+    }
+    route->service = c.best.process->name;
+    route->port = c.best.port;
+    return true;
+}
+
 /* --- following the releases --- */
 
 static bool is_address_in(const Fly__V1__AppRelease *release, const Fly__V1__StoredRoute *route)
@@ -198,6 +248,29 @@ const Fly__V1__AppProcess *target_process(const Fly__V1__App *app,
                                           const Fly__V1__StoredRoute *route)
 {
     return route->redirect[0] == '\0' ? find_process(serving_release(app), route->service) : NULL;
+}
+
+/* A deploy does not list the port that a Compose file publishes as port 80. */
+static bool replaces_port_80(const Fly__V1__AppProcess *p)
+{
+    bool is_listed = false;
+
+    for (size_t i = 0; i < p->n_publish; i++) {
+        is_listed = is_listed || (!p->publish[i]->udp && p->publish[i]->target == p->port);
+    }
+    return p->port == HTTP_PORT || (p->service != NULL && !is_listed);
+}
+
+uint16_t target_http_port(const Fly__V1__App *app, const Fly__V1__StoredRoute *route)
+{
+    const Fly__V1__AppProcess *p = target_process(app, route);
+    Fly__V1__StoredRoute plain = *route;
+
+    if (p == NULL || p->port == route->port || !replaces_port_80(p)) {
+        return 0;
+    }
+    plain.port = p->port;
+    return target_is_address(app, &plain) ? (uint16_t)p->port : 0;
 }
 
 bool target_is_missing(const Fly__V1__App *app, const Fly__V1__StoredRoute *route,

@@ -10,6 +10,9 @@
  * borrows from the app, which exists. */
 bool target_choose(const Fly__V1__App *app, Fly__V1__StoredRoute *route,
                    struct domain_refusal *refusal);
+/* The same for the port that gets a domain's TLS connections. The result names both. */
+bool target_choose_tls(const Fly__V1__App *app, Fly__V1__StoredRoute *route,
+                       struct domain_refusal *refusal);
 
 /* In these functions, `app` may be NULL or destroyed. */
 /* Whether the route leads to the replicas and the port that the app's name leads to, also during a
@@ -18,6 +21,9 @@ bool target_is_address(const Fly__V1__App *app, const Fly__V1__StoredRoute *rout
 /* The port of the app's process to which a route with this service and port leads; 0: none. */
 uint16_t target_port(const Fly__V1__App *app, const Fly__V1__AppProcess *process,
                      const char *service, uint32_t port);
+/* For a route that passes TLS through: the app's web port, if the same service has it in place of
+ * port 80; otherwise 0. */
+uint16_t target_http_port(const Fly__V1__App *app, const Fly__V1__StoredRoute *route);
 /* The route's process in the release that serves; NULL: there is none. */
 const Fly__V1__AppProcess *target_process(const Fly__V1__App *app,
                                           const Fly__V1__StoredRoute *route);

@@ -1,9 +1,21 @@
 /* failed_deploys - turns the failed deploys that nobody has watched into events for the webhook. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "node/apps/apps.h"
 #include "node/monitoring/alerts/parts.h"
+
+enum { CONFIRM_MS = 30000 }; /* for a waiting client to confirm that it has shown the failure */
+
+/* An edge has waited for a caller before it reports a failure without a release. A time that lies
+ * far ahead comes from a wrong clock, and must not delay the alert. */
+static bool is_unwatched(const Fly__V1__AppEvent *event)
+{
+    const int64_t age_ms = host_now().wall_ms - event->time_ms;
+
+    return event->unwatched && (event->release == 0 || llabs(age_ms) >= CONFIRM_MS);
+}
 
 static bool announce(struct notify *n, const Fly__V1__App *app, const Fly__V1__AppEvent *event)
 {
@@ -31,7 +43,7 @@ bool failed_deploys_announce(struct notify *n)
         const Fly__V1__App *app = apps_at(n->f, i);
         for (size_t k = 0; k < app->n_history; k++) {
             const Fly__V1__AppEvent *event = app->history[k];
-            if (event->unwatched && notify_is_news(n, event->time_ms)) {
+            if (is_unwatched(event) && notify_is_news(n, event->time_ms)) {
                 changed = announce(n, app, event) || changed;
             }
         }

@@ -151,7 +151,9 @@ static void mark_deploys(struct query *q, Fly__V1__AppSeries *series, const Fly_
     }
     for (size_t i = app->n_history; i > 0; i--) {
         const Fly__V1__AppEvent *event = app->history[i - 1];
-        if ((event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED ||
+        /* a failure without a release has changed nothing, and its text is not for every user */
+        if (event->release != 0 &&
+            (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED ||
              event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED) &&
             event->time_ms >= time_of(q, 0) && event->time_ms < time_of(q, q->range.points) &&
             event->time_ms > predecessor_end_ms(app)) {

@@ -9,9 +9,9 @@
 #include <netinet/in.h>
 
 #include "node/cluster/peers/ends.h"
-#include "node/net/ports/holder.h"
 #include "node/net/ports/ports.h"
 #include "node/net/proxy/targets.h"
+#include "node/runtime/keeper/net/source.h"
 #include "proto/base/list.h"
 
 /* One claim of one app, or one target of its domains. */
@@ -35,7 +35,6 @@ struct listener {
     struct fly_list channels; /* UDP: streams to replicas */
     int64_t *retry_ms;        /* the time of that tick */
     struct sockets *sockets;  /* NULL for a claim */
-    bool held;                /* the holder has its socket */
 };
 
 /* A bound, non-blocking socket. -1: errno. *floating is a second one if the first does not cover
@@ -51,24 +50,27 @@ struct route {
     uint16_t port; /* in the VM */
 };
 /* Both choose a healthy replica, and avoid hosts that seem to be down. False: there is none. */
-/* Replicas take turns. Those in `tried` are left out. */
-bool route_in_turn(const struct service *service, uint32_t turn, const uint64_t *tried,
-                   size_t tried_count, struct route *out);
+/* Replicas take turns, unless their process is sticky. Those in `tried` are left out. */
+bool route_in_turn(const struct service *service, uint32_t turn, const union ip_address *client,
+                   const uint64_t *tried, size_t tried_count, struct route *out);
 /* One hash keeps its replica for as long as that replica is healthy and no other is added. */
 bool route_by_hash(const struct service *service, uint64_t hash, struct route *out);
 
-/* The Unix sockets through which the proxy reaches its targets. Starts as all zero. */
+/* The Unix sockets through which the proxy reaches the replicas that the router does not serve.
+ * Starts as all zero. */
 struct sockets {
     struct listener **listeners;
     size_t count;
     uint64_t version; /* of the targets that `listeners` follow */
     bool accepts;
     int64_t retry_ms;
-    struct holder holder;
-    bool took_over; /* from the previous node's holder */
+    struct listener *probe; /* at PROXY_TARGETS_PROBE; NULL: there has been no target */
+    bool took_over;         /* from a node of version 0.14 */
     bool stopped;
     struct client *waiting; /* for a node on the way to a replica, until the next tick */
 };
+/* A listening socket in the proxy's directory, in place of any file of that name. -1: errno. */
+int sockets_listen(int dir, const char *name);
 void sockets_tick(struct sockets *s, const struct ports_config *config, bool accepts,
                   int64_t now_ms);
 int64_t sockets_deadline(const struct sockets *s, const struct ports_config *config);
@@ -76,6 +78,8 @@ void sockets_stop(struct sockets *s);
 
 /* One of the listener's sockets is readable. */
 void tcp_accept(struct listener *listener, const struct end *end);
+/* Takes over a connection of the proxy, and hands it to a replica, which sees `address`. */
+void tcp_hand_over(const struct service *service, uint32_t turn, union ip_address address, int fd);
 /* Makes the next attempt for each waiting client, or refuses it if the sockets have stopped. */
 void tcp_resume(struct sockets *s);
 void udp_receive(struct listener *listener, const struct end *end);

@@ -9,6 +9,7 @@
 
 #include "node/config/config.h"
 #include "node/net/ports/listener.h"
+#include "node/net/ports/passthrough.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -37,6 +38,7 @@ struct ports {
     int64_t addresses_ms; /* when `public_address` is outdated */
     struct paths paths;
     struct sockets sockets;
+    struct passthrough *passthrough; /* NULL after ports_stop */
 };
 
 struct ports *ports_create(const struct ports_config *config)
@@ -46,6 +48,7 @@ struct ports *ports_create(const struct ports_config *config)
 
     FLY_CHECK(p != NULL);
     p->config = *config;
+    p->passthrough = passthrough_create(&p->config);
     p->retry_ms = INT64_MAX;
     p->paths = (struct paths){.links = config->links, .directory = config->directory};
     (void)snprintf(p->host, sizeof p->host, strchr(host, ':') != NULL ? "[%s]" : "%s", host);
@@ -55,6 +58,9 @@ struct ports *ports_create(const struct ports_config *config)
 void ports_destroy(struct ports *p)
 {
     FLY_CHECK(p == NULL || p->count == 0);
+    if (p != NULL) {
+        passthrough_close(p->passthrough); /* if the loop never ran */
+    }
     free(p);
 }
 
@@ -304,6 +310,7 @@ void ports_tick(struct ports *p, int64_t now_ms)
         retry(p, now_ms);
     }
     sockets_tick(&p->sockets, &p->config, p->accepts, now_ms);
+    passthrough_tick(p->passthrough, p->accepts, now_ms);
     if (p->count > 0) {
         paths_tick(&p->paths, now_ms);
     } else {
@@ -320,7 +327,9 @@ int64_t ports_deadline(const struct ports *p)
         return 0;
     }
     const int64_t sockets_ms = sockets_deadline(&p->sockets, &p->config);
-    const int64_t retry_ms = sockets_ms < p->retry_ms ? sockets_ms : p->retry_ms;
+    const int64_t passthrough_ms = passthrough_deadline(p->passthrough);
+    const int64_t proxy_ms = sockets_ms < passthrough_ms ? sockets_ms : passthrough_ms;
+    const int64_t retry_ms = proxy_ms < p->retry_ms ? proxy_ms : p->retry_ms;
     const int64_t due_ms = !p->accepts && p->accept_ms < retry_ms ? p->accept_ms : retry_ms;
     return p->count > 0 && p->paths.due_ms < due_ms ? p->paths.due_ms : due_ms;
 }
@@ -332,6 +341,8 @@ void ports_stop(struct ports *p)
     }
     p->stopped = true;
     sockets_stop(&p->sockets);
+    passthrough_close(p->passthrough);
+    p->passthrough = NULL;
     paths_clear(&p->paths);
     while (p->count > 0) {
         close_listener(p->listeners[--p->count]);
@@ -437,7 +448,11 @@ void ports_take_connections(struct ports *p,
                                          uint32_t count),
                             void *user)
 {
-    for (size_t i = 0; p != NULL && i < p->count; i++) {
+    if (p == NULL || p->stopped) {
+        return;
+    }
+    passthrough_take_connections(p->passthrough, each, user);
+    for (size_t i = 0; i < p->count; i++) {
         struct listener *l = p->listeners[i];
         if (l->turn != l->reported) {
             each(user, l->service.name, l->service.owner, l->turn - l->reported);

@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "node/net/ports/listener.h"
+#include "node/net/proxy/sticky.h"
+#include "proto/base/bytes.h"
 #include "proto/model/vmid.h"
 
 struct search {
@@ -81,8 +83,39 @@ static uint32_t count_routes(struct search *s)
     return count;
 }
 
-bool route_in_turn(const struct service *service, uint32_t turn, const uint64_t *tried,
-                   size_t tried_count, struct route *out)
+/* Every edge chooses the same replica. */
+static void choose_by_hash(struct search *s, uint64_t hash, struct route *out)
+{
+    struct route route;
+    uint64_t best = 0;
+
+    for (begin(s); next(s, &route);) {
+        const uint64_t weight = sticky_weight(route.vm, hash);
+        if (weight >= best) {
+            best = weight;
+            *out = route;
+        }
+    }
+}
+
+/* A client with IPv6 may change its address within a /64. */
+static uint64_t key_of(const union ip_address *client)
+{
+    if (client->any.sa_family == AF_INET6) {
+        return fly_load_u64(client->v6.sin6_addr.s6_addr);
+    }
+    return client->any.sa_family == AF_INET ? ntohl(client->v4.sin_addr.s_addr) : 0;
+}
+
+static bool is_sticky(const struct search *s, uint64_t id)
+{
+    const struct named_vm *vm = names_by_id(registry_names(s->service->config->registry), id);
+
+    return vm != NULL && app_process_is_sticky(s->app, app_process_by_key(s->app, vm->process));
+}
+
+bool route_in_turn(const struct service *service, uint32_t turn, const union ip_address *client,
+                   const uint64_t *tried, size_t tried_count, struct route *out)
 {
     struct search s = {.service = service, .tried = tried, .tried_count = tried_count};
     const uint32_t count = count_routes(&s);
@@ -90,31 +123,17 @@ bool route_in_turn(const struct service *service, uint32_t turn, const uint64_t 
     for (uint32_t i = 0; count > 0 && i <= turn % count; i++) {
         (void)next(&s, out);
     }
+    if (count > 1 && is_sticky(&s, out->vm)) {
+        choose_by_hash(&s, key_of(client), out);
+    }
     return count > 0;
 }
 
-/* The finaliser of SplitMix64. */
-static uint64_t mix(uint64_t x)
-{
-    x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-    return x ^ x >> 31;
-}
-
-/* Rendezvous hashing: every edge chooses the same replica. */
 bool route_by_hash(const struct service *service, uint64_t hash, struct route *out)
 {
     struct search s = {.service = service};
     const uint32_t count = count_routes(&s);
-    struct route route;
-    uint64_t best = 0;
 
-    while (next(&s, &route)) {
-        const uint64_t weight = mix(mix(route.vm) ^ hash);
-        if (weight >= best) {
-            best = weight;
-            *out = route;
-        }
-    }
+    choose_by_hash(&s, hash, out);
     return count > 0;
 }

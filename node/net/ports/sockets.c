@@ -1,13 +1,17 @@
-/* sockets - listens for the proxy on a Unix socket for each of its targets. */
+/* sockets - listens for the proxy on a Unix socket for each of its targets (targets.h). */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "node/net/ports/listener.h"
 #include "node/net/proxy/haproxy_parts.h"
+#include "node/runtime/keeper/base/packet.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
 #include "proto/base/log.h"
 
@@ -26,11 +30,38 @@ static void on_gone(struct ends *ends)
     free(FLY_CONTAINER(ends, struct listener, ends));
 }
 
+/* The directory's own path may be too long for an address. */
+static struct sockaddr_un address_in(int dir, const char *name)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+
+    (void)snprintf(at.sun_path, sizeof at.sun_path, "/proc/self/fd/%d/%s", dir, name);
+    return at;
+}
+
+int sockets_listen(int dir, const char *name)
+{
+    const struct sockaddr_un at = address_in(dir, name);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+    if (fd < 0) {
+        return -1;
+    }
+    (void)unlinkat(dir, name, 0);
+    if (bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 || listen(fd, SOMAXCONN) != 0) {
+        const int error = errno;
+        (void)close(fd);
+        errno = error;
+        return -1;
+    }
+    return fd;
+}
+
 /* `dir` is the proxy's directory. */
 static void try_to_listen(struct listener *l, int dir)
 {
     const int before = l->error;
-    const int fd = dir >= 0 ? holder_listen(dir, l->service.target.backend, SOCK_STREAM) : -1;
+    const int fd = dir >= 0 ? sockets_listen(dir, l->service.target.backend) : -1;
 
     l->error = dir >= 0 && fd < 0 ? errno : fd < 0 || !descriptors_spare(fd) ? EMFILE : 0;
     if (l->error == 0) {
@@ -84,7 +115,6 @@ static void follow_targets(struct sockets *s, const struct ports_config *config,
             s->listeners[kept++] = l;
         } else {
             (void)unlinkat(dir, l->service.target.backend, 0);
-            (void)shutdown(l->end.fd, SHUT_RDWR); /* so that the holder closes it too */
             close_listener(l);
         }
     }
@@ -102,10 +132,8 @@ static void follow_targets(struct sockets *s, const struct ports_config *config,
     s->version = targets->version;
 }
 
-static void take_held(void *user, const char *name, int fd)
+static void take_held(const struct sockets *s, const char *name, int fd)
 {
-    const struct sockets *s = user;
-
     for (size_t i = 0; i < s->count; i++) {
         struct listener *l = s->listeners[i];
         if (l->end.fd < 0 && strcmp(l->service.target.backend, name) == 0) {
@@ -116,17 +144,60 @@ static void take_held(void *user, const char *name, int fd)
     (void)close(fd);
 }
 
-/* Returns whether the holder is new. */
-static bool prepare_holder(struct sockets *s, int dir)
+/* A node of version 0.14 has left its sockets, in which requests wait, with a process that hands
+ * them over and exits. This happens once, so it may wait a moment. */
+static void take_over(const struct sockets *s, int dir)
 {
-    if (s->count == 0 || dir < 0) {
-        return false;
+    static const char holder[] = "holder.sock";
+    const struct timeval patience = {.tv_sec = 2};
+    const struct sockaddr_un at = address_in(dir, holder);
+    const int from = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    char byte = 0;
+    int fd = -1;
+
+    if (from < 0) {
+        return;
     }
-    if (!s->took_over) {
-        s->took_over = true;
-        holder_take_over(dir, take_held, s);
+    const bool connected =
+        setsockopt(from, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0 &&
+        connect(from, (const struct sockaddr *)&at, sizeof at) == 0;
+    while (connected && packet_receive(from, &byte, 1, &fd) > 0 && fd >= 0) {
+        struct sockaddr_un own = {.sun_family = AF_UNIX};
+        socklen_t size = sizeof own - 1;
+        (void)getsockname(fd, (struct sockaddr *)&own, &size);
+        const char *slash = strrchr(own.sun_path, '/');
+        take_held(s, slash != NULL ? slash + 1 : "", fd);
     }
-    return holder_start(&s->holder, dir);
+    (void)close(from);
+    (void)unlinkat(dir, holder, 0);
+}
+
+static void on_probe(struct end *end)
+{
+    const int fd = accept4(end->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    end_wait(end, fd >= 0 || errno == EAGAIN ? UV_READABLE : 0); /* else until the next tick */
+    if (fd < 0) {
+        *FLY_CONTAINER(end, struct listener, end)->retry_ms = fly_clock_boot_ms() + RETRY_MS;
+    }
+}
+
+/* False: try again. */
+static bool answer_probes(struct sockets *s, const struct ports_config *config, int dir)
+{
+    if (s->probe == NULL) {
+        s->probe =
+            create_listener(s, config, &(struct proxy_target){.backend = PROXY_TARGETS_PROBE});
+        s->probe->end.ready = on_probe;
+    }
+    if (s->probe->end.fd < 0) {
+        try_to_listen(s->probe, dir);
+    }
+    end_wait(&s->probe->end, UV_READABLE);
+    return s->probe->end.fd >= 0;
 }
 
 int64_t sockets_deadline(const struct sockets *s, const struct ports_config *config)
@@ -147,7 +218,10 @@ void sockets_tick(struct sockets *s, const struct ports_config *config, bool acc
     const int dir =
         s->count + targets->count > 0 ? haproxy_open_directory(targets->config->dir) : -1;
     follow_targets(s, config, targets, dir);
-    const bool new_holder = prepare_holder(s, dir);
+    if (!s->took_over && s->count > 0 && dir >= 0) {
+        s->took_over = true;
+        take_over(s, dir);
+    }
     s->accepts = accepts;
     s->retry_ms = INT64_MAX;
     for (size_t i = 0; i < s->count; i++) {
@@ -155,11 +229,12 @@ void sockets_tick(struct sockets *s, const struct ports_config *config, bool acc
         if (l->end.fd < 0) {
             try_to_listen(l, dir);
         }
-        l->held =
-            (l->held && !new_holder) || (l->end.fd >= 0 && holder_give(&s->holder, l->end.fd));
         l->paused = false;
         end_wait(&l->end, accepts ? UV_READABLE : 0);
-        s->retry_ms = !l->held ? now_ms + RETRY_MS : s->retry_ms;
+        s->retry_ms = l->end.fd < 0 ? now_ms + RETRY_MS : s->retry_ms;
+    }
+    if (s->count > 0 && !answer_probes(s, config, dir)) {
+        s->retry_ms = now_ms + RETRY_MS;
     }
     tcp_resume(s);
     if (dir >= 0) {
@@ -171,7 +246,10 @@ void sockets_stop(struct sockets *s)
 {
     s->stopped = true;
     tcp_resume(s);
-    holder_leave(&s->holder);
+    if (s->probe != NULL) {
+        close_listener(s->probe);
+        s->probe = NULL;
+    }
     while (s->count > 0) {
         close_listener(s->listeners[--s->count]);
     }

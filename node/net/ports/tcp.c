@@ -19,6 +19,7 @@ enum { ACCEPTS_MAX = 64 /* in one turn of the loop */, TRIES_MAX = 3, PAUSE_MS =
 struct client {
     struct service service;
     uint32_t turn;
+    union ip_address address; /* as the program will see it */
     uint64_t tried[TRIES_MAX];
     size_t tried_count;
     /* A request of the proxy waits for a node that restarts. */
@@ -60,10 +61,12 @@ static void try_replica(void *user, uint64_t context, int fd, const struct fly_e
     client->refused =
         client->refused || (fd >= 0 && error != NULL && error->status != FLY_UNAVAILABLE);
     if (fd >= 0 && client->tried_count < TRIES_MAX &&
-        route_in_turn(&client->service, client->turn, client->tried, client->tried_count, &route)) {
+        route_in_turn(&client->service, client->turn, &client->address, client->tried,
+                      client->tried_count, &route)) {
         const struct tunnel_entry entry = {.vm = route.vm,
                                            .subject = client->service.owner,
                                            .port = route.port,
+                                           .client = client->address,
                                            .done = try_replica,
                                            .user = client};
         client->tried[client->tried_count++] = route.vm;
@@ -77,6 +80,15 @@ static void try_replica(void *user, uint64_t context, int fd, const struct fly_e
         refuse(fd);
     }
     free(client);
+}
+
+void tcp_hand_over(const struct service *service, uint32_t turn, union ip_address address, int fd)
+{
+    struct client *client = malloc(sizeof *client);
+
+    FLY_CHECK(client != NULL);
+    *client = (struct client){.service = *service, .turn = turn, .address = address};
+    try_replica(client, 0, fd, NULL);
 }
 
 void tcp_resume(struct sockets *s)
@@ -147,6 +159,7 @@ void tcp_accept(struct listener *listener, const struct end *end)
         FLY_CHECK(client != NULL);
         *client = (struct client){.service = listener->service,
                                   .turn = listener->turn++,
+                                  .address = source_of(fd),
                                   .sockets = listener->sockets,
                                   .until_ms = fly_clock_boot_ms() + HAPROXY_CONNECT_MS};
         relay_prepare(fd);

@@ -1,61 +1,60 @@
 #include "node/net/private/carrier.h"
 
+#include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/peer.h"
-#include "node/cluster/peers/pump.h"
-#include "node/net/private/flows.h"
+#include "node/net/private/carrier_process.h"
+#include "node/net/private/old_host.h"
+#include "node/runtime/keeper/base/packet.h"
 #include "proto/base/check.h"
-#include "proto/base/private_subnet.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
 #include "proto/model/software.h"
 #include "proto/model/vmid.h"
 
 enum {
-    QUEUE_SIZE = 1 << 20, /* for each host; a longer queue would only add delay */
-    BATCH_BYTES = 1 << 18,
-    BATCH_MAX = 64,
     RETRY_MS = 50,
     RETRY_MAX_MS = 500,
+    ARRIVAL_MS = 10000, /* for how long after an offer the carrier gets sockets */
+    RELAY_BUFFER_SIZE = 1 << 20,
 };
+
+enum told { TOLD_NOTHING, TOLD_LOST, TOLD_BACK };
 
 struct peer_host {
     struct peer_host *next;
-    struct carrier *carrier;
     uint32_t slice;
     bool has_replicas;
     bool serves;
     int64_t away_ms; /* since when; 0: it is there */
     bool lost;
+    enum told told;
 
-    struct links_stream incoming;
+    bool has_node; /* the carrier has a key or a connection of `node` */
+    struct node_id node;
+    enum carrier_link link;
+    int error; /* as logged last */
     int64_t retry_ms;
     int64_t pause_ms;
-    struct packet_reader reader;
-
-    struct rpc_call *outgoing;
-    uint8_t *queue; /* allocated with the first packet */
-    size_t sent;
-    size_t size;
-};
-
-struct device {
-    struct ends ends;
-    struct end end;
-    struct carrier *carrier;
+    struct links_stream offer;
+    struct carrier_order dial; /* follows when the other node accepts the offer */
+    struct old_host *old;      /* NULL: none */
 };
 
 struct carrier {
-    const struct tunnels_config *node;
-    const struct owners *owners;
-    struct device *device; /* NULL: none */
+    struct carrier_config config;
+    struct carrier_process *process; /* NULL: stopped, or the node has no peers */
     struct peer_host *hosts;
+    bool routes_sent;
+    bool complete;
+    int64_t arrivals_until_ms;
     int64_t due_ms;
-    bool stopped;
-    uint8_t frame[PACKET_FRAME_MAX];
-    struct flows flows;
 };
 
 static struct peer_host *find(const struct carrier *c, uint32_t slice)
@@ -73,289 +72,352 @@ static struct peer_host *find_or_add(struct carrier *c, uint32_t slice)
     struct peer_host *host = find(c, slice);
 
     if (host == NULL) {
-        host = calloc(1, sizeof *host);
+        host = malloc(sizeof *host);
         FLY_CHECK(host != NULL);
-        host->next = c->hosts;
-        host->carrier = c;
-        host->slice = slice;
+        *host = (struct peer_host){.next = c->hosts, .slice = slice};
         c->hosts = host;
     }
     return host;
 }
 
-/* --- to other hosts --- */
-
-static void enqueue(void *user, struct fly_bytes frame)
+static const struct gossip_member *member_of(const struct carrier *c, uint32_t slice)
 {
-    struct peer_host *host = user;
-    const size_t needed = PACKET_PREFIX_SIZE + frame.size;
-
-    host->queue = host->queue != NULL ? host->queue : malloc(2 * (size_t)QUEUE_SIZE);
-    if (host->queue == NULL || host->size - host->sent + needed > QUEUE_SIZE) {
-        return;
-    }
-    if (host->sent > QUEUE_SIZE) {
-        memmove(host->queue, host->queue + host->sent, host->size - host->sent);
-        host->size -= host->sent;
-        host->sent = 0;
-    }
-    packet_put_prefix(host->queue + host->size, frame.size);
-    memcpy(host->queue + host->size + PACKET_PREFIX_SIZE, frame.data, frame.size);
-    host->size += needed;
+    return directory_host(c->config.node->directory, slice);
 }
 
-/* The next stream must not begin in the middle of a packet. */
-static void end_outgoing(struct peer_host *host)
+static bool lives(const struct gossip_member *member)
 {
-    if (host->outgoing != NULL) {
-        rpc_call_reply(host->outgoing, NULL);
-        host->outgoing = NULL;
-        host->sent = host->size = 0;
-    }
+    return member != NULL && (member->state == GOSSIP_ALIVE || member->state == GOSSIP_SUSPECT);
 }
-
-static void flush(struct peer_host *host)
-{
-    Fly__V1__SliceDial piece = FLY__V1__SLICE_DIAL__INIT;
-    enum fly_status status = FLY_OK;
-
-    while (host->outgoing != NULL && host->sent < host->size && status == FLY_OK) {
-        const size_t left = host->size - host->sent;
-        piece.bytes =
-            (ProtobufCBinaryData){left < PUMP_CHUNK ? left : PUMP_CHUNK, host->queue + host->sent};
-        status = rpc_call_send(host->outgoing, &piece.base);
-        host->sent += status == FLY_OK ? piece.bytes.len : 0;
-    }
-    if (host->sent == host->size) {
-        host->sent = host->size = 0;
-    }
-    if (host->outgoing != NULL && rpc_call_cancelled(host->outgoing)) {
-        end_outgoing(host);
-    }
-}
-
-static void route(struct carrier *c, struct fly_bytes frame)
-{
-    struct packet_head head;
-    const struct address_owner *to =
-        packet_decode(frame, &head) ? owners_find(c->owners, head.to) : NULL;
-    struct peer_host *host = to != NULL ? find(c, vmid_tag(to->vm.id)) : NULL;
-
-    if (host != NULL && !host->lost) {
-        flows_note(&c->flows, host->slice, &head, true);
-        enqueue(host, frame);
-    }
-}
-
-static void read_device(struct carrier *c)
-{
-    size_t total = 0;
-
-    for (int i = 0; i < BATCH_MAX && total < BATCH_BYTES; i++) {
-        const ssize_t size = read(c->device->end.fd, c->frame, sizeof c->frame);
-        if (size <= 0) {
-            break;
-        }
-        total += (size_t)size;
-        route(c, (struct fly_bytes){c->frame, (size_t)size});
-    }
-    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
-        flush(host);
-    }
-}
-
-static void on_device(struct end *end)
-{
-    rpc_batch_begin();
-    read_device(FLY_CONTAINER(end, struct device, end)->carrier);
-    rpc_batch_end();
-}
-
-/* Any thread. */
-static void ring(void *user)
-{
-    const struct carrier *c = user;
-
-    c->node->ring(c->node->user);
-}
-
-static void on_call_changed(void *user, struct rpc_call *call)
-{
-    (void)call;
-    ring(user);
-}
-
-void carrier_serve(struct carrier *c, struct rpc_call *call)
-{
-    const struct peer *caller = rpc_call_peer(call);
-
-    if (c->stopped || caller->node.slice_tag == 0 || caller->node.slice_tag == c->node->tag) {
-        rpc_call_reply(call, NULL);
-        return;
-    }
-    struct peer_host *host = find_or_add(c, caller->node.slice_tag);
-    end_outgoing(host);
-    host->outgoing = call;
-    host->retry_ms = host->pause_ms = 0; /* it can be asked too */
-    rpc_call_watch(call, on_call_changed, c);
-    ring(c);
-}
-
-/* --- from other hosts --- */
-
-static void write_device(void *user, struct fly_bytes frame)
-{
-    const struct carrier *c = user;
-    const ssize_t put = c->device != NULL ? write(c->device->end.fd, frame.data, frame.size) : 0;
-
-    (void)put; /* IP may lose packets */
-}
-
-/* A host speaks only for its own replicas, some of which this node may not know yet. */
-static void deliver(struct peer_host *host, struct fly_bytes frame)
-{
-    struct carrier *c = host->carrier;
-    struct packet_head head;
-
-    if (!packet_decode(frame, &head) || !private_contains(head.from) ||
-        !private_contains(head.to)) {
-        return;
-    }
-    const struct address_owner *from = owners_find(c->owners, head.from);
-    if (from == NULL || from->gone_ms != 0 || vmid_tag(from->vm.id) == host->slice) {
-        flows_note(&c->flows, host->slice, &head, false);
-        write_device(c, frame);
-    }
-}
-
-/* False: there is nothing more for now. */
-static bool receive(struct peer_host *host)
-{
-    struct rpc_reply got;
-    const enum rpc_next next = rpc_stream_next(host->incoming.stream, 0, &got);
-    enum packet_result result = PACKET_MORE;
-
-    if (next == RPC_NEXT_MESSAGE) {
-        const Fly__V1__SliceDial *piece = (const Fly__V1__SliceDial *)got.message;
-        struct fly_bytes in = {piece->bytes.data, piece->bytes.len};
-        struct fly_bytes frame;
-        while ((result = packet_read(&host->reader, &in, &frame)) == PACKET_FRAME) {
-            deliver(host, frame);
-        }
-        host->pause_ms = 0;
-    }
-    rpc_reply_fini(&got);
-    if (next == RPC_NEXT_END || result == PACKET_BROKEN) {
-        links_stream_close(&host->incoming);
-    }
-    return next == RPC_NEXT_MESSAGE && result != PACKET_BROKEN;
-}
-
-void carrier_move(struct carrier *c)
-{
-    bool received = false;
-
-    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
-        int count = 0;
-        while (host->incoming.stream != NULL && count < BATCH_MAX && receive(host)) {
-            count++;
-        }
-        if (count == BATCH_MAX) {
-            ring(c);
-        }
-        received = received || count > 0;
-        flush(host);
-    }
-    if (received && c->device != NULL) { /* the kernel has often answered already */
-        read_device(c);
-    }
-}
-
-static void ask(struct peer_host *host, const struct gossip_member *member, int64_t now_ms)
-{
-    const struct rpc_call_options options = {.bulk = true};
-    struct links *links = host->carrier->node->links;
-    Fly__V1__SliceDial first = FLY__V1__SLICE_DIAL__INIT;
-
-    first.packets = true;
-    host->pause_ms += host->pause_ms < RETRY_MAX_MS ? RETRY_MS : 0;
-    host->retry_ms = now_ms + host->pause_ms;
-    host->reader.size = 0;
-    host->incoming = (struct links_stream){.changed = ring, .user = host->carrier};
-    if (!links_stream_open(links, &member->credential.id, &rpc_slice_dial, &options,
-                           &host->incoming)) {
-        links_want(links, &member->credential.id, now_ms);
-    } else if (rpc_stream_send(host->incoming.stream, &first.base, 0) != FLY_OK) {
-        links_stream_close(&host->incoming);
-    }
-    ring(host->carrier); /* a stream tells only who has looked */
-}
-
-/* --- hosts --- */
 
 static void due_at(struct carrier *c, int64_t due_ms)
 {
     c->due_ms = due_ms < c->due_ms ? due_ms : c->due_ms;
 }
 
-/* Returns whether the host's reachability has changed. */
-static bool watch(struct peer_host *host, int64_t now_ms)
+/* --- the process --- */
+
+static bool tell(struct carrier *c, enum carrier_order_kind kind, uint32_t slice, int fd)
 {
-    struct carrier *c = host->carrier;
-    const struct gossip_member *member = directory_host(c->node->directory, host->slice);
-    const bool lives =
-        member != NULL && (member->state == GOSSIP_ALIVE || member->state == GOSSIP_SUSPECT);
+    const struct carrier_order order = {.kind = kind, .slice = slice};
+
+    return carrier_process_order(c->process, &order, fd);
+}
+
+static void end_streams(struct peer_host *host)
+{
+    links_stream_close(&host->offer);
+    old_host_close(host->old);
+    host->old = NULL;
+}
+
+static void on_ended(void *user)
+{
+    struct carrier *c = user;
+
+    c->routes_sent = false;
+    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
+        end_streams(host);
+        host->told = TOLD_NOTHING;
+        host->has_node = false;
+        host->link = CARRIER_UNLINKED;
+    }
+}
+
+static void on_reported(void *user, const struct carrier_report *report)
+{
+    for (uint32_t i = 0; i < report->count && i < CARRIER_HOSTS_MAX; i++) {
+        const struct carrier_host_report *now = &report->hosts[i];
+        struct peer_host *host = find_or_add(user, now->slice);
+        char slice[16];
+        (void)snprintf(slice, sizeof slice, "%06x", host->slice);
+        if (now->link == CARRIER_LINKED && host->link != CARRIER_LINKED) {
+            fly_log_info("carrier.connected", F_STR("slice", slice));
+            host->pause_ms = 0;
+        } else if (now->error != 0 && now->error != host->error) {
+            fly_log_info("carrier.disconnected", F_STR("slice", slice),
+                         F_STR("reason", strerror(now->error)));
+        }
+        host->has_node = true;
+        host->node = now->node;
+        host->link = now->link;
+        host->error = now->error;
+    }
+}
+
+/* A carrier gets no connection before it can check the addresses. */
+static bool prepare(struct carrier *c, int64_t now_ms)
+{
+    if (!carrier_process_start(c->process, now_ms)) {
+        return false;
+    }
+    c->routes_sent =
+        c->routes_sent || carrier_process_route(c->process, c->config.owners, c->complete);
+    return c->routes_sent;
+}
+
+/* The connections of an outdated carrier last until the next carrier can have them at once. */
+static bool can_reconnect(struct carrier *c, int64_t now_ms)
+{
+    struct links *links = c->config.node->links;
+    bool can = c->complete;
+
+    for (const struct peer_host *host = c->hosts; host != NULL; host = host->next) {
+        const struct gossip_member *member = member_of(c, host->slice);
+        if (host->link == CARRIER_LINKED) {
+            links_want(links, &host->node, now_ms);
+            can =
+                can && member != NULL && directory_serves(member) && links_open(links, &host->node);
+        }
+    }
+    return can;
+}
+
+/* --- connections --- */
+
+static bool open_old(struct carrier *c, struct peer_host *host)
+{
+    int ends[2];
+
+    if (host->old == NULL && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0) {
+        packet_allow(ends[0], RELAY_BUFFER_SIZE);
+        host->old = old_host_open(c->config.node, ends[0]);
+        if (!tell(c, CARRIER_RELAY, host->slice, ends[1])) {
+            end_streams(host);
+        }
+        (void)close(ends[1]);
+    }
+    return host->old != NULL;
+}
+
+/* False: there is no link to the node. */
+static bool offer(struct carrier *c, struct peer_host *host, const struct gossip_member *member)
+{
+    const struct tunnels_config *node = c->config.node;
+    const struct rpc_call_options options = {.bulk = true, .timeout_ms = ARRIVAL_MS};
+    Fly__V1__SliceDial first = FLY__V1__SLICE_DIAL__INIT;
+
+    host->dial = (struct carrier_order){.kind = CARRIER_DIAL,
+                                        .slice = host->slice,
+                                        .node = member->credential.id,
+                                        .port = member->meta.rpc_port};
+    memcpy(&host->dial.address, member->meta.address.ip, sizeof host->dial.address);
+    randombytes_buf(host->dial.key, sizeof host->dial.key);
+    first.packets = true;
+    first.bytes = (ProtobufCBinaryData){sizeof host->dial.key, host->dial.key};
+    host->offer = (struct links_stream){.changed = node->ring, .user = node->user};
+    if (!links_stream_open(node->links, &host->dial.node, &rpc_slice_dial, &options,
+                           &host->offer)) {
+        return false;
+    }
+    if (rpc_stream_send(host->offer.stream, &first.base, 0) != FLY_OK) {
+        links_stream_close(&host->offer);
+    }
+    node->ring(node->user); /* a stream tells only who has looked */
+    return true;
+}
+
+static void hear_answer(struct carrier *c, struct peer_host *host)
+{
+    struct rpc_reply got;
+    const enum rpc_next next = rpc_stream_next(host->offer.stream, 0, &got);
+
+    rpc_reply_fini(&got);
+    if (next == RPC_NEXT_MESSAGE && carrier_process_order(c->process, &host->dial, -1)) {
+        host->has_node = true;
+        host->node = host->dial.node;
+        host->link = CARRIER_DIALLING;
+    }
+    if (next == RPC_NEXT_MESSAGE || next == RPC_NEXT_END) {
+        links_stream_close(&host->offer);
+        sodium_memzero(host->dial.key, sizeof host->dial.key);
+    }
+}
+
+void carrier_move(struct carrier *c)
+{
+    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
+        if (host->offer.stream != NULL) {
+            hear_answer(c, host);
+        }
+        if (host->old != NULL) {
+            old_host_move(host->old);
+        }
+    }
+}
+
+static void expect(struct carrier *c, struct peer_host *host, struct rpc_call *call,
+                   struct fly_bytes key)
+{
+    const struct peer *caller = rpc_call_peer(call);
+    const Fly__V1__SliceDial accepted = FLY__V1__SLICE_DIAL__INIT;
+    struct carrier_order order = {
+        .kind = CARRIER_EXPECT, .slice = host->slice, .node = caller->node.id};
+
+    memcpy(order.key, key.data, sizeof order.key);
+    if (carrier_process_order(c->process, &order, -1)) {
+        host->has_node = true;
+        host->node = order.node;
+        c->arrivals_until_ms = fly_clock_boot_ms() + ARRIVAL_MS;
+        (void)rpc_call_send(call, &accepted.base);
+    }
+    sodium_memzero(&order, sizeof order);
+}
+
+/* The caller tries again if this node does not know it, or its version, yet. */
+void carrier_serve(struct carrier *c, struct rpc_call *call, struct fly_bytes key)
+{
+    const struct credential *caller = &((const struct peer *)rpc_call_peer(call))->node;
+    const struct gossip_member *member = member_of(c, caller->slice_tag);
+
+    if (c->process != NULL && caller->slice_tag != 0 && caller->slice_tag != c->config.node->tag &&
+        lives(member) && node_id_equal(&member->credential.id, &caller->id) &&
+        prepare(c, fly_clock_boot_ms())) {
+        struct peer_host *host = find_or_add(c, caller->slice_tag);
+        const bool is_old = member->meta.software < SOFTWARE_CARRIER;
+        if (is_old && key.size == 0 && open_old(c, host)) {
+            host->retry_ms = host->pause_ms = 0; /* it can be asked too */
+            old_host_serve(host->old, call);
+            return;
+        }
+        if (!is_old && key.size == CARRIER_KEY_SIZE) {
+            expect(c, host, call, key);
+        }
+    }
+    rpc_call_reply(call, NULL);
+}
+
+void carrier_take_socket(struct carrier *c, int fd)
+{
+    if (c->process != NULL && fly_clock_boot_ms() < c->arrivals_until_ms) {
+        (void)tell(c, CARRIER_SOCKET_CAME, 0, fd);
+    }
+    (void)close(fd);
+}
+
+static void connect_to(struct carrier *c, struct peer_host *host,
+                       const struct gossip_member *member, int64_t now_ms)
+{
+    const struct node_id *id = &member->credential.id;
+    const bool is_old = member->meta.software < SOFTWARE_CARRIER;
+    const bool wanted = is_old ? host->old == NULL || !old_host_is_asked(host->old)
+                               : c->config.node->tag < host->slice &&
+                                     host->link == CARRIER_UNLINKED && host->offer.stream == NULL;
+
+    if (!wanted) {
+        return;
+    }
+    if (now_ms >= host->retry_ms) {
+        host->pause_ms += host->pause_ms < RETRY_MAX_MS ? RETRY_MS : 0;
+        host->retry_ms = now_ms + host->pause_ms;
+        if (prepare(c, now_ms) &&
+            !(is_old ? open_old(c, host) && old_host_ask(host->old, id) : offer(c, host, member))) {
+            links_want(c->config.node->links, id, now_ms);
+        }
+    }
+    due_at(c, host->retry_ms);
+}
+
+/* --- hosts --- */
+
+/* A revoked node leaves the directory, but so is every node missing just after this one's start. */
+static void cut_if_replaced(struct carrier *c, struct peer_host *host,
+                            const struct gossip_member *member)
+{
+    if (host->old != NULL && (member == NULL || member->meta.software >= SOFTWARE_CARRIER ||
+                              old_host_is_broken(host->old))) {
+        end_streams(host);
+    }
+    if (host->has_node &&
+        (member != NULL ? !node_id_equal(&member->credential.id, &host->node)
+                        : !c->config.accepts(c->config.node->user, &host->node)) &&
+        tell(c, CARRIER_CUT, host->slice, -1)) {
+        host->has_node = false;
+        host->link = CARRIER_UNLINKED;
+    }
+}
+
+static void judge_absence(struct carrier *c, struct peer_host *host, bool present, int64_t now_ms)
+{
+    const int64_t patience_ms = host->link == CARRIER_LINKED ? CARRIER_ALONE_MS : CARRIER_LOST_MS;
+
+    host->away_ms = present ? 0 : host->away_ms != 0 ? host->away_ms : now_ms;
+    host->lost = !present && now_ms - host->away_ms >= patience_ms;
+    if (host->lost) {
+        end_streams(host);
+    } else if (!present) {
+        due_at(c, host->away_ms + patience_ms);
+    }
+    const enum told news = host->lost ? TOLD_LOST : present ? TOLD_BACK : host->told;
+    if (news != host->told && tell(c, host->lost ? CARRIER_LOST : CARRIER_BACK, host->slice, -1)) {
+        host->told = news;
+        if (host->lost) {
+            host->has_node = false;
+            host->link = CARRIER_UNLINKED;
+        }
+    }
+}
+
+/* Returns whether the host's reachability has changed. */
+static bool watch(struct carrier *c, struct peer_host *host, int64_t now_ms)
+{
+    const struct gossip_member *member = member_of(c, host->slice);
     const bool served = host->serves;
     const bool was_lost = host->lost;
 
     host->serves = member != NULL && directory_serves(member);
-    host->away_ms = lives ? 0 : host->away_ms != 0 ? host->away_ms : now_ms;
-    host->lost = !lives && now_ms - host->away_ms >= CARRIER_LOST_MS;
-    if (host->lost && !was_lost) {
-        end_outgoing(host);
-        links_stream_close(&host->incoming);
-        host->sent = host->size = 0;
-        flows_reset(&c->flows, host->slice, write_device, c);
-    } else if (was_lost && !host->lost) {
-        flows_probe(&c->flows, host->slice, enqueue, host);
-        flush(host);
-    } else if (!lives && !host->lost) {
-        due_at(c, host->away_ms + CARRIER_LOST_MS);
-    }
-    if (lives && host->has_replicas && host->incoming.stream == NULL && c->device != NULL &&
+    cut_if_replaced(c, host, member);
+    judge_absence(c, host, lives(member), now_ms);
+    if (lives(member) && host->has_replicas && carrier_has_device(c) &&
         member->meta.software >= SOFTWARE_ADDRESSES) {
-        if (now_ms >= host->retry_ms) {
-            ask(host, member, now_ms);
-        }
-        due_at(c, host->retry_ms);
+        connect_to(c, host, member, now_ms);
     }
     return served != host->serves || was_lost != host->lost;
 }
 
-bool carrier_tick(struct carrier *c, int64_t now_ms)
+bool carrier_tick(struct carrier *c, bool complete, int64_t now_ms)
 {
     bool changed = false;
 
     c->due_ms = INT64_MAX;
-    for (struct peer_host *host = c->hosts; host != NULL && !c->stopped; host = host->next) {
-        changed = watch(host, now_ms) || changed;
+    if (c->process == NULL) {
+        return false;
+    }
+    c->routes_sent = c->routes_sent && complete == c->complete;
+    c->complete = complete;
+    carrier_process_tick(c->process, now_ms);
+    if (carrier_process_is_outdated(c->process) && can_reconnect(c, now_ms)) {
+        carrier_process_end(c->process);
+        (void)prepare(c, now_ms);
+    }
+    if (carrier_process_is_idle(c->process)) {
+        (void)prepare(c, now_ms);
+    }
+    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
+        changed = watch(c, host, now_ms) || changed;
     }
     return changed;
 }
 
 int64_t carrier_deadline(const struct carrier *c)
 {
-    return c->due_ms;
+    const int64_t process_ms =
+        c->process != NULL ? carrier_process_deadline(c->process) : INT64_MAX;
+
+    return process_ms < c->due_ms ? process_ms : c->due_ms;
 }
 
 void carrier_learn(struct carrier *c)
 {
+    const struct owners *owners = c->config.owners;
+
+    c->routes_sent = false;
     for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
         host->has_replicas = false;
     }
-    for (size_t i = 0; i < c->owners->count && c->node->links != NULL; i++) {
-        const uint32_t slice = vmid_tag(c->owners->list[i].vm.id);
-        if (slice != c->node->tag) {
+    for (size_t i = 0; i < owners->count && c->process != NULL; i++) {
+        const uint32_t slice = vmid_tag(owners->list[i].vm.id);
+        if (slice != c->config.node->tag) {
             find_or_add(c, slice)->has_replicas = true;
         }
     }
@@ -368,66 +430,64 @@ bool carrier_is_lost(const struct carrier *c, uint32_t tag)
     return host == NULL || host->lost;
 }
 
-/* --- its life --- */
-
-static void on_device_gone(struct ends *ends)
+bool carrier_is_linked(const struct carrier *c, uint32_t tag)
 {
-    free(FLY_CONTAINER(ends, struct device, ends));
+    const struct peer_host *host = find(c, tag);
+
+    return host != NULL && host->link == CARRIER_LINKED;
 }
+
+/* --- its life --- */
 
 bool carrier_has_device(const struct carrier *c)
 {
-    return c->device != NULL;
+    return c->process != NULL && carrier_process_has_device(c->process);
 }
 
 void carrier_take_device(struct carrier *c, int fd)
 {
-    if (c->device != NULL) {
-        end_close(&c->device->end);
-        ends_leave(&c->device->ends);
-        c->device = NULL;
-    }
-    if (fd >= 0 && c->stopped) {
+    if (c->process != NULL) {
+        carrier_process_take_device(c->process, fd);
+    } else {
         (void)close(fd);
-    } else if (fd >= 0) {
-        struct device *d = calloc(1, sizeof *d);
-        FLY_CHECK(d != NULL);
-        d->ends = (struct ends){.loop = c->node->loop, .gone = on_device_gone};
-        d->end = (struct end){.of = &d->ends, .ready = on_device, .fd = -1};
-        d->carrier = c;
-        c->device = d;
-        end_open(&d->end, fd);
-        end_wait(&d->end, UV_READABLE);
     }
 }
 
-struct carrier *carrier_create(const struct tunnels_config *node, const struct owners *owners)
+struct carrier *carrier_create(const struct carrier_config *config)
 {
-    struct carrier *c = calloc(1, sizeof *c);
+    struct carrier *c = malloc(sizeof *c);
+    const struct carrier_process_config process = {
+        config->node->loop, config->directory, config->node->tag, on_reported, on_ended, c};
 
     FLY_CHECK(c != NULL);
-    c->node = node;
-    c->owners = owners;
-    c->due_ms = INT64_MAX;
+    *c = (struct carrier){.config = *config, .due_ms = INT64_MAX};
+    c->process = config->node->links != NULL ? carrier_process_create(&process) : NULL;
     return c;
 }
 
-void carrier_stop(struct carrier *c)
+void carrier_stop(struct carrier *c, bool for_good)
 {
-    c->stopped = true;
+    bool linked = false;
+
     c->due_ms = INT64_MAX;
-    carrier_take_device(c, -1);
-    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
-        end_outgoing(host);
-        links_stream_close(&host->incoming);
+    if (c->process == NULL) {
+        return;
     }
+    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
+        linked = linked || host->link == CARRIER_LINKED;
+        end_streams(host);
+    }
+    if (for_good || (!linked && carrier_process_is_idle(c->process))) {
+        carrier_process_end(c->process);
+    }
+    carrier_process_destroy(c->process);
+    c->process = NULL;
 }
 
 void carrier_destroy(struct carrier *c)
 {
     for (struct peer_host *host = c->hosts, *next = NULL; host != NULL; host = next) {
         next = host->next;
-        free(host->queue);
         free(host);
     }
     free(c);

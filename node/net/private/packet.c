@@ -85,6 +85,11 @@ void packet_put_prefix(uint8_t out[static PACKET_PREFIX_SIZE], size_t frame_size
     put(out, PACKET_PREFIX_SIZE, (uint32_t)frame_size);
 }
 
+size_t packet_get_prefix(const uint8_t prefix[static PACKET_PREFIX_SIZE])
+{
+    return get(prefix, PACKET_PREFIX_SIZE);
+}
+
 /* Whether the reader has `wanted` bytes now. */
 static bool fill(struct packet_reader *r, struct fly_bytes *in, size_t wanted)
 {
@@ -106,7 +111,7 @@ enum packet_result packet_read(struct packet_reader *r, struct fly_bytes *in,
     if (!fill(r, in, PACKET_PREFIX_SIZE)) {
         return PACKET_MORE;
     }
-    const size_t size = get(r->buffer, PACKET_PREFIX_SIZE);
+    const size_t size = packet_get_prefix(r->buffer);
     if (size > PACKET_FRAME_MAX) {
         return PACKET_BROKEN;
     }

@@ -1,8 +1,8 @@
 /*
- * packet - the IP packets that nodes carry between hosts. Sources: RFC 791, RFC 9293. Pure.
+ * packet - the IP packets that are carried between hosts. Sources: RFC 791, RFC 9293. Pure.
  *
- * A stream of Slice.Dial carries them back to back, each as its size (4 bytes, big-endian) and a
- * frame. A frame is what the router's device gives: a struct virtio_net_hdr, then an IPv4 packet.
+ * A connection between two hosts has them back to back, each as its size (4 bytes, big-endian) and
+ * a frame. A frame is what the router's device gives: a struct virtio_net_hdr, then an IPv4 packet.
  */
 #ifndef FLY_NODE_NET_PRIVATE_PACKET_H
 #define FLY_NODE_NET_PRIVATE_PACKET_H
@@ -50,5 +50,6 @@ enum packet_result { PACKET_FRAME, PACKET_MORE, PACKET_BROKEN };
 enum packet_result packet_read(struct packet_reader *r, struct fly_bytes *in,
                                struct fly_bytes *frame);
 void packet_put_prefix(uint8_t out[static PACKET_PREFIX_SIZE], size_t frame_size);
+size_t packet_get_prefix(const uint8_t prefix[static PACKET_PREFIX_SIZE]);
 
 #endif

@@ -9,6 +9,7 @@
 #include "node/net/private/overlap.h"
 #include "node/net/private/router_plan.h"
 #include "node/net/tunnel/where.h"
+#include "node/runtime/keeper/net/proxy_path.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -19,6 +20,7 @@ enum {
     REFRESH_MS = 10000,
     BUSY_MS = 50,
     FAILED_MS = 1000,
+    PROBE_MS = 250,
     REFUSALS_MAX = 3, /* of plans in a row, before deploys fail */
     VMS_PER_MS = 200, /* a large table is examined less often */
     /* After its start, a node waits this long for the VMs of hosts that may be down, and for the
@@ -43,7 +45,7 @@ struct private_network {
     bool unsent;
     int64_t send_ms; /* not before, while `unsent`; otherwise the next refresh */
     bool asking;
-    bool device_is_old; /* it carries packets until the next agent, whose router may be another */
+    bool device_is_old; /* it is from before this agent, whose router may be another */
     uint8_t *plan;      /* as it was sent last; NULL: the agent may not have it */
     size_t plan_size;
     struct fly_error fault;
@@ -53,6 +55,7 @@ struct private_network {
     struct private_set sent;   /* this host's replicas in `plan` */
     struct private_set routed; /* those in the last plan that the agent accepted */
 
+    struct proxy_access proxy;
     struct host_network facts; /* without the fault */
     int64_t overlap_ms;        /* when to look again */
 };
@@ -63,7 +66,11 @@ struct private_network *private_network_create(const struct private_network_conf
 
     FLY_CHECK(p != NULL);
     p->config = *config;
-    p->carrier = carrier_create(&p->config.node, &p->owners);
+    p->carrier = carrier_create(&(struct carrier_config){.node = &p->config.node,
+                                                         .owners = &p->owners,
+                                                         .directory = config->directory,
+                                                         .accepts = config->accepts});
+    p->device_is_old = true;
     p->began_ms = fly_clock_boot_ms();
     p->stale = true;
     p->active = config->nat;
@@ -88,14 +95,17 @@ static bool has_vm_on(const struct names *names, const char *name, uint32_t slic
     return vm != NULL;
 }
 
-static bool knows_all_hosts(const struct tunnel_view *view, uint32_t tag)
+/* A host whose carrier is connected is up, although its node may be restarting too. */
+static bool knows_all_hosts(const struct private_network *p, const struct tunnel_view *view,
+                            int64_t age_ms)
 {
     const Fly__V1__App *app = NULL;
 
     for (size_t i = 0; (app = view->app_at(view->user, i)) != NULL; i++) {
         for (size_t k = 0; app->n_addresses > 0 && k < app->n_slots; k++) {
             const Fly__V1__AppSlot *slot = app->slots[k];
-            if (slot->slice != tag && app_slot_in(slot, SLOTS_RUNNING) &&
+            if (slot->slice != p->config.node.tag && app_slot_in(slot, SLOTS_RUNNING) &&
+                (age_ms < ABSENT_HOSTS_MS || carrier_is_linked(p->carrier, slot->slice)) &&
                 !has_vm_on(view->names, app->name, slot->slice)) {
                 return false;
             }
@@ -109,9 +119,8 @@ static bool is_complete(const struct private_network *p, const struct tunnel_vie
 {
     const int64_t age_ms = now_ms - p->began_ms;
 
-    return p->complete || age_ms >= LISTS_MS ||
-           (registry_complete(p->config.node.registry) &&
-            (age_ms >= ABSENT_HOSTS_MS || knows_all_hosts(view, p->config.node.tag)));
+    return age_ms >= LISTS_MS ||
+           (registry_complete(p->config.node.registry) && knows_all_hosts(p, view, age_ms));
 }
 
 static bool is_lost(const void *carrier, uint32_t tag)
@@ -149,20 +158,21 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
     const struct router_view v = {view, &p->owners, p->config.node.tag, is_lost, p->carrier};
     Fly__V1__NetworkPlan *plan = router_plan_make(&v);
     const bool refresh = !p->unsent;
+    const bool lacks_device = p->config.node.links != NULL && !carrier_has_device(p->carrier);
     struct fly_error error;
 
-    p->complete = is_complete(p, view, now_ms);
     plan->partial = !p->complete;
     plan->nat = p->config.nat;
-    plan->wants_device = p->config.node.links != NULL && !carrier_has_device(p->carrier);
+    proxy_access_ask(&p->proxy, plan);
+    /* The agent gives no second device of one router. */
+    plan->wants_device =
+        lacks_device || (p->config.node.links != NULL && (p->device_is_old || refresh));
     const size_t size = fly__v1__network_plan__get_packed_size(plan);
     uint8_t *packed = malloc(size + 1);
     FLY_CHECK(packed != NULL);
     (void)fly__v1__network_plan__pack(plan, packed);
     p->unsent = false;
-    p->send_ms = now_ms + (plan->partial        ? 2 * BUSY_MS
-                           : plan->wants_device ? FAILED_MS
-                                                : REFRESH_MS);
+    p->send_ms = now_ms + (plan->partial ? 2 * BUSY_MS : lacks_device ? FAILED_MS : REFRESH_MS);
     note_callers(plan, &p->sent);
     fly__v1__network_plan__free_unpacked(plan, NULL);
     const bool same = p->plan != NULL && size == p->plan_size && memcmp(packed, p->plan, size) == 0;
@@ -181,14 +191,19 @@ static void send_plan(struct private_network *p, const struct tunnel_view *view,
     }
 }
 
-static void take_report(struct host_network *facts, struct fly_bytes packed)
+static void take_report(struct private_network *p, struct fly_bytes packed)
 {
+    struct host_network *facts = &p->facts;
     Fly__V1__NetworkReport *report =
         fly__v1__network_report__unpack(NULL, packed.size, packed.data);
     const struct host_network before = *facts;
 
     if (report == NULL) {
         return;
+    }
+    proxy_access_take(&p->proxy, report);
+    if (p->proxy.checking && p->send_ms > fly_clock_boot_ms() + PROBE_MS) {
+        p->send_ms = fly_clock_boot_ms() + PROBE_MS;
     }
     facts->nat = report->nat;
     (void)fly_copy_string(facts->nat_obstacle, sizeof facts->nat_obstacle, report->obstacle);
@@ -212,12 +227,8 @@ void private_network_told(struct private_network *p, const struct agent_told *to
         p->obstacle_changed = p->obstacle_changed || p->refusals >= REFUSALS_MAX;
         p->failures = p->refusals = 0;
         p->routed = p->sent;
-        take_report(&p->facts, told->bytes);
-        if (p->device_is_old) {
-            p->device_is_old = false;
-            carrier_take_device(p->carrier, -1);
-            forget_plan(p, 0);
-        }
+        take_report(p, told->bytes);
+        p->device_is_old = false;
     } else if (!p->stopped) {
         fail(p, &told->error);
     }
@@ -257,11 +268,15 @@ bool private_network_tick(struct private_network *p, int64_t now_ms)
     p->apps_version = apps_version;
     p->names_version = names_version(view.names);
     const bool outranked = p->stale && now_ms >= p->update_ms && update_owners(p, &view, now_ms);
-    if (carrier_tick(p->carrier, now_ms)) {
+    p->complete = p->complete || (!p->stale && is_complete(p, &view, now_ms));
+    if (carrier_tick(p->carrier, p->complete, now_ms)) {
         mark_unsent(p);
     }
     if (p->active && !p->stale && !p->asking && now_ms >= p->send_ms) {
         send_plan(p, &view, now_ms);
+    }
+    if (!p->active && !p->stale && registry_complete(p->config.node.registry)) {
+        proxy_access_rest(&p->proxy);
     }
     const bool changed = outranked || p->obstacle_changed;
     p->obstacle_changed = false;
@@ -306,13 +321,32 @@ void private_network_take_device(struct private_network *p, int fd)
     }
 }
 
-void private_network_serve(struct private_network *p, struct rpc_call *call)
+void private_network_take_socket(struct private_network *p, int fd)
 {
     if (p != NULL) {
-        carrier_serve(p->carrier, call);
+        carrier_take_socket(p->carrier, fd);
+    } else {
+        (void)close(fd);
+    }
+}
+
+void private_network_serve(struct private_network *p, struct rpc_call *call, struct fly_bytes key)
+{
+    if (p != NULL) {
+        carrier_serve(p->carrier, call, key);
     } else {
         rpc_call_reply(call, NULL);
     }
+}
+
+const struct proxy_access *private_network_add_proxy(struct private_network *p, const char *bind)
+{
+    if (p == NULL) {
+        return NULL;
+    }
+    p->proxy = (struct proxy_access){
+        .tag = p->config.node.tag, .web_caller = proxy_path_web_caller(bind), .wanted = true};
+    return &p->proxy;
 }
 
 bool private_network_outranks(const struct private_network *p, uint64_t vm)
@@ -351,11 +385,11 @@ void private_network_describe(struct private_network *p, struct host_network *ou
     (void)fly_copy_string(out->fault, sizeof out->fault, fault != NULL ? fault : "");
 }
 
-void private_network_stop(struct private_network *p)
+void private_network_stop(struct private_network *p, bool for_good)
 {
     if (p != NULL) {
         p->stopped = true;
-        carrier_stop(p->carrier);
+        carrier_stop(p->carrier, for_good);
     }
 }
 

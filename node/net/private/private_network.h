@@ -1,12 +1,14 @@
 /*
  * private_network - the node's part in the network of routed replicas (decision 0045). It keeps the
- * agent's plan for the router current, and carries packets between hosts. Shell; the loop's thread.
+ * agent's plan for the router current, and directs the carrier between hosts. Shell; the loop's
+ * thread.
  *
  * Every function accepts NULL, which is the network of a node that runs no programs.
  */
 #ifndef FLY_NODE_NET_PRIVATE_PRIVATE_NETWORK_H
 #define FLY_NODE_NET_PRIVATE_PRIVATE_NETWORK_H
 
+#include "node/net/proxy/proxy_access.h"
 #include "node/net/tunnel/tunnel.h"
 #include "node/runtime/agent/agent.h"
 #include "proto/model/host_facts.h"
@@ -16,14 +18,18 @@ struct private_network;
 struct private_network_config {
     struct tunnels_config node; /* its `ring` must lead to private_network_move */
     bool nat;                   /* the setting `outbound` */
+    int directory;              /* the state directory; borrowed */
+    /* False for a revoked node. */
+    bool (*accepts)(void *user, const struct node_id *id);
     uint64_t (*apps_version)(void *user);
     /* Sends AGENT_NETWORK, whose answer goes to private_network_told. False: not now. */
     bool (*ask)(void *user, struct fly_bytes plan);
 };
 
 struct private_network *private_network_create(const struct private_network_config *config);
-/* Its handles close in the loop's next turns. */
-void private_network_stop(struct private_network *p);
+/* The carrier goes on for the next node, unless `for_good`. Handles close in the loop's next turns.
+ */
+void private_network_stop(struct private_network *p, bool for_good);
 /* After those turns. */
 void private_network_destroy(struct private_network *p);
 
@@ -38,8 +44,14 @@ void private_network_told(struct private_network *p, const struct agent_told *to
 void private_network_again(struct private_network *p);
 /* Takes over the descriptor of AGENT_PACKETS. */
 void private_network_take_device(struct private_network *p, int fd);
-/* Takes over a Slice.Dial that asks for packets. */
-void private_network_serve(struct private_network *p, struct rpc_call *call);
+/* Takes over a socket that has sent CARRIER_MARKER. */
+void private_network_take_socket(struct private_network *p, int fd);
+/* Takes over a Slice.Dial about packets, with the key that it offers. */
+void private_network_serve(struct private_network *p, struct rpc_call *call, struct fly_bytes key);
+
+/* This node has an HAProxy, and its host ports listen at `bind`. The result lasts as long as the
+ * network. */
+const struct proxy_access *private_network_add_proxy(struct private_network *p, const char *bind);
 
 /* Whether an older replica has the VM's address. */
 bool private_network_outranks(const struct private_network *p, uint64_t vm);

@@ -31,6 +31,7 @@ struct domain_proxy *domain_proxy_create(const struct haproxy_config *config, in
     FLY_CHECK(d != NULL && pthread_mutex_init(&d->mutex, NULL) == 0);
     d->config = config;
     d->targets.config = config;
+    d->tls_targets.config = config;
     d->wake = wake;
     d->routes = calloc(1, sizeof *d->routes);
     FLY_CHECK(d->routes != NULL);
@@ -42,6 +43,8 @@ void domain_proxy_destroy(struct domain_proxy *d)
     free_routes(d->next);
     free_routes(d->routes);
     proxy_targets_clear(&d->targets);
+    proxy_targets_clear(&d->tls_targets);
+    free(d->sticky_map);
     free(d->served);
     free(d->loaded);
     free(d->map);
@@ -128,6 +131,15 @@ static void describe_ports(const struct domain_proxy *d, struct domain_proxy_sta
     }
 }
 
+static bool leads_to_name(const struct domain_route *route)
+{
+    if (route->tls_target[0] != '\0') {
+        return route->passes_http;
+    }
+    return route->path_count == 0 || (strcmp(route->paths[0].path, "/") == 0 &&
+                                      strcmp(route->paths[0].backend, route->app) == 0);
+}
+
 void domain_proxy_publish(struct domain_proxy *d)
 {
     struct served_route *served = calloc(d->routes->count + 1, sizeof *served);
@@ -138,8 +150,10 @@ void domain_proxy_publish(struct domain_proxy *d)
     for (size_t i = 0; i < d->routes->count; i++) {
         const struct domain_route *route = &d->routes->routes[i];
         const struct loaded_certificate *loaded = domain_proxy_loaded(d, route->name);
-        const bool https = route->certificate != 0;
-        if ((https && (loaded == NULL || loaded->id != route->certificate)) ||
+        const bool passes_tls = route->tls_target[0] != '\0';
+        const bool https = route->certificate != 0 || passes_tls;
+        if ((route->certificate != 0 && (loaded == NULL || loaded->id != route->certificate)) ||
+            (passes_tls && !d->passes_tls) ||
             (route->dashboard && d->config->dashboard.port == 0)) {
             continue;
         }
@@ -149,8 +163,7 @@ void domain_proxy_publish(struct domain_proxy *d)
         memcpy(s->owner, route->owner, sizeof s->owner);
         memcpy(s->name, route->name, sizeof s->name);
         s->https = https;
-        s->is_name = route->path_count == 0 || (strcmp(route->paths[0].path, "/") == 0 &&
-                                                strcmp(route->paths[0].backend, route->app) == 0);
+        s->is_name = leads_to_name(route);
         s->is_address =
             s->is_name && !domain_is_wildcard(route->name) && (https || !route->wants_https);
         s->claimed_ms = route->claimed_ms;
@@ -182,6 +195,11 @@ void domain_proxy_want(struct domain_proxy *d, struct domain_routes *routes)
 struct proxy_targets *domain_proxy_targets(struct domain_proxy *d)
 {
     return d != NULL ? &d->targets : NULL;
+}
+
+struct proxy_targets *domain_proxy_tls_targets(struct domain_proxy *d)
+{
+    return d != NULL ? &d->tls_targets : NULL;
 }
 
 bool domain_proxy_has_settled(struct domain_proxy *d, uint64_t version)

@@ -1,10 +1,12 @@
 /*
  * domain_proxy - what HAProxy needs for the domains of apps: their routes and certificates, the
- * HTTPS listener, answers to HTTP-01 challenges, and the rules for a trusted proxy in front.
+ * HTTPS listener, answers to HTTP-01 challenges, and the rules for a trusted proxy in front. It
+ * also keeps the map of sticky sessions (sticky.h) up to date.
  *
  * The loop hands over the routes, and HAProxy's thread applies them (domain_proxy_hooks.h). Routes
  * and certificates change through the runtime socket. HAProxy reloads only when it must open or
- * close the HTTPS port, and for the first and the last domain. Shell.
+ * close the HTTPS port, for the first and the last domain or TLS passthrough, and for the first
+ * sticky app. Shell.
  */
 #ifndef FLY_NODE_NET_PROXY_DOMAIN_PROXY_H
 #define FLY_NODE_NET_PROXY_DOMAIN_PROXY_H
@@ -15,12 +17,18 @@
 #include "node/net/proxy/targets.h"
 #include "proto/model/placement.h"
 
+/* In the proxy's directory. The node listens there for the connections of TLS passthrough. */
+#define DOMAIN_PASSTHROUGH_SOCKET "passthrough.sock"
+
 struct domain_proxy;
 
 struct domain_path {
     char path[ROUTE_PATH_MAX + 1];
     char backend[FLY_NAME_SIZE]; /* the app's name, or a proxy_target's; "": it redirects */
     char redirect[ROUTE_REDIRECT_MAX + 1];
+    size_t prefix_size; /* the program gets no such bytes of the path */
+    /* Not "": the entry stands for this path below the route, which needs no password. */
+    char exempt[ROUTE_PATH_MAX + 1];
     bool has_password;
     uint8_t salt[ROUTE_SALT_SIZE];
     uint8_t password_hash[ROUTE_HASH_SIZE];
@@ -40,6 +48,9 @@ struct domain_route {
     bool dashboard;
     struct domain_path *paths; /* none: "/" leads to the app's name */
     size_t path_count;
+    /* With TLS passthrough, which has no paths: */
+    char tls_target[FLY_NAME_SIZE]; /* one of domain_proxy_tls_targets; otherwise "" */
+    bool passes_http;               /* plain HTTP leads to the app's name, and is not redirected */
 };
 
 /* All of it is from malloc. */
@@ -55,6 +66,8 @@ struct domain_routes {
 void domain_proxy_want(struct domain_proxy *d, struct domain_routes *routes);
 /* The targets that the routes name. NULL if `d` is NULL. */
 struct proxy_targets *domain_proxy_targets(struct domain_proxy *d);
+/* The targets of TLS passthrough, which have no backend. NULL if `d` is NULL. */
+struct proxy_targets *domain_proxy_tls_targets(struct domain_proxy *d);
 /* Whether HAProxy has this version of the routes, or is in a state in which it will not soon. */
 bool domain_proxy_has_settled(struct domain_proxy *d, uint64_t version);
 /* Whether HAProxy serves the route, with its certificate if it has one. */

@@ -12,6 +12,7 @@
 
 #include "node/net/proxy/certificate.h"
 #include "node/net/proxy/domain_proxy_parts.h"
+#include "node/net/proxy/sticky.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
@@ -143,6 +144,16 @@ static bool wants_default_https(const struct domain_proxy *d)
     return wanted && d->config->settings->names_tls[0] == '\0';
 }
 
+static bool wants_passthrough(const struct domain_proxy *d)
+{
+    bool wanted = false;
+
+    for (size_t i = 0; i < d->routes->count; i++) {
+        wanted = wanted || d->routes->routes[i].tls_target[0] != '\0';
+    }
+    return wanted && d->https.port != 0;
+}
+
 /* On the address that also has port 80. */
 static struct config_address default_https(const struct haproxy_config *config, uint16_t port)
 {
@@ -190,7 +201,7 @@ bool domain_proxy_needs_reload(struct domain_proxy *d)
 {
     domain_proxy_take(d);
     if (d->diverged || d->has_map != (d->routes->count > 0) ||
-        d->https_wanted != wants_default_https(d)) {
+        d->https_wanted != wants_default_https(d) || d->passes_tls != wants_passthrough(d)) {
         return true;
     }
     if (d->https_error != EADDRINUSE) {
@@ -216,6 +227,13 @@ static bool write_trusted(const char *setting, int dir)
     return finish(file);
 }
 
+static bool write_sticky_map(struct domain_proxy *d, int dir, const struct plan *plan)
+{
+    free(d->sticky_map);
+    d->sticky_map = sticky_is_wanted(plan) ? sticky_map(plan) : NULL;
+    return d->sticky_map == NULL || write_file(dir, STICKY_MAP, d->sticky_map);
+}
+
 enum fly_status domain_proxy_write(struct domain_proxy *d, int dir, const struct plan *plan,
                                    const struct haproxy_listeners *listeners,
                                    struct fly_error *error)
@@ -225,11 +243,12 @@ enum fly_status domain_proxy_write(struct domain_proxy *d, int dir, const struct
     d->http_port = listeners->lan_port != 0 ? listeners->lan_port : d->config->names.address.port;
     d->http_error = listeners->http_error;
     d->has_map = d->routes->count > 0;
+    d->passes_tls = wants_passthrough(d);
     d->diverged = false;
     const bool written = write_certificates(d, dir);
     free(d->map);
     d->map = domain_proxy_map(d, plan);
-    if (!written || !write_file(dir, DOMAIN_MAP, d->map) ||
+    if (!written || !write_file(dir, DOMAIN_MAP, d->map) || !write_sticky_map(d, dir, plan) ||
         !write_trusted(d->config->settings->trusted_proxies, dir)) {
         return fly_error_set(error, FLY_INTERNAL, "%s/names: %s", d->config->dir, strerror(errno));
     }

@@ -20,6 +20,8 @@ void domain_proxy_enter(struct domain_proxy *d, enum haproxy_state state);
 enum fly_status domain_proxy_write(struct domain_proxy *d, int dir, const struct plan *plan,
                                    const struct haproxy_listeners *listeners,
                                    struct fly_error *error);
+/* Before the frontend `names`: the sections for TLS passthrough. */
+void domain_proxy_put_sections(const struct domain_proxy *d, uint32_t connections_max, FILE *file);
 /* In the frontend `names`: the HTTPS listener, and the rules that read a trusted proxy's headers.
  */
 void domain_proxy_put_first(const struct domain_proxy *d, FILE *file);
@@ -27,6 +29,9 @@ void domain_proxy_put_first(const struct domain_proxy *d, FILE *file);
 void domain_proxy_put_last(const struct domain_proxy *d, FILE *file);
 /* The part of those rules that sets txn.pool for a domain. */
 void domain_proxy_put_routes(const struct domain_proxy *d, FILE *file);
+/* In the defaults of the backends that have replicas, and in each of these backends. */
+void domain_proxy_put_backend_defaults(const struct domain_proxy *d, FILE *file);
+void domain_proxy_put_backend(const struct domain_proxy *d, FILE *file);
 
 bool domain_proxy_needs_reload(struct domain_proxy *d);
 /* Brings the running HAProxy up to date. Call it before and after the plan's steps, so that no

@@ -5,9 +5,14 @@
  * wildcard, or `LABEL/NODE` for a first label that no wildcard matches.
  *
  * A domain with routes has the backend `nobody`, and two more fields: its name, and "paths" if it
- * has a route below "/". Each route then has the value `PATH:BACKEND:DEPTH:TLS:SALT:HASH:REDIRECT`
- * under two keys. For example.org/a/B, the strict key is `B/a/Sexample.org`, and the loose key is
- * `b/a/Lexample.org`.
+ * has a route below "/". Each route then has this value under two keys:
+ *
+ *   PATH:BACKEND:DEPTH:TLS:SALT:HASH:EXEMPT:PREFIX:PREFIX-DEPTH:REDIRECT
+ *
+ * For example.org/a/B, the strict key is `B/a/Sexample.org`, and the loose key is
+ * `b/a/Lexample.org`. An exempt path has keys of its own, with its route's value but no password.
+ *
+ * A domain with TLS passthrough leaves those two fields empty, and has its target in a sixth.
  *
  * txn.host is in lower case, so a visitor cannot send any of the keys with a capital letter.
  */
@@ -77,19 +82,23 @@ static void put_path(FILE *out, const struct plan *plan, const struct domain_rou
     char salt[sodium_base64_ENCODED_LEN(ROUTE_SALT_SIZE, sodium_base64_VARIANT_ORIGINAL)] = "";
     char hash[2 * ROUTE_HASH_SIZE + 1] = "";
     const bool needs_tls = route->wants_https && (path->has_password || route->dashboard);
-    const unsigned depth = route_path_depth(path->path);
+    const bool is_exempt = path->exempt[0] != '\0';
+    const char *key = is_exempt ? path->exempt : path->path;
+    char prefix[ROUTE_PATH_MAX + 1];
 
-    if (path->has_password) {
+    (void)snprintf(prefix, sizeof prefix, "%.*s", (int)path->prefix_size, key);
+    if (path->has_password && !is_exempt) {
         (void)sodium_bin2base64(salt, sizeof salt, path->salt, sizeof path->salt,
                                 sodium_base64_VARIANT_ORIGINAL);
         (void)sodium_bin2hex(hash, sizeof hash, path->password_hash, sizeof path->password_hash);
     }
-    for (int loose = 0; loose <= (depth > 0); loose++) {
-        put_key(out, route->name, path->path, loose != 0);
+    for (int loose = 0; loose <= (route_path_depth(key) > 0); loose++) {
+        put_key(out, route->name, key, loose != 0);
         (void)fprintf(out, "%s:", path->path);
         put_backend(out, plan, path->backend, route->owner);
-        (void)fprintf(out, ":%u:%s:%s:%s:%s\n", depth, needs_tls ? "tls" : "", salt, hash,
-                      path->redirect);
+        (void)fprintf(out, ":%u:%s:%s:%s:%s:%s:%u:%s\n", route_path_depth(path->path),
+                      needs_tls ? "tls" : "", salt, hash, is_exempt ? "exempt" : "", prefix,
+                      route_path_depth(prefix), path->redirect);
     }
 }
 
@@ -115,6 +124,12 @@ static void put_domain(FILE *out, const struct domain_proxy *d, const struct pla
 
     (void)fprintf(out, "%s%s ", domain_base(claims->name),
                   domain_is_wildcard(claims->name) ? "/ANY" : "");
+    if (claims->tls_target[0] != '\0') {
+        put_backend(out, plan, claims->passes_http ? claims->app : "", claims->owner);
+        (void)fprintf(out, ":%s::::%s\n", claims->passes_http ? "http" : "https",
+                      claims->tls_target);
+        return;
+    }
     put_backend(out, plan, is_plain ? claims->app : "", claims->owner);
     (void)fprintf(out, ":%s:%s", https ? "https" : "http", claims->thumbprint);
     if (is_plain) {

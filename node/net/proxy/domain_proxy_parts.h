@@ -9,6 +9,7 @@
 #include "node/net/proxy/domain_proxy_hooks.h"
 
 #define DOMAIN_MAP "domains.map"
+#define DOMAIN_TRUSTED "{ src -f trusted }"
 #define DOMAIN_LIST "certificates.list"
 #define DOMAIN_DIRECTORY "certificates"
 
@@ -35,7 +36,8 @@ struct served_route {
 struct domain_proxy {
     const struct haproxy_config *config;
     int wake;
-    struct proxy_targets targets; /* the loop's */
+    struct proxy_targets targets; /* these two are the loop's */
+    struct proxy_targets tls_targets;
 
     pthread_mutex_t mutex; /* for this group */
     struct domain_routes *next;
@@ -49,9 +51,11 @@ struct domain_proxy {
     struct domain_routes *routes;
     struct loaded_certificate *loaded; /* ordered by name */
     size_t loaded_count;
-    char *map;     /* the text that HAProxy has */
-    bool has_map;  /* its configuration has the rules for domains */
-    bool diverged; /* a command failed, so only a reload gives a known state */
+    char *map;        /* the text that HAProxy has */
+    bool has_map;     /* its configuration has the rules for domains */
+    bool diverged;    /* a command failed, so only a reload gives a known state */
+    bool passes_tls;  /* its configuration has the sections for TLS passthrough */
+    char *sticky_map; /* NULL: its configuration has no rules for sticky sessions */
     bool https_wanted;
     struct config_address https; /* port 0: none */
     int https_error;             /* the errno of port 443 */
@@ -72,6 +76,10 @@ const struct loaded_certificate *domain_proxy_loaded(const struct domain_proxy *
 
 /* domain_proxy_file.c */
 void domain_proxy_path(const char *name, char out[static DOMAIN_PATH_SIZE]);
+
+/* domain_proxy_tls.c */
+/* The HTTPS listener of the frontend `names`. */
+void domain_proxy_put_https(const struct domain_proxy *d, FILE *file);
 
 /* domain_proxy_map.c */
 /* Whether this is the first claim to its name. */

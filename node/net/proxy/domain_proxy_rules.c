@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "node/net/proxy/domain_proxy_parts.h"
+#include "node/net/proxy/sticky.h"
 
 enum { TRUSTED_HOPS = 4, WRONG_PASSWORDS_MAX = 30 /* in a minute */ };
 
-#define TRUSTED "{ src -f trusted }"
 #define HAS_DOMAIN "{ var(txn.domain) -m found }"
 
 /* Every edge can answer a challenge, because the answer is the token and the account's thumbprint
@@ -45,6 +45,21 @@ static const char ambiguity_rules[] =
     AMBIGUOUS " { path -m sub %00 }\n"
     AMBIGUOUS HAS("loose") " !{ var(txn.route),strcmp(txn.loose) eq 0 }\n";
 
+/* Below an exempt path, a request needs no password, so nothing in it may lead a program out of
+ * that path: no dots after a slash, no escape that is left after decoding twice, no character that
+ * URL parsers drop, no overlong UTF-8, and no header that replaces the path. */
+static const char exempt_rules[] =
+    SET "(txn.exempt) bool(1) if { " ROUTE(7) " -m len 1: }\n"
+    AMBIGUOUS HAS("exempt")
+    " { var(txn.plain) -m sub /.. %25 %2e %2f %5c \\t \\r \\n \\xc0 \\xc1 }\n"
+    "  http-request del-header x-original-url if" HAS("exempt") "\n"
+    "  http-request del-header x-rewrite-url if" HAS("exempt") "\n";
+
+/* A browser may reuse another domain's connection, if that certificate has this name too. */
+static const char passthrough_rules[] =
+    REFUSE(421, "This domain needs a connection of its own.")
+    " if { ssl_fc } { var(txn.domain),field(6,:) -m len 1: }\n";
+
 /* A domain that awaits its certificate must not ask for a password. Wrong passwords are counted for
  * each visitor and password. A visitor with IPv6 owns a whole /64. */
 static const char password_rules[] =
@@ -68,15 +83,26 @@ static const char login_rules[] =
     REFUSE(401, "This address needs a password.")
     " hdr www-authenticate 'Basic realm=\"%[" ROUTE(1) "]\", charset=\"UTF-8\"' if" HAS("wrong") "\n"
     "  http-request del-header authorization if" HAS("salt") "\n"
-    SET "(txn.to) var(txn.route),field(7,:,0) if { " ROUTE(7) " -m len 1: }\n";
+    SET "(txn.to) var(txn.route),field(10,:,0) if { " ROUTE(10) " -m len 1: }\n";
 
-/* Follows the rules that set txn.rest. Browsers would keep a permanent redirect for ever. */
+/* Follows the rules that set txn.rest. A page at a stripped prefix needs the final slash for its
+ * relative links. Browsers would keep a permanent redirect for ever. */
 static const char redirect_rules[] =
     SET "(txn.to) var(txn.to),rtrim(/),concat(/,txn.rest) if { var(txn.rest) -m len 1: }\n"
+    SET "(txn.path) path if" HAS("key") "\n"
+    SET "(txn.to) path,concat(/) if" HAS("key") " { " ROUTE(8) ",strcmp(txn.path) eq 0 } METH_GET"
+    " !{ req.hdr(upgrade) -m found }\n"
     SET "(txn.query) query if" HAS("to") "\n"
     SET "(txn.to) var(txn.to),concat(?,txn.query) if" HAS("query") "\n"
     "  http-request return status 308 hdr location %[var(txn.to)] hdr cache-control max-age=3600 "
     "if" HAS("to") "\n";
+
+static const char prefix_rules[] =
+    SET "(txn.prefix) " ROUTE(8) " if { " ROUTE(8) " -m len 1: }\n"
+    "  http-request set-header x-forwarded-prefix %[var(txn.prefix)] if" HAS("prefix") "\n";
+
+static const char strip_rule[] =
+    "  http-request set-path /%%[path,field(%d,/,0)] if" HAS("prefix") " { " ROUTE(9) " -m str %d }\n";
 /* clang-format on */
 
 /* Sets txn.route to the route whose path the request's path begins with, byte for byte. A look-up
@@ -118,6 +144,7 @@ static void put_route_guards(FILE *file)
 {
     put_loose_search(file);
     (void)fputs(ambiguity_rules, file);
+    (void)fputs(exempt_rules, file);
     (void)fputs(password_rules, file);
     (void)fprintf(file, attempts_rule, WRONG_PASSWORDS_MAX);
     (void)fputs(login_rules, file);
@@ -132,26 +159,23 @@ static void put_route_guards(FILE *file)
 void domain_proxy_put_first(const struct domain_proxy *d, FILE *file)
 {
     const struct node_config *settings = d->config->settings;
-    char address[CONFIG_ADDRESS_TEXT_SIZE];
 
-    if (d->https.port != 0) {
-        config_address_format(d->https.host, d->https.port, address);
-        (void)fprintf(file, "  bind %s ssl crt-list " DOMAIN_LIST " alpn h2,http/1.1\n", address);
-    }
+    domain_proxy_put_https(d, file);
     if (settings->trusted_proxies[0] == '\0') {
         return;
     }
     if (strcmp(settings->proxy_protocol, "on") == 0) { /* the proxy may not even read the headers */
-        (void)fputs("  tcp-request connection expect-proxy layer4 if " TRUSTED "\n", file);
+        (void)fputs("  tcp-request connection expect-proxy layer4 if " DOMAIN_TRUSTED "\n", file);
         return;
     }
-    (void)fputs("  http-request set-var(txn.secure) bool(1) if " TRUSTED
+    (void)fputs("  http-request set-var(txn.secure) bool(1) if " DOMAIN_TRUSTED
                 " { req.hdr(x-forwarded-proto,-1) -m str -i https }\n",
                 file);
     /* Each proxy appends its client, so the last address that is not trusted is the visitor's. */
     for (int hop = 1; hop <= TRUSTED_HOPS; hop++) {
         (void)fprintf(
-            file, "  http-request set-src req.hdr_ip(x-forwarded-for,-%d) if " TRUSTED "\n", hop);
+            file, "  http-request set-src req.hdr_ip(x-forwarded-for,-%d) if " DOMAIN_TRUSTED "\n",
+            hop);
     }
 }
 
@@ -191,8 +215,35 @@ void domain_proxy_put_last(const struct domain_proxy *d, FILE *file)
     domain_proxy_put_routes(d, file);
     if (d->has_map && d->https.port != 0) {
         put_redirects(d, file);
+        (void)fputs(passthrough_rules, file);
     }
     if (d->has_map) {
         put_route_guards(file);
+    }
+}
+
+/* Only the last hop strips a prefix, because every frontend finds the route by the whole path. */
+static void put_stripping(FILE *file)
+{
+    (void)fputs(prefix_rules, file);
+    for (int depth = 1; depth <= ROUTE_DEPTH_MAX; depth++) {
+        (void)fprintf(file, strip_rule, depth + 2, depth);
+    }
+}
+
+void domain_proxy_put_backend_defaults(const struct domain_proxy *d, FILE *file)
+{
+    if (d->has_map) {
+        put_stripping(file);
+    }
+    if (d->sticky_map != NULL) {
+        sticky_put_rules(file);
+    }
+}
+
+void domain_proxy_put_backend(const struct domain_proxy *d, FILE *file)
+{
+    if (d->sticky_map != NULL) {
+        sticky_put_choice(file);
     }
 }

@@ -8,11 +8,12 @@
 
 #include "node/net/proxy/certificate.h"
 #include "node/net/proxy/domain_proxy_parts.h"
+#include "node/net/proxy/sticky.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
 /* A command and its payload must fit in one of HAProxy's buffers. */
-enum { COMMAND_SIZE = DOMAIN_PEM_SIZE + 1024, MAP_PART_SIZE = 12 << 10 };
+enum { COMMAND_SIZE = DOMAIN_PEM_SIZE + 1024 };
 
 enum outcome { DONE, REFUSED, SILENT };
 
@@ -117,27 +118,15 @@ static struct loaded_certificate *load_all(struct domain_proxy *d, struct exchan
     return all;
 }
 
-/* Requests see either the old map or the new one. */
-static bool send_map(struct exchange *x, const char *map)
+/* Takes `wanted` over. `*present` is the text that HAProxy has. */
+static void update_map(struct domain_proxy *d, int dir, const char *name, char **present,
+                       char *wanted)
 {
-    static const char created[] = "New version created: ";
-
-    if (SEND(x, created, "prepare map " DOMAIN_MAP "\n") != DONE) {
-        return false;
+    if (strcmp(wanted, *present) != 0 && !haproxy_replace_map(dir, name, wanted)) {
+        d->diverged = true;
     }
-    const unsigned long version =
-        strtoul(strstr(x->answer, created) + sizeof created - 1, NULL, 10);
-    for (size_t left = strlen(map); left > 0;) {
-        const char *end = memrchr(map, '\n', left < MAP_PART_SIZE ? left : MAP_PART_SIZE);
-        const size_t size = (size_t)(end + 1 - map);
-        if (SEND(x, NULL, "add map @%lu " DOMAIN_MAP " <<\n%.*s\n", version, (int)size, map) !=
-            DONE) {
-            return false;
-        }
-        map += size;
-        left -= size;
-    }
-    return SEND(x, NULL, "commit map @%lu " DOMAIN_MAP "\n", version) == DONE;
+    free(*present);
+    *present = wanted;
 }
 
 void domain_proxy_tell(struct domain_proxy *d, int dir, const struct plan *plan)
@@ -154,12 +143,7 @@ void domain_proxy_tell(struct domain_proxy *d, int dir, const struct plan *plan)
     if (d->has_map) {
         d->loaded = load_all(d, &x, &count);
         d->loaded_count = count;
-        char *map = domain_proxy_map(d, plan);
-        if (strcmp(map, d->map) != 0 && !send_map(&x, map)) {
-            d->diverged = true;
-        }
-        free(d->map);
-        d->map = map;
+        update_map(d, dir, DOMAIN_MAP, &d->map, domain_proxy_map(d, plan));
         for (size_t i = 0; i < before_count; i++) {
             if (before[i].id != 0 && domain_proxy_loaded(d, before[i].name) == NULL) {
                 unload(d, &x, before[i].name);
@@ -167,6 +151,11 @@ void domain_proxy_tell(struct domain_proxy *d, int dir, const struct plan *plan)
         }
         free(before);
         explicit_bzero(&x, sizeof x);
+    }
+    if (d->sticky_map != NULL) {
+        update_map(d, dir, STICKY_MAP, &d->sticky_map, sticky_map(plan));
+    } else if (sticky_is_wanted(plan)) {
+        d->diverged = true; /* only a reload adds the rules */
     }
     if (reloads || d->diverged) {
         domain_proxy_wake(d);

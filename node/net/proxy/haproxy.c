@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "node/net/proxy/domain_proxy_hooks.h"
-#include "node/net/proxy/haproxy_parts.h"
+#include "node/net/proxy/haproxy_thread.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -28,41 +28,6 @@ enum {
     GOOD_MS = 60000,  /* pauses begin anew */
     COUNT_EVERY_MS = 10000,
     BACKENDS_MIN = 1024, /* then four times as many with each reload */
-};
-
-struct haproxy {
-    struct haproxy_config config;
-    int dir;
-    int wake;
-    pthread_t thread;
-    atomic_int state;
-    atomic_ushort hosts_port;
-    atomic_ushort lan_port;
-    atomic_int http_error;
-    atomic_bool full;
-    struct traffic_log traffic;
-    struct blocked_set blocked;
-
-    pthread_mutex_t mutex;            /* guards this block */
-    uint64_t served[PLAN_COPIES_MAX]; /* VMs that it asks */
-    uint32_t served_count;
-    struct plan_copy *wanted;
-    uint32_t wanted_count;
-    bool news;
-    bool ending;
-
-    /* the thread's */
-    struct plan *plan;
-    struct haproxy_process process;
-    struct haproxy_retired retired;
-    struct haproxy_layout layout;
-    struct silent_hosts silent;
-    bool begun; /* something was wanted */
-    bool ready;
-    int64_t since_ms; /* it was started */
-    int64_t start_ms; /* not before */
-    int64_t pause_ms;
-    int64_t count_ms; /* when the counters are read next */
 };
 
 _Static_assert(PLAN_NAMES_MAX == BACKENDS_MIN * 4 * 4, "the backends grow to exactly the limit");
@@ -80,9 +45,16 @@ static bool take_wanted(struct haproxy *h)
     uint32_t count = h->wanted_count;
     bool ending = h->ending;
     bool news = h->news;
+    char *replicas = h->wanted_replicas;
+    h->wanted_replicas = NULL;
     h->wanted = NULL;
     h->news = false;
     (void)pthread_mutex_unlock(&h->mutex);
+    if (replicas != NULL) {
+        h->has_replicas = h->has_replicas && strcmp(replicas, h->layout.replicas) == 0;
+        free(h->layout.replicas);
+        h->layout.replicas = replicas;
+    }
     if (news) {
         plan_want(h->plan, wanted, count);
         h->begun = true;
@@ -171,6 +143,8 @@ static void start(struct haproxy *h, int64_t now_ms)
         return;
     }
     plan_begin(h->plan);
+    h->layout.takes_over = old != 0;
+    h->has_replicas = h->layout.replicas != NULL;
     (void)snprintf(h->layout.socket, sizeof h->layout.socket, "%lld.sock", (long long)now_ms);
     while (h->layout.backends < h->plan->backend_count) {
         h->layout.backends *= 4;
@@ -262,7 +236,8 @@ static void publish(struct haproxy *h)
     (void)pthread_mutex_lock(&h->mutex);
     h->served_count = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (entries[i].told == PLAN_SERVES && h->plan->backends[entries[i].backend].mapped) {
+        if (entries[i].told == PLAN_SERVES && h->plan->backends[entries[i].backend].mapped &&
+            !proxy_target_has_name(entries[i].copy.name)) {
             h->served[h->served_count++] = entries[i].copy.vm;
         }
     }
@@ -317,6 +292,9 @@ static int64_t step(struct haproxy *h)
         return now_ms;
     }
     haproxy_trim_log(h->dir);
+    if (h->layout.replicas != NULL && !h->has_replicas) {
+        h->has_replicas = haproxy_tell_hosts(h->dir, &h->layout);
+    }
     domain_proxy_tell(h->layout.domains, h->dir, h->plan);
     int64_t due_ms = tell(h);
     domain_proxy_tell(h->layout.domains, h->dir, h->plan);
@@ -346,77 +324,7 @@ static void *run(void *user)
     return NULL;
 }
 
-/* --- the loop's side --- */
-
-static void ring(struct haproxy *h)
-{
-    const uint64_t one = 1;
-
-    (void)!write(h->wake, &one, sizeof one);
-}
-
-void haproxy_want(struct haproxy *h, struct plan_copy *copies, uint32_t count)
-{
-    (void)pthread_mutex_lock(&h->mutex);
-    free(h->wanted);
-    h->wanted = copies;
-    h->wanted_count = count;
-    h->news = true;
-    (void)pthread_mutex_unlock(&h->mutex);
-    ring(h);
-}
-
-enum haproxy_state haproxy_state(const struct haproxy *h)
-{
-    return (enum haproxy_state)atomic_load(&h->state);
-}
-
-struct domain_proxy *haproxy_domains(const struct haproxy *h)
-{
-    return h->config.names.on ? h->layout.domains : NULL;
-}
-
-bool haproxy_serves(struct haproxy *h, uint64_t vm)
-{
-    bool serves = false;
-
-    (void)pthread_mutex_lock(&h->mutex);
-    for (uint32_t i = 0; i < h->served_count && !serves; i++) {
-        serves = h->served[i] == vm;
-    }
-    (void)pthread_mutex_unlock(&h->mutex);
-    return serves;
-}
-
-struct traffic_log *haproxy_traffic(struct haproxy *h)
-{
-    return &h->traffic;
-}
-
-struct blocked_set *haproxy_blocked(struct haproxy *h)
-{
-    return &h->blocked;
-}
-
-uint16_t haproxy_hosts_port(const struct haproxy *h)
-{
-    return atomic_load(&h->hosts_port);
-}
-
-uint16_t haproxy_lan_port(const struct haproxy *h)
-{
-    return atomic_load(&h->lan_port);
-}
-
-bool haproxy_is_full(const struct haproxy *h)
-{
-    return atomic_load(&h->full);
-}
-
-int haproxy_http_error(const struct haproxy *h)
-{
-    return atomic_load(&h->http_error);
-}
+/* --- its life --- */
 
 static void drop(struct haproxy *h)
 {
@@ -431,6 +339,8 @@ static void drop(struct haproxy *h)
     domain_proxy_destroy(h->layout.domains);
     free(h->wanted);
     traffic_log_fini(&h->traffic);
+    free(h->wanted_replicas);
+    free(h->layout.replicas);
     blocked_fini(&h->blocked);
     free(h->plan);
     free(h);
@@ -476,7 +386,7 @@ void haproxy_destroy(struct haproxy *h, bool for_good)
     (void)pthread_mutex_lock(&h->mutex);
     h->ending = true;
     (void)pthread_mutex_unlock(&h->mutex);
-    ring(h);
+    haproxy_ring(h);
     (void)pthread_join(h->thread, NULL);
     void (*const release)(struct haproxy_process *) = for_good ? haproxy_end : haproxy_leave;
     release(&h->process);

@@ -58,6 +58,9 @@ void haproxy_destroy(struct haproxy *h, bool for_good);
 /* All copies that there are now, sorted by plan_compare, from malloc: taken over (NULL: none).
  * Before the first call HAProxy is not started: it would serve nothing. */
 void haproxy_want(struct haproxy *h, struct plan_copy *copies, uint32_t count);
+/* The text of HAPROXY_REPLICAS_MAP, from malloc: taken over. Until the first call, the map is that
+ * of the previous node's HAProxy. */
+void haproxy_want_replicas(struct haproxy *h, char *map);
 /* Any thread. */
 enum haproxy_state haproxy_state(const struct haproxy *h);
 /* The port on which it serves HTTP at `lan_host`; 0: none. */

@@ -1,6 +1,6 @@
 /*
- * haproxy_file - what a new HAProxy reads: its configuration with all copies and names of now, the
- * map of names, two pages, and the certificate.
+ * haproxy_file - what a new HAProxy reads: its configuration, two pages, and the certificate.
+ * haproxy_backends.c and haproxy_hosts.c add their sections.
  *
  * Regular expressions are not used: a service without writable and executable memory cannot have
  * them.
@@ -30,6 +30,9 @@ static const char general[] =
     "  tune.http.maxhdr 256\n"
     "  ssl-default-bind-curves X25519:P-256\n"
     "  nbthread %u\n"
+    ".if feature(LUA)\n"
+    "  lua-load-per-thread " HAPROXY_SCRIPT "\n"
+    ".endif\n"
     "defaults all\n"
     "  mode http\n"
     "  balance roundrobin\n"
@@ -50,43 +53,6 @@ static const char general[] =
     "  option redispatch 1\n"
     "backend files from all\n" /* "add server" takes only files that are loaded */
     "  server none 127.0.0.1:1 disabled ssl crt node.pem ca-file ca.pem\n";
-
-/* Follows "frontend hosts" and its addresses. The edge sends its name for the server, which
- * contains the VM's port. If that port refuses the connection, the edge may safely try another
- * replica. It learns this from `undelivered`; an edge before 0.13.0 expects an empty response
- * instead. */
-static const char hosts[] =
-    "  timeout client 1h\n" /* the edge's timeouts decide */
-    "  timeout http-keep-alive 1h\n"
-    "  option idle-close-on-response\n"
-    "  http-request set-var(txn.port) req.hdr(x-flylight-copy),field(2,-),add(0)\n"
-    "  http-request reject unless { var(txn.port) -m int %u:%u }\n"
-    "  http-request set-dst str(%s)\n"
-    "  http-request set-dst-port var(txn.port)\n"
-    "  use_backend here_h2 if { req.hdr(x-flylight-copy) -m end -- -h }\n"
-    "  use_backend here if { req.hdr(x-flylight-copy) -m end -- -r }\n"
-    "  default_backend here_for_old_edges\n"
-    "defaults vms from all\n"
-    "  timeout server 1h\n"
-    "  retries 0\n"
-    "  http-reuse never\n" /* a connection to a VM closes with the edge's connection */
-    "  http-error status 502 content-type text/html file 503.html\n"
-    "  http-error status 504 content-type text/html file 503.html\n"
-    "backend here from vms\n"
-    "  errorfile 503 undelivered.http\n"
-    "  server vm 0.0.0.0:0\n"
-    "backend here_h2 from vms\n"
-    "  errorfile 503 undelivered.http\n"
-    "  server vm 0.0.0.0:0 proto h2\n"
-    "backend here_for_old_edges from vms\n"
-    "  errorfile 503 /dev/null\n"
-    "  server vm 0.0.0.0:0\n";
-
-/* Of the statuses on which HAProxy can retry, 425 says that the request was not processed. */
-static const char undelivered[] = "HTTP/1.1 425 Too Early\r\n"
-                                  "x-flylight-undelivered: 1\r\n"
-                                  "content-length: 0\r\n"
-                                  "connection: close\r\n\r\n";
 
 #define SET_HOST "  http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)\n"
 #define SET_POOL                                                                                   \
@@ -122,6 +88,9 @@ static const char names_rules[] =
     "  http-request set-header x-forwarded-proto %%[ssl_fc,iif(https,http)]\n"
     "  http-request set-header x-forwarded-host %%[req.hdr(host)]\n" SET_POOL;
 
+/* The HAProxy of version 0.14 also passes requests to this name, while it hands over. */
+#define INNER_SOCKET "gzip.sock"
+
 /* Follows the rules for the domains of apps, which may also set txn.pool.
  *
  * If a program closes its connection without a response, HAProxy tells an HTTP/2 client that the
@@ -131,55 +100,23 @@ static const char names_rules[] =
 static const char names_routes[] =
     "  use_backend once if { fc_http_major 2 } !{ method GET HEAD OPTIONS } "
     "{ var(txn.pool) -m found } !{ req.hdr(content-type) -m beg application/grpc } "
-    "{ fe_conn lt %u } { be_conn(once) lt %u }\n"
-    "  use_backend gzip if { req.hdr(accept-encoding) -m beg gzip } { var(txn.pool) -m found } "
-    "!{ req.hdr(upgrade) -m found } !{ req.hdr(content-type) -m beg application/grpc } "
-    "!{ req.hdr(accept) -m beg text/event-stream } { be_conn(gzip) lt %u }\n" USE_POOL
-    "backend nobody from all\n"
+    "{ fe_conn lt %u } { be_conn(once) lt %u }\n" USE_POOL "backend nobody from all\n"
     "  http-request return status 200 content-type text/plain string %s if "
     "{ var(txn.host) -m str " HAPROXY_OWN_NAME " }\n"
     "  http-request return status 404 content-type text/html lf-file 404.html\n";
 
-/* HAProxy 2.6 holds back the end of each part that it compresses, and decides to compress before
- * any response rule runs. So these requests pass a second frontend, which marks responses of
- * unknown length as already encoded. */
-static const char inner_backend[] =
-    "backend %s from all\n"
-    "  timeout server 1h\n"
-    "  compression algo gzip\n"
-    "  compression type text/html text/css text/plain text/javascript application/javascript "
-    "application/json image/svg+xml\n"
-    "  http-response del-header content-encoding if { res.hdr(content-encoding) -m str streamed }\n"
-    "  http-error status 502 content-type text/html file 503.html\n"
-    "  http-error status 503 content-type text/html file 503.html\n"
-    "  http-error status 504 content-type text/html file 503.html\n"
-    "  %s\n"
-    "  server inner unix@gzip.sock pool-max-conn %u pool-purge-delay 1s\n";
+static const char once_backend[] =
+    "backend once from all\n"
+    "  timeout server 1h\n" HAPROXY_ERROR_PAGES "  option http-server-close\n"
+    "  server inner unix@" INNER_SOCKET " pool-max-conn 0\n";
 
 /* It looks the host up again, because the request may come from the HAProxy of an earlier node,
  * whose backends have other numbers. The rules for domains and USE_POOL follow. */
-static const char inner_frontend[] =
-    "frontend gzip_inner from all\n"
-    "  bind unix@gzip.sock mode 600\n"
-    "  timeout client 1h\n"
-    "  timeout http-keep-alive 1h\n"
-    "  option idle-close-on-response\n"
-    "  http-response set-header content-encoding streamed unless "
-    "{ res.hdr(content-length) -m found } || { res.hdr(content-encoding) -m found }\n" SET_HOST
-        SET_POOL;
-
-/* Precedes the backends of the names. */
-static const char copies[] =
-    "defaults copies from all\n"
-    "  timeout connect %dms\n"
-    "  timeout server 1h\n"         /* exports take their time, and streams of events rest */
-    "  retry-on conn-failure 425\n" /* not on an empty response: the request may have crashed it */
-    /* Retrying on 425 copies every request, and only another host's proxy needs it. */
-    "  http-request disable-l7-retry unless { be_name,map(remote.map) -m found }\n"
-    "  http-send-name-header x-flylight-copy\n"
-    "  http-error status 502 content-type text/html file 503.html\n"
-    "  http-error status 503 content-type text/html file 503.html\n"
-    "  http-error status 504 content-type text/html file 503.html\n";
+static const char inner_frontend[] = "frontend inner from all\n"
+                                     "  bind unix@" INNER_SOCKET " mode 600\n"
+                                     "  timeout client 1h\n"
+                                     "  timeout http-keep-alive 1h\n"
+                                     "  option idle-close-on-response\n" SET_HOST SET_POOL;
 
 #define PAGE(title, text)                                                                          \
     "<!doctype html>\n<html lang=\"en\"><meta charset=\"utf-8\">"                                  \
@@ -202,38 +139,9 @@ static const char not_healthy[] =
          "is stopped or did not respond. Run <code>flyrpc status "
          "NAME</code> and <code>flyrpc logs NAME</code> for details.</p>");
 
-static FILE *begin(int dir, const char *name)
-{
-    int fd = openat(dir, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
-
-    if (file == NULL && fd >= 0) {
-        (void)close(fd);
-    }
-    return file;
-}
-
-/* Whether all of it was taken. */
-static bool end(FILE *file)
-{
-    bool written = file != NULL && ferror(file) == 0;
-
-    return file != NULL && fclose(file) == 0 && written;
-}
-
-static bool write_text(int dir, const char *name, const char *text)
-{
-    FILE *file = begin(dir, name);
-
-    if (file != NULL) {
-        (void)fputs(text, file);
-    }
-    return end(file);
-}
-
 static bool write_domains(const struct config_names *names, int dir)
 {
-    FILE *file = begin(dir, "domains");
+    FILE *file = haproxy_begin_file(dir, "domains");
 
     if (file != NULL) {
         (void)fputs("localhost\nlocal\n", file);
@@ -241,14 +149,14 @@ static bool write_domains(const struct config_names *names, int dir)
             (void)fprintf(file, "%s\n", names->domains[i]);
         }
     }
-    return end(file);
+    return haproxy_end_file(file);
 }
 
 /* `setting` is lan-networks. */
 static bool write_lan_map(const char *setting, int dir)
 {
     const char *lists[] = {LAN_RANGES, setting[0] != '\0' ? setting : NULL};
-    FILE *file = begin(dir, "lan.map");
+    FILE *file = haproxy_begin_file(dir, "lan.map");
     char network[CONFIG_ADDRESS_TEXT_SIZE];
     bool fits = false;
 
@@ -257,71 +165,7 @@ static bool write_lan_map(const char *setting, int dir)
             (void)fprintf(file, "%s lan\n", network);
         }
     }
-    return end(file);
-}
-
-static bool write_map(int dir, const struct plan *plan)
-{
-    FILE *file = begin(dir, "names.map");
-
-    for (uint32_t i = 0; i < plan->backend_count && file != NULL; i++) {
-        if (plan->backends[i].mapped) {
-            (void)fprintf(file, "%s b%u\n", plan->backends[i].name, i);
-        }
-    }
-    return end(file);
-}
-
-static bool write_remote_map(int dir, const struct plan *plan)
-{
-    FILE *file = begin(dir, "remote.map");
-    uint32_t count = 0;
-    const struct plan_entry *entries = plan_entries(plan, &count);
-    uint32_t last = PLAN_NAMES_MAX;
-
-    for (uint32_t i = 0; i < count && file != NULL; i++) {
-        if (entries[i].copy.tls_port != 0 && entries[i].backend != last) {
-            last = entries[i].backend;
-            (void)fprintf(file, "b%u 1\n", last);
-        }
-    }
-    return end(file);
-}
-
-static void write_backend(FILE *file, uint32_t number, const struct plan_entry *entries,
-                          uint32_t count)
-{
-    char name[HAPROXY_SERVER_NAME_SIZE];
-    char server[HAPROXY_SERVER_SIZE];
-
-    (void)fprintf(file, "backend b%u from copies\n", number);
-    for (uint32_t i = 0; i < count && entries[i].backend == number; i++) {
-        if (entries[i].told == PLAN_SERVES) {
-            haproxy_server_name(entries[i].server, &entries[i].copy, name);
-            haproxy_server(&entries[i].copy, server);
-            (void)fprintf(file, "  server %s %s\n", name, server);
-        }
-    }
-}
-
-/* After plan_begin, the entries of one backend are adjacent, and exactly those backends are
- * mapped. */
-static void write_backends(FILE *file, const struct plan *plan, uint32_t backends)
-{
-    uint32_t count = 0;
-    const struct plan_entry *entries = plan_entries(plan, &count);
-
-    (void)fprintf(file, copies, HAPROXY_CONNECT_MS);
-    for (uint32_t i = 0; i < count; i++) {
-        if (i == 0 || entries[i].backend != entries[i - 1].backend) {
-            write_backend(file, entries[i].backend, entries + i, count - i);
-        }
-    }
-    for (uint32_t i = 0; i < backends; i++) {
-        if (!plan->backends[i].mapped) {
-            write_backend(file, i, NULL, 0);
-        }
-    }
+    return haproxy_end_file(file);
 }
 
 static void write_bind(FILE *file, const struct config_address *at, const char *more)
@@ -371,7 +215,7 @@ static uint32_t files_max(void)
                : FILES_MAX;
 }
 
-/* Connections that visitors cannot use: HAProxy's own, and those to the frontend gzip_inner. */
+/* Connections that visitors cannot use: HAProxy's own, and those to the inner frontends. */
 static uint32_t spare_connections(void)
 {
     return files_max() < 4096 ? files_max() / 16 : 256;
@@ -394,7 +238,7 @@ static void begin_frontend(FILE *file, const char *name)
 static bool write_configuration(const struct haproxy_config *c, int dir, const struct plan *plan,
                                 const struct haproxy_layout *layout)
 {
-    FILE *file = begin(dir, "haproxy.cfg");
+    FILE *file = haproxy_begin_file(dir, "haproxy.cfg");
 
     if (file == NULL) {
         return false;
@@ -408,9 +252,10 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
             write_bind(file, &layout->hosts.addresses[i],
                        " ssl crt node.pem ca-file ca.pem verify required alpn h2,http/1.1");
         }
-        (void)fprintf(file, hosts, c->vm_port_min, c->vm_port_max, c->vm_host);
+        haproxy_put_hosts(file, c);
     }
     if (c->names.on) {
+        domain_proxy_put_sections(layout->domains, haproxy_connections_max(), file);
         begin_frontend(file, "names");
         for (size_t i = 0; i < layout->listeners.count; i++) {
             write_bind(file, &layout->listeners.addresses[i], "");
@@ -419,15 +264,14 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         (void)fprintf(file, names_rules);
         domain_proxy_put_last(layout->domains, file);
         (void)fprintf(file, names_routes, haproxy_connections_max() / 2,
-                      haproxy_connections_max() / 4, spare_connections() / 2, c->cluster);
-        (void)fprintf(file, inner_backend, "gzip", "http-reuse safe", spare_connections() / 4);
-        (void)fprintf(file, inner_backend, "once", "option http-server-close", 0U);
+                      haproxy_connections_max() / 4, c->cluster);
+        (void)fputs(once_backend, file);
         (void)fputs(inner_frontend, file);
         domain_proxy_put_routes(layout->domains, file);
         (void)fprintf(file, USE_POOL);
-        write_backends(file, plan, layout->backends);
+        haproxy_put_backends(file, plan, layout);
     }
-    return end(file);
+    return haproxy_end_file(file);
 }
 
 /* Certificates with their keys. A person's may have been renewed since the last time. */
@@ -443,9 +287,9 @@ static enum fly_status write_certificates(const struct haproxy_config *c, int di
     if (domain) {
         status = small_file_read_pem(c->domain_cert, SMALL_FILE_GROUP, text, sizeof text, error);
     }
-    if (status == FLY_OK &&
-        !(write_text(dir, "node.pem", own) && write_text(dir, "ca.pem", c->tls->ca) &&
-          write_text(dir, "names.pem", domain ? text : own))) {
+    if (status == FLY_OK && !(haproxy_write_text(dir, "node.pem", own) &&
+                              haproxy_write_text(dir, "ca.pem", c->tls->ca) &&
+                              haproxy_write_text(dir, "names.pem", domain ? text : own))) {
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", c->dir, strerror(errno));
     }
     explicit_bzero(own, sizeof own);
@@ -459,10 +303,11 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
     enum fly_status status = write_certificates(config, dir, error);
 
     if (status == FLY_OK &&
-        !(write_text(dir, "404.html", not_found) && write_text(dir, "503.html", not_healthy) &&
-          write_text(dir, "undelivered.http", undelivered) && write_domains(&config->names, dir) &&
-          write_lan_map(config->settings->lan_networks, dir) && write_map(dir, plan) &&
-          write_remote_map(dir, plan) && write_configuration(config, dir, plan, layout))) {
+        !(haproxy_write_text(dir, "404.html", not_found) &&
+          haproxy_write_text(dir, "503.html", not_healthy) && haproxy_write_hosts(dir, layout) &&
+          write_domains(&config->names, dir) &&
+          write_lan_map(config->settings->lan_networks, dir) && haproxy_write_backends(dir, plan) &&
+          write_configuration(config, dir, plan, layout))) {
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", config->dir, strerror(errno));
     }
     return status;

@@ -1,12 +1,14 @@
 /*
  * haproxy_parts - the insides of haproxy: haproxy.c (the thread), haproxy_run.c (the process),
  * haproxy_address.c (who else listens), haproxy_silent.c (hosts that stop answering),
- * haproxy_check.c (whether it answers), haproxy_listen.c (its addresses), haproxy_file.c (what it
- * begins with) and haproxy_tell.c (its runtime socket).
+ * haproxy_check.c (whether it answers), haproxy_listen.c (its addresses), haproxy_file.c,
+ * haproxy_backends.c and haproxy_hosts.c (what it begins with) and haproxy_tell.c (its runtime
+ * socket).
  */
 #ifndef FLY_NODE_NET_PROXY_HAPROXY_PARTS_H
 #define FLY_NODE_NET_PROXY_HAPROXY_PARTS_H
 
+#include <stdio.h>
 #include <sys/types.h>
 
 #include "node/net/proxy/haproxy.h"
@@ -15,11 +17,15 @@
 /* Under this name every HAProxy of a cluster tells the cluster's id. */
 #define HAPROXY_OWN_NAME "flylight.localhost"
 
-/* A server's name has its number, the VM's port, and "r" for HTTP/1.1 or "h" for HTTP/2. The host
- * of the VM routes by this name. Edges before 0.13.0 have no third field. */
-enum { HAPROXY_SERVER_NAME_SIZE = 24 };
+/* A server's name has its number, a key, and "r" for HTTP/1.1 or "h" for HTTP/2. The host of the
+ * VM routes by the key, which is the host port, or "VM.PORT" for PLAN_HOST_ROUTER. For PLAN_SOCKET
+ * the key is the socket's name. Edges before 0.13.0 have no third field. */
+enum { HAPROXY_SERVER_NAME_SIZE = 40 };
 void haproxy_server_name(uint32_t number, const struct plan_copy *copy,
                          char out[static HAPROXY_SERVER_NAME_SIZE]);
+
+/* Leads from such a key to "ADDRESS:PORT:web" or "ADDRESS:PORT:other" in the router. */
+#define HAPROXY_REPLICAS_MAP "replicas.map"
 
 /* Includes the TLS handshake. The handshakes of a burst share the CPU and finish together, so a
  * short timeout would end and repeat all of them. haproxy_silent.c notices a dead host sooner. */
@@ -67,10 +73,34 @@ struct haproxy_layout {
     struct haproxy_listeners listeners;
     struct haproxy_listeners hosts;
     struct domain_proxy *domains;
+    char *replicas; /* the text of HAPROXY_REPLICAS_MAP; NULL: not known yet */
+    bool takes_over;
 };
 /* Writes all that a new HAProxy reads. */
 enum fly_status haproxy_write(const struct haproxy_config *config, int dir, const struct plan *plan,
                               const struct haproxy_layout *layout, struct fly_error *error);
+/* NULL: errno. */
+FILE *haproxy_begin_file(int dir, const char *name);
+/* Closes the file, which may be NULL. Returns whether all of it was written. */
+bool haproxy_end_file(FILE *file);
+bool haproxy_write_text(int dir, const char *name, const char *text);
+
+#define HAPROXY_SCRIPT "streams.lua"
+#define HAPROXY_NODE_SOCKET "node.sock"
+#define HAPROXY_ERROR_PAGES                                                                        \
+    "  http-error status 502 content-type text/html file 503.html\n"                               \
+    "  http-error status 503 content-type text/html file 503.html\n"                               \
+    "  http-error status 504 content-type text/html file 503.html\n"
+
+/* Each pair writes sections of the configuration, and the files that those sections name. */
+void haproxy_put_backends(FILE *file, const struct plan *plan, const struct haproxy_layout *layout);
+bool haproxy_write_backends(int dir, const struct plan *plan);
+/* Follows "frontend hosts" and its addresses. */
+void haproxy_put_hosts(FILE *file, const struct haproxy_config *config);
+bool haproxy_write_hosts(int dir, const struct haproxy_layout *layout);
+/* Gives the running HAProxy layout->replicas. False: it has not taken the map. */
+bool haproxy_tell_hosts(int dir, const struct haproxy_layout *layout);
+
 /* Whether it serves; from then on its socket is the one that the next two use. */
 bool haproxy_is_ready(int dir, const char *socket);
 /* A node can stop after it starts HAProxy and before haproxy_is_ready renames the socket. This
@@ -98,6 +128,8 @@ int64_t haproxy_check(const struct haproxy_config *config, int dir, enum haproxy
 /* Sends a command to the runtime socket. False: no answer. */
 enum { HAPROXY_ANSWER_SIZE = 8192 };
 bool haproxy_ask(int dir, const char *command, char answer[static HAPROXY_ANSWER_SIZE]);
+/* Requests see either the old map or the new one. False: HAProxy has not done it. */
+bool haproxy_replace_map(int dir, const char *name, const char *text);
 /* False: it has not done it. */
 bool haproxy_tell(int dir, const struct plan_step *step);
 /* Marks a replica as down until its next successful check. `aborts`: also ends its requests. False:

@@ -4,6 +4,7 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +14,10 @@
 #include <unistd.h>
 
 #include "node/net/proxy/haproxy_parts.h"
+#include "node/runtime/keeper/net/proxy_path.h"
 
 enum { ANSWER_S = 2, COMMAND_SIZE = 640, ANSWER_SIZE = HAPROXY_ANSWER_SIZE };
+enum { MAP_PART_SIZE = 12 << 10 }; /* a command and its payload must fit in one buffer */
 
 static const char runtime[] = "edge.sock";
 
@@ -78,6 +81,41 @@ static bool ask(int dir, const char *socket, const char *command, char answer[st
 bool haproxy_ask(int dir, const char *command, char answer[static HAPROXY_ANSWER_SIZE])
 {
     return ask(dir, runtime, command, answer);
+}
+
+static bool ask_for_nothing(int dir, const char *command)
+{
+    char answer[ANSWER_SIZE];
+
+    return ask(dir, runtime, command, answer) && answer[0] != '\0' &&
+           answer[strspn(answer, "\n")] == '\0';
+}
+
+bool haproxy_replace_map(int dir, const char *name, const char *text)
+{
+    static const char created[] = "New version created: ";
+    char command[MAP_PART_SIZE + COMMAND_SIZE];
+    char answer[ANSWER_SIZE];
+
+    (void)snprintf(command, sizeof command, "prepare map %s\n", name);
+    const char *found = ask(dir, runtime, command, answer) ? strstr(answer, created) : NULL;
+    if (found == NULL) {
+        return false;
+    }
+    const unsigned long version = strtoul(found + sizeof created - 1, NULL, 10);
+    for (size_t left = strlen(text); left > 0;) {
+        const char *end = memrchr(text, '\n', left < MAP_PART_SIZE ? left : MAP_PART_SIZE);
+        const size_t size = (size_t)(end + 1 - text);
+        (void)snprintf(command, sizeof command, "add map @%lu %s <<\n%.*s\n", version, name,
+                       (int)size, text);
+        if (!ask_for_nothing(dir, command)) {
+            return false;
+        }
+        text += size;
+        left -= size;
+    }
+    (void)snprintf(command, sizeof command, "commit map @%lu %s\n", version, name);
+    return ask_for_nothing(dir, command);
 }
 
 /* Its socket is there before its other addresses: only an answer says that it has them all. */
@@ -156,7 +194,16 @@ int64_t haproxy_read_checks(int dir, const struct plan *plan, struct blocked_set
 void haproxy_server_name(uint32_t number, const struct plan_copy *copy,
                          char out[static HAPROXY_SERVER_NAME_SIZE])
 {
-    (void)snprintf(out, HAPROXY_SERVER_NAME_SIZE, "c%u-%u-%c", number, copy->port,
+    char key[24];
+
+    if (copy->way == PLAN_SOCKET) {
+        (void)snprintf(key, sizeof key, "%.23s", copy->name);
+    } else if (copy->way == PLAN_HOST_ROUTER) {
+        (void)snprintf(key, sizeof key, "%" PRIx64 ".%u", copy->vm, copy->port);
+    } else {
+        (void)snprintf(key, sizeof key, "%u", copy->port);
+    }
+    (void)snprintf(out, HAPROXY_SERVER_NAME_SIZE, "c%u-%s-%c", number, key,
                    copy->http2 ? 'h' : 'r');
 }
 
@@ -170,10 +217,10 @@ void haproxy_server(const struct plan_copy *c, char out[static HAPROXY_SERVER_SI
     const uint16_t port = c->tls_port != 0 ? c->tls_port : c->port;
     const char *protocol = c->tls_port != 0 ? (c->http2 ? " alpn h2 proto h2" : " alpn http/1.1")
                                             : (c->http2 ? " proto h2" : "");
-    char check[64] = "";
+    char more[64] = "";
 
     if (c->way == PLAN_SOCKET) { /* the node chooses a replica for each connection */
-        (void)snprintf(out, HAPROXY_SERVER_SIZE, "unix@%s pool-max-conn 0", c->name);
+        (void)snprintf(out, HAPROXY_SERVER_SIZE, "unix@" HAPROXY_NODE_SOCKET " pool-max-conn 0");
         return;
     }
     if (c->way == PLAN_LOCAL_TLS) { /* its certificate may be a user's own */
@@ -182,12 +229,15 @@ void haproxy_server(const struct plan_copy *c, char out[static HAPROXY_SERVER_SI
         return;
     }
     if (!c->local) {
-        (void)snprintf(check, sizeof check, " check port %u inter 2s fall 2 rise 1", port);
+        (void)snprintf(more, sizeof more, " check port %u inter 2s fall 2 rise 1", port);
+    } else if (c->way != PLAN_PORT) {
+        (void)snprintf(more, sizeof more, " source %s",
+                       c->way == PLAN_ROUTER_WEB ? PROXY_WEB_SOURCE : PROXY_OTHER_SOURCE);
     }
     /* A check counts as use of the pool, which only three purges in a row without use empty. */
     (void)snprintf(out, HAPROXY_SERVER_SIZE, "%s:%u%s%s pool-max-conn 100 pool-purge-delay %s%s",
                    c->host, port, c->tls_port != 0 ? tls : "", protocol, c->local ? "1s" : "500ms",
-                   check);
+                   more);
 }
 
 /* The entry stays when the backend has no such server any more, which costs only some speed. */
@@ -204,11 +254,23 @@ static bool mark_remote(int dir, uint32_t backend)
     return ask(dir, runtime, command, answer);
 }
 
+/* The server stays until the next reload, and may exist already. */
+static bool add_node_socket(int dir, const char *name)
+{
+    char command[COMMAND_SIZE];
+    char answer[ANSWER_SIZE];
+
+    (void)snprintf(command, sizeof command,
+                   "add server node/%s unix@%s weight 0; set server node/%s state ready\n", name,
+                   name, name);
+    return ask(dir, runtime, command, answer);
+}
+
 bool haproxy_tell(int dir, const struct plan_step *s)
 {
     char command[COMMAND_SIZE];
     char answer[ANSWER_SIZE];
-    char name[48];
+    char name[HAPROXY_SERVER_NAME_SIZE + 16];
     char server[HAPROXY_SERVER_SIZE];
     const char *expected = ""; /* in the answer; most commands answer nothing */
 
@@ -216,7 +278,8 @@ bool haproxy_tell(int dir, const struct plan_step *s)
     (void)snprintf(name, sizeof name, "b%u/%.*s", s->backend, HAPROXY_SERVER_NAME_SIZE, server);
     switch (s->action) {
     case PLAN_ADD:
-        if (s->copy.tls_port != 0 && !mark_remote(dir, s->backend)) {
+        if ((s->copy.tls_port != 0 && !mark_remote(dir, s->backend)) ||
+            (s->copy.way == PLAN_SOCKET && !add_node_socket(dir, s->copy.name))) {
             return false;
         }
         expected = "New server registered";

@@ -13,6 +13,7 @@
 #include "node/cluster/peers/directory.h"
 #include "node/cluster/peers/hosts.h"
 #include "node/net/proxy/haproxy.h"
+#include "node/net/proxy/places.h"
 #include "node/net/proxy/registry.h"
 
 struct ingress;
@@ -25,7 +26,9 @@ struct ingress_config {
     const struct hosts *hosts;
     const char *node; /* its name */
     struct app_source apps;
-    struct lan *lan; /* may be NULL */
+    struct route_source routes;
+    const struct proxy_access *access; /* may be NULL */
+    struct lan *lan;                   /* may be NULL */
     struct haproxy_config haproxy;
 };
 
@@ -46,6 +49,8 @@ struct domain_proxy *ingress_domains(const struct ingress *i);
 const struct proxy_targets *ingress_targets(const struct ingress *i);
 /* As haproxy_hosts_port. */
 uint16_t ingress_hosts_port(const struct ingress *i);
+/* Whether other edges reach all ports there to which routes lead, of all routed replicas. */
+bool ingress_serves_routes(const struct ingress *i);
 /* As haproxy_hosts_problem. */
 const char *ingress_hosts_problem(const struct ingress *i);
 /* As traffic_log_take. */

@@ -37,8 +37,11 @@ enum {
 
 enum plan_way {
     PLAN_PORT,
-    PLAN_SOCKET,    /* the Unix socket that is named like the copy (targets.h) */
-    PLAN_LOCAL_TLS, /* a port of this machine that speaks TLS */
+    PLAN_SOCKET,       /* the Unix socket that is named like the copy (targets.h) */
+    PLAN_LOCAL_TLS,    /* a port of this machine that speaks TLS */
+    PLAN_ROUTER_WEB,   /* a replica's web port, through this host's router (places.h) */
+    PLAN_ROUTER_OTHER, /* another of its ports */
+    PLAN_HOST_ROUTER,  /* any port of a replica, through the HAProxy and the router of its host */
 };
 
 /* A VM that has a port, as the table of names tells it. */
@@ -52,6 +55,7 @@ struct plan_copy {
     bool healthy;      /* else only its name is known */
     bool local;        /* it runs on this node's host */
     bool http2;        /* it expects HTTP/2 without TLS */
+    bool sticky;       /* its visitors return to it (sticky.h) */
     bool suspected;    /* gossip does not consider its host's node alive */
     uint32_t rtt_ms;   /* to that node; 0: unknown */
     enum plan_way way;

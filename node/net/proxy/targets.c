@@ -67,19 +67,42 @@ uint16_t proxy_target_port(const struct proxy_target *target, const Fly__V1__App
     return target_port(app, app_process_by_key(app, vm->process), target->service, target->port);
 }
 
-static bool has_healthy_replica(const struct proxy_target *target, const struct names *names,
-                                const struct app_source *apps)
-{
-    const Fly__V1__App *app = apps->find(*apps->front, target->owner, target->app);
-    struct index_cursor cursor = names_find(names, target->app);
+struct copies {
+    struct plan_copy *items;
+    uint32_t count;
+};
 
-    for (const struct named_vm *vm; (vm = names_next(names, target->app, &cursor)) != NULL;) {
-        if (vm->healthy && vm->state == VM_STARTED && strcmp(vm->subject, target->owner) == 0 &&
-            proxy_target_port(target, app, vm) != 0) {
-            return true;
+static void append(struct copies *all, const struct proxy_target *target, struct plan_copy copy)
+{
+    (void)fly_copy_string(copy.name, sizeof copy.name, target->backend);
+    (void)fly_copy_string(copy.subject, sizeof copy.subject, target->owner);
+    all->items = reallocarray(all->items, all->count + 1, sizeof copy);
+    FLY_CHECK(all->items != NULL);
+    all->items[all->count++] = copy;
+}
+
+/* Returns whether a healthy replica has no place, and so needs the node's socket. */
+static bool add_replicas(struct copies *all, const struct proxy_target *target,
+                         const struct places *p)
+{
+    const Fly__V1__App *app = p->apps->find(*p->apps->front, target->owner, target->app);
+    struct index_cursor cursor = names_find(p->names, target->app);
+    struct plan_copy copy;
+    bool needs_socket = false;
+
+    for (const struct named_vm *vm; (vm = names_next(p->names, target->app, &cursor)) != NULL;) {
+        const uint16_t port =
+            strcmp(vm->subject, target->owner) == 0 ? proxy_target_port(target, app, vm) : 0;
+        if (port == 0) {
+            continue;
+        }
+        if (places_find_port(p, vm, port, &copy)) {
+            append(all, target, copy);
+        } else {
+            needs_socket = needs_socket || copy.healthy;
         }
     }
-    return false;
+    return needs_socket;
 }
 
 static void lead_to_dashboard(const struct haproxy_config *config, struct plan_copy *copy)
@@ -96,29 +119,27 @@ static void lead_to_dashboard(const struct haproxy_config *config, struct plan_c
     copy->healthy = at->port != 0;
 }
 
-struct plan_copy *proxy_targets_extend(const struct proxy_targets *all, const struct names *names,
-                                       const struct app_source *apps, struct plan_copy *copies,
-                                       uint32_t *count)
+struct plan_copy *proxy_targets_extend(const struct proxy_targets *all, const struct places *places,
+                                       struct plan_copy *copies, uint32_t *count)
 {
+    struct copies more = {copies, *count};
+
     if (all == NULL || all->count == 0) {
         return copies;
     }
-    struct plan_copy *more = reallocarray(copies, *count + all->count, sizeof *more);
-    FLY_CHECK(more != NULL);
     for (size_t i = 0; i < all->count; i++) {
         const struct proxy_target *target = &all->items[i];
-        struct plan_copy *copy = &more[(*count)++];
-        *copy = (struct plan_copy){.local = true, .way = PLAN_SOCKET};
-        (void)fly_copy_string(copy->name, sizeof copy->name, target->backend);
-        (void)fly_copy_string(copy->subject, sizeof copy->subject, target->owner);
+        struct plan_copy copy = {.local = true, .way = PLAN_SOCKET};
         if (target->dashboard) {
-            lead_to_dashboard(all->config, copy);
+            lead_to_dashboard(all->config, &copy);
         } else {
-            copy->healthy = has_healthy_replica(target, names, apps);
+            copy.healthy = add_replicas(&more, target, places);
         }
+        append(&more, target, copy);
     }
-    qsort(more, *count, sizeof *more, plan_compare);
-    return more;
+    qsort(more.items, more.count, sizeof *more.items, plan_compare);
+    *count = more.count;
+    return more.items;
 }
 
 struct renaming {

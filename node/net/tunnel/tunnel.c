@@ -165,7 +165,7 @@ void tunnels_ask(struct tunnels *all, int fd)
 
 static void note_client(struct tunnel *t)
 {
-    const union ip_address client = source_of(t->carried);
+    const union ip_address client = t->entry.client;
     const void *address = client.any.sa_family == AF_INET ? (const void *)&client.v4.sin_addr
                                                           : (const void *)&client.v6.sin6_addr;
 
@@ -219,7 +219,8 @@ static void hear_call(struct tunnel *t)
         }
         (void)fly_copy_string(target.subject, sizeof target.subject, first->subject);
         if (first->packets && t->from_peer) {
-            t->all->config.packets(t->all->config.user, t->call);
+            t->all->config.packets(t->all->config.user, t->call,
+                                   (struct fly_bytes){first->bytes.data, first->bytes.len});
             tunnel_finish(t);
         } else if (t->from_peer ||
                    (t->published && where_is_served(&t->all->config, &target, t->port, t->udp))) {

@@ -17,6 +17,7 @@
 #include "fly/v1/apps.pb-c.h"
 #include "node/cluster/peers/links.h"
 #include "node/net/proxy/registry.h"
+#include "node/runtime/keeper/net/source.h"
 #include "node/slice/host.h"
 #include "proto/rpc/server.h"
 
@@ -45,19 +46,20 @@ struct tunnels_config {
     const Fly__V1__App *(*app_at)(void *user, size_t index);
     /* Whether a domain leads to this port of the process with the process_key. May be NULL. */
     bool (*has_route)(void *user, const Fly__V1__App *app, uint32_t key, uint32_t port);
-    /* Takes over a Slice.Dial with which a peer asks for the packets of routed replicas. */
-    void (*packets)(void *user, struct rpc_call *call);
+    /* Takes over a Slice.Dial of a peer about the packets of routed replicas. */
+    void (*packets)(void *user, struct rpc_call *call, struct fly_bytes key);
     void *user;
 };
 
-/* A client of a published port. For TCP the descriptor is the client's socket, and the program sees
- * that socket's peer. For UDP it is a stream socket with frames
+/* A client of a published port. For TCP the descriptor is the client's socket, or the proxy's.
+ * For UDP it is a stream socket with frames
  * (node/runtime/keeper/net/datagram.h). */
 struct tunnel_entry {
     uint64_t vm;
     const char *subject; /* the VM's owner; borrowed during the call */
     uint16_t port;
     bool udp;
+    union ip_address client; /* TCP: what the program sees; a result of source_shown() */
     /* Called once, perhaps at once. On failure it gets the unread descriptor back; otherwise -1. */
     void (*done)(void *user, uint64_t context, int fd, const struct fly_error *error);
     void *user;

@@ -2,7 +2,6 @@
 
 #include <stddef.h>
 
-#include "node/runtime/keeper/net/ethernet.h"
 #include "node/runtime/keeper/requests.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -14,12 +13,24 @@ static bool awaits_routers(struct drain *drain, int64_t elapsed_ms)
     uint64_t accepted = 0;
 
     if (!drain->routed || elapsed_ms >= DRAIN_ROUTED_MS ||
-        !inside_counter(drain->inside, "snmp", "Tcp:", PASSIVE_OPENS_COLUMN, &accepted)) {
+        !inside_counter(drain->ethernet->inside, "snmp", "Tcp:", PASSIVE_OPENS_COLUMN, &accepted)) {
         return false;
     }
     drain->accepted_ms = accepted != drain->accepted ? elapsed_ms : drain->accepted_ms;
     drain->accepted = accepted;
     return elapsed_ms - drain->accepted_ms < DRAIN_ROUTED_QUIET_MS;
+}
+
+static bool has_connections(const struct drain *drain)
+{
+    return drain->relay->count > 0 ||
+           (drain->ethernet->inside->address != 0 && requests_from_proxy(drain->ethernet->inside));
+}
+
+void drain_refuse(struct drain *drain)
+{
+    relay_shut(drain->relay);
+    ethernet_refuse_proxy(drain->ethernet, true);
 }
 
 static void on_poll(struct loop_timer *timer)
@@ -29,15 +40,15 @@ static void on_poll(struct loop_timer *timer)
     const int64_t pause_ms = POLL_MIN_MS + elapsed_ms / 16;
 
     if (elapsed_ms >= DRAIN_ACCEPT_MS) {
-        relay_shut(drain->relay);
+        drain_refuse(drain);
     }
     if (awaits_routers(drain, elapsed_ms) || (drain->unannounced && elapsed_ms < DRAIN_ACCEPT_MS) ||
-        (drain->relay->count > 0 && elapsed_ms < DRAIN_IDLE_MS) ||
-        requests_in_flight(drain->inside, elapsed_ms)) {
+        (elapsed_ms < DRAIN_IDLE_MS && has_connections(drain)) ||
+        requests_in_flight(drain->ethernet->inside, elapsed_ms)) {
         loop_set(drain->relay->loop, timer, pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS);
         return;
     }
-    relay_shut(drain->relay);
+    drain_refuse(drain);
     drain->done(drain);
 }
 
@@ -45,7 +56,7 @@ void drain_start(struct drain *drain, bool unannounced)
 {
     drain->since_ms = fly_clock_boot_ms();
     drain->unannounced = unannounced;
-    drain->routed = ethernet_has_received(drain->inside);
+    drain->routed = ethernet_has_received(drain->ethernet->inside);
     drain->accepted_ms = 0;
     drain->poll.due = on_poll;
     loop_set(drain->relay->loop, &drain->poll, 0);

@@ -5,11 +5,12 @@
 #ifndef FLY_NODE_RUNTIME_KEEPER_DRAIN_H
 #define FLY_NODE_RUNTIME_KEEPER_DRAIN_H
 
+#include "node/runtime/keeper/net/ethernet.h"
 #include "node/runtime/keeper/net/relay.h"
 
 enum {
-    DRAIN_ACCEPT_MS = 1000, /* the host port stays open for edges that learn of the stop late */
-    DRAIN_IDLE_MS = 30000,  /* a quiet connection to the host port may be a paused response */
+    DRAIN_ACCEPT_MS = 1000, /* edges that learn of the stop late can still connect */
+    DRAIN_IDLE_MS = 30000,  /* a quiet connection of the proxy may be a paused response */
     /* Routers learn of the stop late too. A replica that they have reached waits until no
      * connection has arrived for the first time, and at most for the second. */
     DRAIN_ROUTED_QUIET_MS = 250,
@@ -18,7 +19,7 @@ enum {
 
 struct drain {
     struct relay *relay; /* of the host port */
-    const struct inside *inside;
+    struct ethernet *ethernet;
     void (*done)(struct drain *drain);
 
     struct loop_timer poll;
@@ -31,6 +32,8 @@ struct drain {
 
 /* Calls `done` later, once. `unannounced`: edges do not know of the stop yet. */
 void drain_start(struct drain *drain, bool unannounced);
+/* Refuses new connections at the host port and from the proxy, which retries on another replica. */
+void drain_refuse(struct drain *drain);
 /* `done` is not called. Does nothing if no drain is in progress. */
 void drain_cancel(struct drain *drain);
 

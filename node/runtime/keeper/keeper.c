@@ -34,6 +34,7 @@ static void begin(struct keeper *k)
         refuse(k, error.text);
         return;
     }
+    ethernet_refuse_proxy(&k->run.ethernet, false);
     if (k->sleep.phase == SLEEP_WAKING) {
         cgroup_hurry();
         output_say(&k->output, "waking");
@@ -140,6 +141,7 @@ static void obey(struct keeper *k, enum life_step step)
     }
     if (!k->life.alive && k->sleep.phase == SLEEP_AWAKE) {
         relay_finish(&k->relay);
+        drain_refuse(&k->drain);
         k->loop.ended = k->ending;
     }
     if (k->loop.ended) {
@@ -242,7 +244,7 @@ static void on_ending(struct run *run)
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
 
     if (k->sleep.phase == SLEEP_AWAKE) {
-        relay_shut(&k->relay); /* a proxy retries a refused connection on another replica */
+        drain_refuse(&k->drain);
     }
     ctl_ending(&k->ctl);
 }
@@ -354,6 +356,7 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
         children_reap(&k->children);
     } else if (info.ssi_signo == SIGURG) { /* from flyvolume: the drain must end now */
         relay_close(&k->relay);
+        drain_refuse(&k->drain);
         obey(k, life_drained(&k->life, fly_clock_boot_ms()));
     } else {
         on_want(&k->ctl, CTL_END, k->vm.stop_timeout_ms, -1);
@@ -420,7 +423,7 @@ static bool open_parts(struct keeper *k)
     k->relay = (struct relay){.loop = &k->loop, .dial = dial_in, .output = &k->output};
     k->relay.app = vm->app;
     relay_init(&k->relay, files - kept_for_links);
-    k->drain = (struct drain){.relay = &k->relay, .inside = &k->run.inside, .done = on_drained};
+    k->drain = (struct drain){.relay = &k->relay, .ethernet = &k->run.ethernet, .done = on_drained};
     k->links = (struct links){.vm = vm,
                               .inside = &k->run.inside,
                               .output = &k->output,

@@ -11,19 +11,28 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/net/proxy_path.h"
 #include "proto/base/check.h"
 
 /* TCP states as bits. netinet/tcp.h has their numbers, but conflicts with linux/tcp.h. */
-enum { ESTABLISHED = 1 << 1, UNCONNECTED = 1 << 7, CLOSE_WAIT = 1 << 8, LISTENING = 1 << 10 };
+enum {
+    ESTABLISHED = 1 << 1,
+    FIN_WAIT1 = 1 << 4,
+    UNCONNECTED = 1 << 7,
+    CLOSE_WAIT = 1 << 8,
+    LISTENING = 1 << 10
+};
 enum { BUFFER_SIZE = 32768, PORT_COUNT = 65536, EPHEMERAL_MIN = 32768 };
 
 struct survey {
     int fd;
-    bool udp; /* lists UDP sockets instead */
+    bool udp;        /* lists UDP sockets instead */
+    uint32_t states; /* of the connections to list; 0: ESTABLISHED and CLOSE_WAIT */
     int64_t draining_ms;
     uint8_t listens[PORT_COUNT / 8]; /* one bit per port */
     bool in_flight;
     bool connected;
+    bool proxied;
     bool bound;
     bool offered;
     uint16_t port;     /* in network byte order */
@@ -77,11 +86,24 @@ static bool is_from_elsewhere(const struct inet_diag_msg *socket)
            memcmp(socket->id.idiag_src, socket->id.idiag_dst, sizeof socket->id.idiag_src) != 0;
 }
 
+/* For an accepted connection. Those that the keeper relays lead to localhost, or have a mark. */
+static bool is_from_proxy(const struct inet_diag_msg *socket, uint32_t mark)
+{
+    struct in6_addr far;
+
+    memcpy(&far, socket->id.idiag_dst, sizeof far);
+    const bool ipv4 = socket->idiag_family == AF_INET || IN6_IS_ADDR_V4MAPPED(&far);
+    return ipv4 && mark == 0 && is_from_elsewhere(socket) &&
+           place_of(socket->idiag_family, socket->id.idiag_src) != LOCALHOST &&
+           proxy_path_is_caller(ntohl(far.s6_addr32[socket->idiag_family == AF_INET ? 0 : 3]));
+}
+
 static void inspect(struct survey *survey, const uint8_t *data, size_t size)
 {
     struct inet_diag_msg socket;
     struct tcp_info info = {0};
     struct rtattr part;
+    uint32_t mark = 0;
 
     memcpy(&socket, data, sizeof socket);
     const uint16_t port = socket.id.idiag_sport;
@@ -113,8 +135,11 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
         const size_t length = part.rta_len - sizeof part;
         if (part.rta_type == INET_DIAG_INFO) {
             memcpy(&info, data + at + sizeof part, length < sizeof info ? length : sizeof info);
+        } else if (part.rta_type == INET_DIAG_MARK && length == sizeof mark) {
+            memcpy(&mark, data + at + sizeof part, sizeof mark);
         }
     }
+    survey->proxied = survey->proxied || is_from_proxy(&socket, mark);
     const struct connection_activity activity = {
         .received_ms = info.tcpi_data_segs_in > 0 ? (int64_t)info.tcpi_last_data_recv : -1,
         .sent_ms = info.tcpi_data_segs_out > 0 ? (int64_t)info.tcpi_last_data_sent : -1,
@@ -164,8 +189,9 @@ static void take_survey(struct survey *survey, const struct inside *inside)
     list_sockets(survey, AF_INET, survey->udp ? UNCONNECTED : LISTENING);
     list_sockets(survey, AF_INET6, survey->udp ? UNCONNECTED : LISTENING);
     if (!survey->udp) {
-        list_sockets(survey, AF_INET, ESTABLISHED | CLOSE_WAIT);
-        list_sockets(survey, AF_INET6, ESTABLISHED | CLOSE_WAIT);
+        const uint32_t states = survey->states != 0 ? survey->states : ESTABLISHED | CLOSE_WAIT;
+        list_sockets(survey, AF_INET, states);
+        list_sockets(survey, AF_INET6, states);
     }
     (void)close(survey->fd);
 }
@@ -176,6 +202,14 @@ bool requests_in_flight(const struct inside *inside, int64_t draining_ms)
 
     take_survey(&survey, inside);
     return survey.in_flight;
+}
+
+bool requests_from_proxy(const struct inside *inside)
+{
+    struct survey survey = {.states = ESTABLISHED | FIN_WAIT1};
+
+    take_survey(&survey, inside);
+    return survey.proxied;
 }
 
 bool requests_tcp_offered(const struct inside *inside)

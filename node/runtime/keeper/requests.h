@@ -30,6 +30,8 @@ bool requests_in_flight(const struct inside *inside, int64_t draining_ms);
 /* Whether any caller has a connection to the VM, even an idle one. Health checks and the VM's own
  * processes connect from localhost, and are no callers. */
 bool requests_connected(const struct inside *inside);
+/* Whether the proxy has a connection through the router, or has not received all data of one. */
+bool requests_from_proxy(const struct inside *inside);
 /* Whether a program in the VM listens for TCP on more than a loopback address. */
 bool requests_tcp_offered(const struct inside *inside);
 /* Whether one listens for TCP on this port of a loopback address. */

@@ -34,7 +34,7 @@ try {
     await route.fulfill({ response: answer, json: { ...(await answer.json()), cooldown_success_ms: 0, cooldown_failure_ms: 0 } })
   })
   await signIn(one)
-  await one.keyboard.press('3')
+  await one.keyboard.press('7')
   await one.locator('[data-launch]:enabled').waitFor()
   await one.waitForTimeout(1500) // the VM page's chunk has come
 

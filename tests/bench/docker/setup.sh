@@ -92,6 +92,17 @@ END
     await outside "$address" 7480
 }
 
+# Each side has a domain on Flylight: the control leads to the web port, and the other one to a second port.
+add_domains() {
+    local each
+    expect_exit 0 fly domains add near/web:80 control.example.org --no-https
+    expect_exit 0 fly domains add near/web:81 flylight.example.org --no-https
+    for each in control flylight; do
+        wait_for 60 "the domain of $each" at "$laptop" curl -sf -o "$out" --noproxy '*' -H "Host: $each.example.org" \
+            http://10.74.0.1:7480/
+    done
+}
+
 # From Docker's host to the laptop's servers. Each end checks the other's certificate, as nodes do.
 start_proxy_pair() {
     local tls="ssl crt $tmp/pair.pem ca-file $tmp/pair.crt verify required" port near='' far=''
@@ -138,7 +149,7 @@ set_up() {
 
     use_side control
     up near
-    ! chosen name || start_plain_proxy
+    if chosen name || chosen gzip; then start_plain_proxy; fi
     [ "$hosts" -eq 1 ] || start_proxy_pair
     use_side flylight
     [ "$hosts" -eq 1 ] || use_second_host

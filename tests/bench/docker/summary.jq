@@ -12,4 +12,6 @@ def ratio:
 | {summary: $row, unit: .[0].unit, flylight: of("flylight") | rounded, control: of("control") | rounded,
    ratio: $ratio | rounded, lowest: $ratios | min | rounded, highest: $ratios | max | rounded}
 | if $row == "memory" then .target_mb = 1 | .met = (.flylight < 1)
-  else .target = ({redis: 1, connections: 1, unchanged: 1, rebuild: 0.667, start: 4}[$row] // 0.9) | .met = ($ratio >= .target) end
+  else .target = ({name: 0.72, gzip: 0.7, route: 0.95, "hosts-bulk": 0.75, "hosts-redis": 0.95, redis: 1,
+                   connections: 1, unchanged: 1, rebuild: 0.667, start: 4}[$row] // 0.9)
+       | .met = ($ratio >= .target) end

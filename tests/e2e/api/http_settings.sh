@@ -106,6 +106,27 @@ for route in config 'diff?from=7&to=8' logs volumes; do
     http_is 403
 done
 
+step "what the dashboard's forms need"
+dash GET /v1/app-settings
+expect_json '.settings | any(.field == "memory_mb" and .kept) and any(.name == "follow" and .type == "flag")'
+change 400 settings '{"cores":"many"}'
+change 200 settings '{"cores":"shared","memory_mb":"shared","stop_timeout":"1s"}'
+shows config '.processes[0].options["stop-timeout"] == "1s"'
+dash GET "$app"
+expect_json '.processes[0].reserved_millicores == 0'
+admin=$(flyrpc token create --state "$tmp/a/state" --subject root --scope admin)
+FLYRPC_TOKEN=$admin dash PUT /v1/audience --json '{}'
+http_error 400 INVALID_ARGUMENT
+FLYRPC_TOKEN=$admin dash PUT /v1/audience --json '{"automatic_ports":"some"}'
+http_error 400 INVALID_SPEC
+FLYRPC_TOKEN=$admin dash PUT /v1/audience --json '{"automatic_ports":"lan"}'
+dash GET /v1/audience
+expect_json '.automatic_ports == "lan"'
+FLYRPC_TOKEN=$admin dash POST /v1/users/eve/revoke
+http_is 200
+FLYRPC_TOKEN=$eve dash GET "$app"
+http_is 401
+
 step "the code of flyrpc dash --open works once"
 mkdir "$tmp/path"
 # shellcheck disable=SC2016
@@ -115,6 +136,7 @@ PATH=$tmp/path:$PATH expect_exit 0 flyrpc dash --open
 expect_equal "$(cat "$out")" "$dash_url" "the printed address"
 wait_for 30 "the browser" test -e "$tmp/path/xdg-open.url"
 opened=$(cat "$tmp/path/xdg-open.url")
+expect_text "$err" "$opened"
 expect_equal "${opened%=*}" "$dash_url/#code" "the opened address"
 call POST /v1/login --json "{\"code\":\"$(printf '0%.0s' {1..64})\"}"
 http_error 404 NOT_FOUND

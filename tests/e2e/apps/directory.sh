@@ -46,13 +46,23 @@ refuses shop "is missing"
 step "a deploy makes it the app's directory"
 within . 0 deploy shop -e COLOUR=blue
 within shop 0 status --json
-expect_text "$err" "using the app shop, which was deployed from this directory"
+refuse_text "$err" "using the app"
 expect_json '.state == "started" and .app.name == "shop"'
 replica=$(json_get .id)
 within shop 0 scale count 2
 expect_text "$out" "2 of 2 healthy"
 within shop 0 env list
 expect_text "$out" "COLOUR=blue"
+
+within shop 0 exec shop sh -c 'echo "$COLOUR"'
+expect_text "$out" blue
+within . 0 exec -a shop --json echo --json
+expect_text "$out" --json
+within . 64 exec shop web -- ls
+within shop 1 proxy --bind 192.0.2.1
+expect_text "$err" "cannot listen on port"
+within . 0 releases shop
+expect_text "$out" " deploy"
 
 step "the name of an app means the app"
 within . 0 status shop

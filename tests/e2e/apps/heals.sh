@@ -76,7 +76,7 @@ run flyrpc doctor
 expect_text "$out" "flyrpc backup restore --app db --skip-existing"
 refuse_text "$out" "flyrpc start db"
 expect_text "$out" "flyrpc start job"
-expect_text "$out" "flyrpc slice forget"
+expect_text "$out" "flyrpc machines remove b"
 has_event site 'replica created' || fail "the history names no replica: $(cat "$out")"
 ! grep -q 'admin  *replica created' "$out" || fail "a user created the replacement: $(cat "$out")"
 
@@ -106,7 +106,7 @@ use_edges "$scopes" b
 expect_exit 0 flyrpc scale site 3 --detach
 expect_exit 0 flyrpc scale site 4 --detach
 run flyrpc doctor
-refuse_text "$out" "members revoke a"
+refuse_text "$out" "machines remove a"
 host a
 wait_for 60 "four replicas" replicas site 'length == 4 and all(.state == "started")'
 wait_for 30 "the history to say so" has_event site '"scaled to web=2" was superseded'

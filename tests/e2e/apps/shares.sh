@@ -52,6 +52,8 @@ refused scale shop 4
 expect_text "$err" "0.25 cores"
 expect_exit 0 flyrpc machines --json
 expect_json '.[0] | .cores_free == 0 and .state == "free"'
+expect_exit 0 flyrpc machines
+expect_text "$out" " full "
 expect_exit 0 flyrpc run site -- true
 expect_exit 0 flyrpc exec shop -- sh -c 'cd /sys/fs/cgroup; cat cpu.max cpu*/cpu.cfs_quota_us 2>/dev/null; true'
 expect_text "$out" 25000

@@ -83,7 +83,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Domains/List]="read run" [Domains/Change]=run
     [Standby/List]="read run" [Standby/RemoveOld]=run
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
-    [Admin/Members]=read [Admin/Slices]=read
+    [Admin/Members]=read [Admin/Slices]=read [Admin/Leave]=admin [Admin/ClearSlice]=admin
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
     [Admin/RevokeJoinToken]=admin [Admin/Reach]=admin [Keys/List]="read admin" [Keys/Change]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"

@@ -32,9 +32,12 @@ cp -r "$root/tests/e2e/lib/shop" "$tmp/shop"
 echo v1 >"$tmp/shop/version"
 printf '[cron]\nclean = "0 3 * * * true"\n' >"$tmp/shop/flylight.toml"
 expect_exit 0 fly deploy "$tmp/postgres.tar" --name db --volume db:/data --secret "POSTGRES_PASSWORD=$password"
-expect_exit 0 fly deploy "$tmp/redis.tar" --name cache --volume cache:/data:rw -- redis-server --protected-mode no \
-    --appendonly yes --appendfsync always
-expect_exit 0 fly deploy "$tmp/shop" --count 2 --link db:5432 --link cache:6379 --secret "POSTGRES_PASSWORD=$password"
+expect_exit 0 fly machines --json
+machine=$(json_get '.[0].name')
+expect_exit 0 fly deploy "$tmp/redis.tar" --name cache --volume cache:/data:rw --machine "$machine" -- redis-server \
+    --protected-mode no --appendonly yes --appendfsync always
+expect_exit 0 fly deploy "$tmp/shop" --count 2 --link db:5432 --link cache:6379 --secret "POSTGRES_PASSWORD=$password" \
+    --machine "$machine"
 echo v2 >"$tmp/shop/version"
 expect_exit 0 fly deploy "$tmp/shop" --secret API_KEY=fresh
 expect_exit 0 fly domains add shop shop.example.org --no-https
@@ -86,6 +89,9 @@ wait_for 60 "2 hosts" has_hosts 2
 step "one command restores everything"
 expect_exit 0 at 5 env RESTIC_PASSWORD=battery-staple flyrpc backup restore "$repository"
 expect_text <(cat "$out" "$err") "app shop gets the domain shop.example.org again, without a password"
+for app in cache shop; do
+    expect_text <(cat "$out" "$err") "no host is named $machine, so $app/"
+done
 for app in db cache shop; do
     wait_for 120 "$app to run" app_is "$app" '.state == "running" and .app.owner == "ada"'
 done
@@ -109,4 +115,13 @@ expect_json 'any(.status == "pending" and .user == "ada")'
 step "the earlier release is back too"
 expect_exit 0 fly rollback shop
 wait_for 30 "the earlier page" page_is 5 shop.localhost 7480 "v1 fresh"
+
+step "an app whose machine is gone takes other changes, and then another machine"
+expect_exit 0 fly secrets set shop API_KEY=later
+expect_exit 0 fly machines --json
+machine=$(json_get '.[0].name')
+expect_exit 0 fly apps set shop --machine "$machine"
+expect_exit 0 fly ps shop --json
+expect_json 'map(select(.state == "started").machine) == [$machine, $machine, $machine]' --arg machine "$machine"
+wait_for 30 "the page on that machine" page_is 5 shop.localhost 7480 "v1 later"
 echo "$script: $(wc -l <"$tmp/before") orders before the backup, $(wc -l <"$tmp/acknowledged") in all"

@@ -66,7 +66,7 @@ refused "volumes: ['$media:/m']" "unknown setting 'path'"
 step "the service moves to the host that lists its path, and owners are the same inside and outside"
 allow "{\"paths\": [\"$media\", \"/:ro\"]}"
 deploy "user: '1000', volumes: ['$media/films:/films', '$media:/all:ro', '$media/new/dir:/new']"
-says "host2 film 1000" 'echo two >/films/two; echo ${FLY_MACHINE%-*} $(cat /all/films/one) $(stat -c %u /films/one)'
+says "host2 film 1000" 'echo two >/films/two; echo $FLY_MACHINE $(cat /all/films/one) $(stat -c %u /films/one)'
 expect_equal "$(stat -c %u "$media/films/two")" 1000
 [ -d "$media/new/dir" ] || fail "the missing directory was not created"
 says "touch: cannot touch '/all/x': Read-only file system" 'touch /all/x'

@@ -20,6 +20,14 @@ use_edges regions,launch,run,read,destroy,watch home
 export DASH_TOKEN=$FLYRPC_TOKEN
 wait_for 30 "both to be alive" members_are alive home away
 
+# Which warnings doctor has depends on this machine, such as on its firewall.
+is_calm() {
+    flyrpc doctor --json >"$out" 2>"$err" </dev/null && jq -e 'any(.about == "runtimes" and .level == "ok")' "$out" >/dev/null
+}
+wait_for 60 "doctor to find no problem" is_calm
+calm=$(jq -r 'map(select(.level == "warning")) | length |
+    if . == 0 then "Cluster is healthy" else "Cluster has \(.) warning" end' "$out")
+
 now_ms() { date +%s%3N; }
 
 shows() {
@@ -65,7 +73,7 @@ journey() {
         >"$tmp/seen" 2>"$tmp/browser.err" </dev/null &
     page=$!
     since=0
-    wait_for 180 "the first page" shows "Cluster is healthy"
+    wait_for 180 "the first page" shows "$calm"
 
     step "$browser: a VM comes, is unwell, and goes"
     act flyrpc launch --region SIN --memory 100MB --cores 1 --restart no --json -- \
@@ -76,7 +84,7 @@ journey() {
     wait_for 60 "its end" logged "vm.observed vm=$vm state=7"
     seen "$name is down"
     act flyrpc destroy "$vm"
-    seen "Cluster is healthy"
+    seen "$calm"
 
     step "$browser: a node dies, and comes back"
     since=$(now_ms)
@@ -86,7 +94,7 @@ journey() {
     since=$(now_ms)
     start_member away --machines "$tmp/machines.csv"
     wait_for 60 "its return to be known" logged "member node=away state=alive"
-    seen "Cluster is healthy"
+    seen "$calm"
 
     kill -TERM "$page"
     wait "$page" || fail "the browser's part: $(cat "$tmp/browser.err")"

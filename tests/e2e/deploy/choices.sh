@@ -75,6 +75,30 @@ expect_json '.site == "docs"'
 expect_exit 64 flyrpc deploy --plan --document-root ../php
 expect_text "$err" "the document root '../php'"
 
+step "a Dockerfile in lower case is named, and a Compose service builds it"
+enter lower
+write dockerfile 'FROM scratch'
+expect_exit 64 flyrpc deploy --plan
+expect_text "$err" "to build dockerfile, rename it to Dockerfile"
+write Procfile 'worker: sleep 1000'
+plan
+expect_text "$err" "dockerfile:1: this file is ignored: to build it instead"
+write compose.yaml 'services: {web: {build: .}}'
+expect_exit 0 flyrpc deploy --plan -f compose.yaml
+
+step "a script with Windows line ends, and an app that expects its database on localhost"
+enter board
+write Procfile 'worker: ./run'
+write run '#!/bin/sh\r\nsleep 1000\r'
+chmod +x run
+expect_exit 1 flyrpc deploy
+expect_text "$err" "Windows line ends"
+write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexec sleep 1000'
+expect_exit 0 flyrpc deploy
+expect_text "$err" "cannot connect to Redis on localhost:6379"
+expect_text "$err" "flyrpc add redis --to board"
+expect_exit 0 flyrpc apps destroy board
+
 step "a Dockerfile's plan names what it leaves out, and which variables its build gets"
 enter both
 write Dockerfile 'FROM scratch\nARG API\nARG COLOUR\nARG KEY'
@@ -97,8 +121,12 @@ expect_text "$err" 'use `subdirectory = "api"` at the top of flylight.toml'
 ! grep -q -e ' --' "$err" || fail "the push is told of an option"
 ln -s /etc outside
 expect_exit 1 push shop -o subdirectory=outside
-rm outside
+expect_text "$err" "'outside' is a symbolic link that may point outside the repository"
+echo outside >.flylightignore
+expect_exit 1 push shop -o subdirectory=outside
+refuse_text "$err" "is a symbolic link"
 expect_exit 0 push shop -o subdirectory=api
+rm outside .flylightignore
 write index.html other
 expect_exit 0 push shop
 runs shop web
@@ -106,6 +134,12 @@ expect_json '.processes[0].workload.image != null'
 expect_exit 64 flyrpc deploy --name shop
 expect_text "$err" "shop runs the subdirectory api"
 expect_exit 0 flyrpc deploy api --name shop --plan
+
+step "a push of an annotated tag is told how to push its commit"
+git -c user.name=t -c user.email=t@example.com tag -am v1 v1
+expect_exit 1 git push "http://git:$FLYRPC_TOKEN@$dashboard/git/shop.git" v1:refs/heads/main
+expect_text "$err" "'TAG^{commit}:refs/heads/main'"
+expect_exit 0 git push "http://git:$FLYRPC_TOKEN@$dashboard/git/shop.git" 'v1^{commit}:refs/heads/main'
 
 step "a live program stays one, until its file says otherwise"
 write api/compose.yaml "services:\n  cache: {image: '$image'}"

@@ -150,6 +150,25 @@ expect_text "$out" "--build-arg"
 refuse_text "$out" hush
 expect_exit 0 flyrpc apps destroy followed
 
+step "a repository's arguments reach the ONBUILD instructions of a base image and of a stage"
+printf 'FROM golang:1.22\nONBUILD ARG COLOUR=none\nONBUILD RUN echo "$COLOUR" >/args\n' >"$tmp/onbuild"
+expect_exit 0 buildah bud -q --isolation=chroot --format=docker -f "$tmp/onbuild" -t onbuild "$tmp/plain"
+expect_exit 0 buildah push -q --tls-verify=false onbuild docker://127.0.0.1:5000/library/onbuild:1
+cat >"$tmp/cloned/Dockerfile" <<'END'
+FROM onbuild:1 AS first
+ONBUILD ARG SIZE=none
+FROM first
+ARG OWN
+RUN echo "$SIZE $OWN" >>/args
+END
+git -C "$tmp/cloned" -c user.name=a -c user.email=a@example.org commit -q -a -m a
+expect_exit 0 deploy "file://$tmp/cloned" --name triggered --build-arg COLOUR=red --build-arg SIZE=9 --build-arg OWN=hush
+expect_text "$err" "ONBUILD instruction declares the build argument COLOUR"
+refuse_text "$err" "declares the build argument OWN"
+inside triggered 'cat /args'
+expect_equal "$(cat "$out")" $'red\n9 hush' "the arguments"
+expect_exit 0 flyrpc apps destroy triggered
+
 step "the password of a repository's URL stays out of the image, and one in a checkout is reported"
 git config --global "url.file://$tmp/.insteadOf" https://ada:sesame@git.example/
 printf 'FROM golang:1.22\nCOPY .git/config /\n' >"$tmp/cloned/Dockerfile"

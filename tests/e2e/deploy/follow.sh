@@ -92,8 +92,23 @@ expect_exit 0 flyrpc deploy "$tmp/broken" --name detached --port 8080 --detach
 expect_exit 0 flyrpc rpc call --json fly.v1.Deploys/Start \
     "{\"app\":\"docs\",\"git_url\":\"$git_url/missing.git\"}"
 
+step "a client is killed during a rollout that then fails"
+mkdir "$tmp/killed"
+printf 'worker: sleep 1000\nrelease: echo migrating; until [ -e /tmp/end ]; do sleep 0.2; done; exit 5\n' \
+    >"$tmp/killed/Procfile"
+flyrpc deploy "$tmp/killed" >"$tmp/killed.log" 2>&1 </dev/null &
+client=$!
+wait_for 60 "the release command" grep -qx migrating "$tmp/killed.log"
+kill -KILL "$client"
+wait "$client" 2>/dev/null
+expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"killed"}'
+run flyrpc exec "$(jq -r '.status.replicas[0].vm.id' "$out")" -- touch /tmp/end # the VM may end first
+
 step "another user's four apps begin deploys that take very long"
 bob=$(token_for bob)
+push fifth index.html one
+FLYRPC_TOKEN=$bob expect_exit 0 flyrpc deploy --follow main "$git_url/fifth.git" --detach
+FLYRPC_TOKEN=$bob wait_for 60 "the fifth branch" follows fifth ".commit == \"$head\""
 push slow Procfile "worker: sleep 1000"
 for number in 1 2 3 4; do
     FLYRPC_TOKEN=$bob expect_exit 0 flyrpc deploy --follow main "$git_url/slow.git" --name "slow$number" --detach
@@ -101,6 +116,8 @@ done
 push slow Procfile $'worker: sleep 1000\nrelease: sleep 1000'
 bob_is_busy() { FLYRPC_TOKEN=$bob flyrpc apps --json 2>"$err" | jq -e '[.. | objects | .rollout? | values] | length == 4' >/dev/null; }
 wait_for 120 "the slow deploys" bob_is_busy
+push fifth index.html two
+queued=$head
 
 step "a good commit, a broken one, a repository that is away, and a revoked token"
 id=$(flyrpc token inspect "$ci" --json | jq -er .id) || fail "no token id"
@@ -127,6 +144,18 @@ runs docs two
 wait_for 90 "the failed poll" follows away '.failure // "" | test("retrying: cannot read")'
 mv "$tmp/git/hidden.git" "$tmp/git/away.git"
 wait_for 90 "the revocation" follows shared '.paused // "" | test("revoked")'
+
+step "a commit that waits for its user's other deploys is shown, and is deployed when one has ended"
+ada=$FLYRPC_TOKEN
+FLYRPC_TOKEN=$bob
+wait_for 90 "the waiting commit" follows fifth ".waiting_commit == \"$queued\" and .commit != \"$queued\""
+expect_exit 0 flyrpc follow status fifth
+expect_text "$out" "$queued, until another deploy of bob ends"
+FLYRPC_TOKEN=$ada follows fifth '.waiting_commit == null' || fail "another user sees the commit"
+expect_exit 0 flyrpc follow stop slow1
+wait_for 90 "its deploy" follows fifth ".waiting_commit == null and .commit == \"$queued\""
+runs fifth two
+FLYRPC_TOKEN=$ada
 
 step "a clone and a checkout name the content that they lack, unless the app ignores it"
 expect_exit 0 flyrpc deploy "$git_url/shop.git" --plan
@@ -157,6 +186,14 @@ expect_json '.status.app.lastNumber == 2'
 step "the webhook hears of each failure that nobody has watched"
 wait_for 90 "the detached deploy" heard deploy_failed firing detached "release 1 failed"
 wait_for 90 "the deploy through the API" heard deploy_failed firing docs "a deploy failed"
+wait_for 90 "the killed client's deploy" heard deploy_failed firing killed "release 1 failed"
 wait_for 120 "the broken commit" heard branch_failed firing blog "latest commit was not deployed"
-jq -se 'map(select(.event == "deploy_failed")) | length == 2' "$tmp/events" >/dev/null || fail "a watched deploy alerts"
+jq -se 'map(select(.event == "deploy_failed")) | length == 3' "$tmp/events" >/dev/null || fail "a watched deploy alerts"
+
+step "only those who may change an app read why its source failed"
+expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"docs"}'
+expect_text "$out" missing.git
+FLYRPC_TOKEN=$bob expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"docs"}'
+expect_text "$out" "a deploy failed"
+refuse_text "$out" missing.git
 stop_node a

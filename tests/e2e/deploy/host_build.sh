@@ -141,11 +141,12 @@ expect_text "$out" "drops the build argument ONCE"
 prints stack/app 'cat /word' stored
 expect_exit 0 flyrpc apps destroy stack
 
-step "a step has a replica's name server, and a step that cannot open its output is explained"
-printf 'FROM base:1\nRUN cat /etc/resolv.conf\nUSER 1000\nRUN echo text >/dev/stderr\n' >"$tmp/limits/Dockerfile"
-expect_exit 64 deploy "$tmp/limits"
-expect_equal "$(grep ^nameserver "$err")" "nameserver 127.0.0.11" "the name servers of a step"
-expect_text "$err" "only root can open /dev/stdout, /dev/stderr"
+step "a step has a replica's name server, and can open its output as any user"
+printf 'FROM base:1\nRUN cat /etc/resolv.conf\nUSER 1000\nRUN %s\nCMD ["sleep", "1000"]\n' \
+    'cat /etc/resolv.conf >/dev/stderr' >"$tmp/limits/Dockerfile"
+expect_exit 0 deploy "$tmp/limits" --name output --stop-signal KILL
+expect_equal "$(grep ^nameserver "$err" | xargs)" "nameserver 127.0.0.11 nameserver 127.0.0.11" "both steps' name servers"
+expect_exit 0 flyrpc apps destroy output
 
 step "a hung build sees no login and no file of the host, and can be cancelled"
 printf 'FROM base:1\nRUN echo "now" hanging && sleep 1000\n' >"$tmp/limits/Dockerfile"

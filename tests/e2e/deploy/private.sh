@@ -124,6 +124,25 @@ expect_exit 0 flyrpc apps share tools bob
 FLYRPC_TOKEN=$bob pull 422 acme
 expect_text "$out" "flyrpc credentials set"
 
+step "for a client without skopeo, the edge fetches an image with the stored login"
+mkdir "$tmp/bare"
+ln -s "$FLY_BIN/flyrpc" "$tmp/bare"
+bare() { env PATH="$tmp/bare" flyrpc "$@"; }
+head -c 3000000 /dev/urandom >"$tmp/noise"
+expect_exit 0 umoci insert --image "$tmp/tools.tar.oci:latest" --tag 2 "$tmp/noise" /noise
+expect_exit 0 skopeo copy -q --dest-creds "ada:$password" "oci:$tmp/tools.tar.oci:2" "docker://$registry/acme/tools:2"
+expect_exit 0 bare deploy "$registry/acme/tools:2" --name bare --worker
+expect_exit 0 flyrpc cp bare:/noise "$tmp/copied"
+cmp "$tmp/noise" "$tmp/copied" || fail "the layer has changed"
+expect_exit 0 bare apps outdated bare --json
+expect_json '.images[0].state == "current"'
+expect_exit 1 bare deploy "$registry/other/tools:1" --name bare --worker
+expect_text "$err" "store another login"
+FLYRPC_TOKEN=$bob expect_exit 1 bare deploy "$registry/acme/tools:2" --name bobs --worker
+expect_text "$err" "flyrpc credentials set"
+has_no_download() { [ -z "$(find "/proc/${node_pid[a]}/fd" "/proc/${node_pid[b]}/fd" -lname '*flylight-archive*')" ]; }
+wait_for 30 "the edges to drop their copies" has_no_download
+
 step "a project cannot read the worker's descriptors or environment"
 mkdir "$tmp/project"
 # compose STATUS SERVICE-KEYS [TOP-LEVEL-KEYS]

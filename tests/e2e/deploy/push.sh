@@ -84,6 +84,9 @@ runs shop one
 expect_exit 0 flyrpc exec shop -- cat hidden.txt version.txt
 expect_text "$out" "Format:%H"
 
+step "the pushed checkout can be deployed without --name"
+expect_exit 0 flyrpc deploy --plan
+
 step "only a token that may deploy the app is accepted, and Basic opens no other route"
 PASSWORD=wrong refused "Deploy with git" flylight main
 PASSWORD=$(token_for ada read) refused "lacks" flylight main
@@ -235,7 +238,7 @@ for name in eleven twelve; do
 done
 
 step "after a destroy, another user gets the name and nothing else"
-expect_exit 0 flyrpc apps destroy shop --yes
+expect_exit 0 flyrpc apps destroy shop --yes --purge # the trash would hold the name
 FLYRPC_TOKEN=$(token_for eve)
 git init -q -b master "$tmp/other"
 cd "$tmp/other" || fail "no repository"

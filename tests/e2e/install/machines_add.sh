@@ -51,7 +51,16 @@ wait "$squatter" 2>/dev/null
 block 1 "tcp dport 7401 reject with tcp reset"
 expect_exit 1 add root@10.74.0.1 --json
 expect_problem "a firewall blocks 7401/tcp from this computer to Alpha.example.org at 10.74.0.1"
+expect_json '.checks[] | select(.level == "problem").fix | contains("tcp dport { 80, 443, ") and contains("5353, 7400 }")'
 block 1
+
+step "a package that apt cannot install is refused before any change"
+cp -r "$tmp/one" "$tmp/unfit"
+echo "Depends: libc6 (>= 99)" >>"$tmp/one.tree/DEBIAN/control"
+expect_exit 0 dpkg-deb -Znone -b "$tmp/one.tree" "$tmp"/unfit/flylight_*.deb
+seal_release "$tmp/unfit"
+expect_exit 1 add root@10.74.0.1 --release "$tmp/unfit" --json
+expect_json '[.checks[] | select(.level == "problem")] | length == 1 and (.[0].cause | contains("Depends: libc6 (>= 99)"))'
 expect_exit 0 add root@10.74.0.1 --plan --json
 expect_json '.action == "would found"'
 expect_untouched 1
@@ -64,6 +73,15 @@ mkdir "$tmp/site"
 echo hello >"$tmp/site/index.html"
 expect_exit 0 laptop flyrpc deploy "$tmp/site" --timeout 3m
 expect_exit 0 on 1 sh -c 'cd /var/cache/flylight && ! ls incoming && cd release && sha256sum -c SHA256SUMS'
+
+step "doctor names the port of an app that a firewall blocks"
+block 1 "tcp dport 30000-65535 reject"
+run laptop flyrpc doctor --json
+expect_text "$out" "cannot reach these ports of apps on alpha at 10.74.0.1"
+expect_text "$out" "20000-32767, 61000-65535"
+block 1
+run laptop flyrpc doctor --json
+expect_text "$out" "no firewall blocks the ports of apps"
 
 step "each direction between the machines is checked"
 block 2 "udp dport 7400 reject"
@@ -179,6 +197,10 @@ expect_text "$tmp/first.err" "has taken over ada@10.74.0.2"
 cp "$tmp/first" "$out"
 expect_states "alpha upgraded, pi pending, pi-2 pending"
 
+step "a removal uninstalls only the node's own machine"
+expect_exit 1 laptop flyrpc machines remove pi-2 ada@10.74.0.2
+expect_text "$err" "ada@10.74.0.2 is not the node pi-2"
+
 step "a machine is not taken for another node that has its name"
 on 3 sed -i 's/"pi-2"/"pi"/' /var/lib/flylight/node.json
 expect_exit 1 upgrade --release "$tmp/four" --plan ada@10.74.0.3
@@ -198,3 +220,20 @@ on 3 sh -c 'cd /var/lib && rm -r flylight && mv former flylight'
 expect_exit 0 laptop flyrpc members revoke pi-2 --force
 expect_exit 1 add ada@10.74.0.3
 expect_text "$err" "which is revoked"
+
+step "the disk of a node that was revoked by hand is deleted only on request"
+expect_exit 1 laptop flyrpc machines remove pi-2 ada@10.74.0.3 --json
+expect_json '[.losses[].name] == ["unchecked"]'
+expect_exit 0 laptop flyrpc machines remove pi-2 ada@10.74.0.3 --accept-loss unchecked --json
+expect_json '.uninstalled'
+expect_exit 1 on 3 test -e /var/lib/flylight
+
+step "a live machine is removed and uninstalled, but not the last one"
+expect_exit 0 laptop flyrpc machines remove pi ada@10.74.0.2 --json
+expect_json '.uninstalled'
+expect_exit 0 laptop flyrpc machines remove pi ada@10.74.0.2
+expect_exit 1 on 2 test -e /var/lib/flylight
+expect_exit 0 laptop flyrpc machines --json
+expect_json 'map(.name) == ["alpha"]'
+expect_exit 1 laptop flyrpc machines remove alpha root@10.74.0.1
+expect_text "$err" "alpha is the only live node"

@@ -39,6 +39,9 @@ start_host() {
     wait_for "$((2 * ready_s))" "host $1 to serve" serves "$1" "$((${starts:-0} + 1))"
 }
 
+# carrier_of I - the process that carries that host's packets to other hosts
+carrier_of() { pgrep -x flylight-carry | grep -xFf <(ip netns pids "$(space "$1")"); }
+
 fly() { at "$laptop" flyrpc "$@"; }
 has_hosts() { [ "$(fly machines --json 2>/dev/null | jq length)" = "$1" ]; }
 

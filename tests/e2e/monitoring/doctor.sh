@@ -16,7 +16,7 @@ expect_json 'all(.[]; .ok and .mend == null) and ([.[].about] | contains(["nodes
 step "a node that is stopped, and one that is gone"
 kill -STOP "${node_pid[b]}"
 finds() { run flyrpc doctor --json; [ "$code" -eq 1 ] && jq -e "$1" "$out" >/dev/null; }
-wait_for 30 "the doctor to miss it" finds 'any(.[]; .about == "nodes" and (.mend // "" | test("members revoke b")))'
+wait_for 30 "the doctor to miss it" finds 'any(.[]; .about == "nodes" and (.mend // "" | test("machines remove b")))'
 kill -CONT "${node_pid[b]}"
 wait_for 30 "it to be well again" well
 

@@ -64,7 +64,7 @@ expect_exit 0 deploy --publish 9000:8080
 expect_text "$err" "warning: the automatic ports of site accept everyone at the public address"
 expect_audience everyone
 run flyrpc doctor --json
-expect_json 'any(.[]; .about == "audience" and .ok and .warning)'
+expect_json 'any(.[]; .about == "audience" and .level == "warning" and .ok and .warning)'
 
 step "the limit applies to a running app, and not to its published port"
 expect_exit 64 flyrpc audience public

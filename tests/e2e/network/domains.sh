@@ -118,6 +118,13 @@ for name in example.net a.b.example.net host1.example.net; do
     answers 1 "http://$name/" 404 || fail "the wildcard matches $name"
 done
 
+step "an order with lego 5 names the version"
+mv "$tmp/tools/lego" "$tmp/lego4"
+printf '#!/bin/sh\necho lego version 5.0.1 linux/amd64\n' | install /dev/stdin "$tmp/tools/lego"
+refused 1 "has version 5.0.1, but Flylight needs lego 4" bob blog five.example.io
+expect_exit 0 bob domains remove blog five.example.io
+mv "$tmp/lego4" "$tmp/tools/lego"
+
 step "a user's own certificate is verified first, and serves only its domain"
 expect_exit 0 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=own -keyout "$tmp/own.key" -out "$tmp/own.pem"
 make_certificate good DNS:blog.example.com,DNS:shop.example.org

@@ -17,6 +17,13 @@ unset DOCKER_CONTEXT
 unpack_into "$tmp/image" busybox-static
 unpack_into "$tmp/nftables" nftables
 unpack_into "$tmp/ufw" ufw
+# The agent recognizes ufw by its settings and its program.
+mkdir -p "$tmp"/seen/{etc,usr/sbin}
+ln -s "$tmp/ufw/etc/ufw" "$tmp/seen/etc/ufw"
+touch "$tmp/seen/usr/sbin/ufw"
+for top in etc usr/sbin; do
+    mount -t overlay -o "ro,lowerdir=$tmp/seen/$top:/$top" overlay "/$top" || skip "needs overlay mounts"
+done
 
 # --- the network ---
 

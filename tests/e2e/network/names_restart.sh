@@ -1,6 +1,6 @@
 #!/bin/bash
-# A connection that outlives a node's restart still reaches its own app. The old HAProxy passes compressible requests to
-# the new one, whose backends have other numbers.
+# A connection that outlives a node's restart still reaches its own app. The old HAProxy passes some requests to the
+# new one's inner frontend, whose backends have other numbers.
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/names.sh"
@@ -52,3 +52,10 @@ code=$?
 [ "$code" -ne 77 ] || skip "the restart took longer than HAProxy keeps an idle connection"
 [ "$code" -eq 0 ] || fail "the visitor failed: $(cat "$tmp/answers")"
 expect_equal "$(xargs <"$tmp/answers")" "shop shop" "the answers"
+
+step "the inner frontend finds each app by its name"
+cd "$tmp/a/state/names" || fail "no directory of the proxy"
+for app in shop blog; do
+    expect_exit 0 curl -sSf --unix-socket gzip.sock "http://$app.localhost/"
+    expect_equal "$(cat "$out")" "$app"
+done

@@ -144,7 +144,9 @@ wait_for 30 "NAT" leaves_by eth0
 step "a table that drops forwarded traffic comes and goes"
 nft chain inet own forward '{ policy drop; }'
 wait_for 30 "slirp4netns" leaves_by tap0
-wait_for 60 "doctor's advice" doctor_says "ufw route allow in on flylight0"
+wait_for 60 "doctor's advice" doctor_says "iifname flylight0 accept"
+addresses=$(inside ip -4 -j address show scope global | jq -r '.[].addr_info[].local // empty')
+expect_equal "$(inside ip -j route get $lan | jq -r '.[0].prefsrc')" "$addresses" "the replica's only address"
 hold
 nft add rule inet own forward iifname flylight0 accept
 wait_for 30 "NAT" leaves_by eth0

@@ -39,6 +39,9 @@ expect_exit 0 client stream 127.0.0.1 "$names" shop.localhost
 expect_equal "$(cat "$out")" $'first line\nlast line'
 expect_exit 0 get large -H "Accept-Encoding: gzip"
 expect_equal "$(gunzip <"$out" | wc -c)" 50000
+expect_exit 0 get echo -H "Accept-Encoding: gzip" -d streamed -D "$tmp/headers"
+expect_equal "$(cat "$out")" streamed
+refuse_text "$tmp/headers" content-encoding
 expect_exit 0 get headers --compressed -H "X-Forwarded-For: 10.0.2.1"
 expect_json '.["x-forwarded-for"] == "127.0.0.1" and .["x-flylight-pool"] == null'
 

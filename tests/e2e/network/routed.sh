@@ -128,21 +128,34 @@ done
 for pid in "${pids[@]}"; do wait "$pid" || fail "a connection failed: $(cat "$tmp"/*.tcp)"; done
 [ "$(host_of "$near")" = "$(host_of "$db")" ] || read -r near far <<<"$far $near"
 
-step "traffic within a host needs no node, and the next node finds the router"
-enter "$near" "${tool[@]}" hold db 7000 >"$tmp/held" 2>&1 </dev/null &
-held=$!
-wait_for 60 "the first answer" grep -qs "$db" "$tmp/held"
+step "traffic needs no node, and the next node finds the router and the carrier"
+held=()
+for vm in "${webs[@]}"; do
+    enter "$vm" "${tool[@]}" hold db 7000 >"$tmp/$vm.held" 2>&1 </dev/null &
+    held+=($!)
+    wait_for 60 "the first answer" grep -qs "$db" "$tmp/$vm.held"
+done
 host=$(host_of "$db") shop=$(lookup "$db" shop)
+carrier=$(carrier_of "$host") || fail "host $host has no carrier"
 in_router() { nsenter --net="$(directory_of "$1")/../../network/holder.$1" "${@:2}"; }
 kill -KILL "${node_pid[h$host]}"
 expect_says "$near" "$db $(address_of "$near")" tcp db 7000
+expect_says "$far" "$db $(address_of "$far")" tcp db 7000
 expect_says "$eves" "" closed "$(address_of "$db")" 7000
-wait_for 30 "the router to notice" eval '! in_router "$near" ip link show hosts >/dev/null 2>&1'
-for _ in {1..10}; do expect_says "$db" "$near $(address_of "$db")" tcp "$shop" 7000; done
+wait_for 30 "the router to notice" eval '! in_router "$near" ip link show hosts-names >/dev/null 2>&1'
+expect_says "$db" "$near $(address_of "$db")" several "$shop" 7000
 start_host "$host"
 wait_for 60 "the node to run commands" fly exec "$near" -- touch /tmp/again
-wait "$held" || fail "the connection did not survive: $(cat "$tmp/held")"
-wait_for 90 "the other host to connect again" says "$far" "$db $(address_of "$far")" tcp db 7000
+expect_says "$far" "$db $(address_of "$far")" tcp db 7000
+expect_equal "$(carrier_of "$host")" "$carrier" "the carrier"
+
+step "a node replaces a carrier that has died, and connections survive that"
+for each in 1 2; do
+    kill -KILL "$(carrier_of "$each")"
+    wait_for 90 "the hosts to connect again" says "$far" "$db $(address_of "$far")" tcp db 7000
+done
+wait_for 60 "the node to run commands" fly exec "$far" -- touch /tmp/again
+for pid in "${held[@]}"; do wait "$pid" || fail "a connection did not survive: $(cat "$tmp"/*.held)"; done
 expect_exit 0 fly restart "$db" --wait
 wait_for 60 "the restarted replica" says "$near" "$db $(address_of "$near")" tcp db 7000
 

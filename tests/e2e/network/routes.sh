@@ -3,6 +3,7 @@
 # Labels: slow no-asan cost=100
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/domains.sh"
+. "$root/tests/e2e/lib/proxy_app.sh"
 needs restic git
 
 admin() { at 1 flyrpc "$@"; }
@@ -34,7 +35,7 @@ while (1) {
     my $client = $server->accept or next;
     next if fork;
     $client->sysread(my $head, 8192) or exit;
-    print $client "HTTP/1.0 200 OK\r\n\r\n$name on ", $client->sockport, "\n$head";
+    print $client "HTTP/1.0 200 OK\r\n\r\n$name on ", $client->sockport, " for ", $client->peerhost, "\n$head";
     if ($head =~ m{/slow }) { sleep 3; print $client "the end\n" }
     exit;
 }
@@ -157,20 +158,46 @@ wait_for 60 "the route on host 2" shows 2 https://example.org/api "api on 8000"
 answers 2 https://example.org/admin 401 || fail "host 2 needs no password"
 ! grep -rqF sesame "$tmp"/home[12]/state "$tmp"/h[12]/log || fail "a node stores the password"
 
-step "a request for that port waits while the edge's node restarts"
-is_queued() { [ -n "$(at "$1" ss -Hxl | awk '$5 ~ /\/T[0-9a-f]+$/ && $3 > 0')" ]; }
+step "that port needs no node, and programs see the proxy's usual addresses"
+# The new node's HAProxy first uses the node's socket.
+avoids_node() {
+    (cd "$tmp/home$1/state/names" && echo "show servers state" | python3 -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.connect("edge.sock")
+s.sendall(sys.stdin.buffer.read())
+print(s.makefile().read())') >"$out" && grep -q -- '[-.]8000-r ' "$out" && ! grep -qE ' c[0-9]+-T[0-9a-f]+-r [^ ]+ [12] ' "$out"
+}
+for edge in 1 2; do
+    wait_for 60 "the direct path on host $edge" avoids_node "$edge"
+done
+for node in 2 1; do
+    kill -KILL "${node_pid[h$node]}"
+    wait_for 60 "the node to end" node_stopped "h$node"
+done
+for edge in 1 2; do
+    shows "$edge" https://example.org/api "api on 8000 for 10.0.3.2" || fail "the route on host $edge needs a node"
+    shows "$edge" https://example.org/ " for 10.74.0.1" || fail "the web port sees another address on host $edge"
+done
+start_host 1
+start_edge 2
 for edge in 1 2; do
     wait_for 60 "the route on host $edge" shows "$edge" https://example.org/api "api on 8000"
-    kill -KILL "${node_pid[h$edge]}"
-    wait_for 60 "the node to end" node_stopped "h$edge"
-    at "$laptop" curl -sS -m 120 --cacert "$trusted" --connect-to "::10.74.0.$edge:" https://example.org/api \
-        >"$tmp/waited" &
-    request=$!
-    wait_for 30 "the request to wait" is_queued "$edge"
-    if [ "$edge" = 1 ]; then start_host 1; else start_edge 2; fi
-    wait "$request" || fail "the restart of node $edge broke a request"
-    expect_text "$tmp/waited" "api on 8000"
 done
+
+step "passthrough keeps the visitor's address at both edges"
+make_proxy_app forum forum.example.com
+expect_exit 0 ada deploy "$tmp/forum" --publish 18443:8443
+expect_exit 0 ada domains add forum forum.example.com --passthrough
+expect_exit 64 admin domains add bobs:8443 forum.example.com --passthrough
+expect_text "$err" "belongs to ada's app forum"
+passes_through() { trusted=$tmp/forum.crt shows "$1" https://forum.example.com/ "\"peer\":\"10.74.0.$laptop\""; }
+for edge in 1 2; do
+    wait_for 60 "passthrough on host $edge" passes_through "$edge"
+    answers "$edge" http://forum.example.com/ 308 || fail "plain HTTP reaches the web port"
+    shows "$edge" https://example.org/api "x-real-ip: 10.74.0.$laptop" || fail "another domain loses the address"
+done
+expect_exit 0 ada apps show forum
+expect_text "$out" "domain forum.example.com of web"
 
 step "a rollout lets a request finish, and a renamed process is reported"
 at "$laptop" curl -sSN -m 60 --cacert "$trusted" --connect-to ::10.74.0.1: https://example.org/api/slow >"$tmp/slow" &
@@ -210,6 +237,18 @@ grep -qF "a password that the backup lacks" "$out" "$err" || fail "the restore d
 answers 1 http://open.example.org/ 404 || fail "the restore dropped a password"
 wait_for 60 "the restored route" answers 1 https://example.org/admin 200 "${login[@]}"
 expect_status 401 /admin
+
+step "passthrough returns from the trash and from a backup"
+expect_exit 0 ada apps destroy forum
+expect_exit 0 ada trash list --json
+expect_exit 0 ada trash restore "$(json_get 'map(select(.kind == "app" and .name == "forum"))[0].id')"
+wait_for 60 "passthrough from the trash" passes_through 2
+expect_exit 0 ada apps destroy forum --purge --yes
+is_gone() { ! passes_through 2; }
+wait_for 60 "passthrough to end" is_gone
+expect_exit 0 admin backup restore --app forum
+wait_for 60 "passthrough from the backup" passes_through 2
+expect_exit 0 ada apps destroy forum --purge --yes
 
 step "a restore over the app first names what it opens again, and a skipped app keeps its removals"
 for name in removed taken; do expect_exit 0 ada domains remove "$name.example.org"; done

@@ -1,4 +1,4 @@
-"""Gives services domains, with paths, passwords and redirects."""
+"""Gives services domains, with paths, passwords, redirects and their options."""
 from driver import Request
 from failure import Violation, eventually
 from model import Route
@@ -42,9 +42,10 @@ def add_route(t):
     t.model.route_steps[app.name], t.input = app.route.step, PASSWORD
     t.model.last_routes[app.name] = app.route
     body = {"name": host, "path": "/in", "service": service, "port": 8080, "method": "none"}
-    t.send(["domains", "add", f"{app.name}/{service}:8080", f"{host}/in", "--no-https", *["--password"] * is_new],
-           Request("POST", f"apps/{app.name}/domains", body | ({"password": PASSWORD} if is_new else {})),
-           t.may_change())
+    options = ["--password", "--exempt", "/in/open", "--strip-prefix"] if is_new else []
+    fields = {"password": PASSWORD, "exempt_paths": ["/in/open"], "strip_prefix": True} if is_new else {}
+    t.send(["domains", "add", f"{app.name}/{service}:8080", f"{host}/in", "--no-https", *options],
+           Request("POST", f"apps/{app.name}/domains", body | fields), t.may_change())
     if is_new and not t.refused:
         t.send(["domains", "add", app.name, f"{host}/old", "--redirect", REDIRECT])
 

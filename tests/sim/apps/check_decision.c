@@ -88,15 +88,17 @@ static bool defers_cancel(const Fly__V1__App *base, const struct app_view *v)
     return false;
 }
 
-static bool lacks_slot(const Fly__V1__App *app)
+/* The replicas of the current release that wait for room. */
+static uint32_t count_unplaced(const Fly__V1__App *app)
 {
+    uint32_t count = 0;
+
     for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
         const Fly__V1__AppProcess *p = app->current->processes[i];
-        if (p->n_volumes == 0 && app_slots(app, p, 0, SLOTS_ACTIVE) < p->count) {
-            return true;
-        }
+        const uint32_t slots = app_slots(app, p, 0, SLOTS_ACTIVE);
+        count += p->n_volumes == 0 && slots < p->count ? p->count - slots : 0;
     }
-    return false;
+    return count;
 }
 
 static void apply_request(struct world *w, const struct user *u, const Fly__V1__App *base,
@@ -110,7 +112,7 @@ static void apply_request(struct world *w, const struct user *u, const Fly__V1__
         intent->next = u->build;
         intent->next->generation = intent->generation;
         intent->unmanaged = intent->uneven = intent->cancelled = intent->undone = false;
-        intent->lacked_slot = lacks_slot(base);
+        intent->took_room = false;
         intent->comparable =
             intent->current != NULL && intent->current->flaw == FLAW_NONE && !intent->stopped &&
             intent->counts[0] > 0 &&
@@ -196,7 +198,7 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
     /* Old replicas may have become healthy since the deploy was accepted without downtime. */
     const bool lacks_room =
         (strstr(event->text, "needs downtime") != NULL && !b->rollout.allow_downtime) ||
-        (event->failure == FAILURE(PLACEMENT) && intent->lacked_slot);
+        (event->failure == FAILURE(PLACEMENT) && intent->took_room);
     REQUIRE(w,
             explained || lacks_room || (w->faults & HARMFUL_FAULTS) != 0 ||
                 (!w->etcd && w->apps[b->app].forked) ||
@@ -360,6 +362,8 @@ const struct version *check_decision(struct world *w, int node, int app, const s
         intent->uneven = intent->uneven || count_absent(v) > 0;
         if (made->rollout == NULL) {
             end_rollout(w, app, made, intent);
+        } else if (count_unplaced(made) < count_unplaced(old)) {
+            intent->took_room = true;
         }
     }
     intent->uneven = intent->uneven || hinders_spread(old, made, v);

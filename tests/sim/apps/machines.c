@@ -198,6 +198,7 @@ static void write_log(const struct world *w, struct sim_vm *vm)
     }
     logged->healthy = vm_is_healthy(w, vm);
     logged->restarts = vm->restarts;
+    logged->exit_code = vm->restarts > 0 ? 1 : 0; /* of the last crash */
     if (!vm->wanted) {
         logged->state = vm_is_alive(vm) ? STATE(STOPPING) : STATE(STOPPED);
     } else if (vm->program == PROGRAM_ENDED) {

@@ -69,11 +69,11 @@ struct intent {
     uint64_t generation;
     bool stopped;
     bool unmanaged;
-    bool comparable;  /* the current release answered GET / well when the rollout began */
-    bool lacked_slot; /* at that time, the current release waited for room, which it may retake */
-    bool cancelled;   /* the rollout was, but waits for a migration */
-    bool undone;      /* the rollout was cancelled, and waits only for its snapshot */
-    bool uneven;      /* something may have kept the replicas from spreading */
+    bool comparable; /* the current release answered GET / well when the rollout began */
+    bool took_room;  /* since then, a replica of that release has taken the room that it lacked */
+    bool cancelled;  /* the rollout was, but waits for a migration */
+    bool undone;     /* the rollout was cancelled, and waits only for its snapshot */
+    bool uneven;     /* something may have kept the replicas from spreading */
 };
 
 /* One accepted change or planning step. The parents are its true ancestry. */

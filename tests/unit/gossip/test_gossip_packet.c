@@ -130,6 +130,25 @@ static void test_claim_http(void **state)
 }
 
 /* Behind the key, and only with it. */
+static void test_serves_routes(void **state)
+{
+    struct fixture f = {0};
+    struct packet_claim back;
+    uint8_t bytes[PACKET_CLAIM_MAX];
+
+    (void)state;
+    fixture_identities(&f);
+    for (uint32_t seat = 0; seat < 2; seat++) {
+        struct packet_claim claim = full_claim(&f);
+        claim.meta.seat = seat;
+        claim.meta.serves_routes = true;
+        const size_t size = packet_claim_encode(&claim, &f.peers[1].keys, CLUSTER, bytes);
+        assert_true(packet_claim_decode((struct fly_bytes){bytes, size}, &back));
+        assert_true(back.meta.serves_routes);
+        assert_true(packet_meta_same(&claim.meta, &back.meta));
+    }
+}
+
 static void test_names_port(void **state)
 {
     struct fixture f = {0};
@@ -190,6 +209,7 @@ static void test_seat(void **state)
         claim.meta.etcd_too_old = full == 0;
         claim.meta.disk_failed = full == 0;
         claim.meta.disk_full = full == 1;
+        claim.meta.unconfined = full == 0;
         claim.meta.clock_jump = (uint8_t)(2 + full);
         claim.meta.member_learns = full == 1;
         size = packet_claim_encode(&claim, &f.peers[1].keys, CLUSTER, bytes);
@@ -201,6 +221,7 @@ static void test_seat(void **state)
         assert_int_equal(back.meta.etcd_too_old, full == 0);
         assert_int_equal(back.meta.disk_failed, full == 0);
         assert_int_equal(back.meta.disk_full, full == 1);
+        assert_int_equal(back.meta.unconfined, full == 0);
         assert_int_equal(back.meta.clock_jump, 2 + full);
         assert_int_equal(back.meta.member_learns, full == 1);
         assert_int_equal(back.meta.store_choice, 0);
@@ -377,10 +398,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_claim),         cmocka_unit_test(test_claim_extension),
         cmocka_unit_test(test_claim_http),    cmocka_unit_test(test_nng_port),
-        cmocka_unit_test(test_names_port),    cmocka_unit_test(test_seat),
-        cmocka_unit_test(test_claim_env_key), cmocka_unit_test(test_compare),
-        cmocka_unit_test(test_meta_ok),       cmocka_unit_test(test_accusation),
-        cmocka_unit_test(test_keyring),
+        cmocka_unit_test(test_serves_routes), cmocka_unit_test(test_names_port),
+        cmocka_unit_test(test_seat),          cmocka_unit_test(test_claim_env_key),
+        cmocka_unit_test(test_compare),       cmocka_unit_test(test_meta_ok),
+        cmocka_unit_test(test_accusation),    cmocka_unit_test(test_keyring),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,6 +42,7 @@ static void test_there_and_back(void **state)
     fill_text(facts.network.nat_fix, sizeof facts.network.nat_fix);
     fill_text(facts.builder, sizeof facts.builder);
     fill_text(facts.buildah, sizeof facts.buildah);
+    fill_text(facts.firewall, sizeof facts.firewall);
     facts.network.nat = true;
     for (size_t i = 0; i < HOST_RUNTIMES_MAX; i++) {
         fill_text(facts.runtimes[i].name, sizeof facts.runtimes[i].name);

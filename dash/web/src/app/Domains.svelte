@@ -42,6 +42,14 @@
   let access = $state<'' | 'password' | 'open'>('')
   let user = $state('')
   let password = $state('')
+  let strips = $state(false)
+  let exempt = $state('')
+  /** Of the domain whose route the dialog changes. */
+  let editedMethod = $state('')
+
+  const passes = $derived((method || editedMethod) === 'passthrough')
+  const mayStrip = $derived(!passes && target !== REDIRECT && /\/./.test(name.trim()))
+  const hasPassword = $derived(!passes && (access === 'password' || (access === '' && (edited?.user ?? null) !== null)))
 
   onMount(() => domains.watch(3000))
 
@@ -52,7 +60,16 @@
   }
   function routeFields(): Json {
     const leads = target === REDIRECT ? { redirect: redirect.trim() } : { ...(target === '' ? {} : { service: target }), ...(port === null ? {} : { port }) }
-    return { ...leads, ...(access === 'password' ? { user: user.trim(), password } : access === 'open' ? { no_password: true } : {}) }
+    if (passes) {
+      return leads
+    }
+    const paths = exempt.split('\n').map((line) => line.trim()).filter((line) => line !== '')
+    const stripped = (edited?.stripped_prefix ?? null) !== null
+    const options = {
+      ...(stripped === (mayStrip && strips) ? {} : { strip_prefix: !stripped }),
+      ...(hasPassword && paths.join() !== (edited?.exempt_paths ?? []).join() ? { exempt_paths: paths } : {}),
+    }
+    return { ...leads, ...options, ...(access === 'password' ? { user: user.trim(), password } : access === 'open' ? { no_password: true } : {}) }
   }
   async function add(): Promise<string> {
     const details = method === 'dns' ? { dns_provider: provider, dns_env: variablesOf('Credentials', credentials) } : method === 'custom' ? { certificate, key } : {}
@@ -63,8 +80,11 @@
   async function renew(domain: string): Promise<void> {
     failed = await send('POST', urlOf(domain, '/renew'))
   }
-  function edit(domain: string, route: Route | null): void {
+  function edit(domain: string, route: Route | null, itsMethod = ''): void {
     edited = route
+    editedMethod = itsMethod
+    strips = (route?.stripped_prefix ?? null) !== null
+    exempt = route?.exempt_paths?.join('\n') ?? ''
     name = domain + (route === null || route.path === '/' ? '' : route.path)
     target = route?.redirect ? REDIRECT : (route?.service ?? '')
     port = route?.port ?? null
@@ -80,7 +100,12 @@
   }
   function describe(route: Route): string {
     const leads = route.redirect === null ? `leads to ${route.service ?? 'the app'}${route.port === null ? '' : `, port ${route.port}`}` : `redirects to ${route.redirect}`
-    return `${route.problem === null ? leads : `leads nowhere, because ${route.problem}`}${route.user === null ? '' : `, with a password for ${route.user}`}`
+    return [
+      route.problem === null ? leads : `leads nowhere, because ${route.problem}`,
+      ...(route.stripped_prefix ? [`without the prefix ${route.stripped_prefix}`] : []),
+      ...(route.user === null ? [] : [`with a password for ${route.user}`]),
+      ...(route.exempt_paths?.length ? [`except for ${route.exempt_paths.join(' and ')}`] : []),
+    ].join(', ')
   }
 </script>
 
@@ -101,7 +126,7 @@
           <span class="small">
             <span class="tag"><Shape tone={TONES[domain.state] ?? 'warn'} />{domain.state}</span>
             <span class="muted">
-              {domain.certificate === null ? 'no certificate' : `certificate from ${domain.certificate.issuer}, valid until ${domain.certificate.not_after?.slice(0, 10) ?? 'an unknown date'}`}
+              {domain.method === 'passthrough' ? 'the app has its own certificate' : domain.certificate === null ? 'no certificate' : `certificate from ${domain.certificate.issuer}, valid until ${domain.certificate.not_after?.slice(0, 10) ?? 'an unknown date'}`}
             </span>
           </span>
           {#if domain.order?.progress ?? domain.error}<span class="small">{domain.order?.progress ?? domain.error}</span>{/if}
@@ -121,7 +146,7 @@
             {#if route.open_addresses.length > 0}<span class="small"><Shape tone="warn" /> The password does not protect {route.open_addresses.join(', ')}.</span>{/if}
           </div>
           <div class="acts">
-            <Act class="slim" {denied} onpress={() => edit(domain.name, route)} aria-label="Change {domain.name}{route.path}" data-change>Change…</Act>
+            <Act class="slim" {denied} onpress={() => edit(domain.name, route, domain.method)} aria-label="Change {domain.name}{route.path}" data-change>Change…</Act>
             {#if domain.routes.length > 1}
               <Act class="slim" {denied} onpress={() => remove(domain.name, route.path)} aria-label="Remove the path {domain.name}{route.path}" data-remove-path>Remove…</Act>
             {/if}
@@ -146,6 +171,7 @@
       <option value="">{edited ? 'Unchanged' : 'Automatic'}</option>
       <option value="dns">Automatic, with a DNS challenge</option>
       <option value="custom">My own certificate</option>
+      {#if page}<option value="passthrough">The app's own: pass TLS on to it</option>{/if}
       {#if page}<option value="none">None: HTTP only</option>{/if}
     </select>
   </label>
@@ -160,16 +186,21 @@
     <label>
       Leads to
       <select class="field" required={(edited?.service ?? edited?.redirect ?? null) !== null} bind:value={target} onchange={() => (port = null)} data-target>
-        {#if (edited?.service ?? edited?.redirect ?? null) === null}<option value="">The app's web port</option>{/if}
+        {#if (edited?.service ?? edited?.redirect ?? null) === null}<option value="">{passes ? "The app's HTTPS port" : "The app's web port"}</option>{/if}
         {#each page.detail?.processes ?? [] as process (process.name)}<option value={process.name}>The service {process.name}</option>{/each}
-        <option value={REDIRECT}>A redirect</option>
+        {#if !passes || target === REDIRECT}<option value={REDIRECT}>A redirect</option>{/if}
       </select>
     </label>
     {#if target === REDIRECT}
       <label>Redirect to <input class="field" required placeholder="https://example.org" autocapitalize="off" spellcheck="false" bind:value={redirect} data-redirect /></label>
     {:else if target !== ''}
-      <label>Port on which it listens <input class="field" type="number" min="1" max="65535" placeholder="its web port" bind:value={port} data-port /></label>
+      <label>Port on which it listens <input class="field" type="number" min="1" max="65535" placeholder={passes ? 'its HTTPS port' : 'its web port'} bind:value={port} data-port /></label>
     {/if}
+    {#if mayStrip}<label class="check"><input type="checkbox" bind:checked={strips} data-strip /> Remove the path from requests, so that the app sees /</label>{/if}
+  {/if}
+  {#if page && passes}
+    <p class="muted small">The edges cannot read this traffic, so the domain can have no path, password or redirect.</p>
+  {:else if page}
     <label>
       Password
       <select class="field" bind:value={access} data-access>
@@ -181,6 +212,9 @@
     {#if access === 'password'}
       <label>User <input class="field" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={user} /></label>
       <label>New password <input class="field" type="password" required minlength="8" autocomplete="new-password" bind:value={password} data-password /></label>
+    {/if}
+    {#if hasPassword}
+      <label>Paths that need no password, one per line <textarea class="field mono" rows="2" placeholder="/api/webhooks" autocapitalize="off" spellcheck="false" bind:value={exempt} data-exempt></textarea></label>
     {/if}
   {/if}
 </Question>

@@ -46,12 +46,8 @@
   /** Counts the searches, so that a late answer is not shown for a newer one. */
   let searches = 0
 
-  /** Shows the log of a period, and moves the focus to it. */
-  export function show(since: number, until: number): void {
-    route.set('since', new Date(since).toISOString())
-    route.set('until', new Date(until).toISOString())
+  export function focus(): void {
     box?.focus({ preventScroll: true })
-    box?.closest('section')?.scrollIntoView({ block: 'nearest' })
   }
 
   const atEnd = (): boolean => box === undefined || box.scrollHeight - box.scrollTop - box.clientHeight < 24
@@ -87,7 +83,11 @@
       found = null
       error = ''
       paused = complete = false
-      return poll(() => read(search))
+      const stop = poll(() => read(search))
+      return () => {
+        searches++
+        stop()
+      }
     })
   })
 
@@ -130,6 +130,8 @@
       box?.scrollTo({ top: box.scrollHeight })
     }
   }
+  const originOf = (line: LogLine): string => `${line.process} v${line.release} ${line.machine} ${line.from}`
+  const originWidth = $derived((found?.lines ?? []).reduce((most, line) => Math.max(most, originOf(line).length), 0))
   /** The parts at odd indexes match the search. */
   function partsOf({ text }: LogLine): string[] {
     return search === '' ? [text] : text.split(new RegExp(`(${search.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'i'))
@@ -179,7 +181,7 @@
       {#if found?.next}{@const before = found.next}<button class="button slim" onclick={() => void older(before)}>Load older lines</button>{/if}
       {#each found?.lines ?? [] as line (`${line.vm} ${line.offset}`)}
         <div class="line" data-from={line.from}>
-          <span class="muted numbers" title="{line.time}, replica {line.vm}">{dayClock(Date.parse(line.time), true)} {line.process} v{line.release} {line.machine} {line.from}</span>
+          <span class="muted numbers" title="{line.time}, replica {line.vm}">{dayClock(Date.parse(line.time), true)} {originOf(line).padEnd(originWidth)}</span>
           <span class="text">{#each partsOf(line) as part, i (i)}{#if i % 2 === 1}<mark>{part}</mark>{:else}{part}{/if}{/each}</span>
         </div>
       {:else}
@@ -192,9 +194,6 @@
 </section>
 
 <style>
-  section {
-    scroll-margin: var(--s4) 0;
-  }
   .filters {
     display: flex;
     flex-wrap: wrap;
@@ -215,7 +214,7 @@
     flex-basis: 14.5rem;
   }
   .log {
-    height: 24rem;
+    height: max(24rem, 100dvh - 26rem);
     padding: var(--s3);
     overflow: auto;
     font-size: var(--t-tiny);
@@ -227,6 +226,7 @@
   }
   .line > .muted {
     flex: none;
+    white-space: pre-wrap;
   }
   .text {
     min-width: 0;

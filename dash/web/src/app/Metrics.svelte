@@ -2,12 +2,11 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { bytes, plural } from '../lib/format'
-  import { peak, short, trafficOf, type Metrics, type Values } from '../lib/metrics'
+  import { measured, peak, short, trafficOf, type Metrics, type Values } from '../lib/metrics'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import type { Page } from './page.svelte'
   import TimeChart from './TimeChart.svelte'
-  import { parseTime } from './times'
 
   interface Props {
     page: Page
@@ -30,11 +29,7 @@
   })
   const range = $derived(RANGES.find((one) => one.id === route.get('range')) ?? usual)
   const metrics = new Resource<Metrics>(() => `${page.path}/metrics?range=${range.id}&points=${range.points}`)
-  const app = $derived(metrics.value?.apps[0])
-  const selected = $derived.by(() => {
-    const [since, until] = [parseTime(route.get('since')), parseTime(route.get('until'))]
-    return since === 0 ? null : ([since, until || Infinity] as const)
-  })
+  const app = $derived(metrics.value?.apps.map(measured)[0])
   /** The limit of a process that shares memory may be the whole host, which would flatten the chart. */
   const memoryLimit = $derived(
     page.detail?.processes.every((one) => (one.reserved_memory_bytes ?? one.memory_bytes) === one.memory_bytes)
@@ -54,7 +49,7 @@
   const whole = (value: number): string => bytes(Math.round(value))
   function highest(values: Values, format: (value: number) => string): string {
     const value = values[peak(values)] ?? null
-    return value === null ? 'no data' : `peak ${format(value)}`
+    return value === null ? 'not measured' : `peak ${format(value)}`
   }
 </script>
 
@@ -71,13 +66,23 @@
   {#if metrics.error !== ''}<p class="note warn">The metrics could not be read: {metrics.error}</p>{/if}
   {#if metrics.value !== null && app !== undefined}
     {@const { from_ms: fromMs, step_s: stepS, unreachable } = metrics.value}
-    {@const common = { fromMs, stepMs: stepS * 1000, marks: app.marks ?? [], selected, onselect }}
+    {@const common = { fromMs, stepMs: stepS * 1000, marks: app.marks ?? [], onselect }}
     {@const traffic = trafficOf(app)}
     {#if unreachable.length > 0}<p class="note warn">The charts lack the data of {unreachable.join(', ')}, which did not answer.</p>{/if}
+    {@const blind = app.totals.requests === 0 && (app.totals.connections > 0 || page.detail?.private === true)}
+    {#if page.detail?.private}
+      <p class="note" data-unmeasured>The app is private. The cluster does not measure the traffic between apps.</p>
+    {:else if app.totals.connections > 0}
+      <p class="note" data-unmeasured>
+        {plural(app.totals.connections, 'connection')} reached the app's ports, where the cluster cannot see requests. Errors and latency cover only the app's names and domains.
+      </p>
+    {/if}
     <div class="charts">
-      <TimeChart {...common} bind:cursor title={traffic?.unit === 'connection' ? 'Connections' : 'Requests'} values={traffic?.values ?? app.requests} format={perSecond} least={1} summary={traffic === null ? 'no data' : plural(traffic.amount, traffic.unit)} />
-      <TimeChart {...common} bind:cursor title="Errors" values={app.errors} bad={app.totals.errors > 0} format={perSecond} least={1} summary={peak(app.errors) < 0 ? 'no data' : `${plural(app.totals.errors, 'response')} with 5xx`} />
-      <TimeChart {...common} bind:cursor title="Latency" values={app.latency} second={{ name: 'slowest', values: app.latency_max }} format={millis} least={100} summary={peak(app.latency) < 0 ? 'no requests' : `mean, ${highest(app.latency, millis)}`} />
+      {#if !blind || app.totals.connections > 0}
+        <TimeChart {...common} bind:cursor title={traffic?.unit === 'connection' ? 'Connections' : 'Requests'} values={traffic?.values ?? app.requests} format={perSecond} least={1} summary={traffic === null ? 'not measured' : plural(traffic.amount, traffic.unit)} />
+        <TimeChart {...common} bind:cursor title="Errors" values={app.errors} bad={app.totals.errors > 0} format={perSecond} least={1} summary={peak(app.errors) < 0 ? 'not measured' : `${plural(app.totals.errors, 'response')} with 5xx`} />
+        <TimeChart {...common} bind:cursor title="Latency" values={app.latency} second={{ name: 'slowest', values: app.latency_max }} format={millis} least={100} summary={peak(app.latency) >= 0 ? `mean, ${highest(app.latency, millis)}` : blind || traffic === null ? 'not measured' : 'no requests'} />
+      {/if}
       <TimeChart {...common} bind:cursor title="CPU" values={app.cpu} format={percent} least={1} summary={highest(app.cpu, (cores) => `${percent(cores)} of a core`)} />
       <TimeChart {...common} bind:cursor title="Memory" values={app.memory} format={whole} least={1e8} limit={memoryLimit} summary={highest(app.memory, whole)} />
       <TimeChart {...common} bind:cursor title="Disk" values={app.disk} format={whole} least={1e8} summary={highest(app.disk, whole)} />

@@ -6,7 +6,7 @@
   import type { Page } from './page.svelte'
   import { movedText, rememberedCheck, tagCheckOf, type TagCheck } from './tags'
 
-  const { page }: { page: Page } = $props()
+  const { page, withUnknown }: { page: Page; withUnknown: boolean } = $props()
   /** The live release, once its settings are known to name an image. Otherwise 0. */
   const release = $derived.by(() => {
     const config = page.config.value
@@ -14,13 +14,16 @@
   })
   let check = $state.raw<TagCheck | null>(null)
 
+  /** The release whose check is still wanted. 0: none. */
+  let awaited = 0
+
   async function load(wanted: number): Promise<void> {
     const key = `tags.${page.name}`
     check = rememberedCheck(kept(key), wanted, Date.now())
     if (check === null) {
       const end = await changeApp('POST', `${page.path}/outdated`, undefined, () => undefined).catch(() => null)
       const fresh = end === null ? null : tagCheckOf(end.result, wanted, Date.now())
-      if (fresh !== null && wanted === release) {
+      if (fresh !== null && wanted === awaited) {
         check = fresh
         keep(key, JSON.stringify(fresh))
       }
@@ -28,20 +31,21 @@
   }
 
   $effect(() => {
-    const wanted = release
+    const wanted = (awaited = release)
     if (wanted !== 0) {
       untrack(() => void load(wanted))
     }
+    return () => (awaited = 0)
   })
 </script>
 
 {#if check !== null && check.release === release}
   {#if check.moved.length > 0}
-    <p class="note" data-moved-tags>{movedText(check.moved)} To update the app, <a href="/app/{page.name}?tab=source" data-in-place>redeploy it</a> with newer images, or deploy it with <code>--pull always</code>.</p>
+    <p class="note" data-moved-tags>{movedText(check.moved)} To update the app, <a href="/app/{page.name}?tab=source" data-in-place>redeploy it</a> with newer images.</p>
   {/if}
-  {#if check.unknown.length > 0}
+  {#if withUnknown && check.unknown.length > 0}
     <p class="muted small" data-unknown-tags>
-      The cluster could not check {check.unknown.join(', ')} for updates. Try <code>flyrpc apps outdated {page.name}</code>.
+      The cluster could not check {check.unknown.join(', ')} for updates.
     </p>
   {/if}
 {/if}

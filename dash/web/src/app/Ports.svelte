@@ -1,7 +1,6 @@
 <!-- Ports - the ports that every edge publishes for an app. -->
 <script lang="ts">
   import Act from '../parts/Act.svelte'
-  import Audiences from '../parts/Audiences.svelte'
   import Question from '../parts/Question.svelte'
   import type { Page } from './page.svelte'
   import ProcessSelect from './ProcessSelect.svelte'
@@ -12,8 +11,6 @@
   const blocked = $derived(page.blocked('change'))
   let adding: Question
   let removing: Question
-  let opening: Question
-  const isPublic = $derived(page.detail?.public ?? false)
   let port = $state<number | null>(null)
   let target = $state<number | null>(null)
   let protocol = $state('tcp')
@@ -51,21 +48,6 @@
   </ul>
 </section>
 
-{#if page.detail?.audiences.length}
-  <section class="sect" aria-labelledby="audiences-title" data-list="audiences">
-    <div class="bar">
-      <h2 id="audiences-title">Who can connect</h2>
-      {#if isPublic || page.detail.port}
-        <Act class="slim end" denied={blocked} onpress={() => opening.open()} data-public>{isPublic ? 'End public access…' : 'Make public…'}</Act>
-      {/if}
-    </div>
-    <Audiences entrances={page.detail.audiences} />
-  </section>
-{/if}
-
-<Question bind:this={opening} title={isPublic ? 'End public access?' : 'Make the app public?'} verb={isPublic ? 'End public access' : 'Make public'} danger={!isPublic} submit={() => page.change('Changing the audience…', 'POST', `${page.path}/ports`, { public: !isPublic })}>
-  <p>The stable port and the host ports of a public app accept everyone, even if the cluster limits such ports to the LAN. Domains and published ports do not change.</p>
-</Question>
 <Question bind:this={adding} title="Publish a port" verb="Publish and deploy" submit={(more) => send({ publish: [`${port}:${target ?? port}/${protocol}`], ...more })}>
   <label>Port on the edges <input class="field" type="number" min="1" max="65535" required bind:value={port} /></label>
   <label>Port in the container <input class="field" type="number" min="1" max="65535" placeholder="the same" bind:value={target} /></label>

@@ -56,7 +56,8 @@
             <li data-vm={replica.id}>
               <span class="tag"><Shape tone={replica.healthy ? 'ok' : replica.state.startsWith('fail') ? 'bad' : replica.state === 'stopped' ? 'idle' : 'busy'} />{replica.healthy ? 'healthy' : replica.cause ? `${replica.state}: ${replica.cause}` : replica.state}</span>
               <a class="name" href="/vm/{replica.id}">{replica.machine} <span class="mono muted small">{replica.id}</span></a>
-              <span class="muted small numbers">release {replica.release}{replica.restarts > 0 ? `, ${plural(replica.restarts, 'restart')}` : ''}</span>
+              {#if replica.release !== page.detail?.release}<span class="muted small numbers">release {replica.release}</span>{/if}
+              {#if replica.restarts > 0}<span class="muted small numbers">{plural(replica.restarts, 'restart')}</span>{/if}
             </li>
           {:else}
             <li class="muted">No replicas</li>
@@ -82,7 +83,7 @@
 <style>
   .replicas {
     display: grid;
-    flex: 1.3 1 0;
+    flex: 1.3 1 13rem;
     gap: var(--s1);
     min-width: 0;
   }

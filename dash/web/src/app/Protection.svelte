@@ -26,7 +26,7 @@
     </span>
   </div>
   <ul class="items" aria-live="polite">
-    {#if look !== null}<li data-protection={look.tone}><Shape tone={look.tone} /><div class="what">{look.word}</div></li>{/if}
+    {#if look !== null}<li class="marked" data-protection={look.tone}><Shape tone={look.tone} /><div class="what">{look.word}</div></li>{/if}
   </ul>
 </section>
 
@@ -37,12 +37,3 @@
 <Question bind:this={ending} title="End the protection of {page.name}?" verb="End the protection" danger submit={() => change(`Ending the protection of ${page.name}…`, false)}>
   <p>The cluster removes all standbys of the app, and processes with volumes restart once. Only one host then has the app's data.</p>
 </Question>
-
-<style>
-  .items > li {
-    column-gap: var(--s2);
-  }
-  li > :global(svg) {
-    margin-top: 3px;
-  }
-</style>

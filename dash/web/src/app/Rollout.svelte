@@ -1,20 +1,23 @@
 <!-- Rollout - the change in progress, whoever started it, or why the last one failed. -->
 <script lang="ts">
+  import { progressOf } from '../lib/progress'
   import { summaryOf } from '../lib/summary'
   import Act from '../parts/Act.svelte'
   import Shape from '../parts/Shape.svelte'
+  import Steps from '../parts/Steps.svelte'
   import Summary from '../parts/Summary.svelte'
   import FailureLog from './FailureLog.svelte'
   import type { Page } from './page.svelte'
 
   let { page }: { page: Page } = $props()
 
-  const PHASES: Readonly<Record<string, string>> = {
-    prepare: 'Sending the release to its hosts',
-    command: 'Running the release command',
-    start: 'Starting the new replicas',
-  }
+  const PHASES = [
+    { name: 'prepare', title: 'Sending the release to its hosts' },
+    { name: 'command', title: 'Running the release command' },
+    { name: 'start', title: 'Starting the new replicas' },
+  ]
   const rollout = $derived(page.detail?.rollout ?? null)
+  const phase = $derived(PHASES.findIndex((one) => one.name === rollout?.phase))
   const fresh = $derived(page.detail?.replicas.filter((one) => one.release === rollout?.release) ?? [])
   const healthy = $derived(fresh.filter((one) => one.healthy).length)
   const said = $derived(page.progress?.said ?? [])
@@ -24,7 +27,8 @@
     return last?.type === 'app_failed' && last.failure !== 'cancelled' && last.time !== dismissed ? last : null
   })
   let dismissed = $state('')
-  const changed = $derived(page.progress?.ended === true && summaryOf(page.progress.result, true).lines.length > 0)
+  const warnings = $derived(progressOf(said).warnings)
+  const changed = $derived(page.progress?.ended === true && page.progress.code === 0 && summaryOf(page.progress.result, true).lines.length + warnings.length > 0)
   let refused = $state('')
 
   function dismiss(): void {
@@ -43,12 +47,13 @@
       <Shape tone="busy" size={18} />
       <div>
         <strong>{rollout === null ? page.doing : `Deploying release ${rollout.release}${rollout.by === null ? '' : `, by ${rollout.by}`}`}</strong>
-        <p class="muted small">
-          {#if rollout === null}{said.at(-1) ?? ''}{:else}
-            {PHASES[rollout.phase] ?? rollout.phase}{fresh.length > 0 ? `: ${healthy} of ${fresh.length} healthy` : ''}. {page.app?.cause}
+        {#if rollout === null}<Steps {said} state="running" />{:else}
+          <progress aria-label="Progress" max={PHASES.length + 1} value={phase + 1 + (fresh.length > 0 ? healthy / fresh.length : 0)}></progress>
+          <p class="muted small">
+            {PHASES[phase]?.title ?? rollout.phase}{fresh.length > 0 ? `: ${healthy} of ${fresh.length} healthy` : ''}. {page.app?.cause}
             {refused}
-          {/if}
-        </p>
+          </p>
+        {/if}
       </div>
       {#if rollout !== null}<Act class="slim" denied={page.denied('run')} onpress={() => void cancel()}>Cancel rollout</Act>{/if}
     </div>
@@ -61,15 +66,15 @@
         {#if failure !== null && failure.replica !== null}
           <FailureLog {page} event={failure} />
         {:else if page.failed !== '' && said.length > 1}
-          <pre class="muted small">{said.slice(-12).map((line) => line.replace(/^flyrpc [a-z ]+: /, '')).join('\n')}</pre>
+          <Steps {said} state="failed" error={page.failed} />
         {/if}
       </div>
       <button class="button slim" onclick={dismiss}>Dismiss</button>
     </div>
   {:else if changed}
     <div class="panel" data-changed>
-      <Shape tone="ok" size={18} />
-      <div><strong>What changed</strong><Summary source={page.progress?.result} /></div>
+      <Shape tone={warnings.length > 0 ? 'warn' : 'ok'} size={18} />
+      <div><strong>What changed</strong><Summary source={page.progress?.result} /><Steps {said} state="done" /></div>
       <button class="button slim" onclick={() => (page.progress = null)}>Dismiss</button>
     </div>
   {/if}
@@ -93,9 +98,10 @@
   strong {
     font-weight: 600;
   }
-  pre {
-    margin-top: var(--s2);
-    white-space: pre-wrap;
+  .panel > div {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s1);
   }
   @media (max-width: 760px) {
     .panel {

@@ -2,11 +2,11 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte'
   import { changeApp, failureOf, reasonOf, type Json } from '../lib/api'
-  import { plural } from '../lib/format'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import { summaryOf } from '../lib/summary'
   import Act from '../parts/Act.svelte'
+  import Question from '../parts/Question.svelte'
   import Summary from '../parts/Summary.svelte'
   import { editorOf } from './editor.svelte'
   import type { Page } from './page.svelte'
@@ -15,15 +15,22 @@
 
   let { page }: { page: Page } = $props()
 
+  /** The plan or the error, and the request that it is about. */
+  interface Review {
+    readonly request: string
+    readonly plan: Json | null
+    readonly error: string
+  }
+
   const editor = untrack(() => editorOf(page.name))
   const latest = new Resource<Source>(() => (page.denied('run') === '' ? `${page.path}/source` : ''))
   let pulls = $state(false)
   let downtime = $state(false)
   let planning = $state(false)
-  /** The plan or the error, and the request that it is about. */
-  let review = $state.raw<{ request: string; plan: Json | null; error: string } | null>(null)
+  let review = $state.raw<Review | null>(null)
   let panel: HTMLElement | undefined = $state()
-  let heading: HTMLElement
+  let heading: HTMLElement | undefined
+  let discarding: Question
 
   const texts = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : [])
   const source = $derived(latest.value === null ? null : editor.base)
@@ -44,7 +51,7 @@
       untrack(() => {
         route.set('review', '')
         if (source.kind === 'other' || blocked !== '') {
-          heading.focus()
+          heading?.focus()
         } else {
           void plan()
         }
@@ -70,21 +77,21 @@
     await tick()
     panel?.focus()
   }
-  async function deploy(): Promise<void> {
-    const reviewed = shown
+  /** Sends the very request that the plan was made for. */
+  async function deploy(reviewed: Review): Promise<void> {
     review = null
-    heading.focus() // the button is about to disappear
+    heading?.focus() // the button is about to disappear
     window.scrollTo(0, 0) // to the progress
-    const error = await page.change(`Redeploying ${page.name}…`, 'POST', '/v1/apps', { ...request, ...(downtime ? { allow_downtime: true } : {}) })
-    if (error !== '' && reviewed !== null) {
+    const error = await page.change(`Redeploying ${page.name}…`, 'POST', '/v1/apps', { ...(JSON.parse(reviewed.request) as Json), ...(downtime ? { allow_downtime: true } : {}) })
+    if (error !== '') {
       review = { ...reviewed, error }
       await tick()
       panel?.focus()
     }
   }
-  function discard(): void {
+  function discard(): Promise<string> {
     editor.reset(latest.value)
-    heading.focus()
+    return Promise.resolve('')
   }
 </script>
 
@@ -127,18 +134,22 @@
             Release {latest.value?.release} has another source than the one that you are editing. Copy what you need, and then discard your edits to load it.
           </p>
         {/if}
-        {#if source.kind === 'files'}<SourceFiles {editor} denied={page.denied('deploy') || page.doing} />{/if}
+        {#if source.kind === 'files'}<SourceFiles {editor} denied={page.denied('deploy') || page.doing} errors={[shown?.error ?? '', ...obstacles]} />{/if}
         {#if source.compose}<label class="check"><input type="checkbox" bind:checked={pulls} data-pull /> Also update images whose tags have moved</label>{/if}
         <p class="acts">
           <Act class={shown?.plan ? '' : 'main'} denied={blocked} onpress={() => void plan()} data-review>{planning ? 'Planning…' : editor.edits.size > 0 ? 'Review the changes' : 'Review a redeploy'}</Act>
-          {#if editor.edits.size > 0}<button type="button" class="button" onclick={discard} data-discard>Discard edits</button>{/if}
+          {#if editor.edits.size > 0}<button type="button" class="button" onclick={() => discarding.open()} data-discard>Discard edits…</button>{/if}
         </p>
         {#if shown !== null}
-          <div class="panel stack" role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
+          <div class="stack" class:panel={shown.plan !== null} role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
             {#if shown.plan !== null}
               <h3>What this redeploy changes</h3>
-              {#if editor.edits.size > 0}<p class="small">It saves {plural(editor.edits.size, 'edited file')}: {[...editor.edits.keys()].join(', ')}</p>{/if}
-              {#if summaryOf(shown.plan, true).lines.length === 0}<p class="small">The plan finds no difference from the live release.</p>{/if}
+              {#await import('../editor/FileDiff.svelte') then { default: FileDiff }}
+                {#each editor.edits as [path, after] (path)}<FileDiff {path} before={source.files.find((one) => one.path === path)?.text ?? null} {after} />{/each}
+              {:catch}
+                <p class="note warn">The edits of {[...editor.edits.keys()].join(', ')} could not be compared with the live files.</p>
+              {/await}
+              {#if summaryOf(shown.plan, true).lines.length === 0}<p class="small">{editor.edits.size > 0 ? 'The edits change no service.' : 'The plan finds no difference from the live release.'}</p>{/if}
               <Summary source={shown.plan} />
               {@render notes(texts(shown.plan['notes']).filter((one) => !obstacles.includes(one)), 'muted')}
               {@render notes(texts(shown.plan['host_access']).map((one) => `Needs access to the host: ${one}`), 'note warn')}
@@ -149,7 +160,7 @@
               {#if downtime || shown.error.includes('--allow-downtime')}
                 <label class="check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
               {/if}
-              <p><Act class="main" denied={blocked} onpress={() => void deploy()} data-confirm>Redeploy {page.name}</Act></p>
+              <p><Act class="main" denied={blocked} onpress={() => void deploy(shown)} data-confirm>Redeploy {page.name}</Act></p>
             {/if}
           </div>
         {/if}
@@ -157,6 +168,10 @@
     </div>
   {/if}
 </section>
+
+<Question bind:this={discarding} title="Discard your edits?" verb="Discard the edits" danger submit={discard} onclose={() => editor.edits.size === 0 && heading?.focus()}>
+  <p>Your changes to {[...editor.edits.keys()].join(', ')} have not been deployed, and cannot be restored.</p>
+</Question>
 
 <style>
   .stack {
@@ -168,6 +183,8 @@
   }
   .panel {
     padding: var(--s4);
+  }
+  [data-plan] {
     outline: none;
     scroll-margin-bottom: 6rem;
   }

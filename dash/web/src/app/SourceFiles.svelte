@@ -1,18 +1,20 @@
 <!-- SourceFiles - edits the files that a release keeps of its Compose project. -->
 <script lang="ts">
+  import CodeField from '../editor/CodeField.svelte'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import type { Editor } from './editor.svelte'
-  import type { SourceFile } from './source'
+  import { errorsIn, type SourceFile } from './source'
 
   interface Props {
     editor: Editor
     /** Why the files cannot be changed now. Empty: they can. */
     denied: string
+    /** Of the plan. */
+    errors: readonly string[]
   }
-  let { editor, denied }: Props = $props()
+  let { editor, denied, errors }: Props = $props()
 
-  const ROWS = { min: 8, max: 26 }
   let adding: Question
   let wanted = $state('')
   let newPath = $state('')
@@ -51,19 +53,9 @@
   {#if file.text === null}
     <p class="note" data-withheld>{file.secret ? 'This file is a Compose secret, so the dashboard does not show it.' : 'This file is not text.'} A redeploy keeps it as it is.</p>
   {:else}
-    {#key file.path}
-      <textarea
-        class="field mono"
-        rows={Math.min(Math.max(text.split('\n').length + 1, ROWS.min), ROWS.max)}
-        aria-label="Contents of {file.path}"
-        autocomplete="off"
-        autocapitalize="off"
-        spellcheck="false"
-        readonly={denied !== ''}
-        value={text}
-        oninput={(event) => editor.write(file.path, event.currentTarget.value)}
-        data-editor
-      ></textarea>
+    {@const original = stored.find((one) => one.path === file.path)?.text ?? null}
+    {#key `${file.path} ${editor.base?.version}`}
+      <CodeField path={file.path} {original} {text} readonly={denied !== ''} errors={errorsIn(file.path, errors)} onedit={(typed) => editor.write(file.path, typed)} data-editor />
     {/key}
   {/if}
 {/if}
@@ -87,9 +79,5 @@
   }
   .line > :global(.button) {
     flex: none;
-  }
-  textarea {
-    overflow-x: auto;
-    white-space: pre;
   }
 </style>

@@ -24,11 +24,9 @@
     marks: readonly Mark[]
     /** The index that all charts point at. -1: none. */
     cursor: number
-    /** The period that the log shows. */
-    selected: readonly [number, number] | null
     onselect: (sinceMs: number, untilMs: number) => void
   }
-  let { title, summary, values, second, format, least, limit = 0, bad = false, fromMs, stepMs, marks, cursor = $bindable(), selected, onselect }: Props = $props()
+  let { title, summary, values, second, format, least, limit = 0, bad = false, fromMs, stepMs, marks, cursor = $bindable(), onselect }: Props = $props()
 
   /** A label needs this share of the width. */
   const LABEL_SHARE = 0.1
@@ -49,7 +47,7 @@
 
   function valueAt(i: number): string {
     const [value, other] = [values[i] ?? null, second?.values[i] ?? null]
-    return value === null ? 'no data' : format(value) + (other === null ? '' : `, ${second?.name} ${format(other)}`)
+    return value === null ? 'not measured' : format(value) + (other === null ? '' : `, ${second?.name} ${format(other)}`)
   }
   function textAt(i: number): string {
     const events = marks.filter((mark) => indexOf(mark.time_ms) === i).map((mark) => (mark.kind === 'restart' ? plural(mark.count, 'restart') : mark.text))
@@ -118,8 +116,6 @@
       <svg viewBox="0 0 {size} 100" preserveAspectRatio="none" aria-hidden="true">
         {#if anchor >= 0 && cursor >= 0}
           <rect x={Math.min(anchor, cursor)} width={Math.abs(anchor - cursor) + 1} height="100" />
-        {:else if selected !== null}
-          <rect x={share(selected[0]) * size} width={Math.max(0, share(selected[1]) - share(selected[0])) * size} height="100" />
         {/if}
         <path class="grid" d="M0 0H{size}M0 50H{size}M0 100H{size}" />
         {#each marks as mark, i (i)}
@@ -129,6 +125,7 @@
         <path class="line" class:bad d={pathOf(values, top)} />
         {#if cursor >= 0}<path class="cursor" d="M{cursor + 0.5} 0V100" />{/if}
       </svg>
+      {#if peak(all) < 0}<span class="empty">{summary}</span>{/if}
       {#each labelled as mark (mark.time_ms)}
         <span class="label" style:right="{100 * (1 - Math.max(LABEL_SHARE, share(mark.time_ms)))}%">v{mark.release}</span>
       {/each}
@@ -160,7 +157,7 @@
   .plot {
     position: relative;
     grid-row: span 2;
-    height: 6rem;
+    height: 9rem;
     cursor: crosshair;
     touch-action: pan-y;
     user-select: none;
@@ -216,6 +213,14 @@
     top: 2px;
     margin-right: 4px;
     line-height: 1;
+  }
+  .empty {
+    position: absolute;
+    top: 50%;
+    left: 50%;
+    padding: 0 var(--s2);
+    background: var(--page);
+    translate: -50% -50%;
   }
   .top {
     margin-top: -0.7em;

@@ -7,7 +7,11 @@ import { editsOf, type Drafts, type Source } from './source'
 export class Editor {
   base = $state.raw<Source | null>(null)
   drafts = $state.raw<Drafts>(new Map())
-  readonly edits: Drafts = $derived(this.base === null ? this.drafts : editsOf(this.base, this.drafts))
+
+  /** No $derived: that would belong to the component that first asked for this editor, and freeze with it. */
+  get edits(): Drafts {
+    return this.base === null ? this.drafts : editsOf(this.base, this.drafts)
+  }
 
   write(path: string, text: string): void {
     this.drafts = new Map([...this.drafts, [path, text]])

@@ -2,7 +2,7 @@
  * page - the state that the parts of an app's page share: the app, its settings, and the change in progress.
  */
 import { ask, changeApp, failureOf, reasonOf, type AppChange, type Json } from '../lib/api'
-import { appOf } from '../lib/apps'
+import { appOf, type App } from '../lib/apps'
 import { apps } from '../lib/apps.svelte'
 import { live } from '../lib/live.svelte'
 import { Resource } from '../lib/resource.svelte'
@@ -18,8 +18,7 @@ export class Page {
   readonly path: string
   readonly status = new Resource<Detail & Json>(() => this.path)
   readonly config = new Resource<Config>(() => (this.denied('run') === '' ? `${this.path}/config` : ''))
-  readonly detail = $derived(this.status.status === 404 ? null : this.status.value)
-  readonly app = $derived(this.detail === null ? null : appOf(this.detail))
+  #parsed: { detail: Json; app: App } | null = null
 
   /** What this page is changing, in words. Empty: nothing. */
   doing = $state('')
@@ -29,6 +28,19 @@ export class Page {
   constructor(name: string) {
     this.name = name
     this.path = `/v1/apps/${name}`
+  }
+
+  /** These two are no $derived, because a change reads them after the user has left the page. */
+  get detail(): (Detail & Json) | null {
+    return this.status.status === 404 ? null : this.status.value
+  }
+
+  get app(): App | null {
+    const { detail } = this
+    if (detail !== this.#parsed?.detail) {
+      this.#parsed = detail === null ? null : { detail, app: appOf(detail) }
+    }
+    return this.#parsed?.app ?? null
   }
 
   watch(): () => void {

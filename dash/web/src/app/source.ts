@@ -29,10 +29,24 @@ export interface Source {
 /** Texts by path. */
 export type Drafts = ReadonlyMap<string, string>
 
-/** The drafts that differ from the source's files. A text area turns every line ending into \n. */
+/** The drafts that differ from the source's files. The editor turns every line ending into \n. */
 export function editsOf(source: Source, drafts: Drafts): Map<string, string> {
   const stored = (path: string): string | undefined => source.files.find((file) => file.path === path)?.text?.replace(/\r\n?/g, '\n')
   return new Map([...drafts].filter(([path, text]) => text !== stored(path)))
+}
+
+export interface LineError {
+  readonly line: number
+  readonly text: string
+}
+
+/** The messages that name a line of this file, as in "compose.yaml:3: …". */
+export function errorsIn(path: string, messages: readonly string[]): LineError[] {
+  const place = new RegExp(`(?:^|[\\s(])(?:\\./)?${path.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}:(\\d+)`)
+  return messages.flatMap((text) => {
+    const line = place.exec(text)?.[1]
+    return line === undefined ? [] : [{ line: Number(line), text }]
+  })
 }
 
 /** The body of POST /v1/apps and of its plan. */

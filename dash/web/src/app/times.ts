@@ -4,7 +4,7 @@
 
 /** The address of an app's page with the log of this period. */
 export function logAddress(app: string, sinceMs: number, untilMs: number): string {
-  return `/app/${app}?${new URLSearchParams({ since: new Date(sinceMs).toISOString(), until: new Date(untilMs).toISOString() }).toString()}`
+  return `/app/${app}?${new URLSearchParams({ tab: 'logs', since: new Date(sinceMs).toISOString(), until: new Date(untilMs).toISOString() }).toString()}`
 }
 
 /** 0: the text is no time. */

@@ -11,6 +11,9 @@ export interface Process {
   readonly desired?: number
   readonly healthy?: number
   readonly cause?: string | null
+  readonly cores: number
+  /** Present with `reserved_memory_bytes`. 0: the process shares the CPU. */
+  readonly reserved_millicores?: number
 }
 
 export interface Replica {
@@ -65,6 +68,11 @@ export interface Detail {
   readonly replicas: readonly Replica[]
   readonly schedules: readonly { readonly name: string; readonly times: string }[]
   readonly time_zone: string
+  readonly source: string | null
+  readonly region: string | null
+  readonly network: string | null
+  readonly failover: string | null
+  readonly failover_s: number | null
   readonly rollout: { readonly release: number; readonly phase: string; readonly by: string | null } | null
   readonly history: readonly AppEvent[]
   readonly published: readonly Published[]
@@ -86,6 +94,8 @@ export interface ProcessConfig {
   /** A value is null if it contains a secret. */
   readonly env: readonly { readonly name: string; readonly value: string | null; readonly persistent: boolean }[]
   readonly secrets: readonly string[]
+  /** The options that later deploys keep. A flag has an empty text, and a value is null if it contains a secret. */
+  readonly options: Readonly<Record<string, string | readonly string[] | null>>
   readonly mounts: readonly { readonly volume: string; readonly path: string; readonly read_only: boolean }[]
 }
 
@@ -122,6 +132,8 @@ export interface Route {
   readonly port: number | null
   readonly redirect: string | null
   readonly user: string | null
+  readonly stripped_prefix?: string | null
+  readonly exempt_paths?: readonly string[]
   readonly problem: string | null
   readonly open_addresses: readonly string[]
 }

@@ -2,6 +2,7 @@
  * volumes - the state of a volume's backup and standby, and of an app's protection, in words. Pure.
  */
 import { age } from '../lib/format'
+import { plain } from '../lib/progress'
 import type { Look } from '../lib/status'
 import type { Detail, Volume, Volumes } from './types'
 
@@ -54,5 +55,5 @@ export function protectionLook({ protection, host_loss: loss }: Pick<Detail, 'pr
   }
   return loss.survives
     ? { tone: 'ok', word: 'Protection is on, and the app survives the loss of a host.' }
-    : { tone: loss.activity === null || loss.activity === 'retrying' ? 'warn' : 'busy', word: `Protection is on, but the app would not survive yet: ${loss.cause}.` }
+    : { tone: loss.activity === null || loss.activity === 'retrying' ? 'warn' : 'busy', word: `Protection is on, but the app would not survive yet: ${plain(loss.cause ?? '')}.` }
 }

@@ -2,6 +2,7 @@
 <script lang="ts">
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
+  import Steps from '../parts/Steps.svelte'
   import { activity } from './jobs.svelte'
 
   let panel: HTMLElement | undefined = $state()
@@ -27,11 +28,7 @@
       </p>
       {#if activity.running}<button type="button" class="button slim" onclick={() => cancelling.open()} data-cancel>Cancel…</button>{/if}
     </div>
-    {#if activity.lines.length > 0}
-      <ul class="small">
-        {#each activity.lines as line, i (i)}<li class={line.startsWith('warning: ') ? 'note warn' : 'muted'}>{line}</li>{/each}
-      </ul>
-    {/if}
+    <Steps said={activity.lines} state={outcome} error={activity.error} results />
   </section>
 {/if}
 
@@ -61,9 +58,5 @@
   }
   strong {
     font-weight: 600;
-  }
-  ul {
-    display: grid;
-    gap: 2px;
   }
 </style>

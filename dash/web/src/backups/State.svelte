@@ -11,7 +11,7 @@
 </script>
 
 <ul class="items" aria-live="polite">
-  <li data-backups={look?.tone}>
+  <li class="marked" data-backups={look?.tone}>
     {#if look === null}<span class="muted">Loading…</span>{:else}
       <Shape tone={look.tone} />
       <div class="what">
@@ -21,12 +21,3 @@
     {/if}
   </li>
 </ul>
-
-<style>
-  .items > li {
-    column-gap: var(--s2);
-  }
-  li > :global(svg) {
-    margin-top: 3px;
-  }
-</style>

@@ -3,6 +3,7 @@
  */
 import { ApiError, ask, reasonOf, type Json } from '../lib/api'
 import { keep, kept } from '../lib/kept'
+import { plain } from '../lib/progress'
 import type { Job, Result } from './types'
 
 const POLL_MS = 400
@@ -19,7 +20,7 @@ const pathOf = (job: Job): string => `/jobs/${job.id}?node=${job.node}&from_line
 /** Returns the job's result. Throws if the outcome is unknown. */
 async function follow(first: Job, said: (lines: string[]) => void): Promise<Result> {
   for (let job = first; ; ) {
-    said(job.lines.map((line) => line.replace(/^flyrpc backup: /, '')))
+    said(job.lines.map(plain))
     if (job.result !== null) {
       return job.result
     }

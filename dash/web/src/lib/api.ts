@@ -5,6 +5,7 @@
 import { takeAnswer } from '../core/early'
 import type { Change, Program, Vm, Who } from '../core/types'
 import type { Page } from './history'
+import { plain } from './progress'
 import { reachable } from './reach'
 
 export class ApiError extends Error {
@@ -315,6 +316,9 @@ export interface Host {
   /** Bytes, like the next. */
   readonly memory: number
   readonly memoryFree: number
+  /** 0: not measured. */
+  readonly disk: number
+  readonly diskFree: number
   readonly uptimeS: number
   readonly runtimes: readonly { readonly name: string; readonly version: string }[]
 }
@@ -335,6 +339,8 @@ export async function hostOf(index: number): Promise<Host | null> {
     load: number(from, 'load'),
     memory: number(from, 'memory_bytes'),
     memoryFree: number(from, 'memory_free_bytes'),
+    disk: number(from, 'disk_bytes'),
+    diskFree: number(from, 'disk_free_bytes'),
     uptimeS: number(from, 'uptime_s'),
     runtimes: Object.keys(runtimes).map((name) => ({ name, version: text(runtimes, name) })),
   }
@@ -435,7 +441,7 @@ const CHANGE_MS = 300
 
 /** Why a change that has ended failed. Empty: it succeeded. */
 export function failureOf(end: AppChange): string {
-  return end.code === 0 ? '' : end.error || (end.said.at(-1) ?? 'The operation failed.')
+  return end.code === 0 ? '' : plain(end.error || (end.said.at(-1) ?? 'The operation failed.'))
 }
 
 /** Begins it, and tells how it goes until it has ended. `archive` is the source of a deploy. */

@@ -1,7 +1,9 @@
 /*
  * apps - an element of GET /v1/apps as the pages show it. Pure.
  */
+import type { Entrance } from '../app/types'
 import { isObject, number, text, type Json } from './api'
+import { plain } from './progress'
 import { appLink } from './reach'
 import type { Look, Tone } from './status'
 import { happenings, type Happening } from './story'
@@ -26,6 +28,10 @@ export interface App {
   readonly url: string
   /** Where the app is besides `url`, or that it is private. May be empty. */
   readonly ports: string
+  readonly hasVolumes: boolean
+  readonly entrances: readonly Entrance[]
+  /** It has an automatic port, and is not public. */
+  readonly followsCluster: boolean
   /** Newest first. */
   readonly events: readonly Happening[]
   /** By VM, the names of its replicas: "shop/db", or only the app's if it has one process. */
@@ -47,7 +53,7 @@ function hostLossOf(from: Json): string {
     return ''
   }
   const verdict =
-    loss['survives'] === true ? 'Survives the loss of a host.' : `Would not survive the loss of a host: ${text(loss, 'cause')}.`
+    loss['survives'] === true ? 'Survives the loss of a host.' : `Would not survive the loss of a host: ${plain(text(loss, 'cause'))}.`
   return text(loss, 'note') === '' ? verdict : `${verdict} Note: ${text(loss, 'note')}.`
 }
 
@@ -128,6 +134,9 @@ export function appOf(from: Json): App {
     cause: text(from, 'cause'),
     url: linkOf(from),
     ports: portsOf(from),
+    hasVolumes: listOf(from, 'processes').some((one) => isObject(one) && listOf(one, 'volumes').length > 0),
+    entrances: listOf(from, 'audiences') as Entrance[],
+    followsCluster: number(from, 'port') !== 0 && from['public'] !== true,
     events: happenings(text(from, 'name'), listOf(from, 'history')),
     replicaNames: replicaNamesOf(from),
     hostLoss: hostLossOf(from),

@@ -1,26 +1,26 @@
 /*
  * checks - the result of `flyrpc doctor`, which an edge runs with the user's token.
  */
+import { findingOf, type Finding, type SentFinding } from './findings'
 import { Resource } from './resource.svelte'
-import type { Finding } from './trouble'
 
 const FIRST_MS = 150
 const RUNNING_MS = 1000
 const CALM_MS = 15_000
 
-const result = new Resource<{ time: string | null; findings: Finding[] | null; error: string | null; running: boolean }>(() => '/v1/checks')
+const result = new Resource<{ time: string | null; findings: SentFinding[] | null; error: string | null; running: boolean }>(() => '/v1/checks')
 
 export const checks = {
   /** null: no result has arrived yet. A failure to check is a finding too. */
   get findings(): readonly Finding[] | null {
     const error = result.error || result.value?.error
-    return error ? [{ about: 'checks', ok: false, what: `the checks could not run: ${error}`, mend: 'flyrpc doctor' }] : (result.value?.findings ?? null)
+    return error ? [{ about: 'checks', level: 'problem', what: `the checks could not run: ${error}`, mend: 'flyrpc doctor' }] : (result.value?.findings?.map(findingOf) ?? null)
   },
   refresh: () => result.refresh(),
   /** Keeps the result current until the returned function is called. It asks more often while something is wrong. */
   watch: (): (() => void) =>
     result.watch(() => {
       const { findings } = checks
-      return findings === null ? FIRST_MS : result.value?.running ? RUNNING_MS : findings.every((one) => one.ok) ? CALM_MS : CALM_MS / 3
+      return findings === null ? FIRST_MS : result.value?.running ? RUNNING_MS : findings.some((one) => one.level === 'problem') ? CALM_MS / 3 : CALM_MS
     }),
 }

@@ -14,8 +14,8 @@ export const SHORTCUTS: readonly { readonly part: string; readonly all: readonly
   {
     part: 'Everywhere',
     all: [
-      { keys: '1 to 9', does: 'Overview, Apps, VMs, Machines, Members, History, Useless machine, Queues, Settings' },
-      { keys: 'g then o a v m e h u q s', does: 'Go to overview, apps, VMs, machines, members (e), history, useless, queues, settings' },
+      { keys: '1 to 9', does: PLACES.slice(0, 9).map((place) => place.title).join(', ') },
+      { keys: 'g then o a d m p s v e h q u', does: 'Go to overview, apps, data, machines, users (p), settings, VMs, members (e), history, queues, useless' },
       { keys: '/', does: 'Search this view' },
       { keys: 'Esc', does: 'Leave the field or close the dialog' },
       { keys: 't', does: 'Switch the theme: automatic, light or dark' },
@@ -35,6 +35,8 @@ export const SHORTCUTS: readonly { readonly part: string; readonly all: readonly
 const GO: Readonly<Record<string, string>> = {
   o: '/',
   a: '/apps',
+  d: '/backups',
+  p: '/users',
   v: '/vms',
   m: '/machines',
   e: '/members',
@@ -54,7 +56,7 @@ export interface KeyActions {
 function typing(target: EventTarget | null): boolean {
   return (
     target instanceof HTMLElement &&
-    (target.isContentEditable || target.closest('input, textarea, select, [role="grid"], [role="application"]') !== null)
+    (target.isContentEditable || target.closest('input, textarea, select, code-editor, [role="grid"], [role="application"]') !== null)
   )
 }
 

@@ -77,3 +77,19 @@ export function trafficOf(app: AppMetrics): Traffic | null {
   }
   return { values, amount: tcp ? connections : requests, unit: tcp ? 'connection' : 'request', errors }
 }
+
+/**
+ * The API sends 0 in two cases in which nothing was measured. The edges read no HTTP on ports, so a step without requests
+ * by name says nothing about errors if ports were in use. A step without memory or disk has no sample from a replica.
+ */
+export function measured(app: AppMetrics): AppMetrics {
+  const onlyPorts = app.totals.requests === 0 && app.totals.connections > 0
+  const unless = (values: Values, unknown: (i: number) => boolean): Values => values.map((value, i) => (unknown(i) ? null : value))
+  return {
+    ...app,
+    errors: unless(app.errors, (i) => onlyPorts || (app.requests[i] === 0 && app.connections[i] !== 0)),
+    cpu: unless(app.cpu, (i) => app.memory[i] === 0),
+    memory: unless(app.memory, (i) => app.memory[i] === 0),
+    disk: unless(app.disk, (i) => app.disk[i] === 0),
+  }
+}

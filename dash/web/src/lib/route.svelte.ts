@@ -15,6 +15,7 @@ export type View =
   | 'useless'
   | 'work'
   | 'settings'
+  | 'users'
   | 'backups'
   | 'trash'
   | 'vm'
@@ -27,24 +28,26 @@ export interface Place {
   readonly title: string
 }
 
-/** In the order of the keys 1 to 9. */
+/** The menu, in the order of the keys 1 to 9: first the user's work, and from `INSIDE` on what carries it. */
 export const PLACES: readonly Place[] = [
   { view: 'overview', path: '/', title: 'Overview' },
   { view: 'apps', path: '/apps', title: 'Apps' },
-  { view: 'vms', path: '/vms', title: 'VMs' },
+  { view: 'backups', path: '/backups', title: 'Data and backups' },
   { view: 'machines', path: '/machines', title: 'Machines' },
+  { view: 'users', path: '/users', title: 'Users' },
+  { view: 'settings', path: '/settings', title: 'Settings' },
+  { view: 'vms', path: '/vms', title: 'VMs' },
   { view: 'members', path: '/members', title: 'Members' },
   { view: 'history', path: '/history', title: 'History' },
-  { view: 'useless', path: '/useless', title: 'Useless machine' },
   { view: 'work', path: '/work', title: 'Queues' },
-  { view: 'settings', path: '/settings', title: 'Settings' },
+  { view: 'useless', path: '/useless', title: 'Useless machine' },
 ]
+export const INSIDE: View = 'vms'
 
 /** Also those that have no entry in the menu. */
 export const PAGES: readonly Place[] = [
   ...PLACES,
   { view: 'deploy', path: '/deploy', title: 'Deploy an app' },
-  { view: 'backups', path: '/backups', title: 'Backups' },
   { view: 'trash', path: '/trash', title: 'Trash' },
 ]
 

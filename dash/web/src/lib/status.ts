@@ -35,7 +35,7 @@ export function regionLook(region: Region, stale: boolean): Look {
   }
 }
 
-/** In the words that flyrpc and HTTP have for it (proto/model/machine.h). */
+/** In the words of the table of `flyrpc machines` (client/command/cluster/machines.c). */
 export function machineLook(machine: Detail, unreachable: boolean): Look {
   if (unreachable) {
     return { tone: 'warn', word: 'unreachable' }
@@ -43,7 +43,7 @@ export function machineLook(machine: Detail, unreachable: boolean): Look {
   if (machine.cordoned) {
     return { tone: 'shut', word: 'cordoned' }
   }
-  if (machine.memoryFree === 0) {
+  if (machine.memoryFree === 0 || machine.coresFree === 0) {
     return { tone: 'ok', word: 'full' }
   }
   return { tone: 'ok', word: 'free' }

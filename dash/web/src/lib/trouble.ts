@@ -3,6 +3,7 @@
  */
 import type { Member, Region, Vm } from '../core/types'
 import type { App } from './apps'
+import { adviceOf, LEVELS, type Finding } from './findings'
 import { age, count, plural } from './format'
 import { whyText } from './status'
 import type { View } from './route.svelte'
@@ -79,7 +80,10 @@ function memberTrouble(member: Member, machines: number, now: number): Trouble |
   return null
 }
 
-/** The worst first. */
+function worstFirst(all: Trouble[]): Trouble[] {
+  return all.sort((a, b) => Number(a.tone === 'warn') - Number(b.tone === 'warn'))
+}
+
 export function troubles(members: readonly Member[], regions: readonly Region[], vms: readonly Vm[], now: number, apps: readonly App[] = []): Trouble[] {
   const found: Trouble[] = []
   const unreachable = regions.reduce((sum, region) => sum + region.unreachable, 0)
@@ -110,35 +114,26 @@ export function troubles(members: readonly Member[], regions: readonly Region[],
       found.push(one)
     }
   }
-  return found.sort((a, b) => Number(a.tone === 'warn') - Number(b.tone === 'warn'))
+  return worstFirst(found)
 }
 
-/** A line of `flyrpc doctor --json`. */
-export interface Finding {
-  readonly about: string
-  readonly ok: boolean
-  readonly what: string
-  readonly mend: string | null
-}
-
-/** Adds the failed checks, except those about a node or an app whose trouble the live picture already shows. Checks with one remedy are one trouble. */
+/** Adds the problems and warnings, except those about a node or an app whose trouble the live picture already shows. Checks with one remedy are one trouble. */
 export function withFindings(known: readonly Trouble[], findings: readonly Finding[]): Trouble[] {
   const names = (view: View): string[] => known.filter((one) => one.view === view).map((one) => one.href.split(/[/=]/).at(-1) ?? '')
   const shown: Readonly<Record<string, readonly string[]>> = { apps: names('apps'), nodes: names('members') }
   const repeats = ({ about, what }: Finding): boolean =>
     shown[about]?.some((name) => what.startsWith(`${name} is `) || what.startsWith(`${name} has `) || known.some((one) => what.startsWith(`${name}: `) && one.why.endsWith(what.slice(name.length))) || (what.startsWith('replica ') && what.includes(` of ${name}: `))) ?? false
-  const failed = findings.filter((one) => !one.ok && !repeats(one))
-  const byRemedy = new Map<string, Finding[]>()
-  for (const one of failed) {
-    const key = `${one.about} ${one.mend}`
-    byRemedy.set(key, [...(byRemedy.get(key) ?? []), one])
+  const byRemedy = new Map<string, [Trouble, number]>()
+  for (const one of findings) {
+    if (one.level !== 'ok' && !repeats(one)) {
+      const { what, next, button } = adviceOf(one)
+      const key = `${one.level} ${one.about} ${one.mend ?? what}`
+      const [first, others] = byRemedy.get(key) ?? [{ tone: LEVELS[one.level].tone, view: one.about === 'backups' ? 'backups' : 'settings', what, why: next, ...(button ?? { act: 'View checks', href: '/settings' }), ended: null }, -1]
+      byRemedy.set(key, [first, others + 1])
+    }
   }
-  const more = [...byRemedy.values()].map(([first, ...others]): Trouble => {
-    const also = others.length === 0 ? '' : `, and ${plural(others.length, 'similar problem')}`
-    const way = first?.about === 'backups' ? { act: 'Open backups', href: '/backups' } : { act: 'View checks', href: '/settings' }
-    return { tone: 'warn', view: 'settings', what: `${first?.what}${also}`, why: `Next step: ${first?.mend}`, ...way, ended: null }
-  })
-  return [...known, ...more]
+  const more = [...byRemedy.values()].map(([first, others]) => (others === 0 ? first : { ...first, what: `${first.what}, and ${plural(others, 'similar problem')}` }))
+  return worstFirst([...known, ...more])
 }
 
 /** The mark that a view's entry in the menu gets; null: none. */
@@ -157,7 +152,9 @@ export function verdict(all: readonly Trouble[]): string {
     ...(unwell > 0 ? [`${plural(unwell, 'VM')} ${unwell === 1 ? 'is' : 'are'} unhealthy`] : []),
     ...(nodes > 0 ? [`${plural(nodes, 'node')} ${nodes === 1 ? 'needs' : 'need'} attention`] : []),
   ]
-  const checks = of('settings').length
-  const other = all[0]?.view === 'settings' ? `${plural(checks, 'check')} ${checks === 1 ? 'needs' : 'need'} attention` : all[0]?.what
-  return parts.join(', ') || (other ?? 'Cluster is healthy')
+  const findings = [...of('backups'), ...of('settings')]
+  const problems = findings.filter((one) => one.tone === 'bad').length
+  const warnings = findings.length - problems
+  const checks = [...(problems > 0 ? [plural(problems, 'problem')] : []), ...(warnings > 0 ? [plural(warnings, 'warning')] : [])].join(' and ')
+  return parts.join(', ') || (of('machines')[0]?.what ?? (checks === '' ? 'Cluster is healthy' : `Cluster has ${checks}`))
 }

@@ -16,6 +16,7 @@ export const later: Readonly<Partial<Record<View, () => Promise<{ default: Compo
   useless: () => import('../views/Useless.svelte'),
   work: () => import('../views/Work.svelte'),
   settings: () => import('../views/Settings.svelte'),
+  users: () => import('../views/Users.svelte'),
   backups: () => import('../views/Backups.svelte'),
   trash: () => import('../views/Trash.svelte'),
   vm: () => import('../views/VmPage.svelte'),

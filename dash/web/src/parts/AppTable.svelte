@@ -71,7 +71,8 @@
         <td><span class="tag" class:loud><Shape tone={app.look.tone} />{app.look.word}</span></td>
         <td class="numbers" class:muted={!loud} data-healthy>{app.healthy} of {app.desired}<span class="narrow">&nbsp;healthy</span></td>
         <td class="seen" data-traffic>
-          {#if seen}
+          {#if app.ports === 'private' && !seen?.amount}<span class="muted small">not measured</span>
+          {:else if seen}
             <span class="tag">
               <svg viewBox="0 0 {seen.values.length} 100" preserveAspectRatio="none" aria-hidden="true">
                 <path class="base" d="M0 100H{seen.values.length}" /><path d={pathOf(seen.values, ceiling(seen.values, 0.1))} />
@@ -81,7 +82,7 @@
                 {#if seen.errors > 0}<span class="errors">{plural(seen.errors, 'error')}</span>{/if}
               </span>
             </span>
-          {:else}<span class="muted small" title={error || undefined}>{error !== '' ? 'unavailable' : seen === null ? 'no data' : ''}</span>{/if}
+          {:else}<span class="muted small" title={error || undefined}>{error !== '' ? 'unavailable' : seen === null ? 'not measured' : ''}</span>{/if}
         </td>
         {#if action !== undefined}
           <td class="right numbers muted release">{app.release}</td>

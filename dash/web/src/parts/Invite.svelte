@@ -39,13 +39,7 @@
   }
 </script>
 
-<section class="sect" aria-labelledby="users-title">
-  <div class="bar">
-    <h2 id="users-title">Users</h2>
-    <span class="acts end"><Act class="slim" denied={denial(live.who, 'admin')} onpress={open} data-invite>Invite a user…</Act></span>
-  </div>
-  <p class="muted about">An invite signs a person in once, in a browser or with <code>flyrpc login</code>. Invite yourself to sign in on another device.</p>
-</section>
+<Act class="main" denied={denial(live.who, 'admin')} onpress={open} data-invite>Invite a user…</Act>
 
 <Question bind:this={asking} title="Invite a user" verb="Create the invite" submit={create} onclose={() => (invite === null ? undefined : dialog.showModal())}>
   <label>
@@ -80,9 +74,6 @@
 </dialog>
 
 <style>
-  .about {
-    max-width: 46rem;
-  }
   dialog {
     overflow-wrap: anywhere;
   }

@@ -9,9 +9,6 @@
   import { near } from '../lib/near.svelte'
   import { fullWord } from '../lib/status'
 
-  /** `quiet`: another button is the view's main one. */
-  let { quiet = false }: { quiet?: boolean } = $props()
-
   let dialog: HTMLDialogElement
   /** What is in the dialog follows every region, so it is there only while somebody looks. */
   let open = $state(false)
@@ -42,7 +39,7 @@
 </script>
 
 <div class="launch">
-  <button class="button" class:main={!quiet} data-launch disabled={!mayLaunch} onclick={ask}>
+  <button class="button main" data-launch disabled={!mayLaunch} onclick={ask}>
     Launch a VM
   </button>
   {#if !mayLaunch}<p class="muted small" data-says>This token lacks the scope "launch".</p>{/if}

@@ -37,9 +37,9 @@
 {#if all.length > 0}
   <ul class="panel">
     {#each all.slice(0, SHOWN) as one, i (i)}
-      <li data-trouble>
+      <li data-trouble={one.tone}>
         <Shape tone={one.tone} size={18} />
-        <strong>{one.what}</strong>
+        <strong class:alone={one.why === ''}>{one.what}</strong>
         <span class="why">
           {one.why}
           {#if one.ended !== null && error?.id === one.ended.id}<span class="bad" role="alert">{error.words}</span>{/if}
@@ -55,7 +55,7 @@
         </span>
       </li>
     {/each}
-    {#if all.length > SHOWN}<li class="rest muted">and {count(all.length - SHOWN)} more, under Apps, VMs, Members and Settings</li>{/if}
+    {#if all.length > SHOWN}<li class="rest muted">and {count(all.length - SHOWN)} more, under Apps, Settings, VMs and Members</li>{/if}
   </ul>
 {/if}
 
@@ -79,6 +79,15 @@
   strong {
     font-weight: 600;
     overflow-wrap: anywhere;
+  }
+  .alone {
+    grid-row: span 2;
+  }
+  li:has(.alone) > :global(svg) {
+    grid-row: span 2;
+  }
+  li:has(.alone) .why {
+    display: none;
   }
   .why {
     grid-column: 2;

@@ -1,8 +1,9 @@
-<!-- Shelf - a machine as a board: what runs stands on it, and its length shows how much of its memory or cores is promised. -->
+<!-- Shelf - a machine as a card: its name and address, its real use, how much of it is allocated, and what runs on it. -->
 <script lang="ts">
   import type { Detail, Vm } from '../core/types'
-  import { hostOf } from '../lib/api'
-  import { bytes, count } from '../lib/format'
+  import { bytes, count, plural } from '../lib/format'
+  import { watchHost } from '../lib/host.svelte'
+  import { live } from '../lib/live.svelte'
   import { takenOf } from '../lib/look.svelte'
   import { machineLook } from '../lib/status'
   import { vms as list } from '../lib/vms.svelte'
@@ -15,7 +16,7 @@
     unreachable: boolean
     vms: readonly Vm[]
     large?: boolean
-    /** The page around it tells its name and numbers. */
+    /** The page around it tells its name and lists its VMs. */
     alone?: boolean
     /** Identifies its latest launch since the page was opened. */
     launch?: string | undefined
@@ -26,129 +27,118 @@
   /** A machine with VMs is never drawn as empty. */
   const LEAST = 0.02
   const look = $derived(machineLook(machine, unreachable))
-  const { index } = $derived(machine)
-  /** What kind of machine it is; "": nobody has told. */
-  let kind = $state('')
-  $effect(() => {
-    if (!alone) {
-      void hostOf(index).then(
-        (host) => (kind = host === null ? '' : [host.model, host.arch].filter((word) => word !== '').join(', ')),
-        () => undefined, // it stands there without
-      )
-    }
-  })
+  const watched = watchHost(() => machine.index)
+  const host = $derived(unreachable ? null : watched.value)
   const taken = $derived(takenOf([machine]) / 100)
+  /** A host has the name of its node, with its slice if that name was taken. */
+  const address = $derived(live.members.find((one) => one.runs && [one.name, `${one.name}-${machine.slice}`].includes(machine.name))?.address.replace(/^\w+:\/\/|:\d+$/g, ''))
 </script>
 
-<article class:large class:full={taken === 1} data-machine={machine.name}>
+{#snippet meter(title: string, used: number | undefined, total: number | undefined, words: string)}
+  <div data-use={title.toLowerCase()}>
+    <dt>{title}</dt>
+    <dd>{#if total}<span class="board" aria-hidden="true"><i style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
+    <dd class="numbers" class:muted={!total}>{total ? words : host === undefined ? '…' : 'not measured'}</dd>
+  </div>
+{/snippet}
+
+<article class="panel" class:full={taken === 1} data-machine={machine.name}>
   <Highlight cause={launch} />
-  <ul aria-label="VMs on {machine.name}">
-    {#each vms.slice(0, SHOWN) as vm (vm.id)}
-      <li><Tile {vm} {large} {unreachable} /></li>
-    {:else}
-      <li class="none">{list.emptyText(machine.slice)}</li>
-    {/each}
-    {#if vms.length > SHOWN}<li class="none">and {count(vms.length - SHOWN)} more</li>{/if}
-  </ul>
-  <div class="board" aria-hidden="true"><i style:--part={vms.length > 0 ? Math.max(taken, LEAST) : taken}></i></div>
   {#if !alone}
-    <div class="line">
+    <header>
       <a class="name cut" href="/machine/{machine.name}">{machine.name}</a>
-      {#if unreachable || machine.cordoned}<span class="tag"><Shape tone={look.tone} />{look.word}</span>{:else if taken === 1}<span class="tag is-full">full</span>{/if}
-      <span class="numbers"><b>{bytes(machine.memoryFree)}</b> <span class="muted">of {bytes(machine.memory)} free</span></span>
-    </div>
-    <p class="numbers muted small" data-free={machine.coresFree}>
-      <span class="cut" title={kind}>{kind}</span><span>{count(machine.coresFree)} of {count(machine.cores)} cores free</span>
-    </p>
+      <span class="tag small" class:is-full={look.word === 'full'}>{#if look.word !== 'full'}<Shape tone={look.tone} />{/if}{look.word}</span>
+    </header>
+  {/if}
+  <p class="muted small cut" title={host?.model}>{[address, live.regions[machine.region]?.code, host?.arch].filter((one) => one).join(' · ')}</p>
+  <dl class="small">
+    {@render meter('CPU', host?.load, host?.cores, host ? `load ${host.load.toFixed(host.load < 10 ? 1 : 0)} on ${plural(host.cores, 'core')}` : '')}
+    {@render meter('Memory', host ? host.memory - host.memoryFree : 0, host?.memory, host ? `${bytes(host.memory - host.memoryFree)} of ${bytes(host.memory)}` : '')}
+    {@render meter('Disk', host ? host.disk - host.diskFree : 0, host?.disk, host ? `${bytes(host.disk - host.diskFree)} of ${bytes(host.disk)}` : '')}
+  </dl>
+  <div class="board allocated" aria-hidden="true"><i style:--part={vms.length > 0 ? Math.max(taken, LEAST) : taken}></i></div>
+  <p class="numbers muted small" data-free={machine.coresFree}>Unallocated: {count(machine.coresFree)} of {plural(machine.cores, 'core')}, {bytes(machine.memoryFree)}</p>
+  {#if !alone}
+    <ul aria-label="VMs on {machine.name}">
+      {#each vms.slice(0, SHOWN) as vm (vm.id)}
+        <li><Tile {vm} {large} {unreachable} /></li>
+      {:else}
+        <li class="muted small">{list.emptyText(machine.slice)}</li>
+      {/each}
+      {#if vms.length > SHOWN}<li class="muted small">and {count(vms.length - SHOWN)} more</li>{/if}
+    </ul>
   {/if}
 </article>
 
 <style>
   article {
-    --reach: -8px;
     position: relative;
-    display: flex;
-    flex-direction: column;
     min-width: 0;
+    padding: var(--s4);
   }
-  ul {
+  header {
     display: flex;
-    flex: 1;
-    flex-wrap: wrap-reverse;
-    align-content: flex-start;
-    gap: 4px;
-    min-height: 60px;
-    padding: 0 6px;
+    align-items: center;
+    justify-content: space-between;
+    gap: var(--s2);
+    font-size: var(--t-lead);
   }
-  li {
-    display: flex;
-    min-width: 0;
-    max-width: 100%;
-  }
-  .large ul {
+  dl {
+    display: grid;
     gap: 6px;
-    min-height: 108px;
+    margin: var(--s3) 0 var(--s4);
   }
-  .none {
-    padding-bottom: 8px;
+  dl > div {
+    display: grid;
+    grid-template-columns: 3.4rem minmax(0, 1fr) 8.6rem;
+    align-items: center;
+    gap: var(--s2);
+  }
+  dt {
     color: var(--soft);
-    font-size: var(--t-small);
+  }
+  dd {
+    text-align: right;
+    white-space: nowrap;
   }
   .board {
-    height: 8px;
+    display: block;
+    height: 4px;
     overflow: hidden;
     border-radius: 2px;
     background: var(--room);
   }
-  .large .board {
-    height: 12px;
-    border-radius: 3px;
-  }
-  .board i {
+  i {
     display: block;
     height: 100%;
-    background: var(--allocated);
+    background: var(--taken);
     transform: scaleX(var(--part));
     transform-origin: left;
   }
-  .full .board i {
+  .allocated {
+    height: 10px;
+    margin-bottom: 6px;
+  }
+  .allocated i {
+    background: var(--allocated);
+  }
+  .full .allocated i {
     background: var(--stripes), var(--full);
   }
   .is-full {
     color: var(--full);
     font-weight: 600;
   }
-  .line {
+  ul {
     display: flex;
-    align-items: baseline;
-    gap: var(--s2);
-    padding-top: 9px;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 6px;
+    margin-top: var(--s3);
   }
-  .line > :last-child {
-    margin-left: auto;
-    white-space: nowrap;
-  }
-  .line .tag {
-    align-self: center;
-    font-size: var(--t-small);
-  }
-  b {
-    font-weight: 600;
-  }
-  p {
+  li {
     display: flex;
-    justify-content: space-between;
-    gap: var(--s3);
-  }
-  p > :last-child {
-    white-space: nowrap;
-  }
-  @media (max-width: 760px) {
-    ul {
-      min-height: 44px;
-    }
-    .large ul {
-      min-height: 0;
-    }
+    min-width: 0;
+    max-width: 100%;
   }
 </style>

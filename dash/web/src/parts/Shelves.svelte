@@ -1,5 +1,5 @@
 <!--
-  Shelves - machines whose exact numbers are known: up to twelve as shelves, more as cells that fill as
+  Shelves - machines whose exact numbers are known: up to twelve as cards, more as cells that fill as
   their machine does, by region.
 -->
 <script lang="ts">
@@ -149,12 +149,8 @@
   }
   .shelves {
     display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(240px, 1fr));
-    gap: var(--s6) var(--s5);
-  }
-  /* one machine is no shelf across the whole page */
-  .shelves > :global(:only-child) {
-    max-width: 320px;
+    grid-template-columns: repeat(auto-fill, minmax(min(300px, 100%), 1fr));
+    gap: var(--s4);
   }
   .sites {
     display: grid;
@@ -276,9 +272,6 @@
     background: none;
   }
   @media (max-width: 760px) {
-    .shelves > :global(:only-child) {
-      max-width: none;
-    }
     .sites:not(.large) {
       grid-template-columns: repeat(2, minmax(0, 1fr));
     }

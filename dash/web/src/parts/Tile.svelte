@@ -44,9 +44,8 @@
     min-height: 28px;
     padding: 0 9px;
     border: 1px solid var(--line);
-    border-bottom-color: var(--edge);
-    border-radius: var(--r-small) var(--r-small) 0 0;
-    background: var(--card);
+    border-radius: var(--r-small);
+    background: var(--page);
     color: var(--text);
     font-size: var(--t-small);
     text-decoration: none;
@@ -56,8 +55,8 @@
     background: var(--press-wash);
   }
   .large {
-    min-height: 50px;
-    padding: 0 12px;
+    min-height: 44px;
+    padding: 0 10px;
     line-height: 1.35;
   }
   small {

@@ -83,7 +83,7 @@
     width: 130px;
   }
   .size {
-    width: 142px;
+    width: 164px;
   }
   .age {
     width: 68px;

@@ -8,7 +8,6 @@
   import { denial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
   import AppTable from '../parts/AppTable.svelte'
-  import Command from '../parts/Command.svelte'
   import StopStart from '../parts/StopStart.svelte'
 
   /** The apps that this page is stopping or starting. */
@@ -66,8 +65,8 @@
 {:else if apps.loaded && all.length === 0}
   <div class="none">
     <h2>No apps yet</h2>
-    <p class="muted">Deploy from a git URL, an image or a Compose file, or run this command in the app's directory:</p>
-    <Command text="flyrpc deploy" />
+    <p class="muted">Deploy a git repository, an image, a directory or a Compose file.</p>
+    <p><a class="button" href="/deploy">Choose a source</a></p>
   </div>
 {:else}
   <AppTable apps={shown} none={apps.loaded ? `No app matches “${route.get('q')}”.` : 'Loading apps…'}>

@@ -1,4 +1,4 @@
-<!-- Backups - the cluster's backups: their settings, the list, and restores. /backups?app=NAME chooses that app for a restore. -->
+<!-- Backups - the apps' volumes, and the cluster's backups: their settings, the list, and restores. /backups?app=NAME chooses that app for a restore. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte'
   import Activity from '../backups/Activity.svelte'
@@ -9,6 +9,7 @@
   import type { Backup, Status } from '../backups/types'
   import { when } from '../backups/words'
   import { reasonOf } from '../lib/api'
+  import { apps } from '../lib/apps.svelte'
   import { age, bytes, dayClock, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
@@ -16,6 +17,7 @@
   import { route } from '../lib/route.svelte'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
+  import VolumeFacts from '../parts/VolumeFacts.svelte'
 
   const status = new Resource<Status>(() => '/v1/backups')
   const settings = $derived(status.value?.settings ?? null)
@@ -24,6 +26,8 @@
   const blocked = $derived(denied || (status.value === null ? 'The state of the backups is unknown.' : activity.running || status.value.running_on !== null ? 'A backup job is running.' : ''))
   /** Changes when the repository may have other backups. Empty: there is nothing to list. */
   const version = $derived(enabled && denied === '' ? `${settings?.repository} ${settings?.node} ${status.value?.last?.started_at} ${activity.ends}` : '')
+
+  const stateful = $derived(apps.all.filter((app) => app.hasVolumes && denial(live.who, 'run', app) === ''))
 
   let panel: Activity | undefined = $state()
   let setup: Setup
@@ -45,14 +49,17 @@
     untrack(() => void status.refresh())
   })
   $effect(() => {
-    void version
+    wanted = version
     untrack(() => void list())
+    return () => (wanted = '')
   })
 
+  /** `version`, or empty once the view has ended. */
+  let wanted = ''
   let listing = false
   /** Each list starts restic on a node, so only one runs at a time. */
   async function list(): Promise<void> {
-    const listed = version
+    const listed = wanted
     if (listed === '') {
       backups = null
     }
@@ -63,7 +70,7 @@
     unlisted = ''
     const answer = await read('/list', {}).catch(reasonOf)
     listing = false
-    if (listed !== version) {
+    if (listed !== wanted) {
       return list()
     }
     backups = typeof answer === 'string' ? null : (answer.result.backups ?? [])
@@ -78,11 +85,11 @@
   }
 </script>
 
-<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/settings">Settings</a> /</nav>
 <div class="head">
-  <h1 tabindex="-1">Backups</h1>
+  <h1 tabindex="-1">Data and backups</h1>
   <div class="tools">
-    <Act class={enabled ? '' : 'main'} denied={blocked} onpress={() => setup.open(settings)} data-set-up>{enabled ? 'Change settings…' : 'Set up backups…'}</Act>
+    <a class="button" href="/trash" data-trash>Trash</a>
+    <Act class={enabled ? '' : 'main'} denied={blocked} onpress={() => setup.open(settings)} data-set-up>{enabled ? 'Settings…' : 'Set up backups…'}</Act>
     {#if enabled}<Act class="main" denied={blocked} onpress={() => void run('Backing up the cluster', 'The backup is complete and verified.', '')} data-back-up>Back up now</Act>{/if}
   </div>
 </div>
@@ -101,10 +108,31 @@
     {/if}
     <div><dt>Next backup</dt><dd>{when(status.value?.next_at ?? null)}</dd></div>
   </dl>
+{:else if status.value !== null}
+  <p class="muted gap about">
+    A backup copies all apps, volumes, secrets and domains into one encrypted repository. By default, the cluster makes one every day. To restore the backups of
+    another cluster, set up their repository with its password.
+  </p>
+{/if}
 
+<section class="sect" aria-labelledby="volumes-title" data-list="volumes">
+  <div class="bar"><h2 id="volumes-title">Volumes and databases</h2></div>
+  <ul class="items">
+    {#each stateful as app (app.name)}
+      <li>
+        <div class="owner"><a href="/app/{app.name}">{app.name}</a>{#if app.databaseOf !== ''}<span class="muted small">database of {app.databaseOf}</span>{/if}</div>
+        <div class="what wide"><VolumeFacts app={app.name} /></div>
+      </li>
+    {:else}
+      <li class="muted">{apps.error || (apps.loaded ? 'None of your apps has a volume.' : 'Loading…')}</li>
+    {/each}
+  </ul>
+</section>
+
+{#if enabled}
   <section class="sect" aria-labelledby="list-title" data-list="backups">
     <div class="bar">
-      <h2 id="list-title">In the repository</h2>
+      <h2 id="list-title">Backups</h2>
       <span class="acts end">
         <Act class="slim" denied={blocked} onpress={() => void run('Verifying the repository', 'The repository is intact.', '/check')} data-verify>Verify all data</Act>
         <Act class="slim" denied={blocked} onpress={() => stopping.open()} data-off>Turn off…</Act>
@@ -134,11 +162,6 @@
       {/each}
     </ul>
   </section>
-{:else if status.value !== null}
-  <p class="muted gap about">
-    A backup copies all apps, volumes, secrets and domains into one encrypted repository. By default, the cluster makes one every day. To restore the backups of
-    another cluster, set up their repository with its password.
-  </p>
 {/if}
 <p class="same">Command line: <code>flyrpc backup setup</code>, <code>flyrpc backup now</code>, <code>flyrpc backup restore</code></p>
 
@@ -152,6 +175,13 @@
   .gap {
     margin: var(--s3) 0;
     overflow-wrap: anywhere;
+  }
+  .owner {
+    display: grid;
+    width: 11rem;
+  }
+  .items .wide {
+    flex-basis: 18rem;
   }
   .about {
     max-width: 46rem;

@@ -4,9 +4,10 @@
 -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
-  import type { Entrance } from '../app/types'
+  import { pasted } from '../app/pasted.svelte'
+  import { errorsIn } from '../app/source'
+  import CodeField from '../editor/CodeField.svelte'
   import { changeApp, failureOf, reasonOf, type AppChange } from '../lib/api'
-  import { variablesOf } from '../lib/apps'
   import { apps } from '../lib/apps.svelte'
   import { bytes, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
@@ -16,7 +17,9 @@
   import type { Upload } from '../lib/upload'
   import Audiences from '../parts/Audiences.svelte'
   import ComposePlan, { type Service } from '../parts/ComposePlan.svelte'
+  import DeploySettings from '../parts/DeploySettings.svelte'
   import GitDeploy from '../parts/GitDeploy.svelte'
+  import Steps from '../parts/Steps.svelte'
   import Summary from '../parts/Summary.svelte'
   import UploadPicker from '../parts/UploadPicker.svelte'
 
@@ -28,7 +31,7 @@
   /** The version of that app's source, if this upload is a redeploy. */
   const again = untrack(() => route.get('again'))
 
-  let kind = $state<keyof typeof KINDS>(again === '' ? 'git' : 'upload')
+  let kind = $state<keyof typeof KINDS>(again !== '' ? 'upload' : untrack(() => pasted.compose) === '' ? 'git' : 'compose')
   let upload = $state.raw<Upload | null>(null)
   /** How much of the archive has been sent. */
   let sent = $state(1)
@@ -37,18 +40,8 @@
   let subdirectory = $state('')
   /** The settings that choose between a program and a Compose project in the same source. */
   let chosenKind = $state.raw<Readonly<Record<string, unknown>>>({})
-  let compose = $state('')
-  let files = $state<{ path: string; text: string }[]>([])
   let name = $state(target)
-  let copies = $state<number | null>(null)
-  let port = $state<number | null>(null)
-  let env = $state('')
-  let secrets = $state('')
-  let volumes = $state('')
-  let downtime = $state(false)
-  /** Null keeps what the app or its files say. */
-  let opened = $state<boolean | null>(null)
-  let invalid = $state('')
+  let form: DeploySettings | undefined = $state()
   /** What is under way, or was last. */
   let part = $state<'none' | 'plan' | 'deploy'>('none')
   let now = $state.raw<AppChange | null>(null)
@@ -62,8 +55,8 @@
   const denied = $derived(denial(live.who, 'deploy'))
   const example = $derived(kind === 'git' ? 'https://git.example/you/app' : 'nginx:1.27')
   const services = $derived(Array.isArray(plan?.['services']) ? (plan['services'] as Service[]) : null)
-  const entrances = $derived(Array.isArray(plan?.['audiences']) ? (plan['audiences'] as Entrance[]) : [])
   const unsupported = $derived(texts(plan?.['unsupported']))
+  const ready = $derived(plan !== null && unsupported.length === 0)
   const alternative = $derived((plan?.['alternative'] ?? null) as { kind: 'compose' | 'program'; compose_files?: string[] } | null)
   const existing = $derived(apps.all.find((one) => one.name === name))
   /** After a failure the settings can be corrected. */
@@ -71,7 +64,14 @@
   const done = $derived(part === 'deploy' && !busy && failed === '')
   const url = $derived(existing?.url ?? '')
 
-  onMount(() => void apps.refresh())
+  onMount(() => {
+    void apps.refresh()
+    return () => {
+      if (pasted.deployed) {
+        Object.assign(pasted, { compose: '', files: [], deployed: false })
+      }
+    }
+  })
 
   async function work(path: string, settings: Record<string, unknown>): Promise<AppChange | null> {
     const where = { git: { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) }, image: { image: source.trim() }, upload: again !== '' && settings['name'] === target ? { source_version: again } : {}, compose: {} }[kind]
@@ -80,7 +80,7 @@
     failed = ''
     now = null
     try {
-      const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: compose }, ...files]) : kind === 'upload' ? upload?.archive : undefined
+      const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: pasted.compose }, ...pasted.files]) : kind === 'upload' ? upload?.archive : undefined
       sent = kind === 'upload' ? 0 : 1
       const end = await changeApp('POST', path, { ...where, ...directory, ...chosenKind, ...settings }, (told) => (now = told), archive, (fraction) => (sent = fraction))
       failed = failureOf(end)
@@ -92,43 +92,30 @@
       busy = false
     }
   }
-  async function look(event?: SubmitEvent): Promise<void> {
+  async function look(event?: SubmitEvent, renamed = ''): Promise<void> {
     event?.preventDefault()
     if (busy || denied !== '') {
       return
     }
-    const wanted = target || (kind === 'upload' && upload?.named === false ? upload.name : '')
+    const wanted = renamed || target || (kind === 'upload' && upload?.named === false ? upload.name : '')
     part = 'plan'
     plan = null
     plan = (await work('/v1/apps/plan', wanted === '' ? {} : { name: wanted }))?.result ?? null
     name = text(plan?.['name']) || (kind === 'upload' && failed.includes('needs a name') ? (upload?.name ?? '') : '') || name
     // Without a name, the plan does not compare the source with an app that has another origin.
-    if (wanted === '' && (plan === null ? failed.includes('needs a name') && name !== '' : existing !== undefined)) {
+    if (wanted === '' && (plan === null ? failed.includes('needs a name') && name !== '' : apps.all.some((one) => one.name === name))) {
       plan = null
       plan = (await work('/v1/apps/plan', { name }))?.result ?? null
     }
     await tick()
     steps?.focus()
   }
-  function settingsOf(): Record<string, unknown> {
-    const common = { name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}), ...(opened === null ? {} : { public: opened }) }
-    const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
-    return services !== null ? common : { ...common, env: variablesOf('Variables', env), volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) }
-  }
-  async function deploy(event: SubmitEvent): Promise<void> {
-    event.preventDefault()
-    let settings: Record<string, unknown>
-    try {
-      settings = settingsOf()
-    } catch (thrown) {
-      invalid = reasonOf(thrown)
-      return
-    }
-    invalid = ''
+  async function deploy(settings: Record<string, unknown>): Promise<void> {
     part = 'deploy'
     steps?.focus() // the button is about to disappear
     if ((await work('/v1/apps', settings)) !== null) {
-      secrets = ''
+      form?.forgetSecrets()
+      pasted.deployed ||= kind === 'compose'
     }
     await apps.refresh()
   }
@@ -137,6 +124,10 @@
     part = 'none'
     plan = null
     chosenKind = {}
+  }
+  function edited(): void {
+    pasted.deployed = false
+    forget()
   }
   function chooseKind(settings: Record<string, unknown>): void {
     chosenKind = settings
@@ -151,10 +142,10 @@
   }
   async function addFile(event: MouseEvent & { currentTarget: HTMLElement }): Promise<void> {
     const form = event.currentTarget.closest('form')
-    files.push({ path: files.some((file) => file.path === '.env') ? '' : '.env', text: '' })
+    pasted.files.push({ path: pasted.files.some((file) => file.path === '.env') ? '' : '.env', text: '' })
     forget()
     await tick()
-    form?.querySelector<HTMLElement>(`[data-path="${files.length - 1}"]`)?.focus()
+    form?.querySelector<HTMLElement>(`[data-path="${pasted.files.length - 1}"]`)?.focus()
   }
 </script>
 
@@ -168,7 +159,7 @@
   {#if answer !== ''}<p class="say">{answer}</p>{/if}
 {/snippet}
 {#snippet lines()}
-  {#if now !== null && now.said.length > 0}<pre class="say small muted" data-said>{now.said.slice(-12).join('\n')}</pre>{/if}
+  {#if now !== null}<div class="say"><Steps said={now.said} state={busy ? 'running' : failed === '' ? 'done' : 'failed'} error={failed} /></div>{/if}
 {/snippet}
 {#snippet progress()}
   {#if busy && now === null && kind === 'upload' && upload !== null}
@@ -190,14 +181,14 @@
     {/each}
   </fieldset>
   {#if kind === 'compose'}
-    <label for="compose">Contents of compose.yaml</label>
-    <textarea id="compose" class="field mono" rows="12" required placeholder={COMPOSE_EXAMPLE} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={compose} oninput={forget}></textarea>
-    {#each files as file, i (file)}
+    <p>Contents of compose.yaml</p>
+    <CodeField id="compose" path="compose.yaml" text={pasted.compose} example={COMPOSE_EXAMPLE} readonly={busy} errors={part === 'none' ? [] : errorsIn('compose.yaml', [failed, ...unsupported])} onedit={(typed) => ((pasted.compose = typed), edited())} />
+    {#each pasted.files as file, i (file)}
       <div class="line file">
-        <input class="field mono" required aria-label="Path of file {i + 1}" placeholder="conf/nginx.conf" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.path} oninput={forget} data-path={i} />
-        <button type="button" class="button" disabled={busy} aria-label="Remove file {i + 1}" onclick={() => (files.splice(i, 1), forget())}>Remove</button>
+        <input class="field mono" required aria-label="Path of file {i + 1}" placeholder="conf/nginx.conf" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.path} oninput={edited} data-path={i} />
+        <button type="button" class="button" disabled={busy} aria-label="Remove file {i + 1}" onclick={() => (pasted.files.splice(i, 1), edited())}>Remove</button>
       </div>
-      <textarea class="field mono" rows="4" aria-label="Contents of file {i + 1}" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.text} oninput={forget} data-text={i}></textarea>
+      <textarea class="field mono" rows="4" aria-label="Contents of file {i + 1}" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.text} oninput={edited} data-text={i}></textarea>
     {/each}
   {:else if kind === 'upload'}
     <UploadPicker {upload} {busy} onchoose={choose} />
@@ -228,7 +219,7 @@
     <li>
       {@render step(READS[kind], plan !== null ? 'done' : busy ? 'now' : 'fail', part === 'plan' ? failed : '')}
       {#if part === 'plan'}{@render progress()}{/if}
-      {#if part === 'plan' && plan === null && now?.said.some((line) => !line.endsWith(failed))}{@render lines()}{/if}
+      {#if part === 'plan' && plan === null}{@render lines()}{/if}
     </li>
     {#if plan !== null}
       <li data-plan>
@@ -248,51 +239,21 @@
         {/if}
       </li>
     {/if}
-    {#if plan !== null && unsupported.length === 0}
-      <li>
-        {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
-        {#if editing}
-          <form class="say fields" onsubmit={(event) => void deploy(event)}>
-            <label>Name <input class="field" required pattern="[a-z0-9]([a-z0-9\-]*[a-z0-9])?" maxlength="63" bind:value={name} data-name /></label>
-            {#if services === null}
-              <label>Replicas <input class="field" type="number" min="1" max="1000" placeholder="default" bind:value={copies} /></label>
-              <label>Port <input class="field" type="number" min="1" max="65535" placeholder="default" bind:value={port} /></label>
-              <label class="whole">Variables, one per line <textarea class="field" rows="2" placeholder="LOG_LEVEL=info" autocapitalize="off" spellcheck="false" bind:value={env} data-env></textarea></label>
-            {/if}
-            <label class="whole">Secrets, one per line <textarea class="field" rows="2" placeholder="API_KEY=…" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={secrets} data-secrets></textarea></label>
-            {#if services === null}
-              <label class="whole">Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea></label>
-              <p class="whole muted small">Later deploys keep the secrets and volumes. Only a redeploy keeps these variables.</p>
-            {/if}
-            <label class="whole">Automatic ports
-              <select class="field" bind:value={opened} data-public>
-                <option value={null}>As the app and its files say</option>
-                <option value={true}>Public: open to everyone</option>
-                <option value={false}>Not public: follow the cluster's setting</option>
-              </select>
-            </label>
-            {#if opened === null && plan['name'] === name}<div class="whole"><Audiences {entrances} /></div>{/if}
-            {#if existing !== undefined}<p class="whole" data-replaces>This replaces release {existing.release} of the existing app <strong>{name}</strong>.</p>{/if}
-            {#if existing !== undefined && plan['name'] === name}<div class="whole"><Summary source={plan} /></div>{/if}
-            {#if downtime || failed.includes('--allow-downtime')}
-              <label class="whole check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
-            {/if}
-            {#if invalid !== ''}<p class="whole note bad" role="alert">{invalid}</p>{/if}
-            <button class="button main">Deploy {name}</button>
-          </form>
-        {/if}
-      </li>
-    {/if}
+    <li hidden={!ready}>
+      {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
+      <DeploySettings bind:this={form} bind:name plan={ready && editing ? plan : null} git={kind === 'git'} {failed} ondeploy={(settings) => void deploy(settings)} onrename={() => void look(undefined, name)} />
+    </li>
     {#if part === 'deploy'}
       <li>
         {@render step('Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
         {@render progress()}
-        {#if !done}{@render lines()}{/if}
+        {@render lines()}
       </li>
       {#if done}
         <li data-live>
           {@render step('The app is live', 'done', '')}
           {#if now?.result['release'] !== 1}<div class="say"><Summary source={now?.result} /></div>{/if}
+          {#if existing !== undefined}<div class="say plain"><Audiences entrances={existing.entrances} /></div>{/if}
           <p class="say fields">
             {#if url !== ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
             <a class="button" href="/app/{name}">View details</a>
@@ -326,20 +287,10 @@
     flex: 0 1 8rem;
     min-width: 6rem;
   }
-  .fields label {
-    display: grid;
-    gap: var(--s1);
-  }
   fieldset {
     margin: 0 0 var(--s2);
     padding: 0;
     border: 0;
-  }
-  .whole {
-    flex-basis: 100%;
-  }
-  .fields label.check {
-    display: flex;
   }
   .file {
     margin-top: var(--s2);
@@ -359,7 +310,7 @@
     margin-top: var(--s6);
     outline: none;
   }
-  ol > li {
+  ol > li:not([hidden]) {
     display: grid;
     grid-template-columns: 26px minmax(0, 1fr);
     gap: var(--s1) var(--s3);
@@ -392,9 +343,6 @@
     display: flex;
     align-items: center;
     gap: var(--s2);
-  }
-  progress {
-    accent-color: var(--press);
   }
   .fields,
   .plain {

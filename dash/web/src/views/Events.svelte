@@ -51,18 +51,21 @@
     )
   })
 
+  /** The view has ended, and with it `filter`. */
+  let gone = false
+
   // an answer counts while the list still has the filter, and the end, that it was asked for
   async function load(before: string): Promise<void> {
     const asked = filter
     waits++
     try {
       const page = mayRead ? await history({ before, ...asked }) : { changes: heard(live.changes, asked), next: '' }
-      if (asked === filter && (before === '' || before === list.next)) {
+      if (!gone && asked === filter && (before === '' || before === list.next)) {
         list = before === '' ? renewed(list, page) : extended(list, page)
         error = null
       }
     } catch (thrown) {
-      if (asked === filter) {
+      if (!gone && asked === filter) {
         error = thrown instanceof ApiError ? thrown : new ApiError(0, 'ERROR', String(thrown), '', false, 0)
       }
     }
@@ -92,7 +95,10 @@
       timer ||= window.setTimeout(renew, CALM_MS)
     }
   })
-  onMount(() => () => window.clearTimeout(timer))
+  onMount(() => () => {
+    gone = true
+    window.clearTimeout(timer)
+  })
 </script>
 
 <div class="head">

@@ -71,7 +71,7 @@
     <div class="bar"><h2 id="on-title">VMs</h2></div>
     <VmTable vms={on} together none={vms.emptyText(machine.slice)} />
   </section>
-  <Host {machine} />
+  {#if !late}<Host {machine} />{/if}
 {:else if error !== ''}
   <p class="muted">{error} The machine may have been removed, or the link may be wrong. <a href="/machines">All machines</a></p>
 {:else}
@@ -86,7 +86,7 @@
     display: grid;
     grid-template-columns: minmax(0, 1fr) minmax(0, 1fr);
     gap: var(--s7);
-    align-items: end;
+    align-items: start;
   }
   @media (max-width: 760px) {
     .split {

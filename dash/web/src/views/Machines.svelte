@@ -106,7 +106,7 @@
 
 <style>
   .room {
-    margin-top: var(--s6);
+    margin-top: var(--s5);
   }
   .sums {
     margin-top: var(--s5);

@@ -13,8 +13,6 @@
   import { trouble } from '../lib/unwell.svelte'
   import { vms } from '../lib/vms.svelte'
   import AppTable from '../parts/AppTable.svelte'
-  import Command from '../parts/Command.svelte'
-  import Launch from '../parts/Launch.svelte'
   import Needs from '../parts/Needs.svelte'
   import Shape from '../parts/Shape.svelte'
   import Shelves from '../parts/Shelves.svelte'
@@ -72,7 +70,7 @@
   const tone = $derived(live.link === 'live' ? trouble.tone : 'warn')
   const mayRead = $derived(live.has('read'))
   /** A cluster that was just made. */
-  const bare = $derived(live.link === 'live' && live.machines === 0 && trouble.all.length === 0)
+  const bare = $derived(live.link === 'live' && live.machines === 0 && trouble.all.every((one) => one.href === '/machines?add=1'))
   /** All of it comes at once: nothing moves under who reads. */
   const ready = $derived(live.link !== 'connecting' && (vms.loaded || vms.error !== null || !mayRead))
 </script>
@@ -110,11 +108,9 @@
       {/if}
     </p>
   </div>
-  {#if bare}<a class="button main" href="/machines?add=1">Add a machine…</a>{:else}
-    <div class="acts"><Launch quiet /><a class="button main" href="/deploy">Deploy an app</a></div>
-  {/if}
+  {#if bare}<a class="button main" href="/machines?add=1">Add a machine…</a>{:else}<a class="button main" href="/deploy">Deploy an app</a>{/if}
 </div>
-<Needs all={trouble.all} />
+{#if !bare}<Needs all={trouble.all} />{/if}
 
 {#if ready && !bare}
   <div class="two">
@@ -124,8 +120,7 @@
         {#if apps.error !== ''}<p class="note warn">The apps could not be listed: {apps.error}</p>{/if}
         {#if apps.loaded && apps.all.length === 0}
           <ul class="start">
-            <li><h3>No apps yet. Deploy a git repository, an image or a Compose file:</h3><a class="button" href="/deploy">Choose a source</a></li>
-            <li><h3>Or run this command in your app's directory:</h3><Command text="flyrpc deploy" /></li>
+            <li><h3>No apps yet. Deploy a git repository, an image, a directory or a Compose file:</h3><a class="button" href="/deploy">Choose a source</a></li>
             <li><h3>Or try the demo:</h3><a class="button" href="/useless">The useless machine</a></li>
           </ul>
         {:else if apps.loaded || apps.error === ''}
@@ -217,11 +212,6 @@
     color: var(--text);
     font-weight: 600;
   }
-  .acts {
-    display: flex;
-    align-items: start;
-    gap: var(--s2);
-  }
   .two {
     display: grid;
     grid-template-columns: minmax(0, 1fr) 248px;
@@ -238,9 +228,6 @@
     grid-template-columns: minmax(0, 1fr);
     justify-items: start;
     gap: var(--s2);
-  }
-  .start li > :global(div) {
-    width: 100%;
   }
   ol {
     padding-top: var(--s2);

@@ -2,16 +2,15 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import Domains from '../app/Domains.svelte'
-  import Backups from '../backups/Section.svelte'
   import { ask, reasonOf, type Json } from '../lib/api'
-  import { checks } from '../lib/checks.svelte'
   import { dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
   import Act from '../parts/Act.svelte'
+  import Checks from '../parts/Checks.svelte'
+  import ClusterAudience from '../parts/ClusterAudience.svelte'
   import Credentials from '../parts/Credentials.svelte'
-  import Invite from '../parts/Invite.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
 
@@ -35,7 +34,6 @@
   const webhook = new Resource<Webhook>(() => (denied === '' ? '/v1/webhook' : ''))
   const origin = $derived(webhook.value?.origin ?? null)
   const beatOrigin = $derived(webhook.value?.heartbeat_origin ?? null)
-  const findings = $derived([...(checks.findings ?? [])].sort((a, b) => Number(a.ok) - Number(b.ok)))
   let setting: Question
   let removing: Question
   let settingBeat: Question
@@ -60,7 +58,7 @@
 
 {#snippet delivery(title: string, one: Delivery | null | undefined)}
   {#if one}
-    <li data-delivery={title}>
+    <li class="marked" data-delivery={title}>
       <Shape tone={one.error === null ? 'ok' : 'bad'} />
       <div class="what">
         <span>{title}: {one.error ?? 'delivered'}</span>
@@ -72,7 +70,10 @@
 
 <div class="head"><h1 tabindex="-1">Settings</h1></div>
 
-<section class="sect first" aria-labelledby="webhook-title">
+<Checks />
+<ClusterAudience />
+
+<section class="sect" aria-labelledby="webhook-title">
   <div class="bar">
     <h2 id="webhook-title">Notifications</h2>
     <span class="acts end">
@@ -100,7 +101,7 @@
     {@render delivery('Last notification', webhook.value?.last)}
     {@render delivery('Last test', webhook.value?.test)}
     {#each webhook.value?.alerts ?? [] as alert (alert.key)}
-      <li>
+      <li class="marked">
         <Shape tone={alert.open ? 'bad' : 'ok'} />
         <div class="what"><span>{alert.summary}</span><span class="muted small">{alert.open ? 'open' : 'resolved'}, {alert.delivered ? 'delivered' : 'not delivered yet'}</span></div>
       </li>
@@ -128,28 +129,9 @@
   </ul>
 </section>
 
-<Backups />
-<Invite />
-
 {#if denied === ''}<Domains />{/if}
 <Credentials />
 
-<section class="sect" aria-labelledby="checks-title">
-  <div class="bar"><h2 id="checks-title">Checks</h2><span class="muted small">those of <code>flyrpc doctor</code>, run with your token</span></div>
-  <ul class="items">
-    {#each findings as finding, i (i)}
-      <li data-check={finding.about}>
-        <Shape tone={finding.ok ? 'ok' : 'warn'} />
-        <div class="what">
-          <span><strong>{finding.about}</strong><span class="hidden-text">{finding.ok ? ', passed' : ', failed'}</span>: {finding.what}</span>
-          {#if finding.mend !== null}<span class="muted small">Next step: {finding.mend}</span>{/if}
-        </div>
-      </li>
-    {:else}
-      <li class="muted">Checking the cluster…</li>
-    {/each}
-  </ul>
-</section>
 <p class="same">Command line: <code>flyrpc notify set URL</code>, <code>flyrpc notify heartbeat URL</code>, <code>flyrpc doctor</code></p>
 
 <Question bind:this={setting} title="Set the webhook" verb="Save the webhook" submit={() => send('PUT', '/v1/webhook', { url: url.trim() })} onclose={() => (url = '')}>
@@ -168,17 +150,8 @@
 </Question>
 
 <style>
-  .first {
-    margin-top: 0;
-  }
   .about {
     max-width: 46rem;
     padding-bottom: var(--s3);
-  }
-  .items > li {
-    column-gap: var(--s2);
-  }
-  li > :global(svg) {
-    margin-top: 3px;
   }
 </style>

@@ -5,6 +5,7 @@
   import { apps } from '../lib/apps.svelte'
   import { bytes, dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'
+  import { plain } from '../lib/progress'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
   import Act from '../parts/Act.svelte'
@@ -29,7 +30,7 @@
   }
 
   const RETURNS: Readonly<Record<string, string>> = {
-    app: 'The app returns with its last release, secrets, settings and collaborators. You must add its domains again.',
+    app: 'The app returns with its last release, secrets, settings, collaborators and domains.',
     volume: 'The volume returns with its snapshots.',
     snapshot: "The data returns as the newest snapshot of its volume. You can then restore that snapshot on the app's Volumes tab.",
     files: 'The files return to their volume.',
@@ -66,7 +67,7 @@
     outcome = {
       text: `Restored the ${titleOf(entry)}${isNew ? ` as the volume ${text(end.result, 'name')}` : ''}.`,
       app: entry.kind === 'app' ? entry.name : '',
-      said: end.said.map((line) => line.replace(/^flyrpc trash restore: /, '')),
+      said: end.said.map(plain),
     }
     return ''
   }
@@ -80,7 +81,7 @@
   }
 </script>
 
-<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /</nav>
+<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/backups">Data and backups</a> /</nav>
 <div class="head"><h1 tabindex="-1">Trash</h1></div>
 <p class="muted about">Hosts keep deleted apps and data for up to seven days, unless they need the disk space. Backups do not include the trash.</p>
 

@@ -108,6 +108,7 @@ bool app_change_is_step(const Fly__V1__ChangeAppRequest *q)
 {
     return is_follow_progress(q) || q->change == FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY ||
            q->change == FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE ||
+           q->change == FLY__V1__APP_CHANGE__APP_CHANGE_CONFIRM_FAILURE ||
            q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME;
 }
 
@@ -140,6 +141,7 @@ static bool follow(const struct change *c)
                strcmp(old->by, c->caller->subject) == 0) {
         d->follow = *old;
         d->follow.commit = given->commit;
+        d->follow.waiting_commit = given->waiting_commit;
         d->follow.failure = given->failure;
         d->changed = true;
     } else {
@@ -188,6 +190,28 @@ static bool report_failure(const struct change *c)
     return true;
 }
 
+/* Release numbers start again after a failed first deploy, so the newest event counts. */
+static bool confirm_failure(const struct change *c)
+{
+    struct app_draft *d = c->d;
+
+    for (size_t i = 0; i < d->app.n_history && d->event_count < DRAFT_EVENTS_MAX; i++) {
+        const Fly__V1__AppEvent *event = d->history[i];
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED &&
+            event->release == c->q->number && strcmp(event->by, c->caller->subject) == 0) {
+            Fly__V1__AppEvent *confirmed = &d->events[d->event_count++];
+            *confirmed = *event;
+            confirmed->unwatched = false;
+            d->history[i] = confirmed;
+            d->changed = true;
+            return true;
+        }
+    }
+    return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, NULL,
+                      "the history of %s has no failure of release %u by %s", d->app.name,
+                      c->q->number, c->caller->subject);
+}
+
 static const struct rule {
     bool (*apply)(const struct change *c);
     bool owner_only;      /* and admins */
@@ -213,6 +237,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_ROTATE_HOOK] = {rotate_hook, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME] = {free_name, true, false, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE] = {report_failure, false, false, false},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_CONFIRM_FAILURE] = {confirm_failure, false, false, true},
 };
 
 static bool permits(const struct change *c, const struct rule *rule)

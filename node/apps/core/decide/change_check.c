@@ -243,7 +243,8 @@ bool app_change_check(const Fly__V1__ChangeAppRequest *q, struct app_refusal *re
     }
     if (follow != NULL &&
         (follow->url[0] == '\0' || !is_short_line(follow->url) || !is_short_line(follow->branch) ||
-         !is_short_line(follow->commit) || strlen(follow->failure) > (size_t)4 * TEXT_MAX)) {
+         !is_short_line(follow->commit) || !is_short_line(follow->waiting_commit) ||
+         strlen(follow->failure) > (size_t)4 * TEXT_MAX)) {
         return INVALID(refusal, "the followed URL or branch is empty, or longer than %d bytes",
                        TEXT_MAX);
     }

@@ -40,6 +40,7 @@ uint32_t verdict_baseline(const Fly__V1__App *app, const struct app_view *v)
 
 /* The new replicas on reachable hosts. */
 struct tally {
+    bool has_run; /* as in struct app_timers */
     uint32_t desired;
     uint32_t present;
     uint32_t good;
@@ -73,14 +74,32 @@ static void count_service(struct app_draft *d, const Fly__V1__AppProcess *p, con
     t->waiting = outcome == SERVICE_PENDING ? vm : t->waiting;
 }
 
+/* The worker's last run has ended with code 0, and its restart policy may have started it again. */
+static bool has_ended_well(const Fly__V1__AppProcess *p, const Fly__V1__Vm *vm,
+                           enum app_replica_state state)
+{
+    const bool has_restarted = vm->restarts > 0 && !app_vm_exited(vm) && vm->exit_code == 0 &&
+                               vm->signal == 0 && vm->reason == FLY__V1__VM_REASON__VM_REASON_NONE;
+
+    return !p->web && !p->checked && vm->want == FLY__V1__VM_WANT__VM_WANT_RUN &&
+           state != APP_REPLICA_UNKNOWN && (state == APP_REPLICA_STOPPED || has_restarted);
+}
+
 static void count_replica(struct app_draft *d, const struct app_view *v,
                           const Fly__V1__AppProcess *p, const Fly__V1__AppReplica *r,
                           struct tally *t)
 {
     const enum app_replica_state state = view_state(v, r);
-    const bool finished = state == APP_REPLICA_STOPPED && !p->checked && d->app.current == NULL &&
+    const bool ended_well = t->has_run && has_ended_well(p, r->vm, state);
+    const bool finished = state == APP_REPLICA_STOPPED && !p->checked &&
+                          (d->app.current == NULL || ended_well) &&
                           r->vm->want == FLY__V1__VM_WANT__VM_WANT_RUN;
 
+    if (ended_well && state != APP_REPLICA_STOPPED && !depends_is_job(&d->next.pb, p)) {
+        t->good++;
+        t->present++;
+        return;
+    }
     t->restarts += r->vm->restarts;
     t->restarted = r->vm->restarts > 0 ? r->vm : t->restarted;
     if (p->service != NULL && !app_vm_given_up(r->vm) && state != APP_REPLICA_UNKNOWN) {
@@ -130,9 +149,9 @@ static uint64_t hash_id(const char *id)
     return hash;
 }
 
-static struct tally count_all(struct app_draft *d, const struct app_view *v)
+static struct tally count_all(struct app_draft *d, const struct app_view *v, bool has_run)
 {
-    struct tally t = {.desired = 0};
+    struct tally t = {.has_run = has_run};
 
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         const Fly__V1__AppProcess *p = &d->next.processes[i];
@@ -309,6 +328,7 @@ static void judge_good(struct app_draft *d, const struct app_view *v, const stru
         timers->restarts = t->restarts;
     }
     const int64_t healthy_for_ms = v->boot_ms - v->age_ms - timers->healthy_ms;
+    timers->has_run = timers->has_run || healthy_for_ms >= APP_OBSERVE_MS;
     out->deployed = (t->worst == NULL || judge_http(d, v, t, healthy_for_ms, out)) &&
                     (t->observe_ms == 0 || healthy_for_ms >= t->observe_ms) &&
                     (!recovers || healthy_for_ms >= RECOVERED_MS);
@@ -319,7 +339,7 @@ void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdu
                    struct app_timers *timers, struct verdict *out)
 {
     const Fly__V1__AppFailure crash = FLY__V1__APP_FAILURE__APP_FAILURE_CRASH;
-    const struct tally t = count_all(d, v);
+    const struct tally t = count_all(d, v, timers->has_run);
     const bool complete = t.present >= t.desired;
     const bool relapsed = timers->healthy_ms != 0 && complete && t.restarts > timers->restarts;
     const Fly__V1__Vm *hopeless = verdict_hopeless(&d->app, v, complete, timers);

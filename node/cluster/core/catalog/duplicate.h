@@ -8,7 +8,7 @@
  * cordoned when an elder has it or the inventory says so, else open. Uncordoning waits until every
  * slice that was ever seen and is not forgotten was heard of (duplicate_settled): an elder that is
  * away still has its machines. Slices whose founding is not known yet decide nothing. Hosts that a
- * node brings as its own have names that no other slice has (node/inventory/inventory_match.h).
+ * node brings as its own get names that no other slice has (node/inventory/inventory_match.h).
  *
  * Pure.
  */

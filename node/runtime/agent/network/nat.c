@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include "node/runtime/agent/network/nat_probe.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/host_features.h"
 #include "proto/model/host_facts.h"
 
 enum {
@@ -124,18 +126,28 @@ static void blame_firewall(struct nat *nat, enum nat_leg leg)
     };
     const char *name = nat->uplink.name;
     char fix[sizeof nat->report.nat_fix];
-    char input[48] = "";
+    const char *firewall = host_firewall();
 
-    if (leg == NAT_LEG_FORWARD) { /* by default, ufw also drops the last leg */
-        (void)snprintf(input, sizeof input, " && sudo ufw allow in on %s", name);
+    if (strcmp(firewall, "ufw") == 0) {
+        /* By default, ufw also drops the last leg. */
+        (void)snprintf(fix, sizeof fix, "with ufw, `sudo ufw %s on %s%s%s`", legs[leg].ufw, name,
+                       leg == NAT_LEG_FORWARD ? " && sudo ufw allow in on " : "",
+                       leg == NAT_LEG_FORWARD ? name : "");
+    } else if (strcmp(firewall, "firewalld") == 0) {
+        (void)snprintf(fix, sizeof fix,
+                       "with firewalld, `sudo firewall-cmd --permanent --zone=trusted "
+                       "--add-interface=%s && sudo firewall-cmd --reload`",
+                       name);
+    } else if (leg == NAT_LEG_FORWARD && if_nametoindex("docker0") != 0) {
+        (void)snprintf(fix, sizeof fix,
+                       "with Docker, `sudo iptables -I FORWARD -i %s -j ACCEPT` at each boot",
+                       name);
+    } else {
+        (void)snprintf(fix, sizeof fix,
+                       "with nftables, add `%sifname %s accept` to the chain; with iptables, `sudo "
+                       "iptables -I %s -%s %s -j ACCEPT` at each boot",
+                       legs[leg].direction, name, legs[leg].chain, legs[leg].direction, name);
     }
-    (void)snprintf(fix, sizeof fix,
-                   "with ufw, `sudo ufw %s on %s%s`; with Docker or iptables, `sudo iptables -I %s "
-                   "-%s %s -j ACCEPT` at each boot; with firewalld, `sudo firewall-cmd --permanent "
-                   "--zone=trusted --add-interface=%s` and a reload; with nftables, add `%sifname "
-                   "%s accept` to the chain",
-                   legs[leg].ufw, name, input, legs[leg].chain, legs[leg].direction, name, name,
-                   legs[leg].direction, name);
     give_up(nat, legs[leg].obstacle, name, fix);
 }
 

@@ -17,6 +17,7 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/network/nat.h"
+#include "node/runtime/agent/network/proxy_link.h"
 #include "node/runtime/agent/network/rules.h"
 #include "node/runtime/keeper/net/devices.h"
 #include "node/runtime/keeper/net/host_router.h"
@@ -34,6 +35,10 @@ struct network {
     char *rules;
     struct nat *nat;
     bool wants_nat;
+    int names; /* ROUTER_NAMES; -1: not yet */
+    struct proxy_link proxy;
+    bool has_proxy;
+    uint32_t proxy_user;
 
     struct child_run nft;
     Fly__V1__NetworkPlan *next; /* what nft is loading */
@@ -41,17 +46,54 @@ struct network {
     uint64_t ticket;
 };
 
-/* NAT starts only behind the router's rules. */
+/* Returns their number. The caller frees *out. */
+static size_t list_old_keepers(const struct agent *a, uint32_t **out)
+{
+    size_t count = 0;
+
+    *out = NULL;
+    for (const struct fly_list *at = a->locals.next; at != &a->locals; at = at->next) {
+        const struct local *l = FLY_CONTAINER(at, struct local, link);
+        if (l->found.held && l->found.outdated) {
+            *out = reallocarray(*out, count + 1, sizeof **out);
+            FLY_CHECK(*out != NULL);
+            (*out)[count++] = private_address(l->id);
+        }
+    }
+    return count;
+}
+
+/* NAT and the proxy's link start only behind the router's rules. Each has a part of the report,
+ * and protobuf merges the two messages. */
+static void tell_report(const struct agent *a, uint64_t ticket)
+{
+    struct network *n = a->network;
+    Fly__V1__NetworkReport proxy = FLY__V1__NETWORK_REPORT__INIT;
+
+    nat_want(n->nat, n->wants_nat);
+    if (n->has_proxy) {
+        proxy_link_check(&n->proxy, &n->router, n->proxy_user, n->rules != NULL);
+        proxy.proxy_subnet = n->proxy.subnet;
+        proxy.proxy_obstacle = n->proxy.obstacle;
+        proxy.proxy_checking = n->proxy.checking;
+        proxy.n_old_keepers = list_old_keepers(a, &proxy.old_keepers);
+    }
+    uint8_t *report = malloc(NAT_REPORT_MAX + fly__v1__network_report__get_packed_size(&proxy));
+    FLY_CHECK(report != NULL);
+    size_t size = nat_report(n->nat, report);
+    size += fly__v1__network_report__pack(&proxy, report + size);
+    a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {report, size}});
+    free(report);
+    free(proxy.old_keepers);
+}
+
 static void tell(const struct agent *a, uint64_t ticket, const struct fly_error *error)
 {
-    uint8_t report[NAT_REPORT_MAX];
-    struct agent_told told = {.error = *error, .bytes.data = report};
-
     if (error->status == FLY_OK) {
-        nat_want(a->network->nat, a->network->wants_nat);
-        told.bytes.size = nat_report(a->network->nat, report);
+        tell_report(a, ticket);
+    } else {
+        a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.error = *error});
     }
-    a->hooks.told(a->hooks.user, ticket, &told);
 }
 
 static void free_plan(Fly__V1__NetworkPlan **plan, char **rules)
@@ -177,6 +219,15 @@ static void read_error(const struct network *n, struct fly_error *error)
     (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "nft failed: %s", line);
 }
 
+/* The rules in force are those of a complete plan. */
+static void note_complete(struct network *n)
+{
+    (void)host_router_note(&n->router, COMPLETE);
+    if (n->names < 0) {
+        n->names = host_router_add_names(&n->router);
+    }
+}
+
 static void on_loaded(struct child_run *child, int status)
 {
     struct network *n = FLY_CONTAINER(child, struct network, nft);
@@ -196,7 +247,9 @@ static void on_loaded(struct child_run *child, int status)
         n->rules = n->next_rules;
         n->next = NULL;
         n->next_rules = NULL;
-        (void)(n->plan->partial || host_router_note(&n->router, COMPLETE));
+        if (!n->plan->partial) {
+            note_complete(n);
+        }
     }
     free_plan(&n->next, &n->next_rules);
     tell(n->agent, n->ticket, &error);
@@ -229,7 +282,7 @@ static void give_device(const struct network *n)
     const struct agent_hooks *hooks = &n->agent->hooks;
     const int fd = host_router_add_hosts(&n->router);
 
-    if (fd >= 0) { /* otherwise the node asks again */
+    if (fd >= 0) { /* otherwise the node has it already, or asks again */
         hooks->opened(hooks->user, AGENT_PACKETS, fd, &(struct fly_error){.status = FLY_OK});
     }
 }
@@ -243,7 +296,9 @@ static struct network *open_network(struct agent *a)
         a->network = calloc(1, sizeof *a->network);
         FLY_CHECK(a->network != NULL);
         a->network->agent = a;
+        proxy_link_init(&a->network->proxy);
         a->network->router.fd = -1;
+        a->network->names = -1;
         a->network->nft = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_loaded};
     }
     struct network *n = a->network;
@@ -260,13 +315,17 @@ static bool follow(struct network *n, Fly__V1__NetworkPlan *plan, struct fly_err
 {
     n->next = plan;
     n->wants_nat = plan->nat;
+    n->has_proxy = plan->has_proxy;
+    n->proxy_user = plan->proxy_user;
     n->next_rules = rules_text(plan);
     if (plan->wants_device) {
         give_device(n);
     }
     const bool current = n->rules != NULL && strcmp(n->rules, n->next_rules) == 0;
     if (current) {
-        (void)(plan->partial || host_router_note(&n->router, COMPLETE));
+        if (!plan->partial) {
+            note_complete(n);
+        }
     } else if (!plan->partial || !host_router_has_note(&n->router, COMPLETE)) {
         if (load(n)) {
             return true;
@@ -317,7 +376,11 @@ void network_close(struct agent *a)
     }
     free_plan(&n->plan, &n->rules);
     free_plan(&n->next, &n->next_rules);
+    proxy_link_fini(&n->proxy);
     nat_destroy(n->nat);
+    if (n->names >= 0) {
+        (void)close(n->names);
+    }
     host_router_close(&n->router);
     free(n);
     a->network = NULL;

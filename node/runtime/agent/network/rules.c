@@ -5,11 +5,14 @@
 #include <stdlib.h>
 
 #include "node/runtime/keeper/net/host_router.h"
+#include "node/runtime/keeper/net/proxy_path.h"
+#include "node/runtime/keeper/net/source.h"
 #include "proto/base/check.h"
 #include "proto/model/ports/subnet.h"
 
 #define HOSTS "\"" ROUTER_HOSTS "\""
-#define ANY_HOSTS "\"" ROUTER_HOSTS "*\"" /* ROUTER_HOSTS_DOWN too */
+#define ANY_HOSTS "\"" ROUTER_HOSTS "*\"" /* ROUTER_HOSTS_DOWN and ROUTER_NAMES too */
+#define PROXY "\"" ROUTER_PROXY "\""
 #define WAKE "\"" ROUTER_WAKE_PREFIX "*\""
 
 /* A packet's mark holds the index of its backend, and later that of its group. */
@@ -122,7 +125,8 @@ static size_t backend_count(const Fly__V1__NetworkGroup *g)
 }
 
 /* Marks a packet with the index of a backend. One rule serves all names with equally many.
- * `node_down`: the rules apply only then, and keep to the backends on this host. */
+ * `node_down`: the rules apply only then, and keep to the backends on this host, because those
+ * on other hosts may have been replaced. */
 static void write_choices(FILE *file, const Fly__V1__NetworkPlan *plan, bool node_down)
 {
     char after[128];
@@ -138,7 +142,7 @@ static void write_choices(FILE *file, const Fly__V1__NetworkPlan *plan, bool nod
             next = its > count && its < next ? its : next;
         }
         (void)snprintf(after, sizeof after, "%smeta mark set numgen random mod %zu offset %d",
-                       node_down ? "fib daddr oifname \"" ROUTER_HOSTS_DOWN "\" " : "", count,
+                       node_down ? "fib daddr oifname != \"" ROUTER_NAMES "\" " : "", count,
                        FIRST_MARK);
         finish(&some, after);
     }
@@ -184,6 +188,38 @@ static void write_sources(FILE *file, const Fly__V1__NetworkPlan *plan)
     (void)fputs("}\n", file);
 }
 
+/* The proxy reaches every TCP port of the replicas on this host (proxy_path.h). Its connections and
+ * those that a keeper relays may show the same address. The inverted source port keeps them apart,
+ * because the keeper's ports are above 32767. */
+static void write_proxy(FILE *file, const Fly__V1__NetworkPlan *plan)
+{
+    static const char show[] = "ip saddr %s tcp dport %d-65535 snat to %s : tcp sport ^ 0xffff\n";
+    char text[PRIVATE_TEXT_SIZE];
+
+    if (!plan->has_proxy) {
+        (void)fputs("chain proxied { drop; }\n", file);
+        return;
+    }
+    (void)fprintf(file,
+                  "chain proxy_targets { type nat hook prerouting priority -102\n"
+                  "iifname " PROXY " dnat to ip daddr & 0.0.255.255 | %s\n}\n"
+                  "chain proxy_sources { type nat hook postrouting priority 99\n",
+                  private_format(PRIVATE_SUBNET, text));
+    if (plan->proxy_web_caller != 0) {
+        (void)fprintf(file, show, PROXY_WEB_SOURCE, 1,
+                      private_format(plan->proxy_web_caller, text));
+    }
+    (void)fprintf(file, show, PROXY_OTHER_SOURCE, PROXY_HIGH_PORT,
+                  private_format(PROXY_HIGH_PORT_CALLER, text));
+    (void)fprintf(file, show, PROXY_OTHER_SOURCE, 1, SOURCE_GATEWAY_V4);
+    (void)fprintf(file,
+                  "}\nchain proxied {\n"
+                  "ip saddr != { " PROXY_WEB_SOURCE ", " PROXY_OTHER_SOURCE " } drop\n"
+                  "tcp flags & (syn | ack) == syn oifgroup & %d == 0 accept\n"
+                  "goto refuse\n}\n",
+                  ROUTER_CLOSED_GROUP);
+}
+
 /* For addresses that no replica on this host has at the moment. */
 static void write_absent(FILE *file, const Fly__V1__NetworkPlan *plan)
 {
@@ -191,7 +227,7 @@ static void write_absent(FILE *file, const Fly__V1__NetworkPlan *plan)
     struct rule soon = {file, "ip daddr", false};
     struct rule known = {file, "ip daddr", false};
 
-    (void)fputs("chain absent {\n", file);
+    (void)fputs("chain absent {\niifname " PROXY " goto refuse\n", file);
     add_all(&remote, plan->remote, plan->n_remote);
     finish(&remote, "return");
     (void)fputs("tcp flags & (syn | ack) == syn | ack drop\n"
@@ -260,7 +296,7 @@ static void write_callers(FILE *file, const Fly__V1__NetworkPlan *plan, const ch
  * replaced it. It must not receive the other's packets. */
 static void write_conflicts(FILE *file, const Fly__V1__NetworkPlan *plan)
 {
-    struct rule elsewhere = {file, "oifname != " ANY_HOSTS " ip daddr", false};
+    struct rule elsewhere = {file, "iifname != " PROXY " oifname != " ANY_HOSTS " ip daddr", false};
     struct private_set here = {0};
 
     for (size_t i = 0; i < plan->n_callers; i++) {
@@ -289,6 +325,7 @@ static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
     (void)fputs("oifname " ANY_HOSTS " jump absent\n"
                 "tcp flags & syn == syn ct direction reply ct mark set 0\n"
                 "ct state established,related accept\n"
+                "iifname " PROXY " goto proxied\n"
                 "iifname " WAKE " oifname " WAKE " goto refuse\n"
                 "iifname " WAKE " accept\n"
                 "ct state invalid drop\n"
@@ -296,7 +333,7 @@ static void write_forward(FILE *file, const Fly__V1__NetworkPlan *plan)
                 file);
     write_callers(file, plan, "iifname " HOSTS " ip daddr", "accept");
     (void)fputs("iifname " HOSTS " drop\n", file);
-    (void)fprintf(file, "oifname \"" ROUTER_UPLINK "\" iifgroup %d accept\n",
+    (void)fprintf(file, "oifname \"" ROUTER_UPLINK "\" iifgroup & %d != 0 accept\n",
                   ROUTER_OUTBOUND_GROUP);
     for (size_t i = 0; i < plan->n_groups; i++) {
         const Fly__V1__NetworkGroup *g = plan->groups[i];
@@ -333,11 +370,13 @@ char *rules_text(const Fly__V1__NetworkPlan *plan)
                   "chain probes { type nat hook prerouting priority -101\n"
                   "iifname \"" ROUTER_UPLINK "\" udp dport %d redirect\n}\n"
                   "chain input { type filter hook input priority 0\n"
+                  "iifname " PROXY " ip saddr != " PROXY_SOURCES_TEXT " drop\n"
                   "meta l4proto udp ct original proto-dst %d accept\n"
                   "iifname \"" ROUTER_UPLINK "\" drop\n}\n",
                   ROUTER_WAKE_MARK, ROUTER_WAKE_MARK, ROUTER_PROBE_PORT, ROUTER_PROBE_PORT);
     write_names(file, plan);
     write_sources(file, plan);
+    write_proxy(file, plan);
     write_absent(file, plan);
     write_forward(file, plan);
     (void)fputs("}\n", file);

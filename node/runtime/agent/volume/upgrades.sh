@@ -97,7 +97,7 @@ finish_restore() (
         rm -f grow && mv restoring/disk disk || exit
     elif [ -e restoring/source ] && [ -e restoring/id ]; then
         [ ! -e standby ] || { exec 6<standby && flock -w 600 6; } || exit
-        cp restoring/sums sums && "$tool" volume mirror restoring/source disk sums && sync disk || exit
+        cp restoring/sums sums && "$tool" volume mirror restoring/source disk sums && flush disk || exit
         read_sizes
         size=$(stat -c %s restoring/source)
         [ "$size" -ge "$wanted" ] || want "$wanted" # the volume has grown since the snapshot
@@ -105,9 +105,9 @@ finish_restore() (
     if [ -e restoring/id ]; then
         rm -f sums merge unserved served-*
         [ ! -e restoring/unserved ] || cp restoring/unserved . || exit
-        sync . && mv restoring/id restored && sync . restoring || exit
+        flush . && mv restoring/id restored && flush . restoring || exit
     fi
-    rm -rf restoring && sync .
+    rm -rf restoring && flush .
 )
 
 lock_patiently() {
@@ -155,7 +155,7 @@ stage_restore() {
         mv new restoring.new/disk && rm restoring.new/source || exit 1
     fi
     [ "$order" != "$id" ] || echo "$stamp" >restoring.new/unserved || exit 1
-    echo "$order" >restoring.new/id && sync restoring.new/* restoring.new || fail "cannot write to the host's disk"
+    echo "$order" >restoring.new/id && flush restoring.new/* restoring.new || fail "cannot write to the host's disk"
 }
 
 save_newer() {
@@ -163,7 +163,7 @@ save_newer() {
     "$tool" volume trash "$([ -e standby ] && echo new || echo disk)" snapshot "$detail" "$entry" && rm -f new
 }
 
-commit_restore() { is_restored || { mv restoring.new restoring && sync .; } || exit 3; }
+commit_restore() { is_restored || { mv restoring.new restoring && flush .; } || exit 3; }
 end_restore() { [ ! -e restoring ] || finish_restore || exit 3; }
 
 replace_data() {

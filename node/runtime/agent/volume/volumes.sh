@@ -13,6 +13,9 @@ fail() {
     exit 1
 }
 
+# flush FILE... - to the disk
+flush() { "$tool" volume flush "$@"; }
+
 # enter FOLDER [PATIENCE] - takes the volume's lock
 enter() {
     cd "$1" && exec 9>>lock || fail "cannot open the volume's directory"
@@ -37,12 +40,12 @@ no_standby() {
 # keep NAME - `new` is that from now on
 keep() {
     [ "$1" != disk ] || rm -f merge # it describes the previous data
-    sync new && mv new "$1" && sync . || fail "cannot write to the host's disk"
+    flush new && mv new "$1" && flush . || fail "cannot write to the host's disk"
 }
 
 # replace_disk DETAIL - with `new`. The trash gets the replaced data, if it can.
 replace_disk() {
-    sync new && rm -f unserved || fail "cannot write to the host's disk"
+    flush new && rm -f unserved || fail "cannot write to the host's disk"
     [ ! -e disk ] || "$tool" volume trash disk snapshot "$1" "" 2>/dev/null
     keep disk
     rm -f grow
@@ -58,7 +61,7 @@ remove_directory() {
 move_to_trash() {
     mv -T "$1" "${1%/*/*}/.trash/$2/data" 2>/dev/null || return
     rm -f lock words new merge
-    sync .. "${1%/*}"
+    flush .. "${1%/*}"
     return 0
 }
 
@@ -173,7 +176,7 @@ capture() {
         if can_reflink; then
             set -- copy disk
         else
-            "$@" && sync new || exit 1 # else the freeze would compete with the copy's writeback
+            "$@" && flush new || exit 1 # else the freeze would compete with the copy's writeback
             mounted sync -f mount 2>/dev/null
         fi
         : >frozen
@@ -215,7 +218,7 @@ grow_online() (
         fallocate -o "$have" -l $((wanted - have)) disk || fail "not enough disk space on the host"
     fi
     allocate disk "$wanted" "$(label disk)"
-    sync disk || exit 1
+    flush disk || exit 1
     exec 8<disk
     if flock -n 8; then
         exec 5>>disk.users && flock -w 5 5 && mkdir -p mount || exit 1 # no VM may join this loop device
@@ -225,7 +228,7 @@ grow_online() (
     else
         # shellcheck disable=SC2016
         mounted sh -c 'losetup -c "$DEVICE" && resize2fs "$DEVICE" && sync -f mount'
-    fi >/dev/null 2>&1 && rm grow && sync .
+    fi >/dev/null 2>&1 && rm grow && flush .
 )
 
 # enlarge_new SIZE - the file system in `new` gets that size
@@ -257,7 +260,7 @@ grow_offline() {
     copy disk
     enlarge_new "$wanted"
     keep disk
-    rm grow && sync .
+    rm grow && flush .
 }
 
 # prepare FOLDER SIZE LABEL PATIENCE - before a VM starts. SIZE 0: none is stated.

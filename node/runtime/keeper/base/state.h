@@ -22,7 +22,7 @@
 enum { STATE_SIZE = 4096, STATE_REASON_SIZE = LIFE_REASON_SIZE + 128, STATE_BOOT_SIZE = 40 };
 
 /* The state's "keeper". The agent replaces a keeper of a lower revision when its VM restarts. */
-enum { STATE_KEEPER_REVISION = 2 };
+enum { STATE_KEEPER_REVISION = 3 };
 
 /* These stand in the reason when a VM wanted more than it has. */
 #define STATE_OVER_MEMORY "killed: over its "

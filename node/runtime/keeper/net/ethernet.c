@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/net/devices.h"
+#include "node/runtime/keeper/net/proxy_path.h"
 #include "node/runtime/keeper/net/routes.h"
 #include "proto/base/private_subnet.h"
 
@@ -95,6 +96,9 @@ static bool attach_inside(struct ethernet *e, int netlink)
 {
     (void)devices_set("ipv6/conf/" ETHERNET_DEVICE "/disable_ipv6", "1");
     (void)devices_set("netfilter/nf_conntrack_tcp_be_liberal", "1"); /* for localhost.h */
+    /* The router filters sources, and the default route may not lead to the proxy. */
+    (void)devices_configure("all", "rp_filter", "0");
+    (void)devices_configure(ETHERNET_DEVICE, "rp_filter", "0");
     if (e->inside->ipv6) {
         e->inside->ipv6 =
             devices_set("ipv6/fwmark_reflect", "1") && routes_keep_marked(netlink, AF_INET6);
@@ -104,6 +108,7 @@ static bool attach_inside(struct ethernet *e, int netlink)
            devices_add_address(netlink, device, e->vm->address, PRIVATE_SUBNET_BITS) &&
            devices_set("ipv4/tcp_fwmark_accept", "1") && devices_set("ipv4/fwmark_reflect", "1") &&
            routes_keep_marked(netlink, AF_INET) &&
+           proxy_path_route_replies(netlink, device, e->vm->address, e->vm->bind, e->vm->port) &&
            (e->vm->private_localhost ||
             (routes_release_datagrams(netlink) &&
              devices_configure(ETHERNET_DEVICE, "route_localnet", "1")));
@@ -144,6 +149,27 @@ bool ethernet_connect(struct ethernet *e)
     }
     arrivals_open(&e->arrivals);
     return run_in(e, e->router.fd, add_route);
+}
+
+void ethernet_refuse_proxy(struct ethernet *e, bool refuses)
+{
+    const uint32_t closed = refuses ? ROUTER_CLOSED_GROUP : 0;
+    const int netlink = e->router.fd >= 0 && refuses != e->refuses_proxy
+                            ? host_router_socket(&e->router, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE)
+                            : -1;
+
+    if (netlink < 0) {
+        return;
+    }
+    e->refuses_proxy = refuses;
+    if (refuses && e->device != 0) {
+        (void)devices_set_group(netlink, e->device,
+                                closed | (e->vm->out ? ROUTER_OUTBOUND_GROUP : 0));
+    }
+    if (e->wakes) {
+        (void)devices_set_group(netlink, e->wake.index, closed);
+    }
+    (void)close(netlink);
 }
 
 bool ethernet_has_received(const struct inside *inside)

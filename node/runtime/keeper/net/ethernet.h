@@ -20,6 +20,7 @@ struct ethernet {
     struct arrivals arrivals;
     struct wake wake;
     bool wakes;
+    bool refuses_proxy;
 };
 
 void ethernet_init(struct ethernet *e, const struct vm *vm, struct inside *inside,
@@ -30,6 +31,9 @@ enum fly_status ethernet_claim(struct ethernet *e, struct fly_error *error);
 bool ethernet_attach(struct ethernet *e);
 /* Lets packets pass, once the rest of the VM's network is ready for them. False: errno. */
 bool ethernet_connect(struct ethernet *e);
+/* Whether the router refuses new connections of the host's proxy, which then tries another replica.
+ * A refusal lasts for the present eth0, even if it is taken back. */
+void ethernet_refuse_proxy(struct ethernet *e, bool refuses);
 /* Whether any packet has reached the VM's present namespace through eth0. */
 bool ethernet_has_received(const struct inside *inside);
 /* The VM has ended. */

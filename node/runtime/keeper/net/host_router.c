@@ -118,12 +118,12 @@ static bool find(struct host_router *router)
     return error == 0;
 }
 
-/* Routes the subnet to a new TUN device. Returns its descriptor; -1: errno. */
-static int add_subnet_device(const char *name, int flags, uint32_t metric)
+/* Routes the subnet, or its first part, to a new TUN device. Returns its descriptor; -1: errno. */
+static int add_subnet_device(const char *name, int flags, uint8_t bits, uint32_t metric)
 {
     const int netlink = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     const int fd = netlink >= 0 ? devices_open_tun(name, flags) : -1;
-    const struct route subnet = {PRIVATE_SUBNET, PRIVATE_SUBNET_BITS,
+    const struct route subnet = {PRIVATE_SUBNET, bits,
                                  fd >= 0 ? devices_bring_up(netlink, name) : 0, .metric = metric};
     const bool routed = subnet.device != 0 && devices_configure(name, "rp_filter", "0") &&
                         routes_set(netlink, &subnet);
@@ -133,7 +133,7 @@ static int add_subnet_device(const char *name, int flags, uint32_t metric)
     return routed ? fd : -1;
 }
 
-/* The node reads whole TCP bursts without checksums, as a network card would. */
+/* The carrier reads whole TCP bursts without checksums, as a network card would. */
 int host_router_add_hosts(const struct host_router *router)
 {
     const unsigned long offloads = TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO_ECN;
@@ -141,11 +141,24 @@ int host_router_add_hosts(const struct host_router *router)
     if (!host_router_enter(router)) {
         return -1;
     }
-    const int fd = add_subnet_device(ROUTER_HOSTS, IFF_VNET_HDR, 0);
+    const int fd = add_subnet_device(ROUTER_HOSTS, IFF_VNET_HDR, PRIVATE_SUBNET_BITS, 0);
     host_router_leave(router);
     if (fd >= 0) {
         (void)ioctl(fd, TUNSETOFFLOAD, offloads);
     }
+    return fd;
+}
+
+int host_router_add_names(const struct host_router *router)
+{
+    enum { NAMES_BITS = 19 };
+    _Static_assert(1 << (32 - NAMES_BITS) == PRIVATE_REPLICAS_FIRST, "the names have a prefix");
+
+    if (!host_router_enter(router)) {
+        return -1;
+    }
+    const int fd = add_subnet_device(ROUTER_NAMES, 0, NAMES_BITS, 0);
+    host_router_leave(router);
     return fd;
 }
 
@@ -165,7 +178,7 @@ static bool furnish(void)
               devices_configure("all", "send_redirects", "0") &&
               devices_configure("default", "send_redirects", "0") &&
               devices_configure("all", "accept_source_route", "0");
-    const int down = ok ? add_subnet_device(ROUTER_HOSTS_DOWN, 0, 1) : -1;
+    const int down = ok ? add_subnet_device(ROUTER_HOSTS_DOWN, 0, PRIVATE_SUBNET_BITS, 1) : -1;
     ok = down >= 0 && ioctl(down, TUNSETPERSIST, 1) == 0;
     close_keeping_errno(down);
     const uint32_t loopback = ok ? devices_bring_up(netlink, "lo") : 0;

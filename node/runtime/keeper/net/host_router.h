@@ -15,11 +15,14 @@
 #define ROUTER_DIRECTORY "network" /* in the agent's state directory */
 
 /* The router's devices. */
-#define ROUTER_HOSTS "hosts" /* for the rest of the subnet; the node carries these packets */
-#define ROUTER_HOSTS_DOWN "hosts-down" /* takes its place while no node has it, and drops all */
-#define ROUTER_UPLINK "uplink"         /* to the host, for NAT */
-#define ROUTER_REPLICA_PREFIX "v"      /* the other end of a replica's eth0 */
-#define ROUTER_WAKE_PREFIX "w"         /* wake.h */
+#define ROUTER_HOSTS "hosts" /* for the rest of the subnet; the carrier takes these packets */
+#define ROUTER_HOSTS_DOWN "hosts-down" /* takes its place while nobody has it, and drops all */
+#define ROUTER_NAMES                                                                               \
+    "hosts-names" /* for the addresses of names; exists while the rules are kept current */
+#define ROUTER_UPLINK "uplink"    /* to the host, for NAT */
+#define ROUTER_PROXY "proxy"      /* from the host's HAProxy (proxy_path.h) */
+#define ROUTER_REPLICA_PREFIX "v" /* the other end of a replica's eth0 */
+#define ROUTER_WAKE_PREFIX "w"    /* wake.h */
 
 /* The agent's decision about outbound traffic is one of these notes. */
 #define ROUTER_NOTE_NAT "nat"
@@ -28,9 +31,13 @@
  * know that a decision will come. */
 #define ROUTER_UPLINK_LINK "uplink"
 
+/* The bits of a device's group. */
 enum {
-    ROUTER_OUTBOUND_GROUP =
-        1,                 /* the devices of replicas that may use the uplink, before any plan */
+    ROUTER_OUTBOUND_GROUP = 1, /* its replica may use the uplink, before any plan */
+    ROUTER_CLOSED_GROUP = 2,   /* its replica takes no new connections of the proxy */
+};
+
+enum {
     ROUTER_PROBE_PORT = 7, /* node/runtime/agent/network/nat_probe.h */
     ROUTER_WAKE_MARK = 1,  /* packets that count as use of a replica that may sleep */
     ROUTER_WAKE_TABLE = 1,
@@ -58,6 +65,8 @@ int host_router_socket(const struct host_router *router, int family, int type, i
 
 /* Creates ROUTER_HOSTS, which lasts as long as the descriptor. -1: errno. */
 int host_router_add_hosts(const struct host_router *router);
+/* The same for ROUTER_NAMES, which no packet reaches. */
+int host_router_add_names(const struct host_router *router);
 
 /* Notes in ROUTER_DIRECTORY that count only for this namespace. They need no free disk block. */
 bool host_router_note(const struct host_router *router, const char *name);

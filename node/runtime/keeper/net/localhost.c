@@ -12,6 +12,7 @@
 
 #include "node/runtime/keeper/log/output.h"
 #include "node/runtime/keeper/net/ethernet.h"
+#include "node/runtime/keeper/net/proxy_path.h"
 #include "proto/base/check.h"
 
 #define ADDRESS "127.255.0.1" /* LOCALHOST_KEEPER */
@@ -39,8 +40,12 @@ static void dial_in(struct relay *relay, struct dial *dial, int caller)
         dial->done(dial, -1, ECONNREFUSED);
         return;
     }
+    /* The proxy follows a program that has chosen another web port by itself. */
+    const union ip_address from = source_of(caller);
+    const bool is_web =
+        ntohs(to.sin_port) == l->web_port && proxy_path_is_caller(ntohl(from.v4.sin_addr.s_addr));
     dial->patient = true;
-    dial_for_caller(dial, relay->loop, l->inside, ntohs(to.sin_port), caller);
+    dial_from(dial, relay->loop, l->inside, is_web ? 0 : ntohs(to.sin_port), &from);
 }
 
 static void log_failure(const struct localhost *l, const char *why)

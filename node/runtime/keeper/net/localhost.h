@@ -17,6 +17,7 @@
 
 struct localhost {
     const struct inside *inside;
+    uint16_t web_port;
     struct fly_list *children;
     void (*changed)(struct localhost *l); /* nft has ended */
 

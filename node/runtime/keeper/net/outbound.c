@@ -1,13 +1,7 @@
 #include "node/runtime/keeper/net/outbound.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <net/if.h>
-#include <netinet/tcp.h>
-#include <sched.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -22,7 +16,6 @@ enum {
     DECISION_MS = 3000, /* after that, the program starts with slirp4netns */
     RETIRE_MS = 5000,
     NAT_METRIC = 100, /* differs from that of slirp4netns, so neither route replaces the other */
-    SLIRP_TABLE = 103,
 };
 
 /* 0: the VM has no such device. */
@@ -34,96 +27,73 @@ static uint32_t find_device(int netlink, const char *name)
     return ioctl(netlink, SIOCGIFINDEX, &device) == 0 ? (uint32_t)device.ifr_ifindex : 0;
 }
 
+/* A connection that began while the sockets are listed would be missed, so new ones wait meanwhile.
+ */
+static void keep_connections(struct outbound *o, int netlink, const struct route *slirp)
+{
+    struct route earlier = *slirp;
+    struct route nowhere = *slirp;
+
+    earlier.table = SLIRP_FLOWS_TABLE;
+    nowhere.gateway = o->slirp.subnet + SUBNET_SILENT_HOST;
+    (void)routes_set(netlink, &earlier);
+    (void)routes_set(netlink, &nowhere);
+    slirp_flows_keep(&o->flows, o->slirp.inside, netlink);
+}
+
 /* Connections that began with slirp4netns stay there. In the other direction, slirp4netns resets
  * the connections that NAT can no longer carry. */
-static bool set_routes(struct outbound *o, int netlink)
+static void set_routes(struct outbound *o, int netlink)
 {
     const struct route nat = {.device = find_device(netlink, ETHERNET_DEVICE),
                               .gateway = PRIVATE_GATEWAY,
                               .metric = NAT_METRIC};
     const struct route slirp = {.device = find_device(netlink, SLIRP_DEVICE),
-                                .gateway = o->slirp.subnet + SUBNET_GATEWAY_HOST};
-    struct route earlier = slirp;
+                                .gateway = o->slirp.subnet + SUBNET_GATEWAY_HOST,
+                                .source = o->slirp.inside->address};
+    const bool was_by_slirp = o->by_slirp;
 
-    earlier.table = SLIRP_TABLE;
-    if (nat.device == 0 || (o->nat && !routes_set(netlink, &nat))) {
-        return false;
-    }
+    o->nat = o->nat && nat.device != 0 && routes_set(netlink, &nat);
+    o->by_slirp = false;
     if (slirp.device == 0 || o->slirp.starting) {
-        return true;
+        return;
     }
-    if (o->nat) {
-        ping_watch_cancel(&o->slirp.pings);
-        (void)routes_set(netlink, &earlier);
-        (void)routes_add_source_rule(netlink, o->slirp.subnet + SUBNET_OWN_HOST, SLIRP_TABLE);
-        (void)routes_remove(netlink, &slirp);
-    } else {
-        (void)routes_set(netlink, &slirp);
+    if (!o->nat) {
+        o->by_slirp = routes_set(netlink, &slirp);
         (void)routes_remove(netlink, &nat);
+        return;
     }
-    return true;
-}
-
-/* A line of /proc/net/tcp has "ADDRESS:PORT ADDRESS:PORT STATE", in hex. */
-static bool table_has(FILE *table, const char *address)
-{
-    char line[256];
-    bool found = false;
-
-    while (!found && fgets(line, sizeof line, table) != NULL) {
-        const char *local = strstr(line, address);
-        const char *remote = local != NULL ? strchr(local, ' ') : NULL;
-        const char *state = remote != NULL ? strchr(remote + 1, ' ') : NULL;
-        found = state != NULL && strtol(state, NULL, 16) != TCP_TIME_WAIT;
+    ping_watch_cancel(&o->slirp.pings);
+    if (was_by_slirp) {
+        keep_connections(o, netlink, &slirp);
+        (void)routes_remove(netlink, &slirp);
     }
-    return found;
-}
-
-static bool slirp_has_sockets(const struct slirp *slirp)
-{
-    static const char *const tables[] = {"tcp", "udp", "tcp6", "udp6"};
-    char address[16];
-    char path[40];
-    bool found = false;
-
-    (void)snprintf(address, sizeof address, "%08X:", htonl(slirp->subnet + SUBNET_OWN_HOST));
-    if (setns(slirp->inside->vm, CLONE_NEWNET) != 0) {
-        return true;
-    }
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(tables) && !found; i++) {
-        (void)snprintf(path, sizeof path, "/proc/thread-self/net/%s", tables[i]);
-        FILE *table = fopen(path, "re");
-        if (table != NULL) {
-            found = table_has(table, address);
-            (void)fclose(table);
-        }
-    }
-    FLY_CHECK(setns(slirp->inside->home, CLONE_NEWNET) == 0);
-    return found;
 }
 
 static void follow(struct outbound *o)
 {
     struct slirp *slirp = &o->slirp;
+    const int netlink = slirp->inside->address != 0 ? inside_netlink(slirp->inside) : -1;
 
-    if (o->news.fd >= 0) {
-        const int netlink = inside_netlink(slirp->inside);
-        o->nat = host_router_has_note(o->router, ROUTER_NOTE_NAT);
-        o->nat = netlink >= 0 && set_routes(o, netlink) && o->nat;
-        if (netlink >= 0) {
-            (void)close(netlink);
-        }
+    o->nat = netlink >= 0 && o->news.fd >= 0 && host_router_has_note(o->router, ROUTER_NOTE_NAT);
+    if (netlink >= 0) {
+        set_routes(o, netlink);
+        slirp_flows_prune(&o->flows, slirp->inside, netlink);
+        (void)close(netlink);
     }
     o->waiting = o->waiting && !o->nat && !host_router_has_note(o->router, ROUTER_NOTE_SLIRP);
     if (o->waiting) {
         return;
     }
     loop_unset(&o->again);
+    if (o->flows.count > 0) {
+        loop_set(slirp->loop, &o->again, RETIRE_MS);
+    }
     if (!o->nat || (slirp->inside->ipv6 && subnet_host_has_ipv6())) {
         if (slirp->vm == 0 && slirp->process.pid == 0) {
             slirp_start(slirp, o->vm);
         }
-    } else if (slirp->vm != 0 && (slirp->starting || slirp_has_sockets(slirp))) {
+    } else if (slirp->vm != 0 && (slirp->starting || o->flows.count > 0)) {
         loop_set(slirp->loop, &o->again, RETIRE_MS);
     } else {
         slirp_stop(slirp);
@@ -176,7 +146,7 @@ void outbound_start(struct outbound *o, pid_t vm)
     const int fd = o->router->fd >= 0 ? host_router_listen(o->router) : -1;
 
     o->vm = vm;
-    o->nat = false;
+    o->nat = o->by_slirp = false;
     o->waiting =
         fd >= 0 && loop_watch(o->slirp.loop, &o->news, fd, EPOLLIN) &&
         faccessat(o->router->directory, ROUTER_UPLINK_LINK, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
@@ -195,5 +165,6 @@ void outbound_stop(struct outbound *o)
     o->waiting = false;
     loop_unset(&o->again);
     loop_close(o->slirp.loop, &o->news);
+    slirp_flows_fini(&o->flows);
     slirp_stop(&o->slirp);
 }

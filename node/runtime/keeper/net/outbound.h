@@ -9,6 +9,7 @@
 
 #include "node/runtime/keeper/net/host_router.h"
 #include "node/runtime/keeper/net/slirp.h"
+#include "node/runtime/keeper/net/slirp_flows.h"
 
 struct outbound {
     struct slirp slirp;
@@ -18,6 +19,8 @@ struct outbound {
     bool waiting;                        /* for the agent's first decision after a boot */
     bool nat;
     struct loop_watch news;
+    bool by_slirp; /* the default route leads to slirp4netns */
+    struct slirp_flows flows;
     struct loop_timer again;
 };
 

@@ -10,6 +10,7 @@ enum {
     REPLY_TABLE = 100,
     UDP_TABLE = 101,
     DATAGRAM_PRIORITY = 102,
+    REPLY_PRIORITY = 102, /* behind the marks, and before the flows of slirp4netns */
     LOOPBACK_INDEX = 1,
     PREFIX_BITS = 64
 };
@@ -137,6 +138,43 @@ bool routes_add_mark_rule(int netlink, int family, uint32_t mark, uint8_t table)
     return netlink_submit(netlink, &rule);
 }
 
+/* ip rule add priority 102 from FROM to TO ipproto tcp sport FIRST-LAST table TABLE */
+bool routes_add_reply_rule(int netlink, const struct route_replies *replies, uint8_t table)
+{
+    const struct fib_rule_hdr body = {.family = AF_INET,
+                                      .src_len = 32,
+                                      .dst_len = replies->to != 0 ? 32 : 0,
+                                      .table = table,
+                                      .action = FR_ACT_TO_TBL};
+    const struct fib_rule_port_range ports = {replies->first_port, replies->last_port};
+    const uint8_t protocol = IPPROTO_TCP;
+    struct netlink_request rule = netlink_begin(RTM_NEWRULE, NLM_F_CREATE, &body, sizeof body);
+
+    netlink_put_number(&rule, FRA_PRIORITY, REPLY_PRIORITY);
+    netlink_put_number(&rule, FRA_SRC, htonl(replies->from));
+    netlink_put_number(&rule, FRA_DST, htonl(replies->to));
+    netlink_put(&rule, FRA_IP_PROTO, &protocol, sizeof protocol);
+    netlink_put(&rule, FRA_SPORT_RANGE, &ports, sizeof ports);
+    return netlink_submit(netlink, &rule);
+}
+
+/* ip route replace local TO dev DEVICE metric METRIC table local */
+bool routes_set_local(int netlink, const struct route *route)
+{
+    const struct rtmsg body = {.rtm_family = AF_INET,
+                               .rtm_dst_len = route->bits,
+                               .rtm_table = RT_TABLE_LOCAL,
+                               .rtm_protocol = RTPROT_STATIC,
+                               .rtm_scope = RT_SCOPE_HOST,
+                               .rtm_type = RTN_LOCAL};
+    struct netlink_request r = netlink_begin(RTM_NEWROUTE, NETLINK_SET, &body, sizeof body);
+
+    netlink_put_number(&r, RTA_DST, htonl(route->to));
+    netlink_put_number(&r, RTA_OIF, route->device);
+    netlink_put_number(&r, RTA_PRIORITY, route->metric);
+    return netlink_submit(netlink, &r);
+}
+
 bool routes_keep_marked(int netlink, int family)
 {
     return routes_add_mark_rule(netlink, family, ROUTES_KEPT_MARK, REPLY_TABLE);
@@ -158,16 +196,34 @@ bool routes_release_datagrams(int netlink)
     return netlink_submit(netlink, &rule);
 }
 
-/* ip rule add priority TABLE from SOURCE table TABLE */
-bool routes_add_source_rule(int netlink, uint32_t source, uint8_t table)
+/* ip rule add|delete priority TABLE to ADDRESS ipproto PROTOCOL sport PORT dport PORT table TABLE
+ */
+static bool change_flow(int netlink, uint16_t type, const struct route_flow *flow, uint8_t table)
 {
     const struct fib_rule_hdr body = {
-        .family = AF_INET, .src_len = 32, .table = table, .action = FR_ACT_TO_TBL};
-    struct netlink_request rule = netlink_begin(RTM_NEWRULE, NETLINK_NEW, &body, sizeof body);
+        .family = AF_INET, .dst_len = 32, .table = table, .action = FR_ACT_TO_TBL};
+    const struct fib_rule_port_range from = {flow->from_port, flow->from_port};
+    const struct fib_rule_port_range to = {flow->to_port, flow->to_port};
+    const uint8_t protocol = (uint8_t)flow->protocol;
+    struct netlink_request rule =
+        netlink_begin(type, type == RTM_DELRULE ? 0 : NETLINK_NEW, &body, sizeof body);
 
     netlink_put_number(&rule, FRA_PRIORITY, table);
-    netlink_put_number(&rule, FRA_SRC, htonl(source));
+    netlink_put_number(&rule, FRA_DST, htonl(flow->to));
+    netlink_put(&rule, FRA_IP_PROTO, &protocol, sizeof protocol);
+    netlink_put(&rule, FRA_SPORT_RANGE, &from, sizeof from);
+    netlink_put(&rule, FRA_DPORT_RANGE, &to, sizeof to);
     return netlink_submit(netlink, &rule);
+}
+
+bool routes_add_flow_rule(int netlink, const struct route_flow *flow, uint8_t table)
+{
+    return change_flow(netlink, RTM_NEWRULE, flow, table);
+}
+
+bool routes_remove_flow_rule(int netlink, const struct route_flow *flow, uint8_t table)
+{
+    return change_flow(netlink, RTM_DELRULE, flow, table);
 }
 
 bool routes_remove(int netlink, const struct route *route)
@@ -196,6 +252,9 @@ bool routes_set(int netlink, const struct route *route)
     netlink_put_number(&r, RTA_DST, htonl(route->to));
     netlink_put_number(&r, RTA_OIF, route->device);
     netlink_put_number(&r, RTA_PRIORITY, route->metric);
+    if (route->source != 0) {
+        netlink_put_number(&r, RTA_PREFSRC, htonl(route->source));
+    }
     if (route->gateway != 0) {
         netlink_put_number(&r, RTA_GATEWAY, htonl(route->gateway));
     }

@@ -36,15 +36,38 @@ struct route {
     uint32_t device;
     uint32_t gateway; /* 0: none */
     uint32_t metric;
-    uint8_t table; /* 0: main */
+    uint8_t table;   /* 0: main */
+    uint32_t source; /* 0: the kernel chooses */
 };
 
+/* What a range of TCP ports sends. */
+struct route_replies {
+    uint32_t from;
+    uint32_t to; /* 0: anywhere */
+    uint16_t first_port;
+    uint16_t last_port;
+};
+
+bool routes_add_reply_rule(int netlink, const struct route_replies *replies, uint8_t table);
+/* Makes the destination the namespace's own, for as long as the device exists. No device lists it
+ * as an address. */
+bool routes_set_local(int netlink, const struct route *route);
 /* Replaces a route with the same destination and metric. */
 bool routes_set(int netlink, const struct route *route);
 /* Only a route of this device. */
 bool routes_remove(int netlink, const struct route *route);
-/* Packets from this IPv4 address, in host byte order, consult the table. */
-bool routes_add_source_rule(int netlink, uint32_t source, uint8_t table);
+
+/* The packets that one socket sends. IPv4, in host byte order. */
+struct route_flow {
+    uint32_t to;
+    uint16_t from_port;
+    uint16_t to_port;
+    uint32_t protocol;
+};
+
+/* Lets the flow consult the table, or no longer. */
+bool routes_add_flow_rule(int netlink, const struct route_flow *flow, uint8_t table);
+bool routes_remove_flow_rule(int netlink, const struct route_flow *flow, uint8_t table);
 
 /* Gives the device an address in a /64, usable at once, and a default route. */
 bool routes_add_ipv6(int netlink, uint32_t device, const struct in6_addr *address,

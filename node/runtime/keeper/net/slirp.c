@@ -77,6 +77,26 @@ static void configure_ipv6(const struct inside *inside)
     (void)close(netlink);
 }
 
+/* In place of --configure, which would give the replica a second address. */
+static void bring_up(const struct slirp *slirp)
+{
+    const int netlink = inside_netlink(slirp->inside);
+    struct ifreq device = {.ifr_name = SLIRP_DEVICE, .ifr_mtu = SLIRP_MTU};
+
+    if (netlink < 0) {
+        return;
+    }
+    (void)ioctl(netlink, SIOCSIFMTU, &device);
+    device.ifr_flags = IFF_UP | IFF_BROADCAST | IFF_MULTICAST;
+    (void)ioctl(netlink, SIOCSIFFLAGS, &device);
+    if (ioctl(netlink, SIOCGIFINDEX, &device) == 0) {
+        (void)routes_set(netlink, &(struct route){.to = slirp->subnet,
+                                                  .bits = 24,
+                                                  .device = (uint32_t)device.ifr_ifindex});
+    }
+    (void)close(netlink);
+}
+
 static void on_ready(struct loop_watch *watch, uint32_t events)
 {
     struct slirp *slirp = FLY_CONTAINER(watch, struct slirp, ready);
@@ -84,6 +104,9 @@ static void on_ready(struct loop_watch *watch, uint32_t events)
     loop_close(slirp->loop, watch);
     if ((events & EPOLLIN) == 0) {
         return; /* on_ended() follows */
+    }
+    if (slirp->inside->address != 0) {
+        bring_up(slirp);
     }
     if (slirp->ipv6) {
         configure_ipv6(slirp->inside);
@@ -104,25 +127,32 @@ static void spawn(struct loop_timer *timer)
     int ready[2] = {-1, -1};
     int end[2] = {-1, -1};
     char cidr[32];
+    char mtu[16];
 
     slirp->ipv6 = slirp->inside->ipv6 && subnet_host_has_ipv6();
     const uint32_t subnet = subnet_choose("/proc/net/route");
     slirp->subnet = subnet;
-    const char *const argv[] = {"slirp4netns",
-                                "--configure",
-                                "--mtu=65520",
-                                "--disable-host-loopback",
-                                "--disable-dns",
-                                "--enable-sandbox",
-                                "--enable-seccomp",
-                                "--ready-fd=3",
-                                "--exit-fd=4",
-                                cidr,
-                                userns,
-                                pid,
-                                SLIRP_DEVICE,
-                                slirp->ipv6 ? "--enable-ipv6" : NULL,
-                                NULL};
+    const char *argv[] = {"slirp4netns",
+                          mtu,
+                          "--disable-host-loopback",
+                          "--disable-dns",
+                          "--enable-sandbox",
+                          "--enable-seccomp",
+                          "--ready-fd=3",
+                          "--exit-fd=4",
+                          cidr,
+                          userns,
+                          pid,
+                          SLIRP_DEVICE,
+                          NULL,
+                          NULL,
+                          NULL};
+    const char **option = &argv[FLY_ARRAY_COUNT(argv) - 3];
+    if (slirp->inside->address == 0) {
+        *option++ = "--configure";
+    }
+    *option = slirp->ipv6 ? "--enable-ipv6" : NULL;
+    (void)snprintf(mtu, sizeof mtu, "--mtu=%d", SLIRP_MTU);
     (void)snprintf(cidr, sizeof cidr, "--cidr=%u.%u.%u.0/24", subnet >> 24, subnet >> 16 & 0xff,
                    subnet >> 8 & 0xff);
     (void)snprintf(userns, sizeof userns, "--userns-path=/proc/%d/ns/user", slirp->vm);

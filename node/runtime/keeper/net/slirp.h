@@ -1,6 +1,7 @@
 /*
  * slirp - runs slirp4netns, which carries a VM's outgoing traffic, in its sandbox, and restarts it
- * when it exits. Shell.
+ * when it exits. A routed replica sends from the address of its eth0, and outbound.h sets its
+ * default route. Shell.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_NET_SLIRP_H
 #define FLY_NODE_RUNTIME_KEEPER_NET_SLIRP_H
@@ -12,6 +13,8 @@
 #include "node/runtime/keeper/net/ping_watch.h"
 
 #define SLIRP_DEVICE "tap0"
+
+enum { SLIRP_MTU = 65520 };
 
 struct slirp {
     bool host_ids; /* the VM has no user namespace */

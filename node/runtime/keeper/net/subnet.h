@@ -12,7 +12,12 @@
 #define SUBNET_ADDRESS_V6 "fd00::100"
 #define SUBNET_GATEWAY_V6 "fd00::2"
 
-enum { SUBNET_GATEWAY_HOST = 2, SUBNET_OWN_HOST = 100 }; /* offsets in the /24 */
+/* Offsets in the /24. */
+enum {
+    SUBNET_GATEWAY_HOST = 2,
+    SUBNET_SILENT_HOST = 99, /* nobody answers there */
+    SUBNET_OWN_HOST = 100,   /* a routed replica does without this address */
+};
 
 /* A /24, in host byte order. `routes_path` has the format of /proc/net/route. */
 uint32_t subnet_choose(const char *routes_path);

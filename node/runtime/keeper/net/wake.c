@@ -93,7 +93,7 @@ static void on_packets(struct loop_watch *watch, uint32_t events)
 }
 
 /* In the router. */
-static bool add_routes(const char *name, uint32_t address)
+static bool add_routes(struct wake *wake, const char *name, uint32_t address)
 {
     const int netlink = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 
@@ -106,6 +106,7 @@ static bool add_routes(const char *name, uint32_t address)
     const bool ok = device != 0 && devices_configure(name, "rp_filter", "0") &&
                     routes_add_mark_rule(netlink, AF_INET, ROUTER_WAKE_MARK, ROUTER_WAKE_TABLE) &&
                     routes_set(netlink, &use) && routes_set(netlink, &asleep);
+    wake->index = device;
     const int error = errno;
     (void)close(netlink);
     errno = error;
@@ -124,8 +125,8 @@ bool wake_open(struct wake *wake, const struct host_router *router, uint32_t add
         return false;
     }
     const int fd = devices_open_tun(name, 0);
-    const bool ok =
-        fd >= 0 && loop_watch(wake->loop, &wake->device, fd, EPOLLIN) && add_routes(name, address);
+    const bool ok = fd >= 0 && loop_watch(wake->loop, &wake->device, fd, EPOLLIN) &&
+                    add_routes(wake, name, address);
     const int error = errno;
     host_router_leave(router);
     if (!ok) {

@@ -15,6 +15,7 @@ struct wake {
     struct gate *gate;
 
     struct loop_watch device;
+    uint32_t index; /* of that device */
     struct gate_wait wait;
     struct fly_list held;
     size_t held_bytes;

@@ -404,8 +404,10 @@ bool run_init(struct run *run)
     run->let_go = -1;
     guard_init(&run->guard, run->children);
     input_init(&run->input);
-    run->localhost = (struct localhost){
-        .inside = &run->inside, .children = run->children, .changed = on_localhost_changed};
+    run->localhost = (struct localhost){.inside = &run->inside,
+                                        .web_port = run->vm->port,
+                                        .children = run->children,
+                                        .changed = on_localhost_changed};
     localhost_init(&run->localhost, run->loop, run->output);
     const bool ready = inside_init(&run->inside, vm_container_borrows_network(&run->vm->container));
     ethernet_init(&run->ethernet, run->vm, &run->inside, run->loop);

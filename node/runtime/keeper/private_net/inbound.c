@@ -119,9 +119,9 @@ static void serve_udp(struct request *r, uint16_t port, bool published)
 static void serve_tcp(struct request *r, uint16_t port, bool published, const char *client)
 {
     const struct inbound *inbound = r->inbound;
-    const union ip_address source = r->neighbor       ? inside_neighbor(inbound->inside)
-                                    : r->carried >= 0 ? source_of(r->carried)
-                                                      : source_parse(client);
+    const union ip_address source = r->neighbor         ? inside_neighbor(inbound->inside)
+                                    : client[0] != '\0' ? source_parse(client)
+                                                        : source_of(r->carried);
     const bool main = published && port == inbound->vm->port && inbound->inside->gate != NULL;
 
     dial_from(&r->dial, inbound->loop, inbound->inside, main ? 0 : port, &source);

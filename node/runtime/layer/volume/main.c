@@ -1,4 +1,5 @@
 /* main - selects the verb of `flylayer volume`, and enters the VM's user namespace for some. */
+#include <fcntl.h>
 #include <grp.h>
 #include <sched.h>
 #include <signal.h>
@@ -26,6 +27,15 @@ static void need_space(char **arguments)
     tool_need_space(here, strtoull(arguments[0], NULL, 10));
 }
 
+/* Not every sync(1) flushes only its arguments, or reports their write errors. */
+static void flush(char **arguments)
+{
+    for (; *arguments != NULL; arguments++) {
+        const int fd = open(*arguments, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        tool_check(fd >= 0 && fsync(fd) == 0 && close(fd) == 0, "cannot flush a file to the disk");
+    }
+}
+
 /* Other VMs may use the volume meanwhile. The lock only excludes other runs of this program. */
 static void enter_volume(void)
 {
@@ -46,6 +56,7 @@ void volume_tool_main(int argc, char **argv)
         bool in_vm;
     } verbs[] = {
         {"need-space", need_space, 1, false},
+        {"flush", flush, 1, false},
         {"mirror", volume_mirror, 3, false},
         {"moment", volume_moment, 3, false},
         {"data-bytes", volume_data_bytes, 1, false},
@@ -67,8 +78,8 @@ void volume_tool_main(int argc, char **argv)
     (void)umask(022);
     tool_check(sodium_init() >= 0, "cannot initialize libsodium");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(verbs); i++) {
-        const bool takes_more =
-            verbs[i].run == volume_list_written || verbs[i].run == volume_save_written;
+        const bool takes_more = verbs[i].run == flush || verbs[i].run == volume_list_written ||
+                                verbs[i].run == volume_save_written;
         if ((argc == verbs[i].arguments + 1 || (takes_more && argc > verbs[i].arguments)) &&
             strcmp(argv[0], verbs[i].name) == 0) {
             if (verbs[i].run == volume_take_over) {

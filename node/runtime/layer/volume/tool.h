@@ -17,7 +17,7 @@ enum {
     TOOL_SPACE_CHECK_BYTES = 32 << 20, /* written between two calls of tool_need_space */
 };
 
-/* --- main.c --- */
+/* --- main.c: need-space BYTES, flush FILE... --- */
 
 /* `argv` begins with the verb. */
 _Noreturn void volume_tool_main(int argc, char **argv);

@@ -124,6 +124,7 @@ rpc("Admin/ListJoinTokens Edge/PruneImages Edge/Tokens Notifications/Get Notific
     ADMIN)
 rpc("Admin/Reach Edge/Users", ADMIN)
 http("GET /v1/users", ADMIN)
+http("POST /v1/users/{name}/revoke", ADMIN, "/v1/users/somebody/revoke")
 rpc("Admin/CreateJoinToken", ADMIN, {"roles": ["edge"]})
 rpc("Edge/Invite", ADMIN, {"subject": "new", "scope": "read"})
 rpc("Edge/CreateToken", ADMIN, {"subject": "somebody", "scope": "read"})
@@ -133,8 +134,10 @@ rpc("Edge/Set", ADMIN, {"quota": {"subject": "somebody", "max": {"vms": 1}}})
 # The admin's request names nothing to act on.
 rpc("""Admin/ForgetSlice Admin/ForgetMember Admin/RevokeJoinToken BackupNodes/ReadFile BackupNodes/RestoreDomain
     Backups/Start Backups/Job Council/Rescue Edge/MoveSlice Keys/Change Notifications/Test""", ADMIN, unmet="")
+rpc("Admin/Leave Admin/ClearSlice", ADMIN, unmet="")
 rpc("Council/Settle", ADMIN, {"home": True})
 http("GET /v1/webhook", ADMIN)
+http("PUT /v1/audience", ADMIN, body={"automatic_ports": "everyone"})
 http("PUT /v1/webhook", ADMIN, body={}, unmet="url")
 http("DELETE /v1/webhook", ADMIN)
 http("POST /v1/webhook/test", ADMIN, unmet="webhook")
@@ -171,7 +174,7 @@ http("DELETE /v1/session", USERS)
 http("GET /v1/release", USERS)
 http("GET /v1/release.tar", USERS, unmet="no release")
 http("GET /v1/release/{name}", USERS, "/v1/release/SHA256SUMS", unmet="no release")
-for path in "apps backups checks fleet history limits machines members regions session vms".split():
+for path in "app-settings apps audience backups checks fleet history limits machines members regions session vms".split():
     http("GET /v1/" + path, USERS)
 http("GET /v1/apps", USERS, "/v1/apps?events=20")
 http("GET /v1/candidates", USERS, "/v1/candidates?cores=1&memory=10000000")
@@ -231,6 +234,7 @@ change("DEPLOY", OWNER, DRY | {"rollout": lambda w: rollout(w, volumes=["cold", 
 change("CANCEL", SHARED, {"number": "{release}"}, unmet="")
 change("SUMMARY", SHARED, {"number": "{release}", "summary": {}}, unmet="")
 change("REPORT_FAILURE", SHARED, {"failure": "the build failed"})
+change("CONFIRM_FAILURE", SHARED, {"number": "{release}"}, unmet="")
 change("SCALE", SHARED, {"counts": [{"count": 0}]})
 change("STOP", SHARED)
 change("START", SHARED)
@@ -259,6 +263,7 @@ deploy("UNSET_SECRETS", SHARED, {"names": ["A"]}, unmet="")
 deploy("ROLLBACK", SHARED)
 deploy("SCALE", SHARED, {"count": [0]})
 deploy("CHECK_IMAGES", SHARED)
+deploy("FETCH_IMAGE", USERS, {"app": "", "image": "127.0.0.1:1/box:1", "fetch": {"hurries": True}}, unmet="be fetched")
 deploy("ADD_DATABASE", OWNER, {"database": {"kind": "redis", "name": "shop"}}, unmet="not a database")
 deploy("DEPLOY", SHARED, {"source_version": "outdated"}, unmet="has changed")
 deploy("RESTART", SHARED, unmet="no replica")
@@ -329,6 +334,8 @@ rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE", "name":
 rpc("Domains/Change", OWNER, NAMED | {"change": "DOMAIN_CHANGE_RESTORE", "name": "{domain}"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD_ROUTE", "name": "r." + DOMAIN, "path": "/admin",
                                        "password": PRIVATE + "-password"})
+rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD_ROUTE_OPTIONS", "name": "o." + DOMAIN,
+                                       "path": "/docs", "strip_prefix": True, "method": "DOMAIN_METHOD_NONE"})
 rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE_ROUTE", "name": "{domain}", "path": "/"})
 rpc("Domains/Change", ADMIN, {"change": "DOMAIN_CHANGE_ADD_ROUTE", "name": "dash.example.net", "dashboard": True,
                               "id": "{number}", "method": "DOMAIN_METHOD_CUSTOM", "certificate": "none"},

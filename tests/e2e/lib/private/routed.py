@@ -2,6 +2,7 @@
 
 serve ADDRESS:PORT...   answers each line, and each datagram, with "VM CALLER", after $DELAY seconds
 tcp HOST PORT           prints one answer, as does udp
+several HOST PORT       prints the different answers of ten connections
 closed HOST PORT        succeeds if a connection is refused, or not answered for two seconds
 forge HOST PORT SOURCE  sends a datagram from another address
 steady WAY HOST PORT    asks until /tmp/enough exists, and prints each VM that answers. tcp makes a new connection each
@@ -105,6 +106,8 @@ def hold(host, port, again=True):
 verb, *words = sys.argv[1:]
 if verb in ("tcp", "udp"):
     print(ask(connect(verb, *words)))
+elif verb == "several":
+    print(*{ask(connect("tcp", *words)) for _ in range(10)}, sep="\n")
 elif verb == "listen":
     hold(*words, again=False)
 else:

@@ -134,7 +134,7 @@ try {
   }
 
   step('the chart shows the errors, and leads to their log')
-  await press('[data-tab="status"]')
+  await press('[data-tab="metrics"]')
   await shows('[data-chart="errors"] [data-reading]', /^2\d responses with 5xx/)
   check((await one.locator('[data-chart="errors"] [data-mark="deploy"]').count()) === 2, 'the deploys are not marked')
   await press('[data-chart="errors"] [role="slider"]')
@@ -164,7 +164,7 @@ try {
   await until('the repaired app', async () => (await statusOf('/api')) === 200)
 
   step('a refused change keeps what was typed')
-  await press('[data-tab="schedules"]')
+  await press('[data-tab="settings"]')
   await press('[data-list="schedules"] [data-add]')
   await fill('dialog[open] input', 'clean')
   await fill('dialog[open] input.mono', '61 3 * * *')
@@ -191,6 +191,23 @@ try {
   await fill('[data-password]', 'open sesame')
   await submit()
   await shows('[data-route="shop.example.org/"]', 'does not protect')
+
+  step('an admin limits the cluster to the LAN, and opens one app again')
+  const stablePort = (audience) => until(`the stable port to accept ${audience}`, async () => {
+    const { port, audiences } = JSON.parse(execFileSync('flyrpc', ['apps', 'show', 'shop', '--json'], { encoding: 'utf8' }))
+    const shown = await one.locator(`[data-list="audiences"] [data-audience="${audience}"]`, { hasText: `port ${port}/tcp` }).count()
+    return shown === 1 && audiences.find((entrance) => entrance.kind === 'stable_port').audience === audience
+  })
+  await stablePort('everyone')
+  await press('[data-list="audiences"] [data-change]')
+  await press('dialog[open] [data-limit]')
+  await press('dialog[aria-label^="Limit"] [data-submit]')
+  await stablePort('lan')
+  await tabTo(one, '[data-reach="lan"]:checked')
+  await one.keyboard.press('ArrowUp')
+  await look('reach')
+  await submit()
+  await stablePort('everyone')
   await press('[data-list="ports"] [data-add]')
   await fill('dialog[open] input', '8081')
   await one.keyboard.press('Tab')
@@ -220,7 +237,7 @@ try {
   const received = []
   const hook = createServer((request, response) => request.on('data', (body) => received.push(JSON.parse(body))).on('end', () => response.end())).unref()
   await new Promise((resolve) => hook.listen(0, '127.0.0.1', resolve))
-  await one.keyboard.press('9')
+  await one.keyboard.press('6')
   await press('[data-set]')
   await fill('dialog[open] input', `http://127.0.0.1:${hook.address().port}/${SECRET}`)
   await submit()

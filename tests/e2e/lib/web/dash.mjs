@@ -4,7 +4,7 @@
  * --json` beside this writes.
  */
 import { readFileSync } from 'node:fs'
-import { axe, browser, check, page, signIn, tabTo, token, until, url, WAIT_MS, whileStill } from './lib.mjs'
+import { axe, browser, calmVerdict, check, failed, page, signIn, tabTo, token, until, url, WAIT_MS, whileStill } from './lib.mjs'
 
 const began = performance.now()
 let now = ''
@@ -59,8 +59,10 @@ try {
   const kept = await one.evaluate(() => JSON.stringify({ ...localStorage, ...sessionStorage }) + document.cookie)
   check(!kept.includes(token.slice(10, 40)) && !/flylight[-0-9]*=/.test(kept), 'a script can read who is signed in')
 
-  step('the first page says that all is well, and what carries it')
-  await one.locator('[data-verdict="ok"] h1', { hasText: 'Cluster is healthy' }).waitFor()
+  step('the first page has doctor\'s warning that no machine runs programs, and shows what carries it')
+  const verdict = calmVerdict()
+  await one.locator('[data-verdict="warn"] h1', { hasText: verdict }).waitFor()
+  await one.locator('[data-trouble="warn"]', { hasText: 'no reachable machine runs programs' }).waitFor()
   await one.locator('[data-machine="sin-01"]').waitFor()
 
   step('choose a region, and a machine in it')
@@ -91,7 +93,7 @@ try {
 
   step('launch near me')
   await one.bringToFront()
-  await one.keyboard.press('3')
+  await one.keyboard.press('7')
   await one.locator('[data-launch]:enabled').waitFor()
   await tabTo(one, '[data-launch]')
   await one.keyboard.press('Enter')
@@ -122,7 +124,7 @@ try {
   await one.locator(`a[href="/vm/${vm}"]`).first().waitFor()
 
   step('the next launch need not wait; the table is live')
-  await one.keyboard.press('3')
+  await one.keyboard.press('7')
   await one.locator(`[data-vm="${vm}"]`).waitFor()
   check(await one.locator('[data-launch]').isEnabled(), 'there is a cooldown')
   const launched = await other.evaluate(async () => {
@@ -164,7 +166,7 @@ try {
   await until('flyrpc watch to tell of the end', async () => sawEvent('vm_destroyed', vm))
 
   step('every view by its number, and axe on each, dark and light')
-  const titles = ['Cluster is healthy', 'Apps', 'VMs', 'Machines', 'Members', 'History', 'The useless machine']
+  const titles = [verdict, 'Apps', 'Data and backups', 'Machines', 'Users', 'Settings', 'VMs', 'Members', 'History']
   const findings = []
   for (const [i, title] of titles.entries()) {
     await one.keyboard.press(String(i + 1))
@@ -208,11 +210,11 @@ try {
   step('in again with less, and so is the other')
   await signIn(one, process.env.DASH_READ_TOKEN)
   await other.locator('#token').waitFor({ state: 'detached' })
-  await one.keyboard.press('3')
+  await one.keyboard.press('7')
   await one.locator('[data-launch]').waitFor()
   check(await one.locator('[data-launch]').isDisabled(), 'one who may not launch has a button')
   check((await one.locator('[data-says]').first().innerText()).includes('scope "launch"'), 'no reason is given')
-  await one.keyboard.press('6')
+  await one.keyboard.press('9')
   await one.locator('main', { hasText: 'scope "watch"' }).waitFor()
   await one.locator('[data-seq]').first().waitFor()
 
@@ -222,8 +224,7 @@ try {
   }
   step('done')
 } catch (error) {
-  console.error(`while: ${now}\n${error.stack}`)
-  process.exitCode = 1
+  await failed(chrome, now, error)
 } finally {
   await chrome.close()
 }

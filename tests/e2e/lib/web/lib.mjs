@@ -5,6 +5,7 @@
  * From the environment: DASH_URL, DASH_TOKEN; CHROMIUM (/usr/bin/chromium); FLY_WEB: where they are
  * installed (dash/web).
  */
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 
@@ -25,7 +26,7 @@ export async function browser(more = [], options = {}) {
   })
 }
 
-/** A page that fails the script on an error of its own: an exception, or a refused style or script. */
+/** A page that fails the script on an error of its own: an exception, a refused style or script, or a warning. */
 export async function page(from, { width = 1280, height = 900, scheme = 'dark', motion = 'no-preference', zone } = {}) {
   const context = await from.newContext({
     viewport: { width, height },
@@ -44,7 +45,7 @@ export async function page(from, { width = 1280, height = 900, scheme = 'dark', 
     // 401 of the first look is how the page learns that nobody is signed in; and a VM or an app may be
     // destroyed while the page asks about it
     const right = /status of 40[139]|v1.live' failed: HTTP Auth|status of 404 .*\/v1\/(vms\/\w+\/(stats|logs)|apps\/[\w-]+)\b/
-    if (message.type() === 'error' && !right.test(words)) {
+    if (['error', 'warn', 'warning'].includes(message.type()) && !right.test(words)) {
       one.wrong.push(words)
     }
   })
@@ -94,6 +95,12 @@ export async function failed(chrome, step, error) {
     const shown = await one.innerText('body', { timeout: 5000 }).catch(String)
     console.error(`${one.url()} complained of [${one.wrong ?? ''}] and shows: ${shown.replace(/\s+/g, ' ')}`)
   }
+}
+
+/** The overview's sentence about a cluster without a problem. Which warnings doctor has depends on the machine. */
+export function calmVerdict() {
+  const warnings = JSON.parse(spawnSync('flyrpc', ['doctor', '--json'], { encoding: 'utf8' }).stdout).filter((one) => one.level === 'warning').length
+  return warnings === 0 ? 'Cluster is healthy' : `Cluster has ${warnings} warning`
 }
 
 export function check(condition, words) {

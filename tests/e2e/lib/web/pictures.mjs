@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs'
 import { browser, failed, page, signIn, url, whileStill } from './lib.mjs'
 
 const LOAD_MS = 4000 // charts and logs have no state that says "complete"
-const SAMPLES_MS = 150000 // a VM's charts fill only while its page is open
 
 let now = ''
 const chrome = await browser()
@@ -22,10 +21,10 @@ try {
     })
   }
   await signIn(one)
-  const { replicas } = await one.evaluate(async () => (await fetch('/v1/apps/wiki')).json())
 
   await take('overview', 'dark', '/')
-  await take('app', 'light', '/app/photos', () => one.locator('h2', { hasText: 'Metrics' }).evaluate((title) => window.scrollBy(0, title.getBoundingClientRect().top - 24)))
+  await take('app', 'light', '/app/photos')
+  await take('metrics', 'dark', '/app/photos?tab=metrics')
   await take('releases', 'dark', '/app/photos?tab=releases')
   await take('machines', 'light', '/machines')
   await take('add-machine', 'light', '/machines', async () => {
@@ -33,7 +32,6 @@ try {
     await one.getByRole('button', { name: 'Create a join command' }).click()
     await one.locator('dialog[open] code', { hasText: 'fly-join-1' }).waitFor()
   })
-  await take('vm', 'dark', `/vm/${replicas[0].id}`, () => one.waitForTimeout(SAMPLES_MS))
   await take('useless', 'light', '/useless')
 } catch (error) {
   await failed(chrome, now, error)

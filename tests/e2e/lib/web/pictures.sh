@@ -3,6 +3,7 @@
 #
 #   tests/runner/isolate tests/e2e/lib/web/pictures.sh
 #
+# Install the font Inter first.
 # Four apps get requests for SECONDS (default: 720), which fills the charts. One release of `photos` answers with errors
 # and is rolled back. The machine has another name here, so no picture shows the real one.
 # shellcheck disable=SC2154
@@ -15,7 +16,7 @@ fi
 . "$root/tests/e2e/lib/names.sh"
 seconds=${1:-720}
 
-has_host() { flyrpc machines --json 2>/dev/null | jq -e 'any(.programs)' >/dev/null; }
+has_hosts() { flyrpc machines --json 2>/dev/null | jq -e 'map(select(.programs)) | length == 3' >/dev/null; }
 # commit APP SUBJECT
 commit() {
     echo "$2" >>"$tmp/$1/CHANGES"
@@ -23,23 +24,25 @@ commit() {
     git -C "$tmp/$1" -c user.name=ada -c user.email=ada@example.org commit -qm "$2"
 }
 
-step "a node with the sample machines, and empty files in place of a release"
+step "three hosts, and empty files in place of a release"
 version=$(flynode version | cut -d' ' -f2)
 mkdir -m 755 "$tmp/release"
 (umask 022 && cd "$tmp/release" && files=(flyrpc-linux-{amd64,arm64} flylight_"$version"_{amd64,arm64}.deb) &&
     truncate -s 12MB "${files[@]}" && sha256sum "${files[@]}" >SHA256SUMS)
 export DASH_URL=http://127.0.0.1:7403 PICTURES=${PICTURES:-$root/docs/img}
-cluster_init home --region SIN
-start_member home --host --host-cores 8 --machines "$root/data/machines.csv" --http "${DASH_URL#http://}" \
-    --names 127.0.0.1:7480 --release-dir "$tmp/release"
-use_edges regions,launch,run,read,destroy,exec,watch,admin home
-export DASH_TOKEN=$FLYRPC_TOKEN
-wait_for 60 "the host" has_host
-
-step "VMs and apps"
-for region in ARN DEN GRU HKG MEL NRT; do
-    expect_exit 0 flyrpc launch --region "$region" --cores 8 --memory 16 --count 3 --spread
+cluster_init oak --region FRA --roles-for-join peer,admit
+start_member oak --host --host-cores 8 --vm-ports "$vm_ports" --http "${DASH_URL#http://}" --names 127.0.0.1:7480 \
+    --release-dir "$tmp/release"
+for name in elm ash; do
+    take_vm_ports
+    cluster_join "$name" --roles peer,admit --region FRA
+    start_member "$name" --host --host-cores 4 --vm-ports "$vm_ports"
 done
+use_edges regions,launch,run,read,destroy,exec,watch,admin oak
+export DASH_TOKEN=$FLYRPC_TOKEN
+wait_for 60 "the hosts" has_hosts
+
+step "apps, one of them with a volume and a backup"
 for app in photos recipes weather wiki; do
     git init -q -b main "$tmp/$app"
     cat >"$tmp/$app/app.py" <<'PY'
@@ -56,9 +59,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 http.server.ThreadingHTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
 PY
     commit "$app" "List the albums by year"
-    expect_exit 0 flyrpc deploy "$tmp/$app" --memory 256MB
+    expect_exit 0 flyrpc deploy "$tmp/$app" --memory 256MB --cores 0.5
 done
-expect_exit 0 flyrpc scale photos 2
+mkdir "$tmp/photos-db"
+cp "$tmp/photos/app.py" "$tmp/photos-db"
+expect_exit 0 flyrpc deploy "$tmp/photos-db" --private --memory 512MB --cores 1 --volume albums:/data:200MB
+expect_exit 0 flyrpc apps set photos --link photos-db --count 2
+expect_exit 0 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/backups" staple
+RESTIC_PASSWORD=staple expect_exit 0 flyrpc backup setup "$tmp/backups"
+expect_exit 0 flyrpc backup now
 
 step "requests and releases"
 python3 - <<'PY' &
@@ -85,5 +94,5 @@ sleep $((seconds * 9 / 20))
 step "in the browser"
 browse pictures 600
 kill "$visitors"
-for app in photos recipes weather wiki; do expect_exit 0 flyrpc apps destroy "$app" --purge; done
-stop_node home
+for app in photos photos-db recipes weather wiki; do expect_exit 0 flyrpc apps destroy "$app" --purge; done
+for name in ash elm oak; do stop_node "$name"; done

@@ -40,7 +40,10 @@ try {
 
   step('its machine says what it is')
   await press('.is a[href^="/machine/"]')
-  await one.locator('[data-host]', { hasText: /Memory\s+[\d.]+ [MG]B of/ }).waitFor()
+  await one.locator('[data-host]', { hasText: 'Processor' }).waitFor()
+  for (const use of ['memory', 'disk']) {
+    await one.locator(`[data-use="${use}"]`, { hasText: /[\d.]+ [MGT]B of/ }).waitFor()
+  }
   await look('machine')
   await one.goBack()
   await one.locator('[data-state="started"]').waitFor()
@@ -71,7 +74,7 @@ try {
   step('the useless machine is for everybody who may launch: a button, a timer, a greeting')
   await one.context().clearCookies()
   await signIn(one, process.env.DASH_LAUNCH_TOKEN)
-  await one.keyboard.press('7')
+  await one.goto(`${url}/useless`)
   await one.locator('[data-useless]:enabled').waitFor()
   await look('useless-machine')
   await press('[data-useless]')

@@ -1,5 +1,5 @@
 /*
- * shots - every view at 1280x900 and 390x844, dark and light, into SHOTS (build/shots), for somebody
+ * shots - every view at 1440x900 and 390x844, dark and light, into SHOTS (build/shots), for somebody
  * to look at; and axe-core on each: a serious or critical finding fails.
  */
 import { mkdirSync } from 'node:fs'
@@ -9,7 +9,7 @@ const folder = process.env.SHOTS ?? 'build/shots'
 const only = process.env.SHOT ?? ''
 mkdirSync(folder, { recursive: true })
 const sizes = [
-  { name: 'wide', width: 1280, height: 900 },
+  { name: 'wide', width: 1440, height: 900 },
   { name: 'phone', width: 390, height: 844 },
 ]
 const schemes = ['dark', 'light']
@@ -36,7 +36,7 @@ try {
       const vms = await one.evaluate(async () => (await (await fetch('/v1/vms?limit=1')).json()).vms)
       const views = [
         ['overview', '/'],
-        ['vms', '/vms'],
+        ...['apps', 'deploy', 'backups', 'trash', 'users', 'settings', 'work', 'vms'].map((name) => [name, `/${name}`]),
         ['machines', '/machines'],
         ['machines-region', '/machines?region=SIN'],
         ['machine', '/machine/sin-01'],

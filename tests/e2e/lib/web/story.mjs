@@ -16,7 +16,7 @@ const chrome = await browser()
 try {
   const one = await page(chrome)
   const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor()
-  const colourOf = (selector) => one.locator(`${selector} .board i`).evaluate((bar) => getComputedStyle(bar).backgroundColor)
+  const colourOf = (selector) => one.locator(`${selector} .allocated i`).evaluate((bar) => getComputedStyle(bar).backgroundColor)
   await signIn(one)
 
   step('recent events and the history tell of the app, not of its replicas')
@@ -35,6 +35,27 @@ try {
   await shows('[data-failed]', 'release 4 failed')
   await shows('[data-failure-log]', "Cannot find module 'cart'")
   await lookAt(one, 'failed')
+  await shows('[data-last-deploy]', 'Release 3')
+  check((await one.locator('[data-destroy], [data-chart]').count()) === 0, 'the first tab has charts, or offers to destroy the app')
+
+  step('the settings come from the table, and one is set and removed')
+  const option = async () => (await one.evaluate(async () => (await fetch('/v1/apps/shop/config')).json())).processes[0].options['stop-timeout']
+  async function set(name, text, release) {
+    await one.locator(`[data-option="${name}"] [data-edit]:not([aria-disabled="true"])`).click()
+    await one.locator(`[data-setting="${name}"]`).fill(text)
+    await one.keyboard.press('Enter')
+    await shows('.is', `release ${release},`)
+    await one.locator('[data-doing]').waitFor({ state: 'detached' })
+  }
+  await one.locator('[data-tab="settings"]').click()
+  await shows('[data-option="stop-signal"]', 'KILL')
+  await one.locator('[data-others] summary').click()
+  await set('stop-timeout', '3s', 5)
+  check((await option()) === '3s', 'the app lacks the setting')
+  await set('stop-timeout', '', 6)
+  check((await option()) === undefined, 'the app still has the setting')
+  await set('memory', 'shared', 7)
+  await shows('[data-option="memory"] code', 'shared')
 
   step('tiles name the service and its use')
   await one.goto(`${url}/machines`)

@@ -33,7 +33,7 @@ try {
   await one.locator('[data-link="live"]').waitFor()
   check(one.url() === `${url}/members?q=a`, `signing in led to ${one.url()}`)
 
-  for (const path of ['/', '/vms', '/machines', '/machine/sin-01', '/members', '/history', '/useless']) {
+  for (const path of ['/', '/vms', '/machines', '/machine/sin-01', '/members', '/history', '/useless', '/users']) {
     step(path)
     await one.goto(url + path)
     await one.locator('.same code').first().waitFor()

@@ -91,7 +91,7 @@ try {
   await lacks('[data-volume="more"]')
 
   step('the charts of a day and of a week have data')
-  await press('[data-tab="status"]')
+  await press('[data-tab="metrics"]')
   for (const range of ['24h', '7d']) {
     const answer = one.waitForResponse((response) => response.url().includes(`range=${range}`))
     await press(`[data-range="${range}"]`)

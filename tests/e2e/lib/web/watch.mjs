@@ -26,6 +26,7 @@ try {
   page.setDefaultTimeout(WAIT_MS)
   await signIn(page) // before that the refused WebSocket is an error to Firefox
   page.on('pageerror', (error) => wrong.push(String(error)))
+  page.on('console', (message) => message.type() === 'warn' && wrong.push(message.text()))
   await page.evaluate(() => {
     window.said = []
     let last = ''

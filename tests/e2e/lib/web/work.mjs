@@ -26,6 +26,7 @@ try {
   }
   await one.locator('[data-job]').first().getByRole('button', { name: 'Cancel' }).click()
   await one.locator('[data-job]', { hasText: 'it was cancelled' }).waitFor()
+  check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
   console.log('queues in the page are right')
 } finally {
   await chrome.close()

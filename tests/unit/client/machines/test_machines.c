@@ -14,13 +14,14 @@
 #include "client/machines/ssh.h"
 #include "client/machines/upgrade_plan.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/firewall.h"
 
 #define TEXT(literal) ((char[]){literal})
 #define SUM "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa  "
 
 static const char good_machine[] =
     "{\"kernel\":\"6.1.0-9-arm64\",\"systemd\":true,\"cgroup2\":true,\"tun\":true,\"loop\":true,"
-    "\"nftables\":true,"
+    "\"nftables\":true,\"landlock\":true,\"free_inodes\":500000,"
     "\"user_namespaces\":true,\"missing_controllers\":\"\",\"memory_bytes\":2000000000,"
     "\"disk_free_bytes\":9000000000,\"file_system\":\"ext4\",\"listeners\":{\"22/tcp\":\"sshd\"}}";
 
@@ -67,6 +68,13 @@ static void test_machine(void **state)
         {"{\"memory_bytes\":480000000}", NULL, "memory", 0, "480 MB"},
         {"{\"disk_free_bytes\":1000000000}", NULL, "disk", 1, "1000 MB free"},
         {"{\"disk_free_bytes\":3000000000}", NULL, "disk", 0, "only 3000 MB"},
+        {"{\"free_inodes\":900}", NULL, "disk", 1, "900 free inodes"},
+        {"{\"free_inodes\":-1}", NULL, NULL, 0, NULL},
+        {"{\"landlock\":false}", NULL, "kernel", 0, "without a sandbox"},
+        {"{\"apparmor\":\"rsyslogd\"}", NULL, "kernel", 0, "confines rsyslogd"},
+        {"{\"lego\":\"lego version dev linux/amd64\"}", NULL, NULL, 0, NULL},
+        {"{\"lego\":\"lego version 4.27.0 linux/amd64\"}", NULL, NULL, 0, NULL},
+        {"{\"lego\":\"lego version v5.0.1 linux/amd64\"}", NULL, "apt", 0, "has lego v5.0.1,"},
         {"{\"file_system\":\"\"}", NULL, "disk", 1, "ext4"},
         {"{\"listeners\":{\"7400/udp\":\"\"}}", NULL, "ports", 1, "another program uses port 7400"},
         {"{\"listeners\":{\"80/tcp\":\"nginx\"}}", NULL, "ports", 0, "nginx uses port 80/tcp"},
@@ -113,13 +121,19 @@ static void test_path(void **state)
         const char *words;
     } rows[] = {
         {OPEN, OPEN, "ufw", true, false, NULL},
-        {SILENT, OPEN, "ufw", false, false, "on beta: sudo ufw allow 7400/udp\""},
-        {SILENT, SILENT, "ufw", false, true, "ufw allow 7400/udp && sudo ufw allow 7401/tcp"},
-        {REFUSED, UNREACHABLE, "firewalld", false, true, "--add-port=7400/udp --add-port=7401/tcp"},
+        {SILENT, OPEN, "ufw", false, false, "61000:65535/tcp && sudo ufw allow 5353,7400/udp\""},
+        {SILENT, SILENT, "ufw", false, false, "flylight0 && sudo ufw allow 80,443,7401:7403,"},
+        {SILENT, OPEN, "ufw", false, true, "other programs: 27017/tcp (mongod)\""},
+        {SILENT, OPEN, "nftables", false, true, "accept; udp dport { 5353, 7400 } accept`"},
+        {SILENT, OPEN, "", false, true, "allow tcp 80, 443, 7401-7403,"},
+        {REFUSED, UNREACHABLE, "firewalld", false, true,
+         "--add-port=61000-65535/tcp --add-port=5353/udp --add-port=7400/udp && sudo firewall-cmd "
+         "--reload"},
         {SILENT, SILENT, "nftables", true, true, "provider's firewall"},
         {SILENT, SILENT, "", true, false, "does not traverse NAT"},
         {SILENT, FOREIGN, "", true, true, "another program or machine"},
     };
+    json_t *exposed = json_pack("{s:s,s:s}", "5353/udp", "avahi-daemon", "27017/tcp", "mongod");
 
     (void)state;
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
@@ -131,11 +145,33 @@ static void test_path(void **state)
                                                     {7401, false, (Fly__V1__PortState)rows[i].tcp}},
                                                    2},
                                          .firewall = rows[i].firewall,
+                                         .exposed = exposed,
                                          .is_translated = rows[i].is_translated,
                                          .has_route = rows[i].has_route};
         preflight_path(&path, FINDING_PROBLEM, &findings);
         expect_finding(&findings, "network", rows[i].words != NULL, rows[i].words);
     }
+    json_decref(exposed);
+}
+
+static void test_profiles(void **state)
+{
+    char text[FIREWALL_TEXT_SIZE];
+    size_t ufw_ports = 0;
+
+    (void)state;
+    assert_true(firewall_profile("ufw", text));
+    assert_non_null(strstr(text, ",61000:65535/tcp|5353,7400/udp\n"));
+    assert_true(firewall_profile("firewalld", text));
+    assert_non_null(strstr(text, "<port port=\"7400\" protocol=\"udp\"/>\n</service>\n"));
+    assert_false(firewall_profile("nftables", text));
+    for (size_t i = 0; i < firewall_node_ports.count; i++) {
+        const struct port_range *range = &firewall_node_ports.items[i];
+        if (!range->udp) {
+            ufw_ports += range->first == range->last ? 1 : 2;
+        }
+    }
+    assert_in_range(ufw_ports, 1, 15); /* the limit of one rule */
 }
 
 static void test_release(void **state)
@@ -318,11 +354,11 @@ static void test_may_restart(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_machine),      cmocka_unit_test(test_clock),
-        cmocka_unit_test(test_path),         cmocka_unit_test(test_release),
-        cmocka_unit_test(test_destinations), cmocka_unit_test(test_names),
-        cmocka_unit_test(test_order),        cmocka_unit_test(test_may_restart),
-        cmocka_unit_test(test_logins),
+        cmocka_unit_test(test_machine),     cmocka_unit_test(test_clock),
+        cmocka_unit_test(test_path),        cmocka_unit_test(test_profiles),
+        cmocka_unit_test(test_release),     cmocka_unit_test(test_destinations),
+        cmocka_unit_test(test_names),       cmocka_unit_test(test_order),
+        cmocka_unit_test(test_may_restart), cmocka_unit_test(test_logins),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

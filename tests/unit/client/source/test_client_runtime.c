@@ -280,6 +280,7 @@ static void test_dockerfiles(void **state)
         {{COMPOSER, {".gitignore", "a\r\n/vendor/\r\n"}}, "composer install"},
         {{COMPOSER}, "composer install"},
         {{{"index.php", "if ($name{0} == '.')"}}, "index.php: PHP 8 has removed offsets"},
+        {{{"index.php", "/*\n * if ($name{0} == '.')\n */"}}, "[]"},
         {{{"index.php", "echo \"$a{$b} ${c}\"; '/^a{2}$/'; $"}}, "[]"},
         {{{"index.php", ""}, {"lib/a.php", "PHP_VERSION; if (get_magic_quotes_gpc())"}},
          "lib/a.php: PHP 8 has removed get_magic_quotes_gpc"},

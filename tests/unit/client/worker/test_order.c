@@ -148,7 +148,7 @@ static void test_no_field_of_a_request_is_ignored(void **state)
     /* `follow` makes a second order, `git_push` counts only beside `branch`, and `options` has its
      * own test. The commands of the other actions read the rest themselves. */
     static const char others[] = " follow git_push options release restore_env with_data names "
-                                 "process database trash_id trash_name ";
+                                 "process database trash_id trash_name fetch ";
     const ProtobufCMessageDescriptor *type = &fly__v1__start_deploy_request__descriptor;
     char word[64];
 

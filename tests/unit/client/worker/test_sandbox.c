@@ -15,6 +15,7 @@
 #include "client/lib/scratch.h"
 #include "client/worker/sandbox.h"
 #include "proto/base/check.h"
+#include "proto/base/host_features.h"
 #include "proto/model/edge_worker.h"
 #include "tests/unit/support/skip.h"
 
@@ -55,8 +56,7 @@ static void test_only_its_directory_and_the_system(void **state)
     };
 
     (void)state;
-    if (syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) <
-        EDGE_WORKER_LANDLOCK_MIN) {
+    if (!host_has_landlock()) {
         skip_because("needs a kernel with Landlock");
     }
     (void)snprintf(environment, sizeof environment, "/proc/%d/environ", (int)getpid());

@@ -98,6 +98,43 @@ static void test_who_is_observed(void **state)
     }
 }
 
+/* The restart policy of a service may start it again. */
+static void test_a_worker_may_exit_with_code_0(void **state)
+{
+    static const struct {
+        int64_t exit_ms;
+        bool restarts;
+        uint32_t exit_code;
+        bool fails;
+    } rows[] = {{.exit_ms = 2000},
+                {.exit_ms = 500, .fails = true},
+                {.exit_ms = 2000, .restarts = true},
+                {.exit_ms = 2000, .restarts = true, .exit_code = 1, .fails = true}};
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        prepare_second_deploy(rows[i].restarts);
+        assert_true(submit());
+        for (int64_t ms = 0; x.app->rollout != NULL && ms < GIVE_UP_MS; ms += rows[i].exit_ms) {
+            (void)run(rows[i].exit_ms, NEVER);
+            for (size_t k = 0; k < x.view.replica_count; k++) {
+                if (strcmp(x.replicas[k].digest, x.worker.digest) != 0) {
+                    continue;
+                }
+                x.vms[k].exit_code = rows[i].exit_code;
+                if (rows[i].restarts) {
+                    x.vms[k].restarts++;
+                } else {
+                    x.vms[k].state = FLY__V1__VM_STATE__VM_STATE_STOPPED;
+                }
+            }
+        }
+        assert_int_equal(has_failed(), rows[i].fails);
+        assert_int_equal(strstr(x.app->history[0]->warning, "with code 0") != NULL,
+                         !rows[i].fails && !rows[i].restarts);
+    }
+}
+
 static void test_a_new_coordinator_observes_again(void **state)
 {
     (void)state;
@@ -149,6 +186,13 @@ static void test_unwatched_failures(void **state)
         assert_true(has_failed());
         assert_int_equal(x.app->history[0]->unwatched, unwatched);
     }
+    prepare(CHANGE(CONFIRM_FAILURE));
+    x.request.number = 1;
+    expect("a release that has not failed", FLY_FAILED_PRECONDITION, "no failure of release 1");
+    x.request.number = 2;
+    assert_true(submit());
+    assert_false(x.app->history[0]->unwatched);
+
     prepare_deploy(false);
     x.rollout.unwatched = true;
     assert_true(submit());
@@ -170,6 +214,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_is_observed),
+        cmocka_unit_test(test_a_worker_may_exit_with_code_0),
         cmocka_unit_test(test_a_new_coordinator_observes_again),
         cmocka_unit_test(test_a_long_uptime_leaves_the_timeout),
         cmocka_unit_test(test_invalid_times),

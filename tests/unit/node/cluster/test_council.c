@@ -281,6 +281,23 @@ static void test_switched_off(void **state)
     assert_true(w.together);
 }
 
+/* No replacement is awaited, and no minute. */
+static void test_revoked(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.leases = COUNCIL_VOLUME_LEASES;
+    change(node_at(&w.members[1]), false, false);
+    struct council_view v = view();
+    assert_int_equal(council_next(&v).act, COUNCIL_WAITS);
+    v.revoked[1] = true;
+    assert_int_equal(council_next(&v).act, COUNCIL_REMOVES);
+    assert_ptr_equal(council_next(&v).member, &w.members[1]);
+    change(node_at(&w.members[2]), false, false);
+    assert_int_equal(council_next(&v).act, COUNCIL_WAITS);
+}
+
 /* With leases, a node that is off keeps its member and still counts, until an admin gives it up. */
 static void test_switched_off_with_leases(void **state)
 {
@@ -479,6 +496,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_names),
                                        cmocka_unit_test(test_switched_off),
+                                       cmocka_unit_test(test_revoked),
                                        cmocka_unit_test(test_switched_off_with_leases),
                                        cmocka_unit_test(test_who_follows_home),
                                        cmocka_unit_test(test_the_later_choice_wins),

@@ -114,6 +114,8 @@ static const struct {
     {"fly.v1.Admin/Slices", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Admin/ForgetSlice", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Admin/ForgetMember", SOME, TOKEN_SCOPE_ADMIN, 0},
+    {"fly.v1.Admin/Leave", SOME, TOKEN_SCOPE_ADMIN, 0},
+    {"fly.v1.Admin/ClearSlice", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Admin/CreateJoinToken", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Admin/ListJoinTokens", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Admin/RevokeJoinToken", SOME, TOKEN_SCOPE_ADMIN, 0},

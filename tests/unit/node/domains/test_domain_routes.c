@@ -74,7 +74,7 @@ static Fly__V1__ChangeDomainRequest adding(char *path)
 {
     Fly__V1__ChangeDomainRequest q = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
 
-    q.change = CHANGE(ADD_ROUTE);
+    q.change = CHANGE(ADD_ROUTE_OPTIONS);
     q.name = "example.org";
     q.path = path;
     return q;
@@ -308,6 +308,142 @@ static void routes_are_limited(void **state)
     assert_int_equal(why.status, FLY_RESOURCE_EXHAUSTED);
 }
 
+static Fly__V1__ChangeDomainRequest passing(uint32_t port)
+{
+    Fly__V1__ChangeDomainRequest q = adding("/");
+
+    q.method = METHOD(PASSTHROUGH);
+    q.port = port;
+    return q;
+}
+
+static void passthrough_finds_its_ports(void **state)
+{
+    (void)state;
+    assert_false(change(&shop, passing(0)));
+    db_port.target = 8443;
+    web_port.target = 443;
+    assert_true(change(&shop, passing(0)));
+    const Fly__V1__StoredRoute *route = claim_of(&shop)->record->routes[0];
+    assert_string_equal(route->service, "web");
+    assert_int_equal(route->port, 443);
+    assert_int_equal(target_http_port(&shop, route), 0);
+    assert_int_equal(target_http_port(&blog, route), 0); /* 8080 may be anything */
+    site.port = 80;
+    assert_int_equal(target_http_port(&blog, route), 80);
+    site.port = 8080;
+    db_port.target = 5432;
+    web_port.target = 80;
+}
+
+static void passthrough_bypasses_no_route_and_no_password(void **state)
+{
+    Fly__V1__ChangeDomainRequest q = adding("/");
+
+    (void)state;
+    q.password = "open sesame";
+    assert_true(change(&blog, q));
+    assert_false(change(&blog, passing(8443)));
+    assert_non_null(strstr(why.text, "would bypass the password"));
+    q = adding("/api");
+    q.no_password = true;
+    assert_true(change(&shop, q));
+    q = passing(8443);
+    q.no_password = true;
+    assert_false(change(&blog, q));
+    assert_non_null(strstr(why.text, "would bypass the route example.org/api"));
+    const Fly__V1__DomainRecord removed = domain_tombstone(claim_of(&shop)->record, 1);
+    store(&removed);
+    assert_true(change(&blog, q));
+
+    q = adding("/api");
+    q.method = METHOD(NONE);
+    assert_false(change(&shop, q) || change(&blog, q) || change(&bobs, passing(8443)));
+    assert_false(redirect("example.org", "/", "example.net"));
+    q = adding("/");
+    q.password = "open sesame";
+    assert_false(change(&blog, q));
+    assert_true(change(&blog, adding("/")) && domain_passes_tls(claim_of(&blog)->record));
+    q.method = METHOD(HTTP);
+    assert_true(change(&blog, q));
+    assert_true(route_is_default(claim_of(&blog)->record->routes[0]));
+}
+
+/* Both sides of a partition have accepted a claim. */
+static void passthrough_shares_its_name_with_no_claim(void **state)
+{
+    Fly__V1__StoredRoute route = FLY__V1__STORED_ROUTE__INIT;
+
+    (void)state;
+    assert_true(change(&blog, passing(8443)));
+    Fly__V1__DomainRecord other = *claim_of(&blog)->record;
+    route.path = "/api";
+    other.routes = (Fly__V1__StoredRoute *[]){&route};
+    assert_false(domain_record_valid(&other));
+    other.app = "shop";
+    other.method = METHOD(NONE);
+    other.claimed_ms++;
+    store(&other);
+    assert_false(domain_in_effect(claim_of(&shop)));
+}
+
+static void options_stay_until_they_are_removed(void **state)
+{
+    Fly__V1__ChangeDomainRequest q = adding("/docs");
+
+    (void)state;
+    q.strip_prefix = true;
+    q.exempt_paths = (char *[]){"/docs/api/", "/docs/API", "/docs", "/docs/../x"};
+    q.n_exempt_paths = 2;
+    assert_false(change(&blog, q));
+    q.password = "open sesame";
+    assert_true(change(&blog, q));
+    q.exempt_paths++;
+    assert_false(change(&blog, q));
+    q.exempt_paths += 2;
+    q.n_exempt_paths = 1;
+    assert_false(change(&blog, q));
+
+    q = adding("/docs");
+    q.password = "another one";
+    assert_true(change(&blog, q));
+    const Fly__V1__StoredRoute *route = claim_of(&blog)->record->routes[0];
+    assert_string_equal(route->stripped_prefix, "/docs");
+    assert_int_equal(route->n_exempt_paths, 1);
+    assert_true(route_protects(route, "/docs/apix") && !route_protects(route, "/docs/api/x"));
+    const uint64_t digest = routes_password_digest(claim_of(&blog)->record);
+    q = adding("/docs");
+    q.no_exempt_paths = true;
+    assert_true(change(&blog, q));
+    assert_true(routes_password_digest(claim_of(&blog)->record) != digest);
+
+    q = adding("/docs");
+    q.redirect = "example.net";
+    q.strip_prefix = true;
+    assert_false(change(&blog, q));
+    q.strip_prefix = false;
+    assert_true(change(&blog, q));
+    assert_false(domain_has_proxy_options(claim_of(&blog)->record));
+    q = adding("/");
+    q.strip_prefix = true;
+    assert_false(change(&blog, q));
+}
+
+/* An older peer offers the placeholder to the newer nodes again. */
+static void a_placeholder_replaces_only_earlier_versions(void **state)
+{
+    (void)state;
+    assert_true(change(&blog, passing(8443)));
+    const Fly__V1__DomainRecord *r = claim_of(&blog)->record;
+    const Fly__V1__DomainRecord placeholder = domain_placeholder(r);
+    Fly__V1__DomainRecord earlier = *r;
+    earlier.revision--;
+    earlier.change_id = UINT64_MAX;
+    assert_true(domain_record_valid(&placeholder) && !domain_has_proxy_options(&placeholder));
+    assert_true(domain_record_compare(&placeholder, &earlier) > 0);
+    assert_true(domain_record_compare(&placeholder, r) < 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -321,6 +457,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_redirect_has_the_scheme_of_its_target, begin, end),
         cmocka_unit_test_setup_teardown(apps_share_one_order, begin, end),
         cmocka_unit_test_setup_teardown(routes_are_limited, begin, end),
+        cmocka_unit_test_setup_teardown(passthrough_finds_its_ports, begin, end),
+        cmocka_unit_test_setup_teardown(passthrough_bypasses_no_route_and_no_password, begin, end),
+        cmocka_unit_test_setup_teardown(passthrough_shares_its_name_with_no_claim, begin, end),
+        cmocka_unit_test_setup_teardown(options_stay_until_they_are_removed, begin, end),
+        cmocka_unit_test_setup_teardown(a_placeholder_replaces_only_earlier_versions, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

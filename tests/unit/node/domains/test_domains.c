@@ -76,6 +76,7 @@ static void users_give_only_credentials(void **state)
         {"a token", "hetzner", {"HETZNER_API_KEY=x"}, true},
         {"two credentials", "godaddy", {"GODADDY_API_SECRET=x", "GODADDY_API_KEY=y"}, true},
         {"one of two", "godaddy", {"GODADDY_API_KEY=y"}, false},
+        {"a token of the new API", "hetzner", {"HETZNER_API_TOKEN=x"}, true},
         {"a file", "hetzner", {"HETZNER_API_KEY_FILE=/etc/passwd"}, false},
         {"a further variable", "hetzner", {"HETZNER_API_KEY=x", "LD_PRELOAD=/x"}, false},
         {"a program", "exec", {"EXEC_PATH=/bin/sh"}, false},

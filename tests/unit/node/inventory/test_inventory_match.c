@@ -35,6 +35,19 @@ struct row {
 static const struct row rows[] = {
     {"a host is new", {0}, NULL, NULL, "alpha", "+alpha 8/16"},
     {"a host that joined is new", {0}, NULL, NULL, "joined alpha", "+node-abcdef 8/16"},
+    {"its node's name is free", {0}, NULL, NULL, "joined free", "+node 8/16"},
+    {"a row has its node's name",
+     {0},
+     NULL,
+     HEAD "node,FRA,10.0.0.1:80,32,64GB\n",
+     "joined free",
+     "+node 32/64 +node-abcdef 8/16"},
+    {"an existing host keeps its name",
+     {"node-abcdef 8/16 0"},
+     OLD "host node-abcdef free\n",
+     NULL,
+     "joined free",
+     "node-abcdef 8/16"},
     {"another hostname", {"alpha 8/16 1"}, OLD "host alpha alpha\n", NULL, "beta", "alpha 8/16"},
     {"another hostname and size",
      {"alpha 4/8 0", "x 8/16 0"},
@@ -243,6 +256,7 @@ static void make_inventory(const struct row *row, struct inventory *out)
                        row->hostname + (has_joined(row) ? strlen(joined) : 0));
         assert_int_equal(inventory_add_machine(out, &m, &error), FLY_OK);
         out->host = out->machine_count;
+        out->node_name_is_free = strcmp(m.name, "free") == 0;
     }
 }
 

@@ -1,0 +1,424 @@
+#include "client/command/cluster/removal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/admitting.h"
+#include "client/command/auth/key_change.h"
+#include "client/command/cluster/drain.h"
+#include "client/lib/config/context_edges.h"
+#include "fly/v1/admin.rpc.h"
+#include "proto/base/clock.h"
+
+enum {
+    CALL_MS = 20000,
+    SETTLE_MS = 60000,
+    HOST_MS = 8000,
+    LINGER_MS = 10000, /* a host destroys a replaced replica, or sets a moved volume aside */
+    CLEAR_MS = 180000, /* includes the lease of a replica with failover */
+    PAUSE_MS = 500,
+};
+
+bool removal_accepts(const struct removal *r, const struct loss *loss)
+{
+    return json_object_get(r->accepted, loss->name) != NULL;
+}
+
+/* --- calls --- */
+
+static enum fly_status from_failure(enum fly_status status, struct failure *failure,
+                                    const char *what, struct fly_error *error)
+{
+    if (status != FLY_OK) {
+        (void)fly_error_set(error, failure->connected ? status : FLY_UNAVAILABLE, "%s: %.200s",
+                            what, failure->message);
+    }
+    failure_fini(failure);
+    return status == FLY_OK ? FLY_OK : error->status;
+}
+
+static enum fly_status from_code(struct removal *r, int code, struct fly_error *error)
+{
+    r->code = code;
+    return code == EXIT_DONE ? FLY_OK : fly_error_set(error, FLY_ABORTED, "a step has failed");
+}
+
+/* Calls one node. The token goes only to an address that is as safe as the edge's (choices.h). */
+static enum fly_status call_node(struct removal *r, const Fly__V1__Member *member,
+                                 const struct rpc_method *method, const ProtobufCMessage *request,
+                                 struct rpc_reply *reply, struct fly_error *error)
+{
+    const struct command *command = r->command;
+    struct choices choices = {.count = 0};
+    struct failure failure = {0};
+    struct session session;
+    char what[NODE_NAME_TEXT_SIZE + 16];
+
+    (void)snprintf(what, sizeof what, "cannot call %s", member->name);
+    (void)choices_add(&choices, choices_url(&command->session.choices));
+    choices_tell(&choices, &member->rpc, member->self ? 0 : 1);
+    if (!member->self && choices.count == 1 && strcmp(choices.items[0].url, member->rpc) != 0) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "%s: this connection cannot use its address %s", what, member->rpc);
+    }
+    session_init(&session, choices.items[choices.count - 1].url, command->settings.token);
+    session.ca_pem = command->session.ca_pem;
+    const enum fly_status status =
+        session_call(&session, method, request, CALL_MS, reply, &failure);
+    session_fini(&session);
+    return from_failure(status, &failure, what, error);
+}
+
+/* The rest of the command, and later commands, need an edge that stays. */
+static enum fly_status change_edge(struct removal *r, struct fly_error *error)
+{
+    struct command *command = r->command;
+    const Fly__V1__MembersReply *all = r->survey.cluster.members;
+    const char *ca_pem = command->session.ca_pem;
+    struct choices choices = {.count = 0};
+    struct failure failure = {0};
+    char *urls[CHOICES_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < all->n_members && count < CHOICES_MAX; i++) {
+        const Fly__V1__Member *member = all->members[i];
+        if (member_lives(member) && member_has_role(member, "edge") && !member->self) {
+            urls[count++] = member->rpc;
+        }
+    }
+    (void)choices_add(&choices, choices_url(&command->session.choices));
+    choices_tell(&choices, urls, count);
+    choices_told(&choices, r->edges);
+    if (r->edges[0] == '\0') {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "this command talks to %s itself: give another edge with --addr",
+                             r->node.name);
+    }
+    session_fini(&command->session);
+    session_init(&command->session, r->edges, command->settings.token);
+    command->session.ca_pem = ca_pem;
+    const enum fly_status status = session_connect(&command->session, CALL_MS, &failure);
+    return from_failure(status, &failure, "this computer reaches no other edge", error);
+}
+
+/* Repeats `check` for as long as it says UNAVAILABLE. */
+struct patience {
+    struct removal *removal;
+    enum fly_status (*check)(struct removal *r, struct fly_error *error);
+    enum fly_status status;
+};
+
+static enum fly_status try_once(void *user, struct fly_error *error)
+{
+    struct patience *p = user;
+
+    p->status = p->check(p->removal, error);
+    return p->status == FLY_UNAVAILABLE ? FLY_UNAVAILABLE : FLY_OK;
+}
+
+static enum fly_status await(struct removal *r, int64_t time_ms,
+                             enum fly_status (*check)(struct removal *, struct fly_error *),
+                             struct fly_error *error)
+{
+    struct patience p = {.removal = r, .check = check};
+
+    (void)roster_wait(r->command, time_ms, try_once, &p, error);
+    return p.status;
+}
+
+/* --- checks --- */
+
+static enum fly_status find_node(struct removal *r, struct fly_error *error)
+{
+    return survey_cluster(&r->survey, r->command, error) != FLY_OK
+               ? error->status
+               : removal_find(&r->survey.cluster, r->word, &r->node, error);
+}
+
+/* An edge needs a moment to learn that a node runs programs. */
+static enum fly_status survey_with_host(struct removal *r, struct fly_error *error)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + HOST_MS;
+    const bool is_host = r->node.slice[0] != '\0' &&
+                         (r->node.state == REMOVAL_LIVE || r->node.state == REMOVAL_DRAINED);
+
+    do {
+        if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
+            return error->status;
+        }
+    } while (is_host && !removal_runs_programs(&r->survey.cluster, &r->node) &&
+             fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS));
+    return FLY_OK;
+}
+
+static enum fly_status find_losses(struct removal *r, struct fly_error *error)
+{
+    struct survey *survey = &r->survey;
+
+    if (survey_with_host(r, error) != FLY_OK ||
+        removal_check(&survey->cluster, &r->node, error) != FLY_OK ||
+        survey_data(survey, r->command, r->node.slice, error) != FLY_OK) {
+        return error->status;
+    }
+    return removal_losses(&survey->cluster, &survey->data, &r->node, &r->losses, error);
+}
+
+static enum fly_status check_losses(struct removal *r, struct fly_error *error)
+{
+    size_t count = 0;
+
+    r->has_unaccepted = false;
+    if (await(r, SETTLE_MS, find_losses, error) != FLY_OK) {
+        return error->status;
+    }
+    if (r->node.state == REMOVAL_REVOKED && r->installed == UNINSTALL_FOUND) {
+        losses_add(&r->losses, "unchecked", NULL, NULL,
+                   "whatever the disk of %s has: the node is revoked, so it cannot list its data",
+                   r->node.name);
+    }
+    for (size_t i = 0; i < r->losses.count; i++) {
+        count += removal_accepts(r, &r->losses.items[i]) ? 0 : 1;
+    }
+    r->has_unaccepted = count > 0;
+    return count == 0 ? FLY_OK
+                      : fly_error_set(error, FLY_FAILED_PRECONDITION,
+                                      "%s was not removed, because of %zu loss%s that you have not "
+                                      "accepted",
+                                      r->node.name, count, count == 1 ? "" : "es");
+}
+
+enum fly_status removal_prepare(struct removal *r, struct fly_error *error)
+{
+    if (survey_cluster(&r->survey, r->command, error) != FLY_OK ||
+        roster_check_admin(r->command, "removing a machine", error) != FLY_OK ||
+        await(r, SETTLE_MS, find_node, error) != FLY_OK) {
+        return error->status;
+    }
+    const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
+    if (member != NULL && member->self &&
+        (await(r, SETTLE_MS, find_losses, error) != FLY_OK || change_edge(r, error) != FLY_OK)) {
+        return error->status;
+    }
+    r->command->session.patient = true;
+    if (r->target.ssh.destination[0] != '\0' &&
+        uninstall_open(&r->target, &r->node, &r->installed, error) != FLY_OK) {
+        return error->status;
+    }
+    return check_losses(r, error);
+}
+
+/* --- a live node --- */
+
+static enum fly_status drain(struct removal *r, struct fly_error *error)
+{
+    if (r->node.slice[0] == '\0') {
+        return FLY_OK;
+    }
+    command_say(r->command, "draining %s", r->node.name);
+    r->has_changed = r->is_cordoned = true;
+    r->command->session.limits = (struct session_limits){.time_ms = 0};
+    if (from_code(r, drain_node(r->command, r->node.name), error) != FLY_OK) {
+        return error->status;
+    }
+    r->node.state = REMOVAL_DRAINED;
+    const int64_t until_ms = fly_clock_boot_ms() + LINGER_MS;
+    while (check_losses(r, error) != FLY_OK) {
+        if (!r->has_unaccepted || fly_clock_boot_ms() >= until_ms || !session_pause(PAUSE_MS)) {
+            return error->status;
+        }
+    }
+    return FLY_OK;
+}
+
+static enum fly_status check_stopped(struct removal *r, struct fly_error *error)
+{
+    struct removal_node now;
+
+    if (survey_cluster(&r->survey, r->command, error) != FLY_OK ||
+        removal_find(&r->survey.cluster, r->node.id, &now, error) != FLY_OK) {
+        return error->status;
+    }
+    return now.state == REMOVAL_LIVE
+               ? fly_error_set(error, FLY_UNAVAILABLE, "%s has not stopped", r->node.name)
+               : FLY_OK;
+}
+
+static enum fly_status stop(struct removal *r, struct fly_error *error)
+{
+    const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
+    Fly__V1__LeaveRequest request = FLY__V1__LEAVE_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    if (member == NULL) {
+        return fly_error_set(error, FLY_ABORTED, "%s has left the cluster", r->node.name);
+    }
+    command_say(r->command, "stopping %s", r->node.name);
+    context_edges_learn(&r->command->settings, &r->command->session);
+    request.node = r->node.id;
+    const enum fly_status status =
+        call_node(r, member, &rpc_admin_leave, &request.base, &reply, error);
+    /* The node may close the connection before its reply has left. */
+    const bool may_stop = status == FLY_OK || (status == FLY_UNAVAILABLE && reply.sent);
+    rpc_reply_fini(&reply);
+    if (!may_stop) {
+        return status;
+    }
+    r->has_changed = true;
+    r->is_cordoned = false;
+    r->node.state = REMOVAL_STOPPED;
+    return await(r, SETTLE_MS, check_stopped, error);
+}
+
+/* --- the slice --- */
+
+static enum fly_status forget_slice(struct removal *r, struct fly_error *error)
+{
+    Fly__V1__ForgetSliceRequest request = FLY__V1__FORGET_SLICE_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    request.slice = r->node.slice;
+    r->command->session.limits = (struct session_limits){.time_ms = 0};
+    const enum fly_status status = command_call_admitting(r->command, &rpc_admin_forget_slice,
+                                                          &request.base, &reply, &failure);
+    rpc_reply_fini(&reply);
+    return from_failure(status, &failure, "cannot forget the node's slice", error);
+}
+
+/* NULL: no live node leads the slice. */
+static const Fly__V1__Member *find_leader(const struct removal *r)
+{
+    const Fly__V1__SliceInfo *slice = removal_slice(&r->survey.cluster, r->node.slice);
+    const Fly__V1__Member *leader =
+        slice != NULL ? roster_find(r->survey.cluster.members, slice->owner) : NULL;
+
+    return leader != NULL && member_lives(leader) ? leader : NULL;
+}
+
+static enum fly_status check_led(struct removal *r, struct fly_error *error)
+{
+    if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
+        return error->status;
+    }
+    return find_leader(r) != NULL
+               ? FLY_OK
+               : fly_error_set(error, FLY_UNAVAILABLE, "no node has taken over the slice %s",
+                               r->node.slice);
+}
+
+/* Leadership may move between the survey and the call, so any refusal is tried again. */
+static enum fly_status clear_slice(struct removal *r, struct fly_error *error)
+{
+    Fly__V1__ClearSliceRequest request = FLY__V1__CLEAR_SLICE_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.slice = r->node.slice;
+    enum fly_status status = check_led(r, error);
+    if (status == FLY_OK) {
+        status = call_node(r, find_leader(r), &rpc_admin_clear_slice, &request.base, &reply, error);
+    }
+    if (status == FLY_OK && (((const Fly__V1__ClearSliceReply *)reply.message)->machines > 0 ||
+                             removal_slice(&r->survey.cluster, r->node.slice)->machines > 0)) {
+        status = fly_error_set(error, FLY_UNAVAILABLE, "the cluster still lists the VMs of %s",
+                               r->node.name);
+    }
+    rpc_reply_fini(&reply);
+    if (status == FLY_FAILED_PRECONDITION) {
+        status = error->status = FLY_UNAVAILABLE;
+    }
+    return status;
+}
+
+/* --- the keys --- */
+
+static enum fly_status change_keys(struct removal *r, Fly__V1__KeyChange what, const char *node,
+                                   key_change_step *step, struct fly_error *error)
+{
+    struct key_change change = {.what = what, .node = node, .step = step};
+
+    r->command->session.limits = (struct session_limits){.time_ms = 0};
+    const int code = key_change_run(r->command, &change);
+    key_change_fini(&change);
+    return from_code(r, code, error);
+}
+
+/* A repeated revocation changes nothing, and waits for the rotation of the gossip key. */
+static enum fly_status revoke_node(struct removal *r, struct fly_error *error)
+{
+    if (r->node.state != REMOVAL_REVOKED) {
+        command_say(r->command, "revoking %s", r->node.name);
+    }
+    return change_keys(r, FLY__V1__KEY_CHANGE__KEY_CHANGE_REVOKE,
+                       r->node.id[0] != '\0' ? r->node.id : r->node.name, key_revoke_step, error);
+}
+
+/* The previous key stays accepted, so nobody is signed out. */
+static enum fly_status rotate_token_key(struct removal *r, struct fly_error *error)
+{
+    if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
+        return error->status;
+    }
+    const Fly__V1__ListKeysReply *keys = r->survey.cluster.keys;
+    const Fly__V1__ClusterKey *active = key_active(keys->token_keys, keys->n_token_keys);
+    if (active == NULL || !active->exposed) {
+        return FLY_OK;
+    }
+    if (change_keys(r, FLY__V1__KEY_CHANGE__KEY_CHANGE_ROTATE_TOKEN, NULL, key_rotate_token_step,
+                    error) != FLY_OK) {
+        return error->status;
+    }
+    key_warn_of_webhooks(r->command);
+    if (!r->has_uninstalled) {
+        command_say(r->command,
+                    "%s has the previous token key, which stays valid: if someone else may have "
+                    "its disk, run 'flyrpc keys retire', which signs other users out",
+                    r->node.name);
+    }
+    return FLY_OK;
+}
+
+/* The slice goes before the revocation, after which gossip no longer says whose it is. */
+static enum fly_status dismiss(struct removal *r, struct fly_error *error)
+{
+    const enum slice_fate fate = removal_slice_fate(&r->survey.cluster, &r->node);
+
+    if (fate == SLICE_CLEARED && await(r, SETTLE_MS, check_led, error) != FLY_OK) {
+        return error->status;
+    }
+    r->has_changed = true;
+    if ((r->installed == UNINSTALL_FOUND && uninstall_mark(&r->target, error) != FLY_OK) ||
+        (fate == SLICE_FORGOTTEN && await(r, SETTLE_MS, forget_slice, error) != FLY_OK) ||
+        revoke_node(r, error) != FLY_OK) {
+        return error->status;
+    }
+    return fate == SLICE_CLEARED ? await(r, CLEAR_MS, clear_slice, error) : FLY_OK;
+}
+
+enum fly_status removal_run(struct removal *r, struct fly_error *error)
+{
+    if (r->node.state == REMOVAL_LIVE && (drain(r, error) != FLY_OK || stop(r, error) != FLY_OK)) {
+        return error->status;
+    }
+    /* A queue may have arrived, and a person may have taken long to confirm. */
+    if (check_losses(r, error) != FLY_OK || dismiss(r, error) != FLY_OK) {
+        return error->status;
+    }
+    if (r->installed != UNINSTALL_NOTHING) {
+        if (uninstall_run(&r->target, error) != FLY_OK) {
+            return error->status;
+        }
+        r->has_uninstalled = true;
+    }
+    return rotate_token_key(r, error);
+}
+
+void removal_fini(struct removal *r)
+{
+    if (r->target.ssh.destination[0] != '\0') {
+        target_close(&r->target, false);
+    }
+    survey_fini(&r->survey);
+    free(r->losses.items);
+    json_decref(r->accepted);
+}

@@ -1,0 +1,39 @@
+/*
+ * removal - the steps of `flyrpc machines remove`.
+ *
+ *   check ─▶ drain ─▶ check ─▶ stop the node ─▶ check ─▶ forget its slice ─▶ revoke ─▶ uninstall
+ *
+ * The cluster's state says which steps are done, so the command can be repeated.
+ */
+#ifndef FLY_CLIENT_COMMAND_CLUSTER_REMOVAL_H
+#define FLY_CLIENT_COMMAND_CLUSTER_REMOVAL_H
+
+#include "client/machines/removal_survey.h"
+#include "client/machines/uninstall.h"
+
+struct removal {
+    /* Set by the caller, with the other members zero. */
+    struct command *command;
+    const char *word;
+    json_t *accepted;     /* the names of accepted losses, as the keys of an object */
+    struct target target; /* with an empty destination, the machine stays as it is */
+
+    struct removal_node node;
+    struct losses losses; /* of the last check */
+    bool has_unaccepted;  /* … which failed for that reason */
+    bool has_changed;     /* the cluster */
+    bool is_cordoned;     /* by this command, and the node still runs */
+    bool has_uninstalled;
+    int code; /* not 0: a step has already shown its failure */
+    enum uninstall_state installed;
+    struct survey survey;
+    char edges[CHOICES_LIST_SIZE]; /* without the node */
+};
+
+/* Finds the node and its losses, and changes nothing. */
+enum fly_status removal_prepare(struct removal *removal, struct fly_error *error);
+enum fly_status removal_run(struct removal *removal, struct fly_error *error);
+bool removal_accepts(const struct removal *removal, const struct loss *loss);
+void removal_fini(struct removal *removal);
+
+#endif

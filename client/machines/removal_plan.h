@@ -1,0 +1,101 @@
+/* removal_plan - which node a name means, and what its removal would lose. Pure. */
+#ifndef FLY_CLIENT_MACHINES_REMOVAL_PLAN_H
+#define FLY_CLIENT_MACHINES_REMOVAL_PLAN_H
+
+#include "client/machines/node_name.h"
+#include "client/machines/roster.h"
+#include "fly/v1/apps.pb-c.h"
+#include "fly/v1/backups.pb-c.h"
+#include "fly/v1/council.pb-c.h"
+#include "fly/v1/keys.pb-c.h"
+#include "fly/v1/standby.pb-c.h"
+#include "fly/v1/trash.pb-c.h"
+#include "fly/v1/work.pb-c.h"
+
+enum { REMOVAL_ID_SIZE = 33, REMOVAL_SLICE_SIZE = 7, LOSS_NAME_SIZE = 176, LOSS_TEXT_SIZE = 400 };
+
+/* What the cluster reports about its nodes. */
+struct removal_cluster {
+    const Fly__V1__MembersReply *members;
+    const Fly__V1__SlicesReply *slices;
+    const Fly__V1__ReplicasReply *store;
+    const Fly__V1__ListKeysReply *keys;
+    const Fly__V1__Machine *const *machines;
+    size_t machine_count;
+};
+
+/* What the cluster reports about the data of all users. */
+struct removal_data {
+    const Fly__V1__VolumesReply *volumes;
+    const Fly__V1__ListStandbysReply *standbys;
+    const Fly__V1__TrashReply *trash;
+    const Fly__V1__WorkReply *queues;
+    const Fly__V1__BackupStatus *backups;
+    const Fly__V1__AppStatus *const *apps;
+    size_t app_count;
+    const Fly__V1__Vm *const *vms; /* only those of the node's slice */
+    size_t vm_count;
+    bool vms_unknown; /* that slice did not answer */
+};
+
+enum removal_state {
+    REMOVAL_LIVE,
+    REMOVAL_DRAINED, /* live, and this command has moved away what can move */
+    REMOVAL_STOPPED, /* by a removal, which had checked the node's disk */
+    REMOVAL_DOWN,
+    REMOVAL_REVOKED,
+};
+
+struct removal_node {
+    char name[NODE_NAME_TEXT_SIZE];
+    char id[REMOVAL_ID_SIZE];       /* "": gossip no longer lists the node */
+    char slice[REMOVAL_SLICE_SIZE]; /* "": it has none, or none is left to remove */
+    enum removal_state state;
+};
+
+/* `word` is a node's name or id, or the name of a node's machine. UNAVAILABLE: ask again. */
+enum fly_status removal_find(const struct removal_cluster *cluster, const char *word,
+                             struct removal_node *out, struct fly_error *error);
+/* NULL: gossip does not list the node. */
+const Fly__V1__Member *removal_member(const struct removal_cluster *cluster,
+                                      const struct removal_node *node);
+/* Refuses what no option can allow, because the cluster could not finish the removal. */
+enum fly_status removal_check(const struct removal_cluster *cluster,
+                              const struct removal_node *node, struct fly_error *error);
+
+enum slice_fate {
+    SLICE_ABSENT,
+    SLICE_FORGOTTEN,
+    SLICE_CLEARED, /* the first slice stays in etcd, and loses its VMs and machines */
+};
+enum slice_fate removal_slice_fate(const struct removal_cluster *cluster,
+                                   const struct removal_node *node);
+/* NULL: the cluster has no such slice. */
+const Fly__V1__SliceInfo *removal_slice(const struct removal_cluster *cluster, const char *slice);
+
+struct loss {
+    char name[LOSS_NAME_SIZE]; /* for --accept-loss: "volume:ada/db", "failover" */
+    char text[LOSS_TEXT_SIZE];
+};
+
+/* Start with {0}, and free `items`. */
+struct losses {
+    struct loss *items;
+    size_t count;
+};
+
+/* Adds a loss, unless one has its name. `name` NULL: the loss is named by its kind alone. */
+__attribute__((format(printf, 5, 6))) void losses_add(struct losses *losses, const char *kind,
+                                                      const char *owner, const char *name,
+                                                      const char *format, ...);
+/* Replaces the losses. Before the drain, they omit what the drain can move. UNAVAILABLE: a live
+ * node has not reported its data. */
+enum fly_status removal_losses(const struct removal_cluster *cluster,
+                               const struct removal_data *data, const struct removal_node *node,
+                               struct losses *out, struct fly_error *error);
+/* False also for a moment after the edge or the node has started. */
+bool removal_runs_programs(const struct removal_cluster *cluster, const struct removal_node *node);
+/* Whether `name` has the form of a loss's name. */
+bool loss_name_ok(const char *name);
+
+#endif

@@ -1,0 +1,165 @@
+#include "client/machines/removal_survey.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/admin.rpc.h"
+#include "fly/v1/backups.rpc.h"
+#include "fly/v1/council.rpc.h"
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/keys.rpc.h"
+#include "fly/v1/standby.rpc.h"
+#include "fly/v1/trash.rpc.h"
+#include "fly/v1/work.rpc.h"
+#include "proto/base/check.h"
+
+enum { PAGE_SIZE = 1000 };
+
+/* A series of calls that ends at its first failure. */
+struct calls {
+    struct command *command;
+    struct survey_replies *replies;
+    struct fly_error *error;
+    enum fly_status status;
+};
+
+static void clear(struct survey_replies *replies)
+{
+    command_free_pages(replies->items, replies->count);
+    *replies = (struct survey_replies){.count = 0};
+}
+
+/* The reply's message, or NULL after a failure. */
+static const void *ask(struct calls *calls, const struct rpc_method *method,
+                       const ProtobufCMessage *request)
+{
+    if (calls->status != FLY_OK) {
+        return NULL;
+    }
+    struct rpc_reply *reply = command_next_page(&calls->replies->items, &calls->replies->count);
+    calls->status = roster_call(calls->command, method, request, reply, calls->error);
+    return calls->status == FLY_OK ? reply->message : NULL;
+}
+
+static void *grow(void *pointers, size_t count)
+{
+    void *grown = realloc(pointers, (count + 1) * sizeof(void *));
+
+    FLY_CHECK(grown != NULL);
+    return grown;
+}
+
+static void list_machines(struct survey *survey, struct calls *calls)
+{
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    size_t count = 0;
+
+    request.limit = PAGE_SIZE;
+    for (bool more = true; more;) {
+        const Fly__V1__ListMachinesReply *page = ask(calls, &rpc_edge_machines, &request.base);
+        if (page == NULL) {
+            return;
+        }
+        survey->machines = grow(survey->machines, count + page->n_machines);
+        for (size_t i = 0; i < page->n_machines; i++) {
+            survey->machines[count++] = page->machines[i];
+        }
+        request.after = page->next;
+        more = page->next[0] != '\0';
+    }
+    survey->cluster.machines = survey->machines;
+    survey->cluster.machine_count = count;
+}
+
+enum fly_status survey_cluster(struct survey *survey, struct command *command,
+                               struct fly_error *error)
+{
+    const Fly__V1__MembersRequest members = FLY__V1__MEMBERS_REQUEST__INIT;
+    const Fly__V1__SlicesRequest slices = FLY__V1__SLICES_REQUEST__INIT;
+    const Fly__V1__ReplicasRequest store = FLY__V1__REPLICAS_REQUEST__INIT;
+    const Fly__V1__ListKeysRequest keys = FLY__V1__LIST_KEYS_REQUEST__INIT;
+    struct calls calls = {.command = command, .replies = &survey->cluster_replies, .error = error};
+
+    clear(calls.replies);
+    survey->cluster.members = ask(&calls, &rpc_admin_members, &members.base);
+    survey->cluster.slices = ask(&calls, &rpc_admin_slices, &slices.base);
+    survey->cluster.store = ask(&calls, &rpc_council_replicas, &store.base);
+    survey->cluster.keys = ask(&calls, &rpc_keys_list, &keys.base);
+    list_machines(survey, &calls);
+    return calls.status;
+}
+
+static void list_vms(struct survey *survey, struct calls *calls, const char *slice)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct removal_data *data = &survey->data;
+
+    request.limit = PAGE_SIZE;
+    for (bool more = true; more;) {
+        const Fly__V1__ListReply *page = ask(calls, &rpc_edge_list, &request.base);
+        if (page == NULL) {
+            return;
+        }
+        survey->vms = grow(survey->vms, data->vm_count + page->n_vms);
+        for (size_t i = 0; i < page->n_vms; i++) {
+            if (strcmp(page->vms[i]->slice, slice) == 0) {
+                survey->vms[data->vm_count++] = page->vms[i];
+            }
+        }
+        for (size_t i = 0; i < page->n_unreachable; i++) {
+            data->vms_unknown = data->vms_unknown || strcmp(page->unreachable[i], slice) == 0;
+        }
+        request.after = page->next;
+        more = page->next != 0;
+    }
+    data->vms = survey->vms;
+}
+
+static void list_apps(struct survey *survey, struct calls *calls)
+{
+    struct failure failure = {0};
+
+    if (calls->status == FLY_OK &&
+        app_list_records(calls->command, &survey->apps, &failure) != FLY_OK) {
+        calls->status = fly_error_set(calls->error, failure.status, "cannot list the apps: %.200s",
+                                      failure.message);
+    }
+    survey->data.apps = survey->apps.apps;
+    survey->data.app_count = survey->apps.count;
+    failure_fini(&failure);
+}
+
+enum fly_status survey_data(struct survey *survey, struct command *command, const char *slice,
+                            struct fly_error *error)
+{
+    const Fly__V1__VolumesRequest volumes = FLY__V1__VOLUMES_REQUEST__INIT;
+    const Fly__V1__ListStandbysRequest standbys = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
+    const Fly__V1__BackupStatusRequest backups = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
+    Fly__V1__ListTrashRequest trash = FLY__V1__LIST_TRASH_REQUEST__INIT;
+    Fly__V1__WorkRequest queues = FLY__V1__WORK_REQUEST__INIT;
+    struct calls calls = {.command = command, .replies = &survey->data_replies, .error = error};
+
+    clear(calls.replies);
+    app_list_fini(&survey->apps);
+    survey->apps = (struct app_list){.count = 0};
+    survey->data = (struct removal_data){.vm_count = 0};
+    trash.with_written = true;
+    queues.kind = FLY__V1__WORK_KIND__WORK_KIND_QUEUES;
+    list_vms(survey, &calls, slice);
+    survey->data.volumes = ask(&calls, &rpc_edge_volumes, &volumes.base);
+    survey->data.standbys = ask(&calls, &rpc_standby_list, &standbys.base);
+    survey->data.trash = ask(&calls, &rpc_trash_list, &trash.base);
+    survey->data.queues = ask(&calls, &rpc_work_read, &queues.base);
+    survey->data.backups = ask(&calls, &rpc_backups_status, &backups.base);
+    list_apps(survey, &calls);
+    return calls.status;
+}
+
+void survey_fini(struct survey *survey)
+{
+    clear(&survey->cluster_replies);
+    clear(&survey->data_replies);
+    app_list_fini(&survey->apps);
+    free((void *)survey->machines);
+    free((void *)survey->vms);
+}

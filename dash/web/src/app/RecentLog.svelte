@@ -1,0 +1,47 @@
+<!-- RecentLog - the newest lines of an app's log. -->
+<script lang="ts">
+  import { onMount } from 'svelte'
+  import { Resource } from '../lib/resource.svelte'
+  import type { Page } from './page.svelte'
+  import type { LogPage } from './types'
+
+  let { page }: { page: Page } = $props()
+
+  const LINES = 12
+  const EVERY_MS = 3000
+  const log = new Resource<LogPage>(() => (page.denied('run') === '' ? `${page.path}/logs?limit=${LINES}` : ''))
+  const several = $derived((page.detail?.processes.length ?? 0) > 1)
+
+  onMount(() => log.watch(EVERY_MS))
+</script>
+
+<section class="sect" aria-labelledby="recent-title" data-recent-log>
+  <div class="bar"><h2 id="recent-title">Recent log</h2><a href="/app/{page.name}?tab=logs" data-in-place>Open the log</a></div>
+  {#each [...(log.error === '' ? [] : [`The log could not be read: ${log.error}`]), ...(log.value?.warnings ?? [])] as warning, i (i)}<p class="note warn">{warning}</p>{/each}
+  <div class="panel mono" role="log" aria-label="Recent log" aria-live="off">
+    {#each log.value?.lines ?? [] as line (`${line.vm} ${line.offset}`)}
+      <div class="line">
+        <span class="muted numbers" title={line.time}>{new Date(line.time).toTimeString().slice(0, 8)}{several ? ` ${line.process}` : ''}</span>
+        <span class="cut" class:muted={line.from === 'fly'} title={line.text}>{line.text}</span>
+      </div>
+    {:else}
+      <p class="muted">{page.denied('run') || (log.value !== null ? 'No output yet.' : log.error === '' ? 'Loading the log…' : '')}</p>
+    {/each}
+  </div>
+</section>
+
+<style>
+  .panel {
+    padding: var(--s3);
+    font-size: var(--t-tiny);
+    line-height: 1.7;
+  }
+  .line {
+    display: flex;
+    gap: var(--s3);
+    white-space: nowrap;
+  }
+  .cut {
+    unicode-bidi: isolate;
+  }
+</style>

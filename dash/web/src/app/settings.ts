@@ -1,0 +1,128 @@
+/*
+ * settings - forms for the rows of GET /v1/app-settings: which rows a form has, and what it sends. Pure.
+ */
+import { variablesOf } from '../lib/apps'
+import type { Config, Detail } from './types'
+
+interface Use {
+  readonly default: string | null
+  readonly not_in_deploy: string | null
+  readonly not_in_settings: string | null
+  readonly not_in_unset: string | null
+}
+
+export interface Setting {
+  readonly name: string
+  readonly field: string
+  readonly type: 'text' | 'choice' | 'number' | 'flag' | 'list' | 'variables' | 'cores' | 'memory' | 'words'
+  readonly value_name: string | null
+  readonly help: string
+  readonly example: string | null
+  readonly max: number | null
+  readonly kept: boolean
+  readonly of_process: boolean
+  readonly program: Use
+  readonly project: Use
+}
+
+export const useOf = (setting: Setting, compose: boolean): Use => (compose ? setting.project : setting.program)
+
+/** These have controls of their own on the deploy page, or on a tab of the app. */
+const OF_DEPLOY_PAGE = ['name', 'count', 'port', 'env', 'secret', 'volume', 'private', 'public', 'branch', 'subdirectory', 'allow-downtime']
+const OF_TABS = ['volume', 'publish', 'private', 'public']
+
+/** A first deploy has nothing to remove, and only a repository has a branch to follow. */
+export function deploySettings(all: readonly Setting[], compose: boolean, git: boolean, replaces: boolean): Setting[] {
+  return all.filter((one) => useOf(one, compose).not_in_deploy === null && !OF_DEPLOY_PAGE.includes(one.name) && (git || one.name !== 'follow') && (replaces || !one.name.startsWith('un')))
+}
+
+export function appSettings(all: readonly Setting[], compose: boolean): Setting[] {
+  return all.filter((one) => one.kept && useOf(one, compose).not_in_settings === null && !OF_TABS.includes(one.name))
+}
+
+const TITLES: Readonly<Record<string, string>> = { count: 'Replicas', arch: 'Architecture', pid1: 'Process 1', http2: 'HTTP/2', health: 'Health check', 'health-cmd': 'Health command', link: 'Links', file: 'Compose files' }
+
+export function titleOf({ name }: Setting): string {
+  return TITLES[name] ?? name.charAt(0).toUpperCase() + name.slice(1).replaceAll('-', ' ')
+}
+
+export const hasLines = ({ type }: Setting): boolean => type === 'list' || type === 'words' || type === 'variables'
+
+export function helpOf(setting: Setting): string {
+  const help = setting.type === 'memory' ? 'Memory to reserve, such as 512 MB or 2 GB, or shared' : setting.help.replace(/ \(repeatable\)|; repeatable|\. NAME:PORT does the same|, as 'flyrpc \w+' does/, '')
+  return `${help}.${!hasLines(setting) ? '' : setting.type === 'words' ? ' One argument per line.' : ' One per line.'}`
+}
+
+function megabytesOf(text: string): number {
+  const [, amount, unit = 'GB'] = /^([\d.]+) *(MB|GB)?$/i.exec(text) ?? []
+  return Math.round(Number(amount) * (unit.toUpperCase() === 'GB' ? 1000 : 1))
+}
+
+/** The value of a request's field. A flag's text is "on" or empty. Throws if the text is no such value. */
+export function valueOf(setting: Setting, typed: string): unknown {
+  const text = typed.trim()
+  switch (setting.type) {
+    case 'flag':
+      return text !== ''
+    case 'words':
+      return typed.replace(/\n+$/, '').split('\n')
+    case 'list':
+      return text.split('\n').map((line) => line.trim()).filter((line) => line !== '')
+    case 'variables':
+      return variablesOf(titleOf(setting), typed)
+    case 'text':
+    case 'choice':
+      return text
+    case 'number':
+    case 'cores':
+    case 'memory': {
+      if (setting.type !== 'number' && text.startsWith('shared')) {
+        return text
+      }
+      const number = setting.type === 'memory' ? megabytesOf(text) : Number(text)
+      if (!(number > 0)) {
+        throw new Error(`${titleOf(setting)}: “${text}” is not ${setting.type === 'memory' ? 'a size such as 512 MB' : 'a positive number'}.`)
+      }
+      return number
+    }
+  }
+}
+
+/** The fields of a deploy for what was typed, by the settings' names. An empty field sends nothing. */
+export function fieldsOf(all: readonly Setting[], typed: Readonly<Record<string, string>>): Record<string, unknown> {
+  return Object.fromEntries(all.filter((one) => (typed[one.name] ?? '').trim() !== '').map((one) => [one.field, valueOf(one, typed[one.name] ?? '')]))
+}
+
+/** As the field shows it. Empty: no option sets it, although the app's files may. Null: it contains a secret. */
+export function currentOf({ name, type }: Setting, detail: Detail, config: Config, process: string): string | null {
+  const sized = detail.processes.find((one) => one.name === process)
+  const reserves = (sized?.reserved_memory_bytes ?? sized?.memory_bytes) === sized?.memory_bytes
+  const cores = sized?.reserved_millicores === undefined ? sized?.cores : sized.reserved_millicores / 1000
+  const ofApp: Readonly<Record<string, string | undefined>> = {
+    count: String(sized?.count ?? ''),
+    cores: cores === 0 ? 'shared' : String(cores ?? ''),
+    memory: sized === undefined ? '' : reserves ? `${Math.round(sized.memory_bytes / 1e6)} MB` : 'shared',
+    region: detail.region ?? '',
+    network: detail.network ?? '',
+    failover: detail.failover_s === null ? (detail.failover ?? '') : `${detail.failover_s}s`,
+    link: config.links.join('\n'),
+  }
+  const option = config.processes.find((one) => one.name === process)?.options[name]
+  if (option === undefined || option === null) {
+    return option === null ? null : (ofApp[name] ?? '')
+  }
+  return type === 'flag' ? 'on' : typeof option === 'string' ? option : option.join('\n')
+}
+
+/** The body of POST /v1/apps/{name}/settings. Null: nothing changes. An empty field removes the setting. */
+export function changeOf(setting: Setting, before: string | null, typed: string): Record<string, unknown> | null {
+  if (typed === before) {
+    return null
+  }
+  if (setting.name === 'link') {
+    const [old, wanted] = [valueOf(setting, before ?? '') as string[], valueOf(setting, typed) as string[]]
+    const lists = Object.entries({ links: wanted.filter((one) => !old.includes(one)), unlink: old.filter((one) => !wanted.includes(one)) }).filter(([, list]) => list.length > 0)
+    return lists.length === 0 ? null : Object.fromEntries(lists)
+  }
+  return typed.trim() === '' ? { unset: [setting.name] } : { [setting.field]: valueOf(setting, typed) }
+}

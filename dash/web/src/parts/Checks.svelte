@@ -1,0 +1,38 @@
+<!-- Checks - every finding of the cluster's checks, the worst first. Those that passed are folded away. -->
+<script lang="ts">
+  import { checks } from '../lib/checks.svelte'
+  import { adviceOf, LEVELS, type Finding } from '../lib/findings'
+  import { plural } from '../lib/format'
+  import Shape from './Shape.svelte'
+
+  const all = $derived([...(checks.findings ?? [])].sort((a, b) => LEVELS[a.level].rank - LEVELS[b.level].rank))
+  const open = $derived(all.filter((one) => one.level !== 'ok'))
+  const passed = $derived(all.filter((one) => one.level === 'ok'))
+</script>
+
+{#snippet row(finding: Finding)}
+  {@const { what, next, button } = adviceOf(finding)}
+  <li class="marked" data-check={finding.about} data-level={finding.level}>
+    <Shape tone={LEVELS[finding.level].tone} />
+    <div class="what">
+      <span><strong>{finding.about}</strong><span class="hidden-text">, {LEVELS[finding.level].word}</span>: {what}</span>
+      {#if next !== ''}<span class="muted small">{next}</span>{/if}
+    </div>
+    {#if button !== null && button.href !== '/settings'}<span class="acts"><a class="button slim" href={button.href}>{button.act}</a></span>{/if}
+  </li>
+{/snippet}
+
+<section class="sect" aria-labelledby="checks-title">
+  <div class="bar"><h2 id="checks-title">Checks</h2><span class="muted small">run with your rights</span></div>
+  <ul class="items">
+    {#each open as finding, i (i)}{@render row(finding)}{:else}
+      <li class="marked">{#if checks.findings === null}<span class="muted">Checking the cluster…</span>{:else}<Shape tone="ok" />No check finds a problem.{/if}</li>
+    {/each}
+  </ul>
+  {#if passed.length > 0}
+    <details class="fold">
+      <summary>{plural(passed.length, 'check')} passed</summary>
+      <ul class="items">{#each passed as finding, i (i)}{@render row(finding)}{/each}</ul>
+    </details>
+  {/if}
+</section>

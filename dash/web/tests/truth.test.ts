@@ -1,0 +1,87 @@
+/* The page says what the cluster has observed, and sends what the form shows. */
+import { expect, test } from 'vitest'
+import { entrancesAfter, reachOf, reachSettings, waysIn, type Reach } from '../src/app/audience'
+import { changeOf, fieldsOf, type Setting } from '../src/app/settings'
+import { errorsIn } from '../src/app/source'
+import type { Entrance } from '../src/app/types'
+import type { Detail } from '../src/core/types'
+import { diffOf } from '../src/editor/diff'
+import { adviceOf, findingOf } from '../src/lib/findings'
+import { measured, type AppMetrics } from '../src/lib/metrics'
+import { progressOf } from '../src/lib/progress'
+import { machineLook } from '../src/lib/status'
+import { verdict, withFindings } from '../src/lib/trouble'
+
+test('a warning is trouble, also from an edge that sends no level', () => {
+  const sent = { about: 'links', ok: true, warning: true, what: 'shop links to db, which does not exist: restore it from the trash, or deploy with --unlink db', mend: null }
+  const all = withFindings([], [findingOf(sent), findingOf({ ...sent, about: 'keys', ok: false, what: 'one holder', mend: 'flyrpc keys share' })])
+  expect(all.map((one) => [one.tone, one.what, one.href])).toEqual([['bad', 'one holder', '/settings'], ['warn', 'shop links to db, which does not exist', '/trash']])
+  expect(verdict(all)).toBe('Cluster has 1 problem and 1 warning')
+})
+
+test.each([
+  ['flyrpc backup setup REPOSITORY', '/backups'],
+  ['flyrpc logs 7hqf', '/vm/7hqf'],
+  ["flyrpc domains remove shop 'shop.example.org'", '/app/shop?tab=network'],
+  ["flyrpc domains remove --dashboard 'dash.example.org'", undefined],
+  ['flyrpc keys rotate token', undefined],
+])('a command stays only where no button replaces it: %s', (mend, href) => {
+  const { next, button } = adviceOf({ about: '', level: 'problem', what: '', mend })
+  expect([button?.href, next.includes('flyrpc')]).toEqual([href, href === undefined])
+})
+
+test('a machine without a free core is full', () => {
+  expect(machineLook({ coresFree: 0, memoryFree: 1e9, cordoned: false } as Detail, false).word).toBe('full')
+})
+
+test('what was not measured is not zero', () => {
+  const zeros = [0, 0]
+  const app: AppMetrics = {
+    name: '', owner: '', totals: { requests: 0, errors: 0, connections: 60 }, cpu: zeros, memory: [0, 5], disk: zeros,
+    requests: zeros, errors: zeros, latency: [], latency_max: [], connections: [6, 0],
+  }
+  expect(measured(app)).toMatchObject({ errors: [null, null], cpu: [null, 0], memory: [null, 5], disk: [null, null] })
+  expect(measured({ ...app, requests: [0, 1], totals: { ...app.totals, requests: 10 } }).errors).toEqual([null, 0])
+})
+
+test('the request for a choice of audience leads to that choice', () => {
+  for (const [cluster, choices] of [['lan', ['everyone', 'lan', 'private']], ['everyone', ['everyone', 'private']]] as const) {
+    for (const app of [{ private: false, public: false }, { private: false, public: true }, { private: true, public: false }]) {
+      const reached = choices.map((to: Reach) => reachOf({ ...app, ...reachSettings(reachOf(app, cluster), to, cluster) }, cluster))
+      expect(reached).toEqual(choices)
+    }
+  }
+})
+
+test('a published port stays open to everyone when the app is limited to the LAN', () => {
+  const entrance = (kind: string, address: string): Entrance => ({ kind, address, audience: 'everyone', process: null, added_by: null })
+  const after = waysIn(entrancesAfter([entrance('stable_port', '30001/tcp'), entrance('published_port', '53/udp')], 'lan'))
+  expect(after.map((one) => [one.audience, ...one.ways])).toEqual([['everyone', 'published port 53/udp'], ['lan', 'port 30001/tcp']])
+})
+
+test('a form sends the types of the table, and refuses what it cannot read', () => {
+  const row = (name: string, type: Setting['type'], field = name) => ({ name, type, field }) as Setting
+  const rows = [row('memory', 'memory', 'memory_mb'), row('cores', 'cores'), row('http2', 'flag'), row('command', 'words'), row('sleep', 'text')]
+  expect(fieldsOf(rows, { memory: '1.5 GB', cores: 'shared', http2: 'on', command: 'sh\n-c\necho a b\n', sleep: ' ' })).toEqual({ memory_mb: 1500, cores: 'shared', http2: true, command: ['sh', '-c', 'echo a b'] })
+  expect(() => fieldsOf(rows, { memory: 'much' })).toThrow('Memory')
+  expect(changeOf(row('sleep', 'text'), '5m', '')).toEqual({ unset: ['sleep'] })
+  expect(changeOf(row('sleep', 'text'), '5m', '5m')).toBeNull()
+  expect(changeOf(row('link', 'list'), 'db\ncache', 'db\nmail')).toEqual({ links: ['mail'], unlink: ['cache'] })
+})
+
+test('an error belongs to the file and the line that it names', () => {
+  expect(errorsIn('compose.yaml', ['compose.yaml:3: bad', 'docker-compose.yaml:4: other', 'no place']).map((one) => one.line)).toEqual([3])
+})
+
+test('a diff has the changed lines, and omits distant ones', () => {
+  const before = 'a b c d e f g h i j'.replaceAll(' ', '\r\n')
+  const lines = diffOf(before, 'A b c d e f g h i j k'.replaceAll(' ', '\n')).map((line) => `${line.kind} ${line.text}`)
+  expect(lines.slice(0, 5)).toEqual(['removed a', 'added A', 'same b', 'same c', 'gap '])
+  expect(lines.at(-1)).toBe('added k')
+  expect(diffOf(null, 'x\n')).toEqual([{ kind: 'added', number: 1, text: 'x' }])
+})
+
+test('lines for a terminal become steps, warnings and notes', () => {
+  const said = ['flyrpc deploy: pulling web:1', 'flyrpc: waiting for web (2 s)', 'flyrpc: waiting for web (4 s)', 'flyrpc scale: warning: it is small', 'flyrpc: shop has no replicas: `flyrpc scale shop 1` starts one']
+  expect(progressOf(said)).toEqual({ steps: ['Pulling web:1', 'Waiting for web'], warnings: ['it is small'], notes: ['shop has no replicas'] })
+})

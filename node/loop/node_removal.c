@@ -1,0 +1,108 @@
+/* node_removal - the two steps of `flyrpc machines remove` that no other command has. */
+#include <string.h>
+
+#include "fly/v1/admin.rpc.h"
+#include "node/apps/apps.h"
+#include "node/cluster/peers/answer.h"
+#include "node/loop/node_parts.h"
+#include "node/server/handler.h"
+#include "node/slice/ticket.h"
+#include "proto/base/log.h"
+#include "proto/model/failover.h"
+
+enum { CHANGES_MAX = 256 }; /* for one call */
+
+static void leave(struct front *f, const struct front_request *in)
+{
+    struct node *n = f->config.agent_user;
+    const Fly__V1__LeaveRequest *q = in->message;
+    const Fly__V1__LeaveReply reply = FLY__V1__LEAVE_REPLY__INIT;
+    struct node_id id;
+
+    if (!node_id_parse(q->node, &id) || !node_id_equal(&id, &n->identity.credential.id)) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false,
+                        "`flyrpc members --json` shows each node's id and address",
+                        "the request does not have the id of this node, %s", n->name);
+        return;
+    }
+    const struct fly_field fields[] = {F_STR("by", in->user->subject)};
+    call_log(FLY_LOG_WARN, "node.removed", fields, FLY_ARRAY_COUNT(fields), in->call);
+    n->leaves_for_good = true;
+    n->keys.restart = false;
+    rpc_call_reply(in->call, &reply.base);
+}
+
+/* The cluster replaces a leased replica only after it has seen the replica's lease end. */
+static bool awaits_failover(const struct front *f, const struct slice_record *vm)
+{
+    if (failover_seconds(vm->labels) == 0) {
+        return false;
+    }
+    const Fly__V1__App *app = apps_find(f, vm->subject, vm->name);
+    bool awaits = vm->state == VM_CREATING || vm->state == VM_STARTED;
+    for (size_t i = 0; app != NULL && i < app->n_slots && !awaits; i++) {
+        awaits = app->slots[i]->slice == vmid_tag(vm->vm) &&
+                 app->slots[i]->state == FLY__V1__APP_SLOT_STATE__APP_SLOT_ACTIVE;
+    }
+    return awaits;
+}
+
+/* Nobody waits for the answers, because the caller's next call reads the slice again. */
+static void propose_clearing(struct front *f, uint32_t tag, const struct slice_state *s,
+                             struct owner_now now)
+{
+    const uint64_t quiet = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+    uint32_t count = 0;
+
+    for (uint32_t slot = 0; slot < slice_record_slots(s) && count < CHANGES_MAX; slot++) {
+        const struct slice_record *r = slice_record_at(s, slot);
+        if (r->kind == RECORD_VM && r->state != VM_DESTROYED && !awaits_failover(f, r)) {
+            const struct owner_call call = {.kind = OWNER_DESTROY, .ticket = quiet, .vm = r->vm};
+            router_call_here(f->config.router, tag, &call, now);
+            count++;
+        }
+    }
+    for (uint32_t slot = 0; slot < slice_machine_slots(s) && count < CHANGES_MAX; slot++) {
+        const struct slice_machine *m = slice_machine_at(s, slot);
+        if (m->name[0] != '\0' && m->vm_count == 0) {
+            struct owner_call call = {
+                .kind = OWNER_MACHINE, .machine_change = OWNER_MACHINE_REMOVE, .ticket = quiet};
+            (void)fly_copy_string(call.name, sizeof call.name, m->name);
+            router_call_here(f->config.router, tag, &call, now);
+            count++;
+        }
+    }
+}
+
+static void clear_slice(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__ClearSliceRequest *q = in->message;
+    Fly__V1__ClearSliceReply reply = FLY__V1__CLEAR_SLICE_REPLY__INIT;
+    uint32_t tag = 0;
+
+    if (!slice_parse(q->slice, &tag)) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "a slice id must be six hex digits, such as 0a1b2c");
+        return;
+    }
+    struct owner *owner = router_owner(f->config.router, tag);
+    if (tag == f->config.tag || directory_host(f->config.directory, tag) != NULL) {
+        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "use `flyrpc machines remove`", "the node of slice %06x is still a member",
+                        tag);
+    } else if (owner == NULL) {
+        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "`flyrpc slice list` names the leader",
+                        "this node does not lead slice %06x", tag);
+    } else {
+        reply.machines = slice_totals(owner_state(owner))->machines;
+        propose_clearing(f, tag, owner_state(owner), in->now);
+        rpc_call_reply(in->call, &reply.base);
+    }
+}
+
+const struct front_method removal_methods[] = {
+    {&rpc_admin_leave, .scope = TOKEN_SCOPE_ADMIN, .handle = leave},
+    {&rpc_admin_clear_slice, .scope = TOKEN_SCOPE_ADMIN, .handle = clear_slice},
+    {.method = NULL},
+};

@@ -1,0 +1,45 @@
+/*
+ * connection - a carrier's connection to another host, with the frames of
+ * node/net/private/packet.h. Shell; never waits.
+ *
+ *   dialler                           the other node's RPC port
+ *   CARRIER_MARKER             ─▶     the node hands the socket to its carrier
+ *                              ◀─     CONNECTION_ANSWER, perhaps after the RPC server's preface
+ *   TLS 1.3 with a pre-shared key, whose identity is the dialler's slice in decimal
+ */
+#ifndef FLY_NODE_NET_PRIVATE_CONNECTION_H
+#define FLY_NODE_NET_PRIVATE_CONNECTION_H
+
+#include "node/net/private/control.h"
+#include "node/net/private/queue.h"
+
+#define CONNECTION_ANSWER "carrier ready\n"
+
+struct connection;
+
+/* Copies the key with which the host of `slice` may connect. False: it has none. */
+typedef bool connection_find_key(void *user, uint32_t slice, uint8_t key[static CARRIER_KEY_SIZE]);
+typedef void connection_deliver(void *user, struct fly_bytes frame);
+
+/* Returns a socket that is connecting; -1: errno. An IPv4 address is mapped. */
+int connection_open_socket(const struct in6_addr *address, uint16_t port);
+/* The socket is borrowed, and may still be connecting. */
+struct connection *connection_dial(int fd, uint32_t own_slice,
+                                   const uint8_t key[static CARRIER_KEY_SIZE]);
+struct connection *connection_accept(int fd, connection_find_key *find_key, void *user);
+/* For CARRIER_RELAY. This one is open at once. */
+struct connection *connection_relay(int fd);
+void connection_destroy(struct connection *c);
+
+/* The next three return 0, or the errno that has ended the connection. */
+int connection_handshake(struct connection *c);
+/* Only when it is open. Takes what the socket has now, up to a limit. */
+int connection_receive(struct connection *c, connection_deliver *deliver, void *user);
+/* Only when it is open. What the socket does not take stays in the queue. */
+int connection_send(struct connection *c, struct queue *queue);
+
+/* Both ends have proved that they have the key. */
+bool connection_is_open(const struct connection *c);
+bool connection_waits_to_write(const struct connection *c);
+
+#endif

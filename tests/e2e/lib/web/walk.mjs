@@ -1,0 +1,147 @@
+/*
+ * walk - a seeded random walk over the page of the Compose app "walk": it changes tabs, goes back, reloads, edits,
+ * discards, reviews and deploys. After each step, the page must agree with the API and with a model of the editor.
+ * DASH_SEED is the seed, and DASH_STEPS the number of steps.
+ */
+import { execFileSync } from 'node:child_process'
+import { browser, check, failed, page, signIn, token, until, url } from './lib.mjs'
+
+const TABS = ['overview', 'logs', 'metrics', 'releases', 'source', 'variables', 'network', 'volumes', 'terminal', 'settings']
+let state = Number(process.env.DASH_SEED) >>> 0
+function below(limit) {
+  state = (Math.imul(state, 1664525) + 1013904223) >>> 0
+  return Math.floor((state / 2 ** 32) * limit)
+}
+
+const api = async (path = '') => (await fetch(`${url}/v1/apps/walk${path}`, { headers: { Authorization: `Bearer ${token}` } })).json()
+const liveText = async () => (await api('/source')).files.find((file) => file.path === 'compose.yaml').text
+const wordIn = (text) => /WORD: (\w+)/.exec(text)[1]
+
+const trail = []
+const chrome = await browser()
+try {
+  const one = await page(chrome, { motion: 'reduce' })
+  const editor = one.locator('[data-editor]')
+  const tab = () => new URL(one.url()).searchParams.get('tab') ?? 'overview'
+  const onApp = () => new URL(one.url()).pathname === '/app/walk'
+  /** The text that the editor must show. Null: the live file. */
+  let draft = null
+  let depth = 0
+  let asked = 0
+  one.on('dialog', (dialog) => (asked++, dialog.accept()))
+
+  async function open(name) {
+    if (!onApp()) {
+      await one.locator('[data-app="walk"] a.name').click()
+      depth++
+    }
+    if (tab() !== name) {
+      await one.locator(`[data-tab="${name}"]`).click()
+      depth++
+    }
+  }
+  async function agrees() {
+    const [app, live] = [await api(), await liveText()]
+    if (!onApp()) {
+      await one.locator('[data-app="walk"] td.release', { hasText: new RegExp(`^${app.release}$`) }).waitFor()
+      return
+    }
+    await one.locator('.is', { hasText: `release ${app.release},` }).waitFor()
+    await one.locator(`[data-tab="${tab()}"][aria-current]`).waitFor()
+    if (tab() === 'source') {
+      await until('the editor to show its text', async () => (await editor.evaluate((element) => element.value)) === (draft ?? live))
+      await one.locator('[data-discard]').waitFor({ state: draft === null ? 'detached' : 'visible' })
+    } else if (tab() === 'variables') {
+      await one.locator('[data-variable="WORD"] .value', { hasText: new RegExp(`^${wordIn(live)}$`) }).waitFor()
+    } else if (tab() === 'releases') {
+      await one.locator(`[data-release="${app.release}"]`, { hasText: 'current' }).waitFor()
+    } else if (tab() === 'overview') {
+      await one.locator('[data-last-deploy] strong', { hasText: new RegExp(`^Release ${app.release}$`) }).waitFor()
+    }
+  }
+  async function edit() {
+    await open('source')
+    await agrees()
+    draft = (draft ?? (await liveText())).replace(/WORD: \w+/, `WORD: w${trail.length}`)
+    await editor.click()
+    await one.keyboard.press('Control+a')
+    await one.keyboard.insertText(draft)
+  }
+  /** Returns the word that the review shows as added. */
+  async function review() {
+    if (draft === null) {
+      await edit()
+    }
+    await open('source')
+    await agrees()
+    await one.locator('[data-review]:not([aria-disabled="true"])').click()
+    await one.locator('[data-confirm]').waitFor()
+    const shown = wordIn(await one.locator('[data-line="added"]').innerText())
+    check(shown === wordIn(draft), `the review adds ${shown}`)
+    check(wordIn(await one.locator('[data-line="removed"]').innerText()) === wordIn(await liveText()), 'the review is not against the live file')
+    return shown
+  }
+
+  const steps = {
+    tab: () => open(TABS[below(TABS.length)]),
+    edit,
+    review,
+    async list() {
+      if (onApp()) {
+        await one.locator('.crumb a').click()
+        depth++
+      }
+    },
+    async back() {
+      if (depth > 0) {
+        depth--
+        await one.goBack()
+      }
+    },
+    async reload() {
+      const before = asked
+      await one.reload()
+      check(asked - before === (draft === null ? 0 : 1), draft === null ? 'the page asks although nothing is edited' : 'an edit is lost without a question')
+      draft = null
+      depth = 0 // the earlier entries belong to the document that has ended
+    },
+    async discard() {
+      if (draft !== null) {
+        await open('source')
+        await one.locator('[data-discard]').click()
+        await one.locator('dialog[open] [data-submit]').click()
+        draft = null
+      }
+    },
+    async deploy() {
+      const shown = await review()
+      const { release } = await api()
+      await one.locator('[data-confirm]').click()
+      await open(TABS[below(TABS.length)]) // the deploy goes on behind another tab
+      await until('the release', async () => (await api().then((app) => app.release > release && app.rollout === null && app.settled)))
+      await one.locator('[data-doing]').waitFor({ state: 'detached' })
+      check((await liveText()) === draft, 'the live file is not the reviewed one')
+      const running = execFileSync('flyrpc', ['exec', 'walk', '--', '/bin/sh', '-c', 'echo $WORD'], { encoding: 'utf8' }).trim()
+      check(running === shown, `the review showed ${shown}, but the app runs with ${running}`)
+      draft = null
+    },
+  }
+  const deck = ['tab', 'tab', 'tab', 'edit', 'edit', 'review', 'list', 'back', 'back', 'reload', 'discard', 'deploy']
+
+  await signIn(one)
+  await one.goto(`${url}/app/walk`)
+  // every step occurs in each round, in a random order
+  for (let left = []; trail.length < Number(process.env.DASH_STEPS); ) {
+    left = left.length === 0 ? [...deck] : left
+    const [name] = left.splice(below(left.length), 1)
+    trail.push(name)
+    await steps[name]()
+    await agrees()
+    check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
+  }
+  console.log(trail.join(' '))
+} catch (error) {
+  await failed(chrome, `seed ${process.env.DASH_SEED}: ${trail.join(' ')}`, error)
+} finally {
+  await chrome.close()
+}
