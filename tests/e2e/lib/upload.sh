@@ -18,7 +18,14 @@ upload_reaches() {
     false
 }
 
-upload_has_ended() { ! continue_upload; }
+# Signals only a client that has stopped. At the client's exit, the leak checker attaches to it and waits for a SIGSTOP,
+# which a SIGCONT would discard.
+upload_has_ended() {
+    local state
+    read -r _ _ state _ 2>/dev/null <"/proc/$uploader/stat" || return 0
+    [ "$state" != T ] || continue_upload
+    false
+}
 
 # finish_upload CODE - the client runs to its end, and exits with this code. Its output is $out and $err.
 finish_upload() {
