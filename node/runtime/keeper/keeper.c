@@ -232,6 +232,7 @@ static void on_running(struct run *run)
     }
     k->stats.started_ms = fly_clock_wall_ms();
     k->life.asked = health_is_enabled(&k->health) || (wakes && k->vm.port != 0);
+    localhost_review(&k->run.localhost);
     k->life.trial = service_trial(&k->vm, NULL);
     obey(k, life_running(&k->life, fly_clock_boot_ms()));
     if (k->life.asked && k->life.state == LIFE_CREATING) {

@@ -30,6 +30,9 @@ struct survey {
     uint32_t states; /* of the connections to list; 0: ESTABLISHED and CLOSE_WAIT */
     int64_t draining_ms;
     uint8_t listens[PORT_COUNT / 8]; /* one bit per port */
+    bool only_listeners;
+    uint8_t offers_ipv4[PORT_COUNT / 8];
+    bool ipv6_alone;
     bool in_flight;
     bool connected;
     bool proxied;
@@ -98,11 +101,48 @@ static bool is_from_proxy(const struct inet_diag_msg *socket, uint32_t mark)
            proxy_path_is_caller(ntohl(far.s6_addr32[socket->idiag_family == AF_INET ? 0 : 3]));
 }
 
+/* Copies the attribute of this type, as far as it fits. `out` is unchanged if there is none. */
+static void read_attribute(const uint8_t *data, size_t size, uint16_t type, void *out, size_t room)
+{
+    struct rtattr part;
+
+    for (size_t at = sizeof(struct inet_diag_msg); at + sizeof part <= size;
+         at += RTA_ALIGN(part.rta_len)) {
+        memcpy(&part, data + at, sizeof part);
+        if (part.rta_len < sizeof part || at + part.rta_len > size) {
+            return;
+        }
+        const size_t length = part.rta_len - sizeof part;
+        if (part.rta_type == type) {
+            memcpy(out, data + at + sizeof part, length < room ? length : room);
+        }
+    }
+}
+
+/* The IPv4 listeners are listed first. */
+static void inspect_listener(struct survey *survey, const struct inet_diag_msg *socket,
+                             bool refuses_ipv4)
+{
+    const uint16_t port = socket->id.idiag_sport;
+    const uint8_t bit = (uint8_t)(1U << port % 8);
+
+    survey->listens[port / 8] |= bit;
+    if (place_of(socket->idiag_family, socket->id.idiag_src) != OUTSIDE) {
+        survey->on_localhost = survey->on_localhost || port == survey->port;
+        return;
+    }
+    survey->offered = survey->offered || socket->idiag_uid != geteuid();
+    if (!refuses_ipv4) {
+        survey->offers_ipv4[port / 8] |= bit;
+    } else if ((survey->offers_ipv4[port / 8] & bit) == 0) {
+        survey->ipv6_alone = true;
+    }
+}
+
 static void inspect(struct survey *survey, const uint8_t *data, size_t size)
 {
     struct inet_diag_msg socket;
     struct tcp_info info = {0};
-    struct rtattr part;
     uint32_t mark = 0;
 
     memcpy(&socket, data, sizeof socket);
@@ -113,13 +153,9 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
         return;
     }
     if (1 << socket.idiag_state == LISTENING) {
-        survey->listens[port / 8] |= (uint8_t)(1U << port % 8);
-        survey->on_localhost =
-            survey->on_localhost ||
-            (port == survey->port && place_of(socket.idiag_family, socket.id.idiag_src) != OUTSIDE);
-        survey->offered =
-            survey->offered || (socket.idiag_uid != geteuid() &&
-                                place_of(socket.idiag_family, socket.id.idiag_src) == OUTSIDE);
+        uint8_t refuses_ipv4 = 0;
+        read_attribute(data, size, INET_DIAG_SKV6ONLY, &refuses_ipv4, sizeof refuses_ipv4);
+        inspect_listener(survey, &socket, refuses_ipv4 != 0);
         return;
     }
     survey->connected = survey->connected || is_of_caller(&socket);
@@ -127,18 +163,8 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
         return; /* an outgoing connection */
     }
     survey->connected = survey->connected || is_from_elsewhere(&socket);
-    for (size_t at = sizeof socket; at + sizeof part <= size; at += RTA_ALIGN(part.rta_len)) {
-        memcpy(&part, data + at, sizeof part);
-        if (part.rta_len < sizeof part || at + part.rta_len > size) {
-            break;
-        }
-        const size_t length = part.rta_len - sizeof part;
-        if (part.rta_type == INET_DIAG_INFO) {
-            memcpy(&info, data + at + sizeof part, length < sizeof info ? length : sizeof info);
-        } else if (part.rta_type == INET_DIAG_MARK && length == sizeof mark) {
-            memcpy(&mark, data + at + sizeof part, sizeof mark);
-        }
-    }
+    read_attribute(data, size, INET_DIAG_INFO, &info, sizeof info);
+    read_attribute(data, size, INET_DIAG_MARK, &mark, sizeof mark);
     survey->proxied = survey->proxied || is_from_proxy(&socket, mark);
     const struct connection_activity activity = {
         .received_ms = info.tcpi_data_segs_in > 0 ? (int64_t)info.tcpi_last_data_recv : -1,
@@ -188,7 +214,7 @@ static void take_survey(struct survey *survey, const struct inside *inside)
     }
     list_sockets(survey, AF_INET, survey->udp ? UNCONNECTED : LISTENING);
     list_sockets(survey, AF_INET6, survey->udp ? UNCONNECTED : LISTENING);
-    if (!survey->udp) {
+    if (!survey->udp && !survey->only_listeners) {
         const uint32_t states = survey->states != 0 ? survey->states : ESTABLISHED | CLOSE_WAIT;
         list_sockets(survey, AF_INET, states);
         list_sockets(survey, AF_INET6, states);
@@ -226,6 +252,14 @@ bool requests_on_localhost(const struct inside *inside, uint16_t port)
 
     take_survey(&survey, inside);
     return survey.on_localhost;
+}
+
+bool requests_ipv6_alone(const struct inside *inside)
+{
+    struct survey survey = {.only_listeners = true};
+
+    take_survey(&survey, inside);
+    return survey.ipv6_alone;
 }
 
 bool requests_udp_bound(const struct inside *inside)

@@ -36,6 +36,8 @@ bool requests_from_proxy(const struct inside *inside);
 bool requests_tcp_offered(const struct inside *inside);
 /* Whether one listens for TCP on this port of a loopback address. */
 bool requests_on_localhost(const struct inside *inside, uint16_t port);
+/* Whether one offers a TCP port over IPv6, but not over IPv4. */
+bool requests_ipv6_alone(const struct inside *inside);
 /* Whether a program in the VM has bound a UDP port that is not an ephemeral one. */
 bool requests_udp_bound(const struct inside *inside);
 

@@ -109,9 +109,7 @@ static bool attach_inside(struct ethernet *e, int netlink)
            devices_set("ipv4/tcp_fwmark_accept", "1") && devices_set("ipv4/fwmark_reflect", "1") &&
            routes_keep_marked(netlink, AF_INET) &&
            proxy_path_route_replies(netlink, device, e->vm->address, e->vm->bind, e->vm->port) &&
-           (e->vm->private_localhost ||
-            (routes_release_datagrams(netlink) &&
-             devices_configure(ETHERNET_DEVICE, "route_localnet", "1")));
+           (e->vm->private_localhost || routes_release_datagrams(netlink));
 }
 
 static bool run_in(struct ethernet *e, int space, bool (*step)(struct ethernet *e, int netlink))

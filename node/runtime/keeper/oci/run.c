@@ -239,7 +239,7 @@ static void start(struct run *run)
         refuse(run, words);
         return;
     }
-    if (run->vm->address != 0 && !run->vm->private_localhost) {
+    if (run->vm->address != 0) {
         localhost_open(&run->localhost);
     }
     if (run->vm->out) {
