@@ -168,12 +168,14 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
 
 /* What other seats have left goes first. A member ends at once with its node, which must still run:
  * a slow one would remove the sockets of the next. etcd would obey ETCD_NAME and http_proxy. GOGC
- * limits garbage to half of the live heap. */
+ * limits garbage to half of the live heap. Go's scheduler polls after each heartbeat; one processor
+ * and a timer slack of 1 ms save two thirds of an idle member's wake-ups. */
 static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
     "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
     "node=$2; shift 2\n"
-    "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 setpriv --pdeathsig KILL \\\n"
+    "echo 1000000 2>/dev/null >/proc/self/timerslack_ns\n"
+    "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 GOMAXPROCS=1 setpriv --pdeathsig KILL \\\n"
     "    sh -c '[ \"$PPID\" = \"$0\" ] && exec \"$@\"' \"$node\" \"$@\"\n";
 
 /* The disk is its only quota: etcd's own one raises an alarm that only a person can take back. */
