@@ -24,6 +24,8 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
     message->pb.nat = facts->network.nat;
     message->pb.nat_obstacle = (char *)facts->network.nat_obstacle;
     message->pb.nat_fix = (char *)facts->network.nat_fix;
+    message->pb.carrier_fault = (char *)facts->network.carrier_fault;
+    message->pb.proxy_obstacle = (char *)facts->network.proxy_obstacle;
     message->pb.builder = (char *)facts->builder;
     message->pb.buildah = (char *)facts->buildah;
     message->pb.firewall = (char *)facts->firewall;
@@ -44,6 +46,8 @@ static void read_network(const Fly__V1__Host *pb, struct host_network *out)
     out->nat = pb->nat;
     (void)fly_copy_string(out->nat_obstacle, sizeof out->nat_obstacle, pb->nat_obstacle);
     (void)fly_copy_string(out->nat_fix, sizeof out->nat_fix, pb->nat_fix);
+    (void)fly_copy_string(out->carrier_fault, sizeof out->carrier_fault, pb->carrier_fault);
+    (void)fly_copy_string(out->proxy_obstacle, sizeof out->proxy_obstacle, pb->proxy_obstacle);
 }
 
 void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)

@@ -25,6 +25,8 @@ struct host_network {
     bool nat;
     char nat_obstacle[160];
     char nat_fix[400];
+    char carrier_fault[96];
+    char proxy_obstacle[80];
 };
 
 struct host_facts {
@@ -50,7 +52,7 @@ struct host_facts {
 
 /* The longest fly.v1.Host of these facts, packed. */
 enum {
-    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 12 + 5 * 4 +
+    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 12 + 7 * 4 +
                      sizeof(struct host_network) + (4 + BUILDER_SETTING_SIZE) + (3 + 24) +
                      HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)) + (3 + 12),
 };

@@ -19,6 +19,18 @@ static void check_host(struct doctor *d, const char *name, const Fly__V1__Host *
                                host->network_fault),
                    fix);
     }
+    if (host->carrier_fault[0] != '\0') {
+        doctor_put(
+            d, "network",
+            doctor_text(d, "replicas on %s cannot reach those on %s", name, host->carrier_fault),
+            "let both hosts open new connections to each other's RPC port, and look for "
+            "\"carrier\" in the logs of both nodes");
+    }
+    if (host->proxy_obstacle[0] != '\0') {
+        doctor_warn(d, "network",
+                    doctor_text(d, "requests for replicas on %s take a slower path: %s", name,
+                                host->proxy_obstacle));
+    }
     if (host->subnet_overlap[0] != '\0') {
         doctor_warn(d, "network",
                     doctor_text(d,

@@ -22,6 +22,7 @@ enum {
     RETRY_MS = 50,
     RETRY_MAX_MS = 500,
     ARRIVAL_MS = 10000, /* for how long after an offer the carrier gets sockets */
+    FAULT_MS = 15000,   /* without a connection to a live host, before `doctor` says so */
     RELAY_BUFFER_SIZE = 1 << 20,
 };
 
@@ -39,7 +40,8 @@ struct peer_host {
     bool has_node; /* the carrier has a key or a connection of `node` */
     struct node_id node;
     enum carrier_link link;
-    int error; /* as logged last */
+    int error;           /* as logged last */
+    int64_t unlinked_ms; /* since when this node has tried to connect; 0: it is not trying */
     int64_t retry_ms;
     int64_t pause_ms;
     struct links_stream offer;
@@ -368,9 +370,17 @@ static bool watch(struct carrier *c, struct peer_host *host, int64_t now_ms)
     host->serves = member != NULL && directory_serves(member);
     cut_if_replaced(c, host, member);
     judge_absence(c, host, lives(member), now_ms);
-    if (lives(member) && host->has_replicas && carrier_has_device(c) &&
-        member->meta.software >= SOFTWARE_ADDRESSES) {
+    const bool needed = lives(member) && host->has_replicas && carrier_has_device(c) &&
+                        member->meta.software >= SOFTWARE_ADDRESSES;
+    if (needed) {
         connect_to(c, host, member, now_ms);
+    }
+    const bool dials =
+        needed && member->meta.software >= SOFTWARE_CARRIER && c->config.node->tag < host->slice;
+    if (!dials || host->link == CARRIER_LINKED) {
+        host->unlinked_ms = 0;
+    } else if (host->unlinked_ms == 0) {
+        host->unlinked_ms = now_ms;
     }
     return served != host->serves || was_lost != host->lost;
 }
@@ -435,6 +445,19 @@ bool carrier_is_linked(const struct carrier *c, uint32_t tag)
     const struct peer_host *host = find(c, tag);
 
     return host != NULL && host->link == CARRIER_LINKED;
+}
+
+void carrier_describe_fault(const struct carrier *c, int64_t now_ms, char *out, size_t size)
+{
+    out[0] = '\0';
+    for (const struct peer_host *host = c->hosts; host != NULL; host = host->next) {
+        const struct gossip_member *member = member_of(c, host->slice);
+        if (member != NULL && host->unlinked_ms != 0 && now_ms - host->unlinked_ms >= FAULT_MS) {
+            (void)snprintf(out, size, "%s: %s", member->credential.name,
+                           host->error != 0 ? strerror(host->error) : "no connection");
+            return;
+        }
+    }
 }
 
 /* --- its life --- */

@@ -51,5 +51,7 @@ int64_t carrier_deadline(const struct carrier *c);
 void carrier_move(struct carrier *c);
 bool carrier_is_lost(const struct carrier *c, uint32_t tag);
 bool carrier_is_linked(const struct carrier *c, uint32_t tag);
+/* "NODE: REASON" for a live host to which this one keeps failing to connect, or else "". */
+void carrier_describe_fault(const struct carrier *c, int64_t now_ms, char *out, size_t size);
 
 #endif

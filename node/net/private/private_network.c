@@ -208,6 +208,8 @@ static void take_report(struct private_network *p, struct fly_bytes packed)
     facts->nat = report->nat;
     (void)fly_copy_string(facts->nat_obstacle, sizeof facts->nat_obstacle, report->obstacle);
     (void)fly_copy_string(facts->nat_fix, sizeof facts->nat_fix, report->fix);
+    (void)snprintf(facts->proxy_obstacle, sizeof facts->proxy_obstacle, "%s",
+                   report->proxy_obstacle);
     fly__v1__network_report__free_unpacked(report, NULL);
     if (facts->nat && !before.nat) {
         fly_log_info("network.nat", F_STR("effect", "routed replicas use the kernel's NAT"));
@@ -383,6 +385,7 @@ void private_network_describe(struct private_network *p, struct host_network *ou
     }
     *out = p->facts;
     (void)fly_copy_string(out->fault, sizeof out->fault, fault != NULL ? fault : "");
+    carrier_describe_fault(p->carrier, now_ms, out->carrier_fault, sizeof out->carrier_fault);
 }
 
 void private_network_stop(struct private_network *p, bool for_good)

@@ -92,6 +92,8 @@ step "behind a firewall that blocks the path, requests take the keeper and wait 
 nft 'table inet own { chain output { type filter hook output priority 0; policy drop; oifname lo accept; }; }'
 wait_for 60 "the other path" avoids_router
 expect_text "$tmp/one/log" network.proxy_relayed
+doctor_names_it() { [[ $(flyrpc doctor 2>&1 </dev/null) == *"take a slower path: a firewall"* ]]; }
+wait_for 60 "doctor's warning" doctor_names_it
 expect_ports 10.0.3.2
 kill -KILL "${node_pid[one]}"
 wait_for 60 "the node to end" node_stopped one

@@ -82,6 +82,18 @@ wait_for 60 "the new replica to count as healthy" shows db "1 of 1 healthy"
 db=$(replica db)
 wait_for 60 "the new replica to answer" reaches "$shop" db "$db"
 
+step "doctor names hosts whose carriers cannot connect, although their nodes can"
+for host in 1 2; do
+    expect_exit 0 at "$host" nft "table ip own { chain input { type filter hook input priority 0;
+        meta l4proto tcp @ih,0,96 0x$(printf 'flylight car' | xxd -p) reject with tcp reset; }; }"
+done
+kill -KILL "$(carrier_of 1)"
+names_carrier() { run at 1 flyrpc doctor; grep -q "replicas on host[12].* cannot reach those on host[12]" "$out"; }
+wait_for 60 "doctor's finding" names_carrier
+for host in 1 2; do expect_exit 0 at "$host" nft delete table ip own; done
+wait_for 60 "db to answer again" reaches "$shop" db "$db"
+wait_for 60 "the finding to end" eval '! names_carrier'
+
 step "traffic between hosts needs no flyagent, and a connection survives its restart"
 enter "$shop" "${tool[@]}" hold db 7000 >"$tmp/held" 2>&1 </dev/null &
 held=$!
