@@ -35,7 +35,7 @@ cat >"$tmp/bin/flynode" <<END
 #!/bin/sh
 [ "\$HOME" = "$tmp/home2" ] || exec "$FLY_BIN/flynode" "\$@"
 chown -R nobody "\$HOME"
-XDG_CONFIG_HOME=/nonexistent exec setpriv --reuid nobody --regid nogroup --clear-groups "$FLY_BIN/flynode" "\$@"
+exec setpriv --reuid nobody --regid nogroup --clear-groups "$FLY_BIN/flynode" "\$@"
 END
 chmod 755 "$tmp" "$tmp"/bin/*
 PATH=$tmp/bin:$PATH
