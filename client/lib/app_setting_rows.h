@@ -302,6 +302,13 @@ DEPLOY_SETTING(take_branch, .name = "branch", .value_name = "NAME", .help = "Git
 DEPLOY_SETTING(take_follow, .name = "follow", .value_name = "BRANCH",
                .help = "Deploy this branch whenever it changes; the cluster takes over if it can",
                .has_field = true, .not_in_apps_set = "it is an option of a deploy from the source")
+DEPLOY_SETTING(expected_take_commit, .name = "expect-commit", .value_name = "HASH",
+               .help = "Deploy nothing if the branch is at another commit",
+               .not_in_apps_set = "it is an option of a deploy from the source")
+DEPLOY_SETTING(expected_take_image, .name = "expect-image", .value_name = "NAME@DIGEST",
+               .help = "Deploy nothing if this tag names another image (repeatable)",
+               .type = SETTING_LIST,
+               .not_in_apps_set = "it is an option of a deploy from the source")
 DEPLOY_SETTING(take_isolated, .name = "isolated",
                .help = "Clone in a VM and build nothing locally; use for untrusted URLs",
                .type = SETTING_FLAG,

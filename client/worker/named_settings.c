@@ -32,7 +32,8 @@ const struct app_setting *worker_named_setting(const Fly__V1__StartDeployRequest
         command_usage("options: %s needs NAME=VALUE", setting->name);
     }
     if (request->follow && setting->scope == SETTING_OF_DEPLOY &&
-        strncmp(setting->name, "build-", strlen("build-")) == 0) {
+        (strncmp(setting->name, "build-", strlen("build-")) == 0 ||
+         strncmp(setting->name, "expect-", strlen("expect-")) == 0)) {
         command_usage("options: %s cannot be combined with follow, which does not repeat it",
                       setting->name);
     }

@@ -10,6 +10,7 @@
 #include "client/deploy/driver/subdirectory.h"
 #include "client/deploy/follow/branch.h"
 #include "client/deploy/prepare/argument.h"
+#include "client/deploy/prepare/expected.h"
 #include "client/deploy/prepare/plan_print.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/take_settings.h"
@@ -144,6 +145,7 @@ static int attempt(struct deploy *d, const struct deploy_translator *translator)
         subdirectory_check(d);
     }
     code = code == EXIT_DONE ? translator->translate(d) : code;
+    code = code == EXIT_DONE ? expected_check_images(d) : code;
     code = code == EXIT_DONE ? deploy_require_software(d) : code;
     if (code != EXIT_DONE) {
         return code;
@@ -167,6 +169,7 @@ int deploy_run(struct command *command, const struct deploy_request *request)
         advice_set_entrance(ADVICE_FILES);
     }
     int code = open_source(d);
+    code = code == EXIT_DONE ? expected_check_commit(d) : code;
     code = code == EXIT_DONE ? choose_what_to_deploy(d, &translator) : code;
     code = code == EXIT_DONE ? translator->prepare(d) : code;
     if (code != EXIT_DONE) {

@@ -4,6 +4,7 @@
 #include "client/cli/advice.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
+#include "client/deploy/prepare/expected.h"
 #include "client/deploy/rollout/snapshots.h"
 #include "client/lib/output/shape_summary.h"
 
@@ -16,9 +17,10 @@ void plan_print_lines(const char *label, const json_t *lines)
 
 static void put_json(const struct deploy *d, const struct plan_report *report)
 {
-    json_t *all =
-        json_pack("{s:s,s:s,s:s,s:O,s:O}", "name", report->name, "found", report->found, "region",
-                  d->plan.input.region, "notes", report->notes, "kept", report->kept);
+    char commit[WORKLOAD_SOURCE_MAX + 1];
+    json_t *all = json_pack("{s:s,s:s,s:s,s:O,s:O,s:s?}", "name", report->name, "found",
+                            report->found, "region", d->plan.input.region, "notes", report->notes,
+                            "kept", report->kept, "commit", expected_cloned_commit(d, commit));
 
     (void)json_object_update_new(all, report->describe(report));
     (void)json_object_set(all, "alternative",
@@ -40,7 +42,12 @@ static void put_snapshots(const struct deploy *d)
 
 static void put_text(const struct deploy *d, const struct plan_report *report)
 {
+    char commit[WORKLOAD_SOURCE_MAX + 1];
+
     command_put_line("name", report->name);
+    if (expected_cloned_commit(d, commit) != NULL) {
+        command_put_line("commit", commit);
+    }
     command_put_line("found", report->found);
     report->put_details(report);
     put_snapshots(d);

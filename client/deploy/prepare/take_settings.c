@@ -10,6 +10,7 @@
 #include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/expected.h"
 #include "client/workload/program_settings.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -306,6 +307,10 @@ static void refuse_conflicts(const struct deploy *d)
     }
     if (d->follows && d->target.requires_snapshot) {
         command_usage("--follow cannot be combined with --require-snapshot");
+    }
+    if (d->follows &&
+        (request_has(d->request, "expect-commit") || request_has(d->request, "expect-image"))) {
+        command_usage("--follow cannot be combined with --expect-commit or --expect-image");
     }
     if (d->plan.runtime.writes && (d->follows || json_object_get(given, "runtime") != NULL)) {
         command_usage("--write-dockerfile cannot be combined with --follow or --runtime");

@@ -216,6 +216,16 @@ bad_request "always or missing" "{\"image\":\"$git_host/idle:1\",\"pull\":\"neve
 read_source idle
 expect_json ".kind == \"image\" and .image == \"$git_host/idle:1\""
 
+step "a redeploy takes only the image that its request expects"
+digest=sha256:$(sha256sum <"$manifest" | cut -d' ' -f1)
+expects="\"image\":\"$git_host/idle:1\",\"pull\":\"always\",\"expect_image\""
+redeploy 1 idle "$expects:[\"$git_host/idle:1@sha256:$(printf %064d 0)\"]"
+expect_text "$out" "has moved from sha256:000000000000 to ${digest:0:19}"
+redeploy 64 idle "$expects:[\"$git_host/idle:2@$digest\"]"
+expect_text "$out" "no process runs"
+redeploy 64 idle "$expects:[\"$git_host/idle:1\"]"
+redeploy 0 idle "$expects:[\"$git_host/idle:1@$digest\"]"
+
 step "a release keeps the files that its Compose project uses, and a redeploy of them restarts nothing"
 mkdir -p "$tmp/blog/"{conf,site/empty}
 cd "$tmp/blog" || fail "no directory"
@@ -249,6 +259,8 @@ read_source blog
 expect_json '.kind == "files" and .shell_variables == ["FROM_SHELL"] and (.files | map(.path) | sort) ==
     [".env", "conf/key", "conf/private", "main.yaml", "more.yaml", "site/logo", "site/show"]'
 refuse_text "$out" hush
+redeploy 1 blog "\"expect_image\":[\"$git_host/idle:1@sha256:$(printf %064d 0)\"]"
+expect_text "$out" "has moved from"
 redeploy 0 blog
 expect_json '.result | .release == 1 and .started == 0'
 
