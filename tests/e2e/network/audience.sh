@@ -73,6 +73,8 @@ expect_json '. == {automatic_ports: "lan", apps: ["site"], public_apps: [], warn
 misses $stranger "$own" || fail "the command returned before the host port was limited"
 expect_audience lan
 reaches $stranger 9000 || fail "the published port is limited"
+expect_exit 0 deploy --name new --plan --json
+expect_json '.audiences | map(select(.kind == "stable_port").audience) == ["lan"]'
 expect_exit 0 flyrpc apps show site
 for line in "lan       name site.local" "lan       stable port $stable/tcp" "everyone  published port 9000/tcp"; do
     expect_text "$out" "$line"
