@@ -202,6 +202,7 @@ try {
   await press('[data-list="audiences"] [data-change]')
   await press('dialog[open] [data-limit]')
   await press('dialog[aria-label^="Limit"] [data-submit]')
+  await one.locator('dialog[aria-label^="Limit"]').waitFor({ state: 'hidden' })
   await stablePort('lan')
   await tabTo(one, '[data-reach="lan"]:checked')
   await one.keyboard.press('ArrowUp')

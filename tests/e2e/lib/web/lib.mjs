@@ -111,7 +111,11 @@ export function check(condition, words) {
 
 /** Tab until what has the focus matches: everything must be in the way of the Tab key. */
 export async function tabTo(one, selector, most = 120) {
-  const usable = (what) => [...document.querySelectorAll(what)].some((found) => found.checkVisibility() && !found.disabled && found.ariaDisabled !== 'true')
+  // a page may show the result of a dialog before that dialog has closed
+  const usable = (what) =>
+    [...document.querySelectorAll(what)].some(
+      (found) => found.checkVisibility() && !found.disabled && found.ariaDisabled !== 'true' && (found.closest(':modal') !== null || document.querySelector(':modal') === null),
+    )
   await until(selector, () => one.evaluate(usable, selector))
   for (let i = 0; i < most; i++) {
     if (await one.evaluate((what) => document.activeElement?.matches(what) ?? false, selector)) {

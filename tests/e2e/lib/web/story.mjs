@@ -52,6 +52,7 @@ try {
   await one.locator('[data-others] summary').click()
   await set('stop-timeout', '3s', 5)
   check((await option()) === '3s', 'the app lacks the setting')
+  await shows('[data-option="stop-timeout"] code', '3s')
   await set('stop-timeout', '', 6)
   check((await option()) === undefined, 'the app still has the setting')
   await set('memory', 'shared', 7)
