@@ -7,7 +7,7 @@
  * Rows are the browser cases of docs/reference/BENCH.md. One JSON line a row, on stdout: of several tries
  * the one in the middle. With several --ui (built pages; "": those in the program) there is a line for
  * each, and their tries alternate, so that a busy machine is as busy for all. With --url a dash that
- * runs already is measured (row 3 on a real cluster). Packages come from dash/web.
+ * runs already is measured (row 3 on a real cluster). Packages come from FLY_WEB, or dash/web.
  */
 import { spawn } from 'node:child_process'
 import { createRequire } from 'node:module'
@@ -18,7 +18,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../../..')
-const { chromium } = createRequire(join(root, 'dash/web/package.json'))('playwright-core')
+const { chromium } = createRequire(join(process.env.FLY_WEB ?? join(root, 'dash/web'), 'package.json'))('playwright-core')
 const { values: options } = parseArgs({
   options: {
     rows: { type: 'string', default: '1,2,3,5,6,8' },
