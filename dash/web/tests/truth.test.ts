@@ -1,6 +1,7 @@
 /* The page says what the cluster has observed, and sends what the form shows. */
 import { expect, test } from 'vitest'
 import { entrancesAfter, reachOf, reachSettings, waysIn, type Reach } from '../src/app/audience'
+import { expectedOf } from '../src/app/expected'
 import { changeOf, fieldsOf, type Setting } from '../src/app/settings'
 import { errorsIn } from '../src/app/source'
 import type { Entrance } from '../src/app/types'
@@ -84,4 +85,15 @@ test('a diff has the changed lines, and omits distant ones', () => {
 test('lines for a terminal become steps, warnings and notes', () => {
   const said = ['flyrpc deploy: pulling web:1', 'flyrpc: waiting for web (2 s)', 'flyrpc: waiting for web (4 s)', 'flyrpc scale: warning: it is small', 'flyrpc: shop has no replicas: `flyrpc scale shop 1` starts one']
   expect(progressOf(said)).toEqual({ steps: ['Pulling web:1', 'Waiting for web'], warnings: ['it is small'], notes: ['shop has no replicas'] })
+})
+
+test('a deploy expects the commit and the images that its review shows', () => {
+  const plan = { commit: '3f9a1c2 Fix the cart', services: [{ image: 'web:1' }, { image: 'db:2' }, { image: 'own:1', builder: {} }] }
+  const images = ['web:1', 'db:1', 'own:1'].map((image) => ({ image, state: 'moved', latest_digest: 'sha256:ab' }))
+  expect(expectedOf(plan, { images })).toEqual({
+    lines: ['Commit 3f9a1c2 Fix the cart', 'Image web:1: updated to sha256:ab', expect.stringContaining('db:2: not looked up')],
+    fields: { expect_commit: '3f9a1c2', expect_image: ['web:1@sha256:ab'] },
+  })
+  expect(expectedOf({ ...plan, commit: null }, null).fields).toEqual({})
+  expect(expectedOf({ services: plan.services }, { images }).fields).toEqual({})
 })

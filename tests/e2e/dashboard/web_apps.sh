@@ -43,14 +43,18 @@ for address in "file://$tmp/shop" "ext::sh -c id" "http://$git_host/x" "https://
 done
 
 expect_exit 0 flyrpc deploy --isolated --plan "$DASH_GIT" --json
-expect_json '.name == "shop" and .found == "app.py"'
+expect_json '.name == "shop" and .found == "app.py" and (.commit | test("^[0-9a-f]{7} It says one$"))'
+expect_exit 0 flyrpc deploy --plan "$DASH_GIT" --expect-commit "$(git -C "$tmp/shop" rev-parse HEAD)"
+expect_exit 64 flyrpc deploy --plan "$DASH_GIT" --expect-commit main
+expect_exit 64 flyrpc deploy --plan "$tmp/shop" --expect-commit 1234567
 
 expect_exit 64 flyrpc deploy --isolated --plan "https://$git_host/nothing.git"
 expect_text "$err" "git cannot clone"
 
 step "in the browser"
-commit two # here; the server has it when the browser says so
-export DASH_COMMIT="git -C '$tmp/shop' push -q '$tmp/git/shop.git' main"
+commit two # the browser's script pushes these
+commit three
+export DASH_CLONE=$tmp/shop
 export DASH_DIRECTORY="$tmp/My Blog"
 mkdir -p "$DASH_DIRECTORY/node_modules"
 touch "$DASH_DIRECTORY"/{node_modules/index.js,notes.txt}

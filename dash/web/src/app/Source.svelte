@@ -9,6 +9,7 @@
   import Question from '../parts/Question.svelte'
   import Summary from '../parts/Summary.svelte'
   import { editorOf } from './editor.svelte'
+  import { expectedOf, imagesOf, type Expected } from './expected'
   import type { Page } from './page.svelte'
   import { originText, redeployOf, type Source } from './source'
   import SourceFiles from './SourceFiles.svelte'
@@ -19,6 +20,7 @@
   interface Review {
     readonly request: string
     readonly plan: Json | null
+    readonly expected?: Expected
     readonly error: string
   }
 
@@ -28,6 +30,7 @@
   let downtime = $state(false)
   let planning = $state(false)
   let review = $state.raw<Review | null>(null)
+  let FileDiff = $state.raw<typeof import('../editor/FileDiff.svelte').default>()
   let panel: HTMLElement | undefined = $state()
   let heading: HTMLElement | undefined
   let discarding: Question
@@ -65,26 +68,37 @@
       editor.follow(latest.value)
     }
   }
+  /** A plan reads no registry, so a second request says what the tags name now. */
+  async function reviewOf(asked: string, updatesImages: boolean): Promise<Review> {
+    const { path } = page
+    const end = await changeApp('POST', '/v1/apps/plan', JSON.parse(asked) as Json, () => undefined)
+    if (end.code !== 0) {
+      return { request: asked, plan: null, error: failureOf(end) }
+    }
+    const tags = updatesImages && imagesOf(end.result).length > 0 ? await changeApp('POST', `${path}/outdated`, undefined, () => undefined) : null
+    return { request: asked, plan: end.result, expected: expectedOf(end.result, tags?.result ?? null), error: '' }
+  }
   async function plan(): Promise<void> {
     const asked = JSON.stringify(request)
     planning = true
     review = null
-    review = await changeApp('POST', '/v1/apps/plan', request, () => undefined).then(
-      (end) => ({ request: asked, plan: end.code === 0 ? end.result : null, error: failureOf(end) }),
-      (thrown: unknown) => ({ request: asked, plan: null, error: reasonOf(thrown) }),
-    )
+    const comparer = editor.edits.size > 0 ? import('../editor/FileDiff.svelte').catch(() => null) : null
+    const made = await reviewOf(asked, pulls || source?.compose === false).catch((thrown: unknown) => ({ request: asked, plan: null, error: reasonOf(thrown) }))
+    FileDiff = (await comparer)?.default // the button must not appear before the diff
+    review = made
     planning = false
     await tick()
-    panel?.focus()
+    panel?.focus({ preventScroll: true })
+    panel?.scrollIntoView({ block: 'nearest' })
   }
   /** Sends the very request that the plan was made for. */
   async function deploy(reviewed: Review): Promise<void> {
     review = null
     heading?.focus() // the button is about to disappear
     window.scrollTo(0, 0) // to the progress
-    const error = await page.change(`Redeploying ${page.name}…`, 'POST', '/v1/apps', { ...(JSON.parse(reviewed.request) as Json), ...(downtime ? { allow_downtime: true } : {}) })
+    const error = await page.change(`Redeploying ${page.name}…`, 'POST', '/v1/apps', { ...(JSON.parse(reviewed.request) as Json), ...reviewed.expected?.fields, ...(downtime ? { allow_downtime: true } : {}) })
     if (error !== '') {
-      review = { ...reviewed, error }
+      review = error.includes(' has moved from ') ? { ...reviewed, plan: null, error: `${error}. Review the redeploy again.` } : { ...reviewed, error }
       await tick()
       panel?.focus()
     }
@@ -119,8 +133,8 @@
       {:else}
         {@render notes(
           [
-            ...(source.kind === 'git' ? [`A redeploy takes the latest commit.${source.compose ? ' Edit the Compose file in the repository.' : ''}`] : []),
-            ...(source.kind === 'image' ? ["A redeploy takes the image that the tag names now."] : []),
+            ...(source.kind === 'git' ? [`The review shows the latest commit, and the redeploy takes no other.${source.compose ? ' Edit the Compose file in the repository.' : ''}`] : []),
+            ...(source.kind === 'image' ? ['The review shows the image that the tag names now, and the redeploy takes no other.'] : []),
             ...(source.kind === 'files' ? ["The release keeps the files that the project uses. An edit changes only this copy, and a later deploy of the original replaces it."] : []),
             ...(source.compose_files.length > 0 ? [`Compose files: ${source.compose_files.join(', ')}`] : []),
             ...(source.profiles.length > 0 ? [`Active profiles: ${source.profiles.join(', ')}`] : []),
@@ -144,12 +158,13 @@
           <div class="stack" class:panel={shown.plan !== null} role="group" aria-label="Plan" tabindex="-1" bind:this={panel} data-plan>
             {#if shown.plan !== null}
               <h3>What this redeploy changes</h3>
-              {#await import('../editor/FileDiff.svelte') then { default: FileDiff }}
+              {#each shown.expected?.lines ?? [] as line (line)}<p data-expected>{line}</p>{/each}
+              {#if FileDiff !== undefined}
                 {#each editor.edits as [path, after] (path)}<FileDiff {path} before={source.files.find((one) => one.path === path)?.text ?? null} {after} />{/each}
-              {:catch}
+              {:else if editor.edits.size > 0}
                 <p class="note warn">The edits of {[...editor.edits.keys()].join(', ')} could not be compared with the live files.</p>
-              {/await}
-              {#if summaryOf(shown.plan, true).lines.length === 0}<p class="small">{editor.edits.size > 0 ? 'The edits change no service.' : 'The plan finds no difference from the live release.'}</p>{/if}
+              {/if}
+              {#if summaryOf(shown.plan, true).lines.length === 0}<p class="small">{editor.edits.size > 0 ? 'The edits change no service.' : 'No setting differs from the live release.'}</p>{/if}
               <Summary source={shown.plan} />
               {@render notes(texts(shown.plan['notes']).filter((one) => !obstacles.includes(one)), 'muted')}
               {@render notes(texts(shown.plan['host_access']).map((one) => `Needs access to the host: ${one}`), 'note warn')}

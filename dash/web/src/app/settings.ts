@@ -28,7 +28,7 @@ export interface Setting {
 export const useOf = (setting: Setting, compose: boolean): Use => (compose ? setting.project : setting.program)
 
 /** These have controls of their own on the deploy page, or on a tab of the app. */
-const OF_DEPLOY_PAGE = ['name', 'count', 'port', 'env', 'secret', 'volume', 'private', 'public', 'branch', 'subdirectory', 'allow-downtime']
+const OF_DEPLOY_PAGE = ['name', 'count', 'port', 'env', 'secret', 'volume', 'private', 'public', 'branch', 'subdirectory', 'allow-downtime', 'expect-commit', 'expect-image']
 const OF_TABS = ['volume', 'publish', 'private', 'public']
 
 /** A first deploy has nothing to remove, and only a repository has a branch to follow. */
@@ -49,8 +49,8 @@ export function titleOf({ name }: Setting): string {
 export const hasLines = ({ type }: Setting): boolean => type === 'list' || type === 'words' || type === 'variables'
 
 export function helpOf(setting: Setting): string {
-  const help = setting.type === 'memory' ? 'Memory to reserve, such as 512 MB or 2 GB, or shared' : setting.help.replace(/ \(repeatable\)|; repeatable|\. NAME:PORT does the same|, as 'flyrpc \w+' does/, '')
-  return `${help}.${!hasLines(setting) ? '' : setting.type === 'words' ? ' One argument per line.' : ' One per line.'}`
+  const help = setting.type === 'memory' ? 'Memory to reserve, such as 512 MB or 2 GB, or shared' : setting.help.replace(/ \(repeatable\)|; repeatable|\. NAME:PORT does the same|, as 'flyrpc \w+' does/g, '')
+  return `${help}.`
 }
 
 function megabytesOf(text: string): number {

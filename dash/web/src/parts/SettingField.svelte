@@ -38,7 +38,7 @@
     {:else}
       <input class="field" type={setting.type === 'number' ? 'number' : 'text'} min={setting.type === 'number' ? 1 : undefined} max={setting.max} {value} {...common} {...typing} />
     {/if}
-    <span class="muted small">{helpOf(setting)}</span>
+    <span class="muted small">{helpOf(setting)}{!hasLines(setting) ? '' : setting.type === 'words' ? ' One argument per line.' : ' One per line.'}</span>
   </label>
 {/if}
 

@@ -4,6 +4,7 @@
 -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
+  import { expectedOf } from '../app/expected'
   import { pasted } from '../app/pasted.svelte'
   import { errorsIn } from '../app/source'
   import CodeField from '../editor/CodeField.svelte'
@@ -56,6 +57,7 @@
   const example = $derived(kind === 'git' ? 'https://git.example/you/app' : 'nginx:1.27')
   const services = $derived(Array.isArray(plan?.['services']) ? (plan['services'] as Service[]) : null)
   const unsupported = $derived(texts(plan?.['unsupported']))
+  const expected = $derived(expectedOf(plan ?? {}, null))
   const ready = $derived(plan !== null && unsupported.length === 0)
   const alternative = $derived((plan?.['alternative'] ?? null) as { kind: 'compose' | 'program'; compose_files?: string[] } | null)
   const existing = $derived(apps.all.find((one) => one.name === name))
@@ -113,7 +115,7 @@
   async function deploy(settings: Record<string, unknown>): Promise<void> {
     part = 'deploy'
     steps?.focus() // the button is about to disappear
-    if ((await work('/v1/apps', settings)) !== null) {
+    if ((await work('/v1/apps', settings['follow'] ? settings : { ...settings, ...expected.fields })) !== null) {
       form?.forgetSecrets()
       pasted.deployed ||= kind === 'compose'
     }
@@ -174,7 +176,7 @@
 <div class="head"><h1 tabindex="-1">Deploy {target || 'an app'}</h1></div>
 {#if live.who !== null && denied !== ''}<p class="note warn">{denied} Sign in with another token to deploy.</p>{/if}
 <form class="ask" onsubmit={(event) => void look(event)}>
-  <fieldset class="line" disabled={busy}>
+  <fieldset disabled={busy}>
     <legend class="hidden-text">Source</legend>
     {#each Object.entries(KINDS) as [value, title] (value)}
       <label><input type="radio" name="kind" {value} bind:group={kind} onchange={forget} /> {title}</label>
@@ -217,7 +219,7 @@
 {:else}
   <ol aria-live="polite" aria-label="Steps" tabindex="-1" bind:this={steps}>
     <li>
-      {@render step(READS[kind], plan !== null ? 'done' : busy ? 'now' : 'fail', part === 'plan' ? failed : '')}
+      {@render step(READS[kind], plan !== null ? 'done' : busy ? 'now' : 'fail', plan === null ? failed : expected.lines.join())}
       {#if part === 'plan'}{@render progress()}{/if}
       {#if part === 'plan' && plan === null}{@render lines()}{/if}
     </li>
@@ -288,9 +290,22 @@
     min-width: 6rem;
   }
   fieldset {
-    margin: 0 0 var(--s2);
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(9.5rem, 1fr));
+    gap: var(--s2);
+    margin: 0 0 var(--s3);
     padding: 0;
     border: 0;
+  }
+  fieldset label {
+    padding: var(--s3) var(--s2);
+    border: 1px solid var(--line);
+    border-radius: var(--r-control);
+    cursor: pointer;
+  }
+  fieldset label:has(:checked) {
+    border-color: var(--link);
+    background: var(--press-wash);
   }
   .file {
     margin-top: var(--s2);
@@ -347,5 +362,13 @@
   .fields,
   .plain {
     white-space: normal;
+  }
+  @media (max-width: 760px) {
+    #source {
+      flex-basis: 100%;
+    }
+    .line .branch {
+      flex: 1 1 6rem;
+    }
   }
 </style>

@@ -1,9 +1,11 @@
 /*
  * apps - what a person does with apps on a phone's screen, with nothing but the keyboard. DASH_GIT is the address of
- * one's code, and the command DASH_COMMIT changes that. DASH_DIRECTORY has another app. With SHOTS pictures go there.
+ * one's code, and DASH_CLONE has two further commits of it. DASH_DIRECTORY has another app. With SHOTS pictures go there.
  */
 import { execFileSync } from 'node:child_process'
 import { browser, check, failed, lookAt, page, pressAt, signIn, tabTo, until, url } from './lib.mjs'
+
+const push = (commit) => execFileSync('git', ['-C', process.env.DASH_CLONE, 'push', '-q', '../git/shop.git', `${commit}:main`])
 
 let now = ''
 function step(words) {
@@ -92,7 +94,7 @@ try {
   await row('2 of 2 healthy')
 
   step('its code has changed: the same way again, and back')
-  execFileSync('sh', ['-c', process.env.DASH_COMMIT])
+  push('main~1')
   await one.goto(`${url}/deploy`)
   await tabTo(one, '#source')
   await one.keyboard.type(process.env.DASH_GIT)
@@ -108,8 +110,15 @@ try {
   await idle()
   await press('[data-redeploy]')
   await one.locator('[data-origin]', { hasText: `Release 4 was deployed from the repository ${process.env.DASH_GIT}` }).waitFor()
-  await one.locator('[data-plan]').waitFor()
+  await one.locator('[data-expected]', { hasText: 'It says two' }).waitFor()
   await look('redeploy')
+
+  step('a commit that arrives after the review needs a review of its own')
+  push('main')
+  await press('[data-confirm]')
+  await one.locator('[data-plan]:focus [role="alert"]', { hasText: /has moved from .* It says three/ }).waitFor()
+  await press('[data-review]')
+  await one.locator('[data-expected]', { hasText: 'It says three' }).waitFor()
   await press('[data-confirm]')
   await release(5)
   await idle()
