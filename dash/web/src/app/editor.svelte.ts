@@ -2,6 +2,7 @@
  * editor - the unsent edits of an app's files, and the source that they are based on. They last until the page is
  * reloaded, and never enter the browser's storage, because they may contain passwords.
  */
+import { get } from '../lib/api'
 import { editsOf, type Drafts, type Source } from './source'
 
 export class Editor {
@@ -38,6 +39,14 @@ export function editorOf(app: string): Editor {
   const editor = editors.get(app) ?? new Editor()
   editors.set(app, editor)
   return editor
+}
+
+/** A deploy may end while no editor is shown. Its edits must then no longer count as unsent. */
+export async function forgetDeployedEdits(app: string): Promise<void> {
+  const editor = editors.get(app)
+  if (editor !== undefined && editor.edits.size > 0) {
+    await get<Source>(`/v1/apps/${app}/source`).then((source) => editor.follow(source), () => undefined)
+  }
 }
 
 window.addEventListener('beforeunload', (event) => {

@@ -7,6 +7,7 @@ import { apps } from '../lib/apps.svelte'
 import { live } from '../lib/live.svelte'
 import { Resource } from '../lib/resource.svelte'
 import { denial, type Right } from '../lib/rights'
+import { forgetDeployedEdits } from './editor.svelte'
 import type { Config, Detail } from './types'
 
 const CALM_MS = 2000
@@ -83,7 +84,7 @@ export class Page {
       void changeApp(method, path, body, told)
         .then(failureOf, reasonOf)
         .then(async (error) => {
-          await Promise.all([this.status.refresh(), apps.refresh()])
+          await Promise.all([this.status.refresh(), apps.refresh(), forgetDeployedEdits(this.name)])
           this.doing = ''
           this.failed = accepted ? error : ''
           resolve(error)
