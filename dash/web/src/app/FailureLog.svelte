@@ -1,6 +1,7 @@
 <!-- FailureLog - what the replica of a failed release printed. A stack trace has its cause far from its end. -->
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { logText } from '../lib/format'
   import { Resource } from '../lib/resource.svelte'
   import type { Page } from './page.svelte'
   import type { AppEvent, LogPage } from './types'
@@ -14,7 +15,7 @@
     void path
     untrack(() => void log.refresh())
   })
-  const lines = $derived(log.value?.lines.filter((line) => line.vm === event.replica).map((line) => line.text) ?? [])
+  const lines = $derived(log.value?.lines.filter((line) => line.vm === event.replica).map((line) => logText(line.text)) ?? [])
 </script>
 
 {#if lines.length > 0}

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte'
   import { get, reasonOf } from '../lib/api'
-  import { dayClock, plural } from '../lib/format'
+  import { dayClock, logText, plural } from '../lib/format'
   import { poll } from '../lib/poll'
   import { route } from '../lib/route.svelte'
   import type { Page } from './page.svelte'
@@ -133,7 +133,7 @@
   const originOf = (line: LogLine): string => `${line.process} v${line.release} ${line.machine} ${line.from}`
   const originWidth = $derived((found?.lines ?? []).reduce((most, line) => Math.max(most, originOf(line).length), 0))
   /** The parts at odd indexes match the search. */
-  function partsOf({ text }: LogLine): string[] {
+  function partsOf(text: string): string[] {
     return search === '' ? [text] : text.split(new RegExp(`(${search.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'i'))
   }
 </script>
@@ -182,7 +182,7 @@
       {#each found?.lines ?? [] as line (`${line.vm} ${line.offset}`)}
         <div class="line" data-from={line.from}>
           <span class="muted numbers" title="{line.time}, replica {line.vm}">{dayClock(Date.parse(line.time), true)} {originOf(line).padEnd(originWidth)}</span>
-          <span class="text">{#each partsOf(line) as part, i (i)}{#if i % 2 === 1}<mark>{part}</mark>{:else}{part}{/if}{/each}</span>
+          <span class="text">{#each partsOf(logText(line.text)) as part, i (i)}{#if i % 2 === 1}<mark>{part}</mark>{:else}{part}{/if}{/each}</span>
         </div>
       {:else}
         <p class="muted">

@@ -1,6 +1,7 @@
 <!-- RecentLog - the newest lines of an app's log. -->
 <script lang="ts">
   import { onMount } from 'svelte'
+  import { logText } from '../lib/format'
   import { Resource } from '../lib/resource.svelte'
   import type { Page } from './page.svelte'
   import type { LogPage } from './types'
@@ -22,7 +23,7 @@
     {#each log.value?.lines ?? [] as line (`${line.vm} ${line.offset}`)}
       <div class="line">
         <span class="muted numbers" title={line.time}>{new Date(line.time).toTimeString().slice(0, 8)}{several ? ` ${line.process}` : ''}</span>
-        <span class="cut" class:muted={line.from === 'fly'} title={line.text}>{line.text}</span>
+        <span class="cut" class:muted={line.from === 'fly'} title={logText(line.text)}>{logText(line.text)}</span>
       </div>
     {:else}
       <p class="muted">{page.denied('run') || (log.value !== null ? 'No output yet.' : log.error === '' ? 'Loading the log…' : '')}</p>

@@ -83,3 +83,8 @@ export function dayClock(ms: number, seconds = false): string {
 export function stamp(ms: number): string {
   return ms > 0 ? new Date(ms).toISOString() : '–'
 }
+
+/** A line of a log without the codes that colour it in a terminal. The API sends an escape as ^[, and a return as ^M. */
+export function logText(text: string): string {
+  return text.replace(/\^\[\[(?:[\d?][\d;:]*[A-Za-z]|[mK])|\^M$/g, '')
+}

@@ -1,7 +1,7 @@
 <!-- Log - what the program in a VM prints, line by line as it comes; the last thousand lines of it. -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
-  import { clockMs } from '../lib/format'
+  import { clockMs, logText } from '../lib/format'
   import type { Said } from '../lib/life'
   import { live } from '../lib/live.svelte'
 
@@ -42,7 +42,7 @@
     if (line.time !== null && line.from === 'fly') {
       onsaid({ timeMs: Date.parse(line.time), text: line.text })
     }
-    return { at: line.time === null ? '' : clockMs(Date.parse(line.time)), from: line.from ?? '', text: line.text }
+    return { at: line.time === null ? '' : clockMs(Date.parse(line.time)), from: line.from ?? '', text: logText(line.text) }
   }
 
   let source: EventSource | undefined
