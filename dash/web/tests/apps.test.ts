@@ -49,3 +49,10 @@ test('a database stands below its app, and stays in the list without it', () => 
   const apps = [{ name: 'db', database_of: 'shop' }, { name: 'lone', database_of: 'absent' }, { name: 'shop' }, { name: 'wiki' }]
   expect(withDatabasesBelow(apps.map((one) => appOf({ ...running, ...one }))).map((one) => one.name)).toEqual(['lone', 'shop', 'db', 'wiki'])
 })
+
+test('a pasted .env file loses its comments and quotes, and nothing is guessed', () => {
+  expect(variablesOf('The list', `# mail\nexport A="x y" # why\nB=''\nC='"$d\\'\nD={"a":"#"}`)).toEqual({ A: 'x y', B: '', C: '"$d\\', D: '{"a":"#"}' })
+  for (const lines of ['A="x\\ny"', 'A="x\nB=y"', "A='x'y"]) {
+    expect(() => variablesOf('The list', lines)).toThrow('line 1 has an escape or an unmatched quote')
+  }
+})

@@ -107,7 +107,7 @@
 <Question bind:this={pasting} title="Set several {NOUN[kind]}s" verb="Save and deploy" submit={async (more) => send({ set: variablesOf('The list', value), ...more })} onclose={() => (value = '')}>
   <label>One NAME=value per line <textarea class="field mono" rows="8" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value></textarea></label>
   {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
-  <p class="muted small">Everything after the = is the value, including quotes.</p>
+  <p class="muted small">As in a .env file, lines that begin with # are skipped, and quotes around a value are removed.</p>
 </Question>
 <Question bind:this={removing} title="Remove {name}?" verb="Remove and deploy" danger submit={(more) => send({ unset: [name], ...more })}>
   <p>{kind === 'env' ? "If the app's files or image set this variable, the next deploy sets it again." : 'A rollback does not restore a secret.'}</p>
@@ -116,7 +116,10 @@
 
 <style>
   .value {
-    max-height: 8lh;
+    display: -webkit-box;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 8;
+    line-clamp: 8;
     overflow: hidden;
     white-space: pre-wrap;
   }

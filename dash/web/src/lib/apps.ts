@@ -160,12 +160,15 @@ export function appsOf(answer: Json): App[] {
 export function variablesOf(label: string, lines: string): Record<string, string> {
   const variables = new Map<string, string>()
   lines.split('\n').forEach((line, i) => {
-    const [, name, value] = /^\s*([A-Za-z_]\w*)=(.*)$/.exec(line) ?? []
+    const [, name, value = ''] = /^\s*(?:export +)?([A-Za-z_]\w*)=(.*)$/.exec(line) ?? []
+    const quoted = /^(?:"([^"\\]*)"|'([^']*)')\s*(?:#.*)?$/.exec(value)
     if (name !== undefined && variables.has(name)) {
       throw new Error(`${label}: line ${i + 1} repeats the name ${name}.`)
+    } else if (quoted === null && /^["']/.test(value)) {
+      throw new Error(`${label}: line ${i + 1} has an escape or an unmatched quote. Add that value on its own.`)
     } else if (name !== undefined) {
-      variables.set(name, value ?? '')
-    } else if (line.trim() !== '') {
+      variables.set(name, quoted?.[1] ?? quoted?.[2] ?? value)
+    } else if (!/^\s*(?:#|$)/.test(line)) {
       throw new Error(`${label}: line ${i + 1} must have the form NAME=value.`)
     }
   })
