@@ -19,7 +19,7 @@
       <div class="what">
         <span>
           <strong>Release {page.detail?.release}</strong>
-          {#if deployed !== undefined}<span class="muted" title={stamp(Date.parse(deployed.time))}>{age(live.now - Date.parse(deployed.time))} ago{by ? `, by ${by}` : ''}</span>{/if}
+          {#if deployed !== undefined}<span class="muted" title={stamp(Date.parse(deployed.time))}>· {age(live.now - Date.parse(deployed.time))} ago{by ? `, by ${by}` : ''}</span>{/if}
         </span>
         {#if page.detail?.source}<span class="muted small">{page.detail.source}</span>{/if}
         {#if page.detail?.release !== 1}<Summary source={deployed} />{/if}

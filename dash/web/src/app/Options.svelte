@@ -90,4 +90,20 @@
     padding-top: 5px;
     white-space: pre-wrap;
   }
+  @media (max-width: 760px) {
+    li[data-option] {
+      align-items: baseline;
+      row-gap: var(--s1);
+    }
+    li > .what {
+      display: contents;
+    }
+    strong {
+      flex: 1;
+    }
+    .what > span {
+      order: 1;
+      flex-basis: 100%;
+    }
+  }
 </style>

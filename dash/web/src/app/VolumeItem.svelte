@@ -195,6 +195,7 @@
   }
   .title > :global(.button) {
     margin-left: auto;
+    border-color: var(--line);
   }
   dl > div {
     display: grid;

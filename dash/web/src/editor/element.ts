@@ -20,6 +20,9 @@ export interface Options {
   readonly example: string
 }
 
+/** The cause of an error is often in the lines before it. */
+const ERROR_MARGIN_PX = 80
+
 const colours = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.propertyName)], color: 'var(--series-2)' },
   { tag: [tags.string, tags.special(tags.string)], color: 'var(--series-3)' },
@@ -108,7 +111,7 @@ export class CodeEditor extends HTMLElement {
       const { from, to } = doc.line(Math.min(Math.max(line, 1), doc.lines))
       return { from, to, severity: 'error' as const, message: text }
     })
-    view.dispatch(setDiagnostics(view.state, marks), { effects: marks.slice(0, 1).map(({ from }) => EditorView.scrollIntoView(from)) })
+    view.dispatch(setDiagnostics(view.state, marks), { effects: marks.slice(0, 1).map(({ from }) => EditorView.scrollIntoView(from, { yMargin: ERROR_MARGIN_PX })) })
   }
 }
 

@@ -71,7 +71,7 @@
         <td><span class="tag" class:loud><Shape tone={app.look.tone} />{app.look.word}</span></td>
         <td class="numbers" class:muted={!loud} data-healthy>{app.healthy} of {app.desired}<span class="narrow">&nbsp;healthy</span></td>
         <td class="seen" data-traffic>
-          {#if app.ports === 'private' && !seen?.amount}<span class="muted small">not measured</span>
+          {#if seen === null || (!seen?.amount && (app.ports === 'private' || app.ports + app.url === ''))}<span class="muted small"><span class="narrow">traffic&nbsp;</span>not measured</span>
           {:else if seen}
             <span class="tag">
               <svg viewBox="0 0 {seen.values.length} 100" preserveAspectRatio="none" aria-hidden="true">
@@ -82,7 +82,7 @@
                 {#if seen.errors > 0}<span class="errors">{plural(seen.errors, 'error')}</span>{/if}
               </span>
             </span>
-          {:else}<span class="muted small" title={error || undefined}>{error !== '' ? 'unavailable' : seen === null ? 'not measured' : ''}</span>{/if}
+          {:else}<span class="muted small" title={error || undefined}>{error !== '' ? 'unavailable' : ''}</span>{/if}
         </td>
         {#if action !== undefined}
           <td class="right numbers muted release">{app.release}</td>

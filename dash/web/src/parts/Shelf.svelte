@@ -26,6 +26,7 @@
   const SHOWN = 24
   /** A machine with VMs is never drawn as empty. */
   const LEAST = 0.02
+  const HIGH = 0.9
   const look = $derived(machineLook(machine, unreachable))
   const watched = watchHost(() => machine.index)
   const host = $derived(unreachable ? null : watched.value)
@@ -37,7 +38,7 @@
 {#snippet meter(title: string, used: number | undefined, total: number | undefined, words: string)}
   <div data-use={title.toLowerCase()}>
     <dt>{title}</dt>
-    <dd>{#if total}<span class="board" aria-hidden="true"><i style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
+    <dd>{#if total}<span class="board" aria-hidden="true"><i class:high={(used ?? 0) / total >= HIGH} style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
     <dd class="numbers" class:muted={!total}>{total ? words : host === undefined ? '…' : 'not measured'}</dd>
   </div>
 {/snippet}
@@ -114,6 +115,9 @@
     background: var(--taken);
     transform: scaleX(var(--part));
     transform-origin: left;
+  }
+  .high {
+    background: var(--warn);
   }
   .allocated {
     height: 10px;

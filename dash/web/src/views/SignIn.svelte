@@ -67,9 +67,9 @@
 <div class="around" data-signin>
   <form {onsubmit} autocomplete="off">
     <Mark size={48} />
-    <h1>{link.invite !== '' ? 'You are invited' : who === '' ? 'Your VMs, on your own machines' : `Welcome back, ${who}`}</h1>
+    <h1>{link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : `Welcome back, ${who}`}</h1>
     <p class="muted">
-      Flylight runs VMs as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes.
+      Flylight runs apps as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes.
       {#if link.invite === ''}To sign in, run <code>flyrpc dash --open</code>, or paste your token or invite code.{/if}
     </p>
     {#if link.error !== ''}
@@ -181,5 +181,8 @@
     display: grid;
     gap: var(--s2);
     padding-top: var(--s2);
+  }
+  code {
+    white-space: nowrap;
   }
 </style>
