@@ -327,6 +327,8 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
         n->meta.pub_port = feed_publisher_port(n->publisher);
     }
     n->meta.nng_port = nng_port(n);
+    n->meta.names_port = ingress_hosts_port(n->ingress);
+    n->meta.serves_routes = ingress_serves_routes(n->ingress);
     n->meta.unconfined = !host_has_landlock();
     n->meta.http_port = node_dash_told_port(n);
     n->meta.https = n->meta.http_port != 0 && n->http->https;

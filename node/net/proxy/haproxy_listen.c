@@ -108,6 +108,16 @@ void haproxy_choose_hosts(const struct haproxy_config *config, int dir, bool tak
     }
 }
 
+uint16_t haproxy_bound_hosts_port(const struct haproxy_config *config, int dir)
+{
+    const struct config_address spare = spare_address(config);
+
+    if (haproxy_was_bound(dir, &config->names.hosts_address)) {
+        return config->names.hosts_address.port;
+    }
+    return haproxy_was_bound(dir, &spare) ? spare.port : 0;
+}
+
 bool haproxy_can_improve_hosts(const struct haproxy_config *config,
                                const struct haproxy_listeners *chosen)
 {

@@ -53,6 +53,8 @@ struct haproxy_listeners {
 /* `takes_over`: a running HAProxy will hand its sockets to the new one. */
 void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool takes_over,
                               struct haproxy_listeners *out);
+/* The port for other nodes in the last configuration; 0: none. */
+uint16_t haproxy_bound_hosts_port(const struct haproxy_config *config, int dir);
 /* The TLS listeners for other nodes, of which they use the first. If another program has the
  * configured port, a spare port takes its place. */
 void haproxy_choose_hosts(const struct haproxy_config *config, int dir, bool takes_over,

@@ -6,6 +6,7 @@
 #include "node/apps/core/ports.h"
 #include "node/net/lan/lan.h"
 #include "node/net/proxy/domain_proxy.h"
+#include "node/net/proxy/haproxy_previous.h"
 #include "node/net/proxy/ingress_parts.h"
 #include "node/net/proxy/plan.h"
 #include "node/net/proxy/sticky.h"
@@ -30,6 +31,9 @@ enum fly_status ingress_create(struct ingress **out, const struct ingress_config
         free(i);
         return status;
     }
+    const struct haproxy_previous previous = haproxy_find_previous(&config->haproxy);
+    i->previous_hosts_port = previous.hosts_port;
+    i->serves_routes = previous.has_all_routes;
     *out = i;
     return FLY_OK;
 }
@@ -300,7 +304,11 @@ const struct proxy_targets *ingress_targets(const struct ingress *i)
 
 uint16_t ingress_hosts_port(const struct ingress *i)
 {
-    return i != NULL ? haproxy_hosts_port(i->haproxy) : 0;
+    if (i == NULL) {
+        return 0;
+    }
+    return haproxy_state(i->haproxy) == HAPROXY_STARTS ? i->previous_hosts_port
+                                                       : haproxy_hosts_port(i->haproxy);
 }
 
 bool ingress_serves_routes(const struct ingress *i)

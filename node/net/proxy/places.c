@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/apps/core/ports.h"
+#include "node/net/proxy/haproxy_previous.h"
 #include "node/net/proxy/plan.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -144,6 +145,9 @@ char *places_map(const struct places *p, bool *has_all_routes)
             (void)list(&l, key, l.process->port);
         }
         p->routes->each_port(*p->apps->front, app_of(p, l.vm), l.vm->process, list_route, &l);
+    }
+    if (l.has_all_routes) {
+        (void)fputs(HAPROXY_ALL_ROUTES, l.out);
     }
     FLY_CHECK(fclose(l.out) == 0);
     *has_all_routes = l.has_all_routes;
