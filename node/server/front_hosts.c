@@ -368,12 +368,22 @@ const char *front_host_name(const struct front *f, uint32_t slice, char out[stat
     return out;
 }
 
+/* A node that was shut down may return, and could not read newer records. Releases before 0.15.0
+ * allowed their features meanwhile, so those stay allowed. */
+static bool holds_back(const struct front *f, const struct gossip_member *m, uint32_t needed)
+{
+    if (m->state == GOSSIP_LEFT) {
+        return needed >= SOFTWARE_PROXY_OPTIONS && m->meta.software >= SOFTWARE_OLDEST_MEMBER;
+    }
+    return !front_host_is_gone(f, m);
+}
+
 const struct gossip_member *front_older_than(const struct front *f, uint32_t needed)
 {
     const struct directory *d = f->config.directory;
 
     for (uint32_t i = 0; i < d->member_count; i++) {
-        if (d->members[i].meta.software < needed && !front_host_is_gone(f, &d->members[i])) {
+        if (d->members[i].meta.software < needed && holds_back(f, &d->members[i], needed)) {
             return &d->members[i];
         }
     }
