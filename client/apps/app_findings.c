@@ -137,6 +137,11 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__Me
     } else if (replicated != NULL) {
         (void)snprintf(fix, TEXT_SIZE, "%s %.64s, or use the standby: flyrpc volume promote %.63s",
                        repair, host, replicated);
+    } else if (has_volume && strncmp(host, "of slice ", strlen("of slice ")) == 0) {
+        (void)snprintf(fix, TEXT_SIZE,
+                       "if that host was removed or is lost, restore its volumes: "
+                       "flyrpc backup restore --app %.64s --skip-existing",
+                       status->app->name);
     } else if (has_volume) {
         (void)snprintf(fix, TEXT_SIZE,
                        "%s %.64s; if it is permanently lost, revoke it, and restore "

@@ -63,6 +63,16 @@ static struct known_host *known(struct reconciler *r, uint32_t slice, int64_t no
     return host;
 }
 
+static bool has_member_named(const struct directory *d, const char *name)
+{
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (strcmp(d->members[i].credential.name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void look_at(struct reconciler *r, struct known_host *host, int64_t now_ms)
 {
     const struct front *f = r->f;
@@ -82,6 +92,10 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
                               dev ? f->config.region : m->meta.region);
     } else if (host->region[0] == '\0') {
         (void)front_host_name(f, host->slice, host->name);
+    }
+    if (m == NULL && !dev && has_member_named(f->config.directory, host->name)) {
+        /* Advice about this host must not lead to the machine that has its name now. */
+        (void)snprintf(host->name, sizeof host->name, "of slice %06x", host->slice);
     }
     r->members_version += host->listed != (m != NULL || dev);
     host->listed = m != NULL || dev;

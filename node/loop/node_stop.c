@@ -79,7 +79,7 @@ void node_let_go(struct node *n)
         return;
     }
     node_dash_close(n);
-    ingress_destroy(n->ingress, n->interrupted);
+    ingress_destroy(n->ingress, n->interrupted || n->leaves_for_good || n->exit_code == EX_NOPERM);
     n->ingress = NULL;
     lan_destroy(n->lan);
     n->lan = NULL;

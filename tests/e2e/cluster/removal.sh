@@ -123,6 +123,7 @@ remove host3 --accept-loss "$losses" >"$tmp/first" 2>&1 &
 wait_for 180 "the node to be told" grep -qE 'node\.removed|was not removed' "$tmp/h3/log" "$tmp/first"
 kill_processes_of "$laptop"
 wait_for 60 "the node to stop" node_stopped h3
+! serves_site 3 || fail "the removed machine still serves the site"
 expect_exit 0 remove host3 --accept-loss "queue:$queue" --json
 expect_json '. == {node: "host3", removed: true, uninstalled: false}'
 expect_cluster "host1 host2"
@@ -165,3 +166,16 @@ expect_exit 0 fly work stats
 add_again 1 2
 expect_cluster "host1 host2 host3"
 wait_for 120 "doctor to find nothing wrong" is_well
+
+step "a lost volume is not blamed on the new machine with the same name"
+volumes+=(lost)
+expect_mounts
+expect_exit 0 fly deploy "$tmp/keeper" --name lost --machine host1 --volume lost:/data:20MB --stop-timeout 1s
+power_off 1
+wait_for 60 "host1 to be dead" is_in_state host1 dead
+expect_exit 1 remove host1 --json
+expect_exit 0 remove host1 --accept-loss "$(json_get '[.losses[].name] | join(",")')"
+add_again 1 2
+expect_exit 1 fly doctor
+expect_text "$out" "flyrpc backup restore --app lost"
+refuse_text "$out" "start the node on host1"
