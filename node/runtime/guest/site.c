@@ -180,19 +180,45 @@ static bool is_hidden(const char *path)
     return false;
 }
 
+/* libmicrohttpd passes on only a decoded query. The raw one lives as long as the request. */
+struct request {
+    bool begun;
+    char query[]; /* with its question mark, or empty */
+};
+
+static void *on_uri(void *user, const char *uri, struct MHD_Connection *from)
+{
+    const char *query = uri != NULL ? uri + strcspn(uri, "?") : "";
+    struct request *request = calloc(1, sizeof *request + strlen(query) + 1);
+
+    (void)user, (void)from;
+    if (request != NULL) {
+        memcpy(request->query, query, strlen(query) + 1);
+    }
+    return request;
+}
+
+static void on_completed(void *user, struct MHD_Connection *from, void **request,
+                         enum MHD_RequestTerminationCode why)
+{
+    (void)user, (void)from, (void)why;
+    free(*request);
+    *request = NULL;
+}
+
 /* A folder is asked for without its slash: relative links in its page would miss it. */
-static enum MHD_Result answer_folder(struct MHD_Connection *to, const char *path)
+static enum MHD_Result answer_folder(struct MHD_Connection *to, const char *path, const char *query)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_~.";
-    char place[3 * 256 + 2];
+    char place[3 * 256 + 2 + CONNECTION_BYTES];
     size_t size = 0;
 
     for (const char *at = strrchr(path, '/') + 1; *at != '\0' && size < sizeof place - 4; at++) {
         size += (size_t)snprintf(place + size, sizeof place - size,
                                  strchr(plain, *at) != NULL ? "%c" : "%%%02X", (unsigned char)*at);
     }
-    (void)snprintf(place + size, sizeof place - size, "/");
+    (void)snprintf(place + size, sizeof place - size, "/%s", query);
     return answer_text(to, MHD_HTTP_MOVED_PERMANENTLY, "Redirecting to the directory.\n",
                        "Location", place);
 }
@@ -220,7 +246,8 @@ static bool wants_page(struct MHD_Connection *from, const char *path)
            (accept != NULL && strstr(accept, "text/html") != NULL);
 }
 
-static enum MHD_Result answer_missing(struct MHD_Connection *to, const char *path, bool is_folder)
+static enum MHD_Result answer_missing(struct MHD_Connection *to, const char *path, bool is_folder,
+                                      const char *query)
 {
     const char *const headers[][2] = {{"Content-Type", type_of(".html")}, {NULL, NULL}};
     char file[PATH_SIZE];
@@ -230,7 +257,7 @@ static enum MHD_Result answer_missing(struct MHD_Connection *to, const char *pat
     int fd = valid && path[strlen(path) - 1] != '/' ? open_page(file, &size) : -1;
 
     if (fd < 0 && is_folder) {
-        return answer_folder(to, path);
+        return answer_folder(to, path, query);
     }
     fd = fd < 0 && valid && wants_page(to, path) ? open_page("200.html", &size) : fd;
     if (fd >= 0) {
@@ -251,17 +278,20 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const
                                   const char *method, const char *version, const char *body,
                                   size_t *body_size, void **request)
 {
-    static int begun;
+    struct request *r = *request;
     char file[PATH_SIZE];
     struct stat info = {0};
 
     (void)user, (void)version, (void)body, (void)body_size;
+    if (r == NULL) {
+        return MHD_NO;
+    }
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
         return answer_text(from, MHD_HTTP_METHOD_NOT_ALLOWED, "Method not allowed.\n", "Allow",
                            "GET, HEAD");
     }
-    if (*request == NULL || *body_size > 0) { /* an answer before the end ends the connection */
-        *request = &begun;
+    if (!r->begun || *body_size > 0) { /* an answer before the end ends the connection */
+        r->begun = true;
         *body_size = 0;
         return MHD_YES;
     }
@@ -281,9 +311,9 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const
     /* a directory with an index.html takes precedence over PATH.html */
     if (is_folder && snprintf(file, sizeof file, ".%s/index.html", path) < PATH_SIZE &&
         access(file, F_OK) == 0) {
-        return answer_folder(from, path);
+        return answer_folder(from, path, r->query);
     }
-    return answer_missing(from, path, is_folder);
+    return answer_missing(from, path, is_folder, r->query);
 }
 
 int main(void)
@@ -301,7 +331,8 @@ int main(void)
                                    .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     struct MHD_Daemon *server =
         MHD_start_daemon(MHD_USE_EPOLL, 0, NULL, NULL, on_request, NULL, MHD_OPTION_SOCK_ADDR, &at,
-                         MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
+                         MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL, MHD_OPTION_NOTIFY_COMPLETED,
+                         on_completed, NULL, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
                          MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
                          MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)SILENCE_S, MHD_OPTION_END);
     if (server == NULL) {

@@ -47,6 +47,8 @@ for page in /docs:"the first page" /docs/:"the first page" /docs/guide:"the guid
     [[ $(visit "http://example.org${page%:*}" -L) == 200 ]] || fail "no page at ${page%:*}"
     expect_text "$out" "${page#*:}"
 done
+expect_status 301 'http://example.org/docs/guide?a=b%26c'
+expect_text "$tmp/headers" $'location: guide/?a=b%26c\r'
 expect_status 308 'http://example.org/docs?a=b'
 expect_text "$tmp/headers" $'location: /docs/?a=b\r'
 
