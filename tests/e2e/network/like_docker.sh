@@ -1,6 +1,6 @@
 #!/bin/bash
 # One probe program runs in the same Compose project under Debian's Docker and under Flylight. The facts that differ
-# must be exactly those on the list below.
+# must be exactly those on the list below. FLYNODE_OUTBOUND=slirp tests that mode.
 # Labels: long
 . "$(dirname "$0")/../lib/isolated.sh"
 run_isolated "unpacked docker" docker-compose "$@"
@@ -50,6 +50,18 @@ layer of a one-shot service at its second run: kept | new
 # flyrpc lacks this.
 the command kill: 1 | 0
 END
+
+# slirp4netns has a device of its own and ends each connection on the host. It can ping only if the host allows that.
+export FLYNODE_OUTBOUND=${FLYNODE_OUTBOUND:-nat}
+if [ "$FLYNODE_OUTBOUND" = slirp ]; then
+    sed -i '/^interfaces on two networks/s/$/ tap0/' "$tmp/listed"
+    sort -o "$tmp/listed" "$tmp/listed" - <<'END'
+interfaces on one network: eth0 lo | eth0 lo tap0
+keepalive to a server that has forgotten the connection: ECONNRESET | silence
+ping to the LAN: answered | silence
+ping to the host: answered | silence
+END
+fi
 
 probe=$root/tests/e2e/lib/compose/probe
 disk_bytes=$(df -B1 --output=size "$tmp" | tail -n 1)
@@ -119,7 +131,6 @@ stop_and_edit() {
 }
 
 step "a host for each platform, and the LAN's servers on the laptop"
-export FLYNODE_OUTBOUND=nat
 use_lan_resolver 2
 stack_hosts_up 1
 docker_up
