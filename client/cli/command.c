@@ -153,11 +153,11 @@ int command_fail_as(const struct command *command, const struct failure *told, i
 
     hint_explain_old_limit(&hinted);
     add_hint(&command->settings, &hinted);
-    hint_fit(hinted.hint);
     redact(hinted.message, sizeof hinted.message);
     redact(hinted.hint, sizeof hinted.hint);
     advice_fit(hinted.message, sizeof hinted.message);
     advice_fit(hinted.hint, sizeof hinted.hint);
+    hint_fit(hinted.hint); /* last, because it would remove the options that became lines */
     const char *message =
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
 

@@ -6,7 +6,12 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
+#include "client/cli/advice.h"
+#include "client/cli/command.h"
 #include "client/cli/hint.h"
 #include "proto/base/bytes.h"
 
@@ -48,9 +53,32 @@ static void test_prefix(void **state)
     assert_string_equal(hint_skip_prefix("--dir"), "--dir");
 }
 
+/* The command that deploys a push has none of a deploy's options. */
+static void test_push(void **state)
+{
+    static const struct command command = {.name = "push"};
+    static const struct failure failure = {.status = FLY_INTERNAL,
+                                           .hint = "replace it with --health-cmd true; use --none"};
+    FILE *file = tmpfile();
+    const int saved = dup(STDERR_FILENO);
+    char text[512] = "";
+
+    (void)state;
+    assert_non_null(file);
+    hint_set_options(options, 0);
+    advice_set_entrance(ADVICE_PUSH);
+    assert_int_equal(dup2(fileno(file), STDERR_FILENO), STDERR_FILENO);
+    (void)command_fail(&command, &failure);
+    assert_int_equal(dup2(saved, STDERR_FILENO), STDERR_FILENO);
+    assert_true(pread(fileno(file), text, sizeof text - 1, 0) > 0);
+    assert_non_null(strstr(text, "with `health_cmd = \"true\"` at the top of flylight.toml\n"));
+    assert_int_equal(close(saved), 0);
+    assert_int_equal(fclose(file), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_clauses),
-                                       cmocka_unit_test(test_prefix)};
+                                       cmocka_unit_test(test_prefix), cmocka_unit_test(test_push)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
