@@ -5,6 +5,7 @@
 
 #include "client/apps/app_calls.h"
 #include "client/deploy/builder/first_test.h"
+#include "client/deploy/rollout/missing_server.h"
 #include "client/lib/output/app_state.h"
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
@@ -15,20 +16,35 @@ void deploy_failure_put_log(struct command *command, const char *vm)
     launch_wait_put_log(command, vm);
 }
 
-static bool may_be_worker(const struct deploy_target *t)
+static const char *timeout_hint(const struct deploy_target *t, const struct log_signs *signs)
 {
     const struct program *main_program = t->process_count > 0 ? t->processes[0].program : NULL;
+    const bool is_program = main_program != NULL && main_program->workload.service == NULL;
 
-    return main_program != NULL && main_program->workload.service == NULL &&
-           main_program->workload.port != 0;
+    if (signs->check_command_failed && main_program != NULL) {
+        return is_program ? "the health check command fails: if the app is slow, allow more time "
+                            "with --timeout; if the command is wrong, as an image's HEALTHCHECK "
+                            "may be, replace it with --health-cmd true"
+                          : "the health check command fails: if the service is slow, allow more "
+                            "time with --timeout; if the command is wrong, give the service "
+                            "`healthcheck: {test: 'true'}` in the Compose file";
+    }
+    return is_program && main_program->workload.port != 0
+               ? "check the port and the health check, or allow more time with --timeout; if the "
+                 "program listens on no port, deploy it with --worker"
+               : "check the port and the health check, or allow more time with --timeout";
 }
 
 int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *failed,
                           bool command_output_shown)
 {
     struct failure failure = {.status = FLY_INTERNAL, .connected = true};
+    struct log_signs signs = {0};
     const char *hint = "";
 
+    if (failed->vm[0] != '\0') {
+        log_signs_add_replica(&signs, t->command, failed->vm);
+    }
     switch ((int)failed->failure) {
     case FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT:
         failure.status = FLY_RESOURCE_EXHAUSTED;
@@ -41,13 +57,11 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
     case FLY__V1__APP_FAILURE__APP_FAILURE_HTTP:
         hint = t->first_answer != FIRST_ANSWER_UNTESTED
                    ? first_test_hint(failed->text)
-                   : "`flyrpc deploy --health tcp` skips this test";
+                   : "if the app needs files that it has written, run `flyrpc apps keep APP` and "
+                     "deploy again; `flyrpc deploy --health tcp` skips this test";
         break;
     case FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT:
-        hint = may_be_worker(t)
-                   ? "check the port and the health check, or allow more time with --timeout; if "
-                     "the program listens on no port, deploy it with --worker"
-                   : "check the port and the health check, or allow more time with --timeout";
+        hint = timeout_hint(t, &signs);
         break;
     default:
         break;
@@ -62,6 +76,7 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
         command_say(t->command, "the whole log: flyrpc logs %s --release %u", t->name,
                     failed->release);
     }
+    missing_server_explain(t, &signs);
     (void)snprintf(failure.message, sizeof failure.message, "%s", failed->text);
     (void)fly_copy_string(failure.hint, sizeof failure.hint, hint);
     return command_fail(t->command, &failure);

@@ -1,86 +1,63 @@
 #include "client/deploy/rollout/missing_server.h"
 
-#include <ctype.h>
-#include <string.h>
+#include <stdio.h>
 
-#include "client/apps/app_service.h"
 #include "client/cli/print.h"
-#include "client/lib/logs.h"
-#include "proto/base/check.h"
 
-enum { LAST_LINES = 100, LOG_MS = 2000, REPLICAS_MAX = 4 };
+enum { REPLICAS_MAX = 4 };
 
-static const struct server {
-    const char *port;
-    const char *name;
-    const char *kind; /* for `flyrpc add`; NULL: it offers none */
-    const char *variable;
-} servers[] = {{"5432", "PostgreSQL", "postgres", "DATABASE_URL"},
-               {"3306", "MySQL", "mariadb", "DATABASE_URL"},
-               {"6379", "Redis", "redis", "REDIS_URL"},
-               {"11211", "memcached", NULL, NULL},
-               {"27017", "MongoDB", NULL, NULL}};
+#define PROJECT_FILE "compose.flylight.yaml"
 
-static bool has_number(const char *text, const char *number)
+/* The services of a project start in any order, and bring their own databases. */
+static bool is_new_program(const struct deploy_target *t)
 {
-    for (const char *at = strstr(text, number); at != NULL; at = strstr(at + 1, number)) {
-        if ((at == text || !isalnum((unsigned char)at[-1])) &&
-            !isalnum((unsigned char)at[strlen(number)])) {
-            return true;
-        }
+    const struct program *program = t->process_count > 0 ? t->processes[0].program : NULL;
+
+    return t->live == NULL && program != NULL && program->workload.service == NULL;
+}
+
+/* With one network namespace, the app needs no other settings. The namespace is the server's, so
+ * that the server outlasts an app that crashes until it can connect. */
+static void offer_project(const struct deploy_target *t, const struct local_server *server)
+{
+    const unsigned port = t->processes[0].program->workload.port;
+
+    if (server->service == NULL) {
+        return;
     }
-    return false;
-}
-
-static void read_line(void *user, const char *line, size_t size)
-{
-    const struct server **found = user;
-    const bool is_refusal =
-        strstr(line, "ECONNREFUSED") != NULL || strcasestr(line, "connection refused") != NULL;
-    const bool is_local = strstr(line, "127.0.0.1") != NULL || strstr(line, "localhost") != NULL ||
-                          strstr(line, "::1") != NULL;
-
-    (void)size;
-    for (size_t i = 0; is_refusal && is_local && i < FLY_ARRAY_COUNT(servers); i++) {
-        *found = has_number(line, servers[i].port) ? &servers[i] : *found;
+    command_say(t->command,
+                "hint: to run %s on the app's localhost, save the lines below as " PROJECT_FILE
+                ", and deploy with --file " PROJECT_FILE
+                "; if the source has no Dockerfile, first run `flyrpc deploy --write-dockerfile`, "
+                "or write `image: NAME` in place of `build: .`",
+                server->name);
+    (void)fprintf(stderr,
+                  "name: %s\nservices:\n"
+                  "  web: {build: ., restart: always, network_mode: 'service:db'",
+                  t->name);
+    if (port != 0) {
+        (void)fprintf(stderr, ", environment: {PORT: %u}", port);
     }
-}
-
-static bool wants_more(void *user)
-{
-    (void)user;
-    return true;
-}
-
-static const struct server *search_log(struct command *command, const char *vm)
-{
-    const struct server *found = NULL;
-    struct logs logs = {.session = &command->session,
-                        .vm = vm,
-                        .last_lines = LAST_LINES,
-                        .timeout_ms = LOG_MS,
-                        .put = read_line,
-                        .more = wants_more,
-                        .user = (void *)&found};
-    struct failure failure = {0};
-
-    (void)logs_read(&logs, &failure);
-    failure_fini(&failure);
-    return found;
+    (void)fprintf(stderr, "}\n  db: {%s, restart: always", server->service);
+    if (port != 0) {
+        (void)fprintf(stderr, ",\n       ports: [%u]", port);
+    }
+    if (server->data != NULL) {
+        (void)fprintf(stderr, ", volumes: ['db:%s']}\nvolumes: {db: {}", server->data);
+    }
+    (void)fputs("}\n", stderr);
 }
 
 void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus *now)
 {
-    const struct server *server = NULL;
+    struct log_signs signs = {0};
 
-    /* The services of a project start in any order, and bring their own databases. */
-    if (t->live != NULL || app_service_is_project(now->app->current)) {
-        return;
+    for (size_t i = 0; is_new_program(t) && i < now->n_replicas && i < REPLICAS_MAX; i++) {
+        if (signs.missing == NULL && now->replicas[i]->vm != NULL) {
+            log_signs_add_replica(&signs, t->command, now->replicas[i]->vm->id);
+        }
     }
-    for (size_t i = 0; i < now->n_replicas && i < REPLICAS_MAX && server == NULL; i++) {
-        const Fly__V1__Vm *vm = now->replicas[i]->vm;
-        server = vm != NULL ? search_log(t->command, vm->id) : NULL;
-    }
+    const struct local_server *server = signs.missing;
     if (server == NULL) {
         return;
     }
@@ -89,12 +66,27 @@ void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus
                 "to %s on localhost:%s",
                 t->name, server->name, server->port);
     if (server->kind != NULL) {
-        command_say(t->command,
-                    "hint: `flyrpc add %s --to %s` creates a database, whose address the app must "
-                    "then read from %s",
-                    server->kind, t->name, server->variable);
-    } else {
-        command_say(t->command, "hint: deploy the app with its %s from a Compose file",
-                    server->name);
+        command_say(t->command, "hint: if the app reads %s, run `flyrpc add %s --to %s`",
+                    server->variable, server->kind, t->name);
     }
+    offer_project(t, server);
+}
+
+void missing_server_explain(const struct deploy_target *t, const struct log_signs *signs)
+{
+    const struct local_server *server = signs->missing;
+
+    if (server == NULL || !is_new_program(t)) {
+        return;
+    }
+    command_say(t->command, "the log says that %s cannot connect to %s on localhost:%s", t->name,
+                server->name, server->port);
+    if (server->kind != NULL) {
+        command_say(t->command,
+                    "hint: if the app reads %s, run `%s=$(flyrpc add %s --name %s-%s --print-url) "
+                    "flyrpc deploy --name %s --secret %s --link %s-%s`",
+                    server->variable, server->variable, server->kind, t->name, server->kind,
+                    t->name, server->variable, t->name, server->kind);
+    }
+    offer_project(t, server);
 }

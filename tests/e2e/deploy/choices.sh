@@ -93,6 +93,10 @@ write run '#!/bin/sh\r\nsleep 1000\r'
 chmod +x run
 expect_exit 1 flyrpc deploy
 expect_text "$err" "Windows line ends"
+write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:27017\nexit 1'
+expect_exit 1 flyrpc deploy
+expect_text "$err" "cannot connect to MongoDB on localhost:27017"
+expect_text "$err" "network_mode: 'service:db'"
 write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexec sleep 1000'
 expect_exit 0 flyrpc deploy
 expect_text "$err" "cannot connect to Redis on localhost:6379"

@@ -1,0 +1,69 @@
+#include "client/deploy/rollout/log_signs.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "client/lib/logs.h"
+#include "proto/base/check.h"
+
+enum { LAST_LINES = 100, LOG_MS = 2000 };
+
+static const struct local_server servers[] = {
+    {"5432", "PostgreSQL", "postgres", "DATABASE_URL", NULL, NULL},
+    {"3306", "MySQL", "mariadb", "DATABASE_URL", NULL, NULL},
+    {"6379", "Redis", "redis", "REDIS_URL",
+     "image: 'redis:8.2', command: redis-server --appendonly yes", "/data"},
+    {"11211", "memcached", NULL, NULL, "image: 'memcached:1'", NULL},
+    {"27017", "MongoDB", NULL, NULL, "image: 'mongo:7'", "/data/db"}};
+
+static bool has_number(const char *text, const char *number)
+{
+    for (const char *at = strstr(text, number); at != NULL; at = strstr(at + 1, number)) {
+        if ((at == text || !isalnum((unsigned char)at[-1])) &&
+            !isalnum((unsigned char)at[strlen(number)])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void log_signs_add_line(struct log_signs *signs, const char *line)
+{
+    const bool is_refusal =
+        strstr(line, "ECONNREFUSED") != NULL || strcasestr(line, "connection refused") != NULL;
+    const bool is_local = strstr(line, "127.0.0.1") != NULL || strstr(line, "localhost") != NULL ||
+                          strstr(line, "::1") != NULL;
+
+    for (size_t i = 0; is_refusal && is_local && i < FLY_ARRAY_COUNT(servers); i++) {
+        signs->missing = has_number(line, servers[i].port) ? &servers[i] : signs->missing;
+    }
+    /* node/runtime/keeper/health.c begins each such cause with these words. */
+    signs->check_command_failed |= strstr(line, "health check command ") != NULL;
+}
+
+static void take_line(void *user, const char *line, size_t size)
+{
+    (void)size;
+    log_signs_add_line(user, line);
+}
+
+static bool wants_more(void *user)
+{
+    (void)user;
+    return true;
+}
+
+void log_signs_add_replica(struct log_signs *signs, struct command *command, const char *vm)
+{
+    struct logs logs = {.session = &command->session,
+                        .vm = vm,
+                        .last_lines = LAST_LINES,
+                        .timeout_ms = LOG_MS,
+                        .put = take_line,
+                        .more = wants_more,
+                        .user = signs};
+    struct failure failure = {0};
+
+    (void)logs_read(&logs, &failure);
+    failure_fini(&failure);
+}

@@ -1,0 +1,25 @@
+/* log_signs - recognizes common causes of a failed start in a replica's log. */
+#ifndef FLY_CLIENT_DEPLOY_ROLLOUT_LOG_SIGNS_H
+#define FLY_CLIENT_DEPLOY_ROLLOUT_LOG_SIGNS_H
+
+#include "client/cli/command.h"
+
+struct local_server {
+    const char *port;
+    const char *name;
+    const char *kind; /* for `flyrpc add`; NULL: it offers none */
+    const char *variable;
+    const char *service; /* its keys in a Compose file; NULL: those depend on the app's login */
+    const char *data;    /* the directory in which that service keeps its data; NULL: none */
+};
+
+struct log_signs {
+    const struct local_server *missing; /* refused a connection on localhost; NULL: none did */
+    bool check_command_failed;
+};
+
+void log_signs_add_line(struct log_signs *signs, const char *line);
+/* Adds the last lines of a replica's log, if they can be read. */
+void log_signs_add_replica(struct log_signs *signs, struct command *command, const char *vm);
+
+#endif
