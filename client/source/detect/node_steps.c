@@ -160,19 +160,36 @@ static bool reads_own_files(const char *folder, const json_t *package)
     return own;
 }
 
-/* As in "start": "tsx server.ts". */
-static bool starts_with_dev_package(const struct app *app, const json_t *package)
+static bool uses_dev_package(const char *command, const json_t *package)
 {
     const char *name = NULL;
     const json_t *version = NULL;
 
     json_object_foreach(json_object_get(package, "devDependencies"), name, version)
     {
-        if (strstr(app->start, name) != NULL || strstr(app->release, name) != NULL) {
+        if (strstr(command, name) != NULL ||
+            (strcmp(name, "typescript") == 0 && detect_has_word(command, "tsc"))) {
             return true;
         }
     }
     return false;
+}
+
+/* As in "start": "tsx server.ts", or in "start": "npm run serve" with such a script. */
+static bool starts_with_dev_package(const struct app *app, const json_t *package)
+{
+    const char *name = NULL;
+    const json_t *script = NULL;
+
+    json_object_foreach(json_object_get(package, "scripts"), name, script)
+    {
+        if (json_is_string(script) && detect_has_word(app->start, "npm pnpm yarn") &&
+            detect_has_word(app->start, name) &&
+            uses_dev_package(json_string_value(script), package)) {
+            return true;
+        }
+    }
+    return uses_dev_package(app->start, package) || uses_dev_package(app->release, package);
 }
 
 const char *node_build_script(const struct app *app, const json_t *package)

@@ -8,7 +8,10 @@
 
 #include "client/source/detect/choices.h"
 #include "client/source/detect/detect.h"
+#include "client/source/detect/sources.h"
 #include "proto/base/check.h"
+
+enum { COMMAND_SIZE = 128 };
 
 static bool has_page(const char *directory)
 {
@@ -29,6 +32,11 @@ static bool has_project(const char *directory)
 static bool is_page(const char *path)
 {
     return fnmatch("*.html", path, 0) == 0;
+}
+
+static bool is_php(const char *path)
+{
+    return fnmatch("*.php", path, 0) == 0;
 }
 
 /* Counts the entries whose paths pass the test, and writes the first one's name. */
@@ -72,11 +80,50 @@ const char *detect_find_other_dockerfile(const char *folder)
     return NULL;
 }
 
+static bool is_runnable_package(const char *path)
+{
+    return app_has(path, "__main__.py") && fnmatch("*/test?(s)", path, FNM_EXTMATCH) != 0;
+}
+
+static void find_server_script(void *user, const char *path, const char *text)
+{
+    char *command = user;
+    const bool is_python = fnmatch("*.py", path, 0) == 0;
+
+    if (text == NULL || command[0] != '\0' || strchr(path, '/') != NULL) {
+        return;
+    }
+    if (is_python ? sources_contain(text, "app.run(|serve_forever(|uvicorn.run(|run_app(") &&
+                        !python_starts_debugger(text)
+                  : strstr(text, ".listen(") != NULL) {
+        (void)snprintf(command, COMMAND_SIZE, "%s %.60s", is_python ? "python3" : "node", path);
+    }
+}
+
+/* Such a program may be a tool, or may serve its working directory, so only the user starts it. */
+static bool find_likely_command(const char *folder, char out[static COMMAND_SIZE])
+{
+    char name[NAME_MAX + 1];
+    char src[PATH_MAX];
+
+    out[0] = '\0';
+    (void)snprintf(src, sizeof src, "%s/src", folder);
+    if (find_entries(folder, is_runnable_package, name) > 0) {
+        (void)snprintf(out, COMMAND_SIZE, "python3 -m %.60s", name);
+    } else if (app_has(folder, "src") && find_entries(src, is_runnable_package, name) > 0) {
+        (void)snprintf(out, COMMAND_SIZE, "PYTHONPATH=src:$PYTHONPATH python3 -m %.60s", name);
+    } else {
+        sources_walk(folder, ".py .js .mjs .cjs", find_server_script, out);
+    }
+    return out[0] != '\0';
+}
+
 enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *error)
 {
     static const char *const others[] = {"captain-definition", "config/deploy.yml"};
     char marker[APP_WORD_SIZE];
     char name[NAME_MAX + 1];
+    char command[COMMAND_SIZE];
     char advice[2 * NAME_MAX] = "";
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
@@ -93,12 +140,27 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
                              "cannot detect a start command: to build %s, rename it to Dockerfile",
                              other);
     }
-    if (find_entries(folder, has_project, name) > 0) {
+    if (find_likely_command(folder, command)) {
+        return fly_error_set(error, FLY_NOT_FOUND,
+                             "cannot detect a start command: give the command after --, or add a "
+                             "Procfile with the line `web: %s`, and the options that the program "
+                             "needs to limit access",
+                             command);
+    }
+    if (app_has(folder, "docker/Dockerfile")) { /* its context is usually the whole repository */
+        (void)snprintf(advice, sizeof advice,
+                       "; to build the image, add `build.dockerfile = \"docker/Dockerfile\"` at "
+                       "the top of flylight.toml");
+    } else if (find_entries(folder, has_project, name) > 0) {
         (void)snprintf(advice, sizeof advice,
                        "; if the app is in a subdirectory, use --subdirectory %.60s", name);
     } else if (detect_find_page_directory(folder, name)) {
         (void)snprintf(advice, sizeof advice,
                        "; to serve the pages in a subdirectory, use --document-root %.60s", name);
+    } else if (find_entries(folder, is_php, name) > 0) {
+        (void)snprintf(advice, sizeof advice,
+                       "; for PHP, name the first page in .htaccess, as in: DirectoryIndex %.60s",
+                       name);
     } else if (!app_find_marker(folder, marker) && find_entries(folder, is_page, name) > 0) {
         (void)snprintf(advice, sizeof advice, "; for a static site, rename %.60s to index.html",
                        name);

@@ -79,6 +79,9 @@ static void check(const struct row *rows, size_t count)
 static void test_tools(void **state)
 {
     static const struct row rows[] = {
+        {{{"package.json", "{\"scripts\": {\"start\": \"npm run up\", \"up\": \"tsc && node a\"}, "
+                           "\"devDependencies\": {\"typescript\": \"5\"}}"}},
+         "npm install --include=dev"},
         {{{"package.json", DEPENDS("\"a\": \"1\"")}, {"package-lock.json", ""}},
          "run npm ci --omit=dev"},
         {{{"package.json", DEPENDS("\"a\": \"1\"")}, {"pnpm-lock.yaml", "lockfileVersion: '6.0'"}},
@@ -203,6 +206,14 @@ static void test_start(void **state)
          "[apache2-foreground]"},
         {{{".htaccess", "# DirectoryIndex a.php"}, {"a.php", ""}}, "refused: cannot"},
         {{{".htaccess", "DirectoryIndex index.php"}, {"index.html", ""}}, "site []"},
+        {{{"wiki/__main__.py", ""}, {"contrib/index.html", ""}}, "`web: python3 -m wiki`"},
+        {{{"src/wiki/__main__.py", ""}}, "src:$PYTHONPATH python3 -m wiki`"},
+        {{{"tests/__main__.py", ""}}, "web: ./server"},
+        {{{"a.py", ""}, {"run.py", "app.run()"}}, "`web: python3 run.py`"},
+        {{{"run.py", "app.run(debug=True)"}}, "web: ./server"},
+        {{{"board.mjs", "server.listen(80)"}}, "`web: node board.mjs`"},
+        {{{"docker/Dockerfile", ""}}, "build.dockerfile = \"docker/Dockerfile\""},
+        {{{"files.php", ""}}, "as in: DirectoryIndex files.php"},
         {{{"Staticfile", ""}, {"config.PHP", ""}}, "refused: config.PHP is server code"},
         {{{"requirements.txt", "Flask"}, {"shop.py", ""}, {"index.html", ""}}, "refused: cannot"},
     };
