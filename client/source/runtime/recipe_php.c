@@ -1,4 +1,5 @@
 /* recipe_php - PHP with Apache, Composer, and the extensions that the app's packages require. */
+#include <ctype.h>
 #include <string.h>
 
 #include "client/source/detect/detect.h"
@@ -28,6 +29,10 @@ static const struct {
                   {"xsl", " libxslt1-dev", "XSLTProcessor("},
                   {"zip", " libzip-dev", "ZipArchive"}};
 
+#define UPLOAD_BYTES 104857600
+#define SEARCHED_BYTES 1000000
+#define QUOTE(text) #text
+#define DECIMAL(number) QUOTE(number)
 #define SEEDS "/usr/local/share/volumes"
 #define ENTRYPOINT "/usr/local/bin/fill-volumes"
 #define PECL_REDIS(version)                                                                        \
@@ -139,6 +144,15 @@ static bool serves_own_files(const struct app *app)
             !detect_has_word(name, "public public_html web webroot www htdocs"));
 }
 
+/* Apps without a database keep their accounts in files, and not all of them protect those. No name
+ * tells such a file from one that browsers need, so Apache looks for a password hash in it. */
+#define IS_SMALL_FILE                                                                              \
+    "-s %{REQUEST_FILENAME} && filesize(%{REQUEST_FILENAME}) -le " DECIMAL(SEARCHED_BYTES)
+static const char if_has_password_hash[] =
+    "<If \"%{REQUEST_FILENAME} =~ /[.](csv|dat|json|txt|xml)$/i && " IS_SMALL_FILE
+    " && file(%{REQUEST_FILENAME}) =~ /[$]2[aby][$][0-9]{2}[$][^ ]{53}|[$]argon2id?[$]v=|"
+    "passw(or)?d(_?hash)?[^a-z0-9]{1,8}(CDATA.)?[0-9a-f]{32}/i\">";
+
 /* Where the app's own directory is the document root, Apache must not serve data or settings. */
 static void put_site(const struct recipe *r, FILE *out)
 {
@@ -168,16 +182,41 @@ static void put_site(const struct recipe *r, FILE *out)
         "AllowOverride All",
         "Require all granted",
         exposed ? NULL : "FallbackResource /index.php",
-        "</Directory>"};
+        "</Directory>",
+        if_has_password_hash,
+        "Require all denied",
+        "</If>"};
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "/etc/apache2/sites-available/000-default.conf");
+}
+
+static void find_short_tag(void *user, const char *path, const char *text)
+{
+    bool *found = user;
+
+    (void)path;
+    *found |= text != NULL && strncmp(text, "<?", 2) == 0 && isspace((unsigned char)text[2]);
+}
+
+/* With php.ini-production alone, an upload ends at 2 MB, and visitors get the source of a script
+ * that begins with "<?". */
+static void put_settings(const struct recipe *r, FILE *out)
+{
+    bool has_short_tag = false;
+
+    sources_walk(r->folder, ".php", find_short_tag, &has_short_tag);
+    const char *const lines[] = {
+        "variables_order=EGPCS", ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),
+        ("post_max_size=" DECIMAL(UPLOAD_BYTES)), has_short_tag ? "short_open_tag=On" : NULL};
+    put_lines(out, lines, FLY_ARRAY_COUNT(lines), "\"$PHP_INI_DIR/conf.d/environment.ini\"");
 }
 
 static void php_base(const struct recipe *r, FILE *out)
 {
     put_extensions(r, out);
     recipe_run(out, "cp \"$PHP_INI_DIR/php.ini-production\" \"$PHP_INI_DIR/php.ini\" && "
-                    "echo variables_order=EGPCS >\"$PHP_INI_DIR/conf.d/environment.ini\" && "
-                    "a2enmod headers rewrite && echo 'Listen ${PORT}' >/etc/apache2/ports.conf");
+                    "a2enmod expires headers rewrite && "
+                    "echo 'Listen ${PORT}' >/etc/apache2/ports.conf");
+    put_settings(r, out);
     put_site(r, out);
     if (app_has(r->folder, "symfony.lock")) {
         (void)fputs("ENV APP_ENV=prod\n", out);

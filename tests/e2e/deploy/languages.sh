@@ -102,9 +102,13 @@ echo 'PHP says ', file_get_contents('uploads/note');
 PHP
     echo secret | file shop/.hidden
     echo secret | file shop/data.sqlite
+    echo "<password><![CDATA[$(printf %040d 7)]]></password>" | file shop/users.xml
+    echo '{"password": "Passwort"}' | file shop/words.json
     deploys "$apps/shop" --env WORD=hello --volume uploads:/app/uploads:20MB
     says shop "PHP says hello"
     hides shop .hidden data.sqlite composer.json vendor/autoload.php
+    expect_equal "$(ask shop.localhost users.xml)" 403
+    says shop Passwort words.json
 
     step "a framework's public directory answers all paths"
     echo '<?php echo "routed ", $_SERVER["REQUEST_URI"];' | file shop/public/index.php
