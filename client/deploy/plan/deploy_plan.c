@@ -13,6 +13,7 @@
 #include "client/deploy/plan/app_image.h"
 #include "client/deploy/plan/cron.h"
 #include "client/lib/scratch.h"
+#include "client/source/detect/setup_notes.h"
 #include "client/source/files/placeholders.h"
 #include "client/worker/foreign_source.h"
 #include "proto/base/check.h"
@@ -306,6 +307,9 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     }
     if (plan->source.kind != DEPLOY_IMAGE) {
         app_note_other_files(app, plan->source.path);
+    }
+    if (first) {
+        setup_notes_add(app, plan->source.path);
     }
     if (first && (app->kind == APP_PROGRAM || app->kind == APP_BUILD)) {
         python_note_django_hosts(app, plan->source.path);

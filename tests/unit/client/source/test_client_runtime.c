@@ -11,6 +11,7 @@
 
 #include "client/deploy/builder/hosts.h"
 #include "client/lib/scratch.h"
+#include "client/source/detect/setup_notes.h"
 #include "client/source/files/context.h"
 #include "client/source/runtime/recipe.h"
 #include "proto/base/check.h"
@@ -279,6 +280,9 @@ static void test_dockerfiles(void **state)
         {{COMPOSER, {".gitignore", "vendor/bin/*\n"}}, "Composer does not run"},
         {{COMPOSER, {".gitignore", "a\r\n/vendor/\r\n"}}, "composer install"},
         {{COMPOSER}, "composer install"},
+        {{{"index.php", ""}}, "{32}/i\">' \\\n    'Require all denied'"},
+        {{{"index.php", ""}, {"lib/a.php", "<?\n$key = 1;"}}, "short_open_tag=On"},
+        {{{"index.php", "<?php "}, {"feed.php", "<?xml "}}, "'post_max_size=104857600' \\\n    >"},
         {{{"index.php", "if ($name{0} == '.')"}}, "index.php: PHP 8 has removed offsets"},
         {{{"index.php", "/*\n * if ($name{0} == '.')\n */"}}, "[]"},
         {{{"index.php", "echo \"$a{$b} ${c}\"; '/^a{2}$/'; $"}}, "[]"},
@@ -332,6 +336,46 @@ static void test_dockerfiles(void **state)
     }
 }
 
+static void test_setup_notes(void **state)
+{
+    static const struct row rows[] = {
+        {{{"index.php", ""}, {"README.md", "RewriteRule ^ a"}}, "copy each directory's Apache"},
+        {{{"index.php", ""}, {"nginx.conf", "deny all;"}}, "nginx.conf has web server rules"},
+        {{{"index.php", ""}, {"README.md", "RewriteRule ^ a"}, {".htaccess", ""}}, "[]"},
+        {{{"index.php", ""}, {"README.md", "RewriteRule ^ a"}, {"Dockerfile", ""}}, "[]"},
+        {{{"public/index.php", ""}, {"README.md", "try_files $uri"}}, "[]"},
+        {{{"index.php", ""}, {"htaccess.txt", ""}}, "Apache does not read htaccess.txt"},
+        {{{"public/index.php", ""}, {"public/.htaccess.dist", ""}}, "read public/.htaccess.dist"},
+        {{{"index.html", ""}, {".htaccess", ""}}, ".htaccess is ignored"},
+        {{{"index.php", ""}, {".htaccess", ""}, {"Procfile", "web: php -S 0:80"}},
+         ".htaccess is ignored"},
+        {{{"index.php", ""}, {"config-sample.php", ""}}, "if the app needs config.php,"},
+        {{{"index.php", ""}, {"config-sample.php", ""}, {"install.php", ""}}, "--health tcp\"]"},
+        {{{"public/index.php", ""}, {"public/setup.php", ""}}, "open /setup.php as soon"},
+        {{{"Procfile", "web: ./wiki -c=config.yaml"}}, "config.yaml: the start command names"},
+        {{{"Procfile", "web: ./wiki -c ./config.yaml"}, {"config.yaml", ""}}, "[]"},
+        {{PYTHON, {"config/settings.yml.dist", ""}}, "if the app needs config/settings.yml,"},
+        {{PYTHON, {"config.example.py", ""}, {"config.py", ""}}, "[]"},
+        {{PYTHON, {"phpunit.xml.dist", ""}, {"config_distances.py", ""}}, "[]"},
+    };
+    static struct app app;
+    char folder[SCRATCH_PATH_SIZE];
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        app_init(&app);
+        find(&rows[i], &app, folder);
+        setup_notes_add(&app, folder);
+        char *notes = json_dumps(app.notes, 0);
+        if (strstr(notes, rows[i].expected) == NULL) {
+            fail_msg("row %zu: expected '%s' in: %s", i, rows[i].expected, notes);
+        }
+        free(notes);
+        app_fini(&app);
+        scratch_remove(folder);
+    }
+}
+
 static void test_django_hosts(void **state)
 {
     static const struct {
@@ -371,7 +415,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_ranges),       cmocka_unit_test(test_tags),
         cmocka_unit_test(test_hosts),        cmocka_unit_test(test_dockerfiles),
-        cmocka_unit_test(test_django_hosts),
+        cmocka_unit_test(test_django_hosts), cmocka_unit_test(test_setup_notes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,183 @@
+#include "client/source/detect/setup_notes.h"
+
+#include <dirent.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/source/detect/detect.h"
+#include "client/source/detect/sources.h"
+#include "proto/base/check.h"
+
+#define SETTINGS "@(config|configuration|conf|settings)*.@(php|js|json|py|y?(a)ml|toml|ini)"
+#define RULE_SAMPLES "?([._]|@(sample|example|dist).)ht?(.)access?([._-]@(txt|dist|sample|example))"
+#define INSTRUCTIONS "@(@(readme|install)?(.md|.markdown|.txt|.rst)|*@(nginx|apache|vhost)*.conf*)"
+#define APACHE_RULES "RewriteRule |FallbackResource |Require all denied|eny from all"
+#define NGINX_RULES "try_files |deny all;"
+
+struct search {
+    struct app *app;
+    const char *folder;
+    bool lacks_rules; /* Apache finds no .htaccess, and no note has said so yet */
+};
+
+typedef void file_visit(struct search *s, const char *path, const char *name);
+
+static bool matches(const char *pattern, const char *name)
+{
+    return fnmatch(pattern, name, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+}
+
+static void visit_files(struct search *s, const char *directory, file_visit *visit)
+{
+    struct dirent **entries = NULL;
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/%s", s->folder, directory);
+    const int count = scandir(path, &entries, NULL, alphasort);
+    for (int i = 0; i < count; i++) {
+        (void)snprintf(path, sizeof path, "%s%s%s", directory, directory[0] != '\0' ? "/" : "",
+                       entries[i]->d_name);
+        if (app_has(s->folder, path)) {
+            visit(s, path, entries[i]->d_name);
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+}
+
+/* "config.sample.php" and "config.php.dist" are samples of "config.php". */
+static void note_settings_sample(struct search *s, const char *path, const char *name)
+{
+    static const char *const marks[] = {"example", "sample", "dist", "template"};
+    const size_t directory = strlen(path) - strlen(name);
+    char real[PATH_MAX];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(marks); i++) {
+        const char *mark = strstr(name + 1, marks[i]);
+        if (mark == NULL || strchr("._-", mark[-1]) == NULL ||
+            strcspn(mark, ".") != strlen(marks[i])) {
+            continue;
+        }
+        (void)snprintf(real, sizeof real, "%.*s%s", (int)directory + (int)(mark - 1 - name), path,
+                       mark + strlen(marks[i]));
+        if (matches(SETTINGS, real + directory) && !app_has(s->folder, real)) {
+            app_note(&(struct app_file){.app = s->app, .name = path}, 0,
+                     "if the app needs %.80s, copy this sample to that name, and replace its "
+                     "passwords; git may need `git add -f` for the copy",
+                     real);
+        }
+    }
+}
+
+static void note_rule_sample(struct search *s, const char *path, const char *name)
+{
+    if (s->lacks_rules && matches(RULE_SAMPLES, name)) {
+        app_note(&(struct app_file){.app = s->app, .name = "warning"}, 0,
+                 "Apache does not read %.100s: to apply its rules, rename it to .htaccess", path);
+        s->lacks_rules = false;
+    }
+}
+
+static void note_instructions(struct search *s, const char *path, const char *name)
+{
+    const struct app_file warning = {.app = s->app, .name = "warning"};
+    struct fly_error ignored = {0};
+
+    if (!s->lacks_rules || !matches(INSTRUCTIONS, name)) {
+        return;
+    }
+    char *text = malloc(APP_FILE_MAX);
+    FLY_CHECK(text != NULL);
+    if (app_read(s->folder, path, text, &ignored) == FLY_OK &&
+        sources_contain(text, APACHE_RULES "|" NGINX_RULES)) {
+        app_note(&warning, 0,
+                 "%.60s has web server rules that do not apply, so links may fail and private "
+                 "files may be public: %s",
+                 path,
+                 sources_contain(text, APACHE_RULES)
+                     ? "copy each directory's Apache rules into a .htaccess there, without "
+                       "<Directory> and AllowOverride"
+                     : "write them for Apache, in .htaccess");
+        s->lacks_rules = false;
+    }
+    free(text);
+}
+
+static void note_rules(struct search *s)
+{
+    const struct app *app = s->app;
+    const char *root = app->kind == APP_SITE ? app->site : app->document_root;
+    char rules[2 * APP_WORD_SIZE];
+
+    (void)snprintf(rules, sizeof rules, "%s%s.htaccess", root, root[0] != '\0' ? "/" : "");
+    if (app_runs(app, "apache2-foreground")) {
+        s->lacks_rules = !app_has(s->folder, rules);
+        visit_files(s, root, note_rule_sample);
+        if (root[0] == '\0' || app->states_root) { /* public/ has a front controller already */
+            visit_files(s, "", note_instructions);
+        }
+    } else if ((app->kind == APP_SITE || app->language == APP_PHP) && app_has(s->folder, rules)) {
+        app_note(&(struct app_file){.app = s->app, .name = "warning"}, 0,
+                 "%.100s is ignored, so it protects no file: only Apache reads it%s", rules,
+                 app->kind == APP_SITE ? "" : ", which serves a PHP app without a start command");
+    }
+}
+
+/* As in "./wiki --config=config.yaml". */
+static void note_missing_settings(const struct search *s)
+{
+    static const char separators[] = " \t=\"';&";
+    char word[APP_WORD_SIZE];
+
+    for (const char *at = s->app->start; *at != '\0'; at += strspn(at, separators)) {
+        const size_t size = strcspn(at, separators);
+        (void)snprintf(word, sizeof word, "%.*s", (int)size, at);
+        if (matches("?(./)" SETTINGS, word) && !app_has(s->folder, word)) {
+            app_note(&(struct app_file){.app = s->app, .name = word}, 0,
+                     "the start command names this file, but the source lacks it: unless the app "
+                     "creates the file, write it as the app's instructions say");
+        }
+        at += size;
+    }
+}
+
+static bool note_installer(const struct search *s)
+{
+    static const char *const pages[] = {"install.php", "setup.php", "install/index.php",
+                                        "setup/index.php"};
+    const char *root = s->app->document_root;
+    char path[2 * APP_WORD_SIZE];
+
+    for (size_t i = 0; s->app->language == APP_PHP && i < FLY_ARRAY_COUNT(pages); i++) {
+        (void)snprintf(path, sizeof path, "%s%s%s", root, root[0] != '\0' ? "/" : "", pages[i]);
+        if (app_has(s->folder, path)) {
+            app_note(&(struct app_file){.app = s->app, .name = path}, 0,
+                     "open /%s as soon as the app is live, because any visitor can run an "
+                     "installer; if the app answers with errors until then, use --health tcp",
+                     pages[i]);
+            return true;
+        }
+    }
+    return false;
+}
+
+void setup_notes_add(struct app *app, const char *folder)
+{
+    static const char *const directories[] = {"",    "app",      "conf", "config", "data",
+                                              "inc", "includes", "src",  "server"};
+    struct search s = {.app = app, .folder = folder};
+
+    if (app->kind == APP_IMAGE || app_has_dockerfile(app)) {
+        return;
+    }
+    note_rules(&s);
+    note_missing_settings(&s);
+    if (note_installer(&s)) { /* it writes the settings, and may refuse to run beside a copy */
+        return;
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(directories); i++) {
+        visit_files(&s, directories[i], note_settings_sample);
+    }
+}
