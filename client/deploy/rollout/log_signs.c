@@ -9,12 +9,13 @@
 enum { LAST_LINES = 100, LOG_MS = 2000 };
 
 static const struct local_server servers[] = {
-    {"5432", "PostgreSQL", "postgres", "DATABASE_URL", NULL, NULL},
-    {"3306", "MySQL", "mariadb", "DATABASE_URL", NULL, NULL},
+    {"5432", "PostgreSQL", "postgres", "DATABASE_URL", NULL, NULL, NULL},
+    {"3306", "MySQL", "mariadb", "DATABASE_URL", NULL, NULL, NULL},
     {"6379", "Redis", "redis", "REDIS_URL",
-     "image: 'redis:8.2', command: redis-server --appendonly yes", "/data"},
-    {"11211", "memcached", NULL, NULL, "image: 'memcached:1'", NULL},
-    {"27017", "MongoDB", NULL, NULL, "image: 'mongo:7'", "/data/db"}};
+     "image: 'redis:8.2', command: redis-server --appendonly yes", "/data", NULL},
+    {"11211", "memcached", NULL, NULL, "image: 'memcached:1'", NULL, NULL},
+    {"27017", "MongoDB", NULL, NULL, "image: 'mongo:7'", "/data/db",
+     "mongo:7 rejects the queries of old drivers, such as Mongoose 4: use mongo:4 for those"}};
 
 static bool has_number(const char *text, const char *number)
 {

@@ -11,6 +11,7 @@ struct local_server {
     const char *variable;
     const char *service; /* its keys in a Compose file; NULL: those depend on the app's login */
     const char *data;    /* the directory in which that service keeps its data; NULL: none */
+    const char *caveat;  /* about its image; NULL: none */
 };
 
 struct log_signs {

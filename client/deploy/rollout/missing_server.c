@@ -46,6 +46,9 @@ static void offer_project(const struct deploy_target *t, const struct local_serv
         (void)fprintf(stderr, ", volumes: ['db:%s']}\nvolumes: {db: {}", server->data);
     }
     (void)fputs("}\n", stderr);
+    if (server->caveat != NULL) {
+        command_say(t->command, "warning: %s", server->caveat);
+    }
 }
 
 void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus *now)
