@@ -9,83 +9,19 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/peer.h"
-#include "node/net/private/carrier_process.h"
-#include "node/net/private/old_host.h"
+#include "node/net/private/carrier_parts.h"
 #include "node/runtime/keeper/base/packet.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/model/software.h"
-#include "proto/model/vmid.h"
 
 enum {
     RETRY_MS = 50,
     RETRY_MAX_MS = 500,
     ARRIVAL_MS = 10000, /* for how long after an offer the carrier gets sockets */
-    FAULT_MS = 15000,   /* without a connection to a live host, before `doctor` says so */
     RELAY_BUFFER_SIZE = 1 << 20,
 };
-
-enum told { TOLD_NOTHING, TOLD_LOST, TOLD_BACK };
-
-struct peer_host {
-    struct peer_host *next;
-    uint32_t slice;
-    bool has_replicas;
-    bool serves;
-    int64_t away_ms; /* since when; 0: it is there */
-    bool lost;
-    enum told told;
-
-    bool has_node; /* the carrier has a key or a connection of `node` */
-    struct node_id node;
-    enum carrier_link link;
-    int error;           /* as logged last */
-    int64_t unlinked_ms; /* since when this node has tried to connect; 0: it is not trying */
-    int64_t retry_ms;
-    int64_t pause_ms;
-    struct links_stream offer;
-    struct carrier_order dial; /* follows when the other node accepts the offer */
-    struct old_host *old;      /* NULL: none */
-};
-
-struct carrier {
-    struct carrier_config config;
-    struct carrier_process *process; /* NULL: stopped, or the node has no peers */
-    struct peer_host *hosts;
-    bool routes_sent;
-    bool complete;
-    int64_t arrivals_until_ms;
-    int64_t due_ms;
-};
-
-static struct peer_host *find(const struct carrier *c, uint32_t slice)
-{
-    struct peer_host *host = c->hosts;
-
-    while (host != NULL && host->slice != slice) {
-        host = host->next;
-    }
-    return host;
-}
-
-static struct peer_host *find_or_add(struct carrier *c, uint32_t slice)
-{
-    struct peer_host *host = find(c, slice);
-
-    if (host == NULL) {
-        host = malloc(sizeof *host);
-        FLY_CHECK(host != NULL);
-        *host = (struct peer_host){.next = c->hosts, .slice = slice};
-        c->hosts = host;
-    }
-    return host;
-}
-
-static const struct gossip_member *member_of(const struct carrier *c, uint32_t slice)
-{
-    return directory_host(c->config.node->directory, slice);
-}
 
 static bool lives(const struct gossip_member *member)
 {
@@ -130,7 +66,7 @@ static void on_reported(void *user, const struct carrier_report *report)
 {
     for (uint32_t i = 0; i < report->count && i < CARRIER_HOSTS_MAX; i++) {
         const struct carrier_host_report *now = &report->hosts[i];
-        struct peer_host *host = find_or_add(user, now->slice);
+        struct peer_host *host = carrier_host(user, now->slice);
         char slice[16];
         (void)snprintf(slice, sizeof slice, "%06x", host->slice);
         if (now->link == CARRIER_LINKED && host->link != CARRIER_LINKED) {
@@ -165,7 +101,7 @@ static bool can_reconnect(struct carrier *c, int64_t now_ms)
     bool can = c->complete;
 
     for (const struct peer_host *host = c->hosts; host != NULL; host = host->next) {
-        const struct gossip_member *member = member_of(c, host->slice);
+        const struct gossip_member *member = carrier_member(c, host->slice);
         if (host->link == CARRIER_LINKED) {
             links_want(links, &host->node, now_ms);
             can =
@@ -270,12 +206,12 @@ static void expect(struct carrier *c, struct peer_host *host, struct rpc_call *c
 void carrier_serve(struct carrier *c, struct rpc_call *call, struct fly_bytes key)
 {
     const struct credential *caller = &((const struct peer *)rpc_call_peer(call))->node;
-    const struct gossip_member *member = member_of(c, caller->slice_tag);
+    const struct gossip_member *member = carrier_member(c, caller->slice_tag);
 
     if (c->process != NULL && caller->slice_tag != 0 && caller->slice_tag != c->config.node->tag &&
         lives(member) && node_id_equal(&member->credential.id, &caller->id) &&
         prepare(c, fly_clock_boot_ms())) {
-        struct peer_host *host = find_or_add(c, caller->slice_tag);
+        struct peer_host *host = carrier_host(c, caller->slice_tag);
         const bool is_old = member->meta.software < SOFTWARE_CARRIER;
         if (is_old && key.size == 0 && open_old(c, host)) {
             host->retry_ms = host->pause_ms = 0; /* it can be asked too */
@@ -363,7 +299,7 @@ static void judge_absence(struct carrier *c, struct peer_host *host, bool presen
 /* Returns whether the host's reachability has changed. */
 static bool watch(struct carrier *c, struct peer_host *host, int64_t now_ms)
 {
-    const struct gossip_member *member = member_of(c, host->slice);
+    const struct gossip_member *member = carrier_member(c, host->slice);
     const bool served = host->serves;
     const bool was_lost = host->lost;
 
@@ -415,49 +351,6 @@ int64_t carrier_deadline(const struct carrier *c)
         c->process != NULL ? carrier_process_deadline(c->process) : INT64_MAX;
 
     return process_ms < c->due_ms ? process_ms : c->due_ms;
-}
-
-void carrier_learn(struct carrier *c)
-{
-    const struct owners *owners = c->config.owners;
-
-    c->routes_sent = false;
-    for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
-        host->has_replicas = false;
-    }
-    for (size_t i = 0; i < owners->count && c->process != NULL; i++) {
-        const uint32_t slice = vmid_tag(owners->list[i].vm.id);
-        if (slice != c->config.node->tag) {
-            find_or_add(c, slice)->has_replicas = true;
-        }
-    }
-}
-
-bool carrier_is_lost(const struct carrier *c, uint32_t tag)
-{
-    const struct peer_host *host = find(c, tag);
-
-    return host == NULL || host->lost;
-}
-
-bool carrier_is_linked(const struct carrier *c, uint32_t tag)
-{
-    const struct peer_host *host = find(c, tag);
-
-    return host != NULL && host->link == CARRIER_LINKED;
-}
-
-void carrier_describe_fault(const struct carrier *c, int64_t now_ms, char *out, size_t size)
-{
-    out[0] = '\0';
-    for (const struct peer_host *host = c->hosts; host != NULL; host = host->next) {
-        const struct gossip_member *member = member_of(c, host->slice);
-        if (member != NULL && host->unlinked_ms != 0 && now_ms - host->unlinked_ms >= FAULT_MS) {
-            (void)snprintf(out, size, "%s: %s", member->credential.name,
-                           host->error != 0 ? strerror(host->error) : "no connection");
-            return;
-        }
-    }
 }
 
 /* --- its life --- */

@@ -364,8 +364,6 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
     }
 }
 
-/* --- its beginning and its end --- */
-
 static bool open_signals(struct keeper *k)
 {
     const int fd = loop_open_signals((const int[]){SIGCHLD, SIGTERM, SIGINT, SIGURG, 0});
