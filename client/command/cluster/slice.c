@@ -53,7 +53,7 @@ static void put_notes(const Fly__V1__SliceInfo *slice)
         (void)snprintf(note, sizeof note, "%s: %s", slice->state, slice->reason);
         command_put_note(slice->slice, note);
     }
-    if (slice->stale_ms > COMMAND_STALE_MS) {
+    if (slice->stale_ms > COMMAND_STALE_MS && strcmp(slice->state, "forgotten") != 0) {
         command_age_text(slice->stale_ms, age);
         (void)snprintf(note, sizeof note, "no update for %s: free capacity may be stale", age);
         command_put_note(slice->slice, note);
