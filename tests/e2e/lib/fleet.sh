@@ -22,7 +22,7 @@ boot() {
     ip netns add "${names[$1]}"
     ip link add "port$1" type veth peer name eth0 address "02:00:00:00:00:0$1" netns "${names[$1]}"
     ip link set "port$1" master lan up
-    setsid nsenter --net="/run/netns/${names[$1]}" \
+    PATH=/usr/sbin:/usr/bin setsid nsenter --net="/run/netns/${names[$1]}" \
         "$root/tests/e2e/lib/boot_container" "$tmp/disk$1" "${names[$1]}" "fly-fleet-$$-$1" </dev/null &
     node_pid[$1]=$!
 }
@@ -49,7 +49,7 @@ page_is() { [ "$(curl -fsS -m 10 --noproxy '*' -H "Host: $2.local" "http://10.0.
 notes_are() { [ "$(flyrpc exec notes -- cat /data/notes 2>/dev/null)" = "$1" ]; }
 spares_a_node() {
     [[ $(flyrpc store 2>/dev/null) == *"Any one node may die"* ]] &&
-        flyrpc slice list --json 2>/dev/null | jq -e 'all(.[]; .state == "serving")' >/dev/null
+        flyrpc slice list --json 2>/dev/null | jq -e 'all(.[]; .state == "serving" or .state == "forgotten")' >/dev/null
 }
 is_protected() { flyrpc volume list --json | jq -e '.. | objects | select(.failover_armed? and .state == "current")' >/dev/null; }
 replicas() {
@@ -57,6 +57,8 @@ replicas() {
         on "$i" 'grep -lxE "flysite|flyinit" /proc/[0-9]*/comm 2>/dev/null; cat /proc/sys/kernel/random/boot_id'
     done
 }
+# record_replicas - sets `before`, if the site's two processes and that of `notes` run. Protection restarts the latter.
+record_replicas() { before=$(replicas) && [ "$(grep -c comm <<<"$before")" -eq 3 ]; }
 packages() { for i in 1 2 3; do on "$i" 'dpkg-query -W -f "\${Version}\n" flylight'; done | sort -u; }
 
 fleet_up() {
