@@ -44,6 +44,11 @@ static const char compression[] =
 static const char script[] =
     "core.register_action('mark_stream', {'tcp-res'}, function(txn)\n"
     "  txn.http:res_set_header('content-encoding', 'streamed')\n"
+    "  return act.CONTINUE\n"
+    "end)\n"
+    "core.register_action('await_response', {'tcp-res'}, function(txn)\n"
+    "  if txn.res:input() == 0 and txn.res:may_recv() then return act.YIELD end\n"
+    "  return act.CONTINUE\n" /* without a result, HAProxy reads the previous one again */
     "end)\n"
     "local function await(socket)\n"
     "  return function()\n"
@@ -60,10 +65,13 @@ static const char script[] =
     "core.register_action('await_passthrough', {'tcp-req'}, "
     "await('" DOMAIN_PASSTHROUGH_SOCKET "'))\n";
 
-/* Version 2.6 ignores this rule in a defaults section. The action crashes HAProxy if no response
- * has arrived, which the condition on the type rules out. */
+/* Version 2.6 ignores these rules in a defaults section. While a condition waits for the response,
+ * a server's close reaches the visitor, even if the request is retried. So where a 425 may arrive,
+ * an action waits instead. mark_stream crashes HAProxy if no response has arrived, which the
+ * condition on the type rules out. */
 static const char stream_rule[] =
     ".if feature(LUA)\n"
+    "  tcp-response content lua.await_response if { be_name,map(remote.map) -m found }\n"
     "  tcp-response content lua.mark_stream if !{ res.hdr(content-length) -m found } "
     "{ res.hdr(content-type) -i -m beg -f compressed } !{ res.hdr(content-encoding) -m found }\n"
     ".endif\n";

@@ -77,7 +77,7 @@ for place in SIN:near NRT:far; do
     keeper=$(cat "$(vms_of "${place#*:}")/$vm/lock")
     kill "$keeper"
     wait_for 60 "the keeper's end" eval '! process_mark "$keeper" >/dev/null'
-    for _ in {1..10}; do
+    for _ in {1..40}; do
         expect_exit 0 curl -sSf -X POST -H "Host: shop.localhost" "http://$at/"
     done
     thaw "${place#*:}"
