@@ -10,6 +10,9 @@
 
 #include "proto/exec/copy.h"
 
+#define RELEASE_DIRECTORY "app"
+#define OVERLAY_PREFIX "/data/flylight/"
+
 enum { EXIT_NOT_RUN = 126, EXIT_NOT_FOUND = 127 };
 
 static bool set_variables(void)
@@ -88,6 +91,25 @@ static bool receive(struct copy *c, const char *path, const char *name, char *co
     return true;
 }
 
+/* An app without an image changes the files of its release in an overlay. A download has those
+ * changes, as it does for an image. */
+static const char *current_path(const char *path, char *const *durable_paths)
+{
+    static char in_overlay[sizeof OVERLAY_PREFIX + COPY_PATH_SIZE];
+    const char *relative = path + strspn(path, "/");
+    const size_t size = strcspn(relative, "/");
+    struct stat info;
+
+    if (size != strlen(RELEASE_DIRECTORY) || strncmp(relative, RELEASE_DIRECTORY, size) != 0 ||
+        strlen(relative) >= COPY_PATH_SIZE || lstat(OVERLAY_PREFIX RELEASE_DIRECTORY, &info) != 0 ||
+        !S_ISDIR(info.st_mode) || is_durable(info.st_dev, durable_paths) ||
+        (stat(path, &info) == 0 && is_durable(info.st_dev, durable_paths))) {
+        return path;
+    }
+    (void)snprintf(in_overlay, sizeof in_overlay, OVERLAY_PREFIX "%s", relative);
+    return in_overlay;
+}
+
 int helper_copy(char *const *durable_paths)
 {
     static struct copy c = {.read = read_input, .write = write_output, .skip = report_skipped};
@@ -107,7 +129,8 @@ int helper_copy(char *const *durable_paths)
     }
     const bool ok = (request.mode & COPY_UPLOADS) != 0
                         ? receive(&c, request.data, name, durable_paths)
-                        : copy_send(&c, request.data, (request.mode & COPY_FOLLOWS_SOURCE) != 0);
+                        : copy_send(&c, current_path(request.data, durable_paths),
+                                    (request.mode & COPY_FOLLOWS_SOURCE) != 0);
     if (fflush(stdout) != 0 || !ok) {
         (void)fprintf(stderr, "%s\n", c.error[0] != '\0' ? c.error : "the transfer ended early");
         return EXIT_FAILURE;

@@ -64,6 +64,8 @@ inside wiki 'touch -d 2099-01-01 /data/flylight/vm; echo note >pages/new; echo j
     mkdir pages/old public/uploads/2031
     echo photo >public/uploads/2031/a.jpg; touch -d 2001-01-01 public/uploads/2031/a.jpg; echo first >users.json'
 expect_written wiki "/app/pages /app/public/uploads /app:users.json"
+expect_exit 0 flyrpc cp wiki:/app/pages "$tmp/copied"
+expect_equal "$(cd "$tmp/copied" && echo *)" "3.log new old start" "the copied files"
 expect_exit 0 flyrpc status wiki
 expect_text "$out" "/app/pages (13 B)"
 expect_text "$out" "run: flyrpc apps keep wiki"
