@@ -230,7 +230,7 @@ static int put_result(struct command *command, const struct options *o, const Fl
     if (!removed && !o->detach) {
         return domain_wait(command, d, what != CHANGE(RENEW) ? o->request.path : NULL);
     }
-    if (removed && d->n_routes > 0) {
+    if (what == CHANGE(REMOVE_ROUTE) || (removed && d->n_routes > 0)) {
         command_say(command,
                     "removed %s: a shorter path now serves it, if there is one, and only that "
                     "path's password applies",
