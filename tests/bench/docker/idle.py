@@ -8,6 +8,8 @@ import time
 from collections import Counter, defaultdict
 from pathlib import Path
 
+BARE_SYSTEM = re.compile(r"systemd.*|sshd.*|dbus-daemon|agetty|\(sd-pam\)|unshare|boot_container")
+
 
 def field(text, name):
     return int(re.search(rf"^{name}:\s+(\d+)", text, re.M)[1])
@@ -16,6 +18,8 @@ def field(text, name):
 def read_process(process, counts):
     """A process's children that have ended count as the thread "(children)"."""
     name = (process / "comm").read_text().strip()
+    if BARE_SYSTEM.fullmatch(name):
+        return 0, 0
     for task in (process / "task").iterdir():
         counts[name, (task / "comm").read_text().strip(), task.name] = Counter(
             cpu_ns=int((task / "schedstat").read_text().split()[0]),
