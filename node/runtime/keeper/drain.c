@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "node/runtime/keeper/requests.h"
+#include "node/runtime/keeper/net/requests.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

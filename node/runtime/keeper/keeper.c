@@ -9,9 +9,9 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/net/requests.h"
 #include "node/runtime/keeper/private_net/name_files.h"
 #include "node/runtime/keeper/private_net/service_life.h"
-#include "node/runtime/keeper/requests.h"
 #include "node/runtime/keeper/sharing.h"
 #include "node/runtime/keeper/status.h"
 #include "proto/base/check.h"

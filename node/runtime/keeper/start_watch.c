@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/mapped_writes.h"
+#include "node/runtime/keeper/net/requests.h"
 #include "node/runtime/keeper/private_net/service_names.h"
-#include "node/runtime/keeper/requests.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

@@ -14,7 +14,7 @@
 #include "node/runtime/keeper/net/devices.h"
 #include "node/runtime/keeper/net/ethernet.h"
 #include "node/runtime/keeper/net/proxy_path.h"
-#include "node/runtime/keeper/requests.h"
+#include "node/runtime/keeper/net/requests.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

@@ -5,8 +5,8 @@
  * The kernel knows when each connection last carried data in each direction (sock_diag(7)), which
  * separates an unanswered request from an idle connection.
  */
-#ifndef FLY_NODE_RUNTIME_KEEPER_REQUESTS_H
-#define FLY_NODE_RUNTIME_KEEPER_REQUESTS_H
+#ifndef FLY_NODE_RUNTIME_KEEPER_NET_REQUESTS_H
+#define FLY_NODE_RUNTIME_KEEPER_NET_REQUESTS_H
 
 #include <stdbool.h>
 #include <stdint.h>

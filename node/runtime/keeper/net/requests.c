@@ -1,4 +1,4 @@
-#include "node/runtime/keeper/requests.h"
+#include "node/runtime/keeper/net/requests.h"
 
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
