@@ -17,6 +17,11 @@ void advice_set_entrance(enum advice_entrance entrance)
     current_entrance = entrance;
 }
 
+bool advice_has_command_line(void)
+{
+    return current_entrance == ADVICE_COMMAND_LINE;
+}
+
 void advice_set_project(bool is_project)
 {
     is_for_project = is_project;

@@ -20,6 +20,7 @@ enum advice_entrance {
 };
 
 void advice_set_entrance(enum advice_entrance entrance);
+bool advice_has_command_line(void);
 /* Whether the app is a Compose project, whose settings are in its Compose file. */
 void advice_set_project(bool is_project);
 

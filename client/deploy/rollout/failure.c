@@ -66,6 +66,7 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
     default:
         break;
     }
+    hint = signs.hint != NULL ? signs.hint : hint;
     if (strstr(failed->text, "exited with code 127") != NULL) {
         hint = "a program was not found: check the command, and that its script has no Windows "
                "line ends (CRLF)";

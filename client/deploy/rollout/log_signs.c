@@ -1,6 +1,7 @@
 #include "client/deploy/rollout/log_signs.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <string.h>
 
 #include "client/lib/logs.h"
@@ -8,14 +9,36 @@
 
 enum { LAST_LINES = 100, LOG_MS = 2000 };
 
+/* The last row that matches applies. */
 static const struct local_server servers[] = {
-    {"5432", "PostgreSQL", "postgres", "DATABASE_URL", NULL, NULL, NULL},
-    {"3306", "MySQL", "mariadb", "DATABASE_URL", NULL, NULL, NULL},
+    {"5432", "PostgreSQL", "postgres", "DATABASE_URL",
+     .service = "image: 'postgres:17', command: postgres -h localhost,\n"
+                "       environment: {POSTGRES_USER: app, POSTGRES_PASSWORD: app}",
+     .url = "postgresql://app:app@127.0.0.1:5432/app", .data = "/var/lib/postgresql/data"},
+    {"3306", "MySQL", "mariadb", "DATABASE_URL",
+     .service = "image: 'mariadb:11', command: mariadbd --bind-address=127.0.0.1,\n"
+                "       environment: {MARIADB_DATABASE: app, MARIADB_ROOT_PASSWORD: app}",
+     .url = "mysql://root:app@127.0.0.1:3306/app", .data = "/var/lib/mysql"},
     {"6379", "Redis", "redis", "REDIS_URL",
-     "image: 'redis:8.2', command: redis-server --appendonly yes", "/data", NULL},
-    {"11211", "memcached", NULL, NULL, "image: 'memcached:1'", NULL, NULL},
-    {"27017", "MongoDB", NULL, NULL, "image: 'mongo:7'", "/data/db",
-     "mongo:7 rejects the queries of old drivers, such as Mongoose 4: use mongo:4 for those"}};
+     .service = "image: 'redis:8.2', command: redis-server --appendonly yes", .data = "/data"},
+    {"11211", "memcached", .service = "image: 'memcached:1'"},
+    {"27017", "MongoDB", .service = "image: 'mongo:7'", .data = "/data/db",
+     .caveat = "if mongo:7 rejects the queries of the app's driver, use mongo:4.4"},
+    /* Only Node.js drivers before version 4 use these words. */
+    {"27017", "MongoDB", .service = "image: 'mongo:4.4'", .data = "/data/db",
+     .sign = "failed to connect to server [",
+     .caveat =
+         "mongo:4.4 gets no security updates, but later versions may reject the app's old driver"}};
+
+static const struct {
+    const char *pattern;
+    const char *hint;
+} causes[] = {
+    {"*PHP *error:*@(function get_magic_quotes|function create_function|function each[!a-zA-Z_]|"
+     "curly braces is no longer supported)*",
+     "the app uses a feature that PHP 8 has removed: choose PHP 7.4 in its Dockerfile, or else "
+     "with "
+     "a composer.json that contains {\"require\": {\"php\": \"^7.4\"}}"}};
 
 static bool has_number(const char *text, const char *number)
 {
@@ -36,7 +59,18 @@ void log_signs_add_line(struct log_signs *signs, const char *line)
                           strstr(line, "::1") != NULL;
 
     for (size_t i = 0; is_refusal && is_local && i < FLY_ARRAY_COUNT(servers); i++) {
-        signs->missing = has_number(line, servers[i].port) ? &servers[i] : signs->missing;
+        const struct local_server *server = &servers[i];
+        /* A driver may repeat the refusal without its sign. */
+        const bool is_known = signs->missing != NULL && signs->missing->sign != NULL;
+        if (!is_known && has_number(line, server->port) &&
+            (server->sign == NULL || strstr(line, server->sign) != NULL)) {
+            signs->missing = server;
+        }
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(causes); i++) {
+        if (fnmatch(causes[i].pattern, line, FNM_EXTMATCH) == 0) {
+            signs->hint = causes[i].hint;
+        }
     }
     /* node/runtime/keeper/health.c begins each such cause with these words. */
     signs->check_command_failed |= strstr(line, "health check command ") != NULL;

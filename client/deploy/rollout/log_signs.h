@@ -9,14 +9,17 @@ struct local_server {
     const char *name;
     const char *kind; /* for `flyrpc add`; NULL: it offers none */
     const char *variable;
-    const char *service; /* its keys in a Compose file; NULL: those depend on the app's login */
+    const char *service; /* its keys in a Compose file */
+    const char *url;     /* that service's login, for `variable`; NULL: it needs none */
     const char *data;    /* the directory in which that service keeps its data; NULL: none */
+    const char *sign;    /* the refusal also has these words; NULL: any */
     const char *caveat;  /* about its image; NULL: none */
 };
 
 struct log_signs {
     const struct local_server *missing; /* refused a connection on localhost; NULL: none did */
     bool check_command_failed;
+    const char *hint; /* for another cause that the log shows; NULL: none */
 };
 
 void log_signs_add_line(struct log_signs *signs, const char *line);

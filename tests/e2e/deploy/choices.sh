@@ -103,6 +103,28 @@ expect_text "$err" "cannot connect to Redis on localhost:6379"
 expect_text "$err" "flyrpc add redis --to board"
 expect_exit 0 flyrpc apps destroy board
 
+step "the advice for a missing database keeps the app's audience, and fits a push"
+# plan_advice - plans the Compose file that the last command has printed
+plan_advice() {
+    sed -n "s/^remote: //; s|build: \.|image: '$image'|; /^name: /,/^volumes: /p" "$err" >"$tmp/advice.yaml"
+    plan -f "$tmp/advice.yaml"
+}
+write Procfile 'web: ./run'
+write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexit 1'
+expect_exit 1 flyrpc deploy --private
+expect_text "$err" "flyrpc deploy --name board --private"
+expect_text "$err" "link_ports: [8080]"
+refuse_text "$err" " ports:"
+plan_advice
+sed -i s/6379/5432/ run
+write flylight.toml '[http_service]\ninternal_port = 1883'
+git init -q
+expect_exit 1 push board
+expect_text "$err" 'compose_files = ["compose.flylight.yaml"]'
+refuse_text "$err" "flyrpc deploy"
+plan_advice
+expect_json '[.services[].publish[]] == []'
+
 step "a Dockerfile's plan names what it leaves out, and which variables its build gets"
 enter both
 write Dockerfile 'FROM scratch\nARG API\nARG COLOUR\nARG KEY'

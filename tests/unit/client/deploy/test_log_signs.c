@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -37,9 +38,38 @@ static void test_lines(void **state)
     }
 }
 
+static void test_old_driver(void **state)
+{
+    struct log_signs signs = {0};
+
+    (void)state;
+    log_signs_add_line(&signs, "connect ECONNREFUSED ::1:27017");
+    assert_non_null(strstr(signs.missing->service, "mongo:7"));
+    log_signs_add_line(&signs, "failed to connect to server [localhost:27017]: ECONNREFUSED");
+    log_signs_add_line(&signs, "connect ECONNREFUSED ::1:27017");
+    assert_non_null(strstr(signs.missing->service, "mongo:4.4"));
+}
+
+static void test_hints(void **state)
+{
+    static const char *const rows[][2] = {
+        {"PHP Fatal error:  Uncaught Error: Call to undefined function each() in", "PHP 7.4"},
+        {"PHP Fatal error:  Uncaught Error: Call to undefined function each_row()", "no hint"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        struct log_signs signs = {0};
+        log_signs_add_line(&signs, rows[i][0]);
+        assert_non_null(strstr(signs.hint != NULL ? signs.hint : "no hint", rows[i][1]));
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lines)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lines),
+                                       cmocka_unit_test(test_old_driver),
+                                       cmocka_unit_test(test_hints)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
