@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <fnmatch.h>
+#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,6 +106,36 @@ static void note_instructions(struct search *s, const char *path, const char *na
     free(text);
 }
 
+struct hash_search {
+    struct app *app;
+    char root[PATH_MAX];
+    regex_t pattern;
+};
+
+static void note_hash(void *user, const char *path, const char *text)
+{
+    const struct hash_search *s = user;
+    char marker[APP_WORD_SIZE];
+
+    (void)snprintf(marker, sizeof marker, "%s.public", path);
+    if (text != NULL && !app_has(s->root, marker) && regexec(&s->pattern, text, 0, NULL, 0) == 0) {
+        app_note(
+            &(struct app_file){.app = s->app, .name = path}, 0,
+            "Apache answers 403 for this file, which has a password hash: " PASSWORD_HASH_ADVICE);
+    }
+}
+
+static void note_hashes(struct app *app, const char *folder)
+{
+    struct hash_search s = {.app = app};
+
+    (void)snprintf(s.root, sizeof s.root, "%s/%s", folder, app->document_root);
+    FLY_CHECK(regcomp(&s.pattern, PASSWORD_HASH_PATTERN, REG_EXTENDED | REG_ICASE | REG_NOSUB) ==
+              0);
+    sources_walk(s.root, ".csv .dat .json .txt .xml", note_hash, &s);
+    regfree(&s.pattern);
+}
+
 static void note_rules(struct search *s)
 {
     const struct app *app = s->app;
@@ -113,6 +144,7 @@ static void note_rules(struct search *s)
 
     (void)snprintf(rules, sizeof rules, "%s%s.htaccess", root, root[0] != '\0' ? "/" : "");
     if (app_runs(app, "apache2-foreground")) {
+        note_hashes(s->app, s->folder);
         s->lacks_rules = !app_has(s->folder, rules);
         visit_files(s, root, note_rule_sample);
         if (root[0] == '\0' || app->states_root) { /* public/ has a front controller already */

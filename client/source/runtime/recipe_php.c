@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/source/detect/detect.h"
+#include "client/source/detect/setup_notes.h"
 #include "client/source/detect/sources.h"
 #include "client/source/runtime/recipe_parts.h"
 #include "proto/base/bytes.h"
@@ -150,8 +151,8 @@ static bool serves_own_files(const struct app *app)
     "-s %{REQUEST_FILENAME} && filesize(%{REQUEST_FILENAME}) -le " DECIMAL(SEARCHED_BYTES)
 static const char if_has_password_hash[] =
     "<If \"%{REQUEST_FILENAME} =~ /[.](csv|dat|json|txt|xml)$/i && " IS_SMALL_FILE
-    " && file(%{REQUEST_FILENAME}) =~ /[$]2[aby][$][0-9]{2}[$][^ ]{53}|[$]argon2id?[$]v=|"
-    "passw(or)?d(_?hash)?[^a-z0-9]{1,8}(CDATA.)?[0-9a-f]{32}/i\">";
+    " && ! -f \\\"%{REQUEST_FILENAME}.public\\\""
+    " && file(%{REQUEST_FILENAME}) =~ /" PASSWORD_HASH_PATTERN "/i\">";
 
 /* Where the app's own directory is the document root, Apache must not serve data or settings. */
 static void put_site(const struct recipe *r, FILE *out)
@@ -185,6 +186,8 @@ static void put_site(const struct recipe *r, FILE *out)
         "</Directory>",
         if_has_password_hash,
         "Require all denied",
+        ("ErrorDocument 403 \"Flylight refuses a file with a password hash: " PASSWORD_HASH_ADVICE
+         "\""),
         "</If>"};
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "/etc/apache2/sites-available/000-default.conf");
 }

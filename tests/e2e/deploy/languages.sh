@@ -103,11 +103,15 @@ PHP
     echo secret | file shop/.hidden
     echo secret | file shop/data.sqlite
     echo "<password><![CDATA[$(printf %040d 7)]]></password>" | file shop/users.xml
+    file shop/sample.xml <"$apps/shop/users.xml"
+    touch "$apps/shop/sample.xml.public"
     echo '{"password": "Passwort"}' | file shop/words.json
     deploys "$apps/shop" --env WORD=hello --volume uploads:/app/uploads:20MB
     says shop "PHP says hello"
     hides shop .hidden data.sqlite composer.json vendor/autoload.php
     expect_equal "$(ask shop.localhost users.xml)" 403
+    expect_text "$out" "with .public appended"
+    says shop CDATA sample.xml
     says shop Passwort words.json
 
     step "a framework's public directory answers all paths"
