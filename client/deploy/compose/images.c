@@ -10,6 +10,7 @@
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/source/source.h"
+#include "client/source/dockerfile/served_git.h"
 #include "client/source/files/placeholders.h"
 #include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
@@ -360,6 +361,22 @@ void images_plan(const struct stack *stack, struct deploy *d)
     }
 }
 
+static void note_served_git(const struct stack_service *service, const struct deploy *d,
+                            struct build_paths paths, const char *text)
+{
+    struct context context = {
+        .root = paths.context, .dockerfile = paths.file, .untrusted = service->stack->root != NULL};
+    struct fly_error ignored = {0}; /* the build reports it */
+    json_t *warning =
+        context_load(&context, &ignored) == FLY_OK ? served_git_warning(&context, text) : NULL;
+
+    if (warning != NULL) {
+        command_say(d->command, "%s of %s", json_string_value(warning), service->name);
+    }
+    json_decref(warning);
+    context_fini(&context);
+}
+
 static int take_arguments(struct stack_service *service, struct deploy *d)
 {
     struct fly_error ignored = {0}; /* the build reports it */
@@ -372,6 +389,7 @@ static int take_arguments(struct stack_service *service, struct deploy *d)
                                                             .file = paths.file,
                                                             .text = inline_text(service)},
                                  &ignored);
+    note_served_git(service, d, paths, text);
     const int code = service_arguments_take(service, d, text);
     free(text);
     return code;

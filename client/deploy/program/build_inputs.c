@@ -7,6 +7,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/prepare/build_arguments.h"
 #include "client/source/dockerfile/build.h"
+#include "client/source/dockerfile/served_git.h"
 
 static bool has_own_dockerfile(const struct app *app)
 {
@@ -65,7 +66,7 @@ static void pass_variables(struct deploy *d, const json_t *variables, json_t *no
     }
 }
 
-static void note_unreached(const struct deploy *d, const json_t *variables, json_t *notes)
+static void note_dockerfile(const struct deploy *d, const json_t *variables, json_t *notes)
 {
     const struct deploy_source *source = &d->plan.source;
     struct fly_error ignored = {0}; /* the build reports it */
@@ -78,6 +79,10 @@ static void note_unreached(const struct deploy *d, const json_t *variables, json
                                                              .passed = source->build_args,
                                                              .variables = variables},
                                    notes);
+    json_t *warning = served_git_warning(&source->context, text);
+    if (warning != NULL) {
+        (void)json_array_append_new(notes, warning);
+    }
     free(text);
 }
 
@@ -88,7 +93,7 @@ void build_inputs_take_arguments(struct deploy *d)
 
     pass_variables(d, variables, notes);
     if (has_own_dockerfile(&d->plan.app)) {
-        note_unreached(d, variables, notes);
+        note_dockerfile(d, variables, notes);
         build_arguments_note_dropped(d, d->plan.source.build_args, notes);
     }
     for (size_t i = 0; i < json_array_size(notes); i++) {

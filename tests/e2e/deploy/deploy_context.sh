@@ -53,6 +53,26 @@ uploads '[".env", "logs/"]'
 expect_text "$err" "fly.toml:3: build.build-target is ignored"
 expect_exit 64 plan "$app" --build-arg A=1
 
+step "a Dockerfile that serves .git causes a warning"
+git init -q "$tmp/served"
+while read -r check text; do
+    printf '%b\n' "$text" >"$tmp/served/Dockerfile"
+    expect_exit 0 plan "$tmp/served"
+    "$check" "$err" "copies .git"
+done <<'ROWS'
+refuse_text FROM node\nCOPY . .
+refuse_text FROM php:8-apache\nWORKDIR /app\nCOPY . .
+refuse_text FROM nginx\nCOPY ./site /usr/share/nginx/html
+refuse_text FROM node\nCOPY . /var/www\nFROM nginx\nCOPY --from=0 / /var/www
+refuse_text FROM php:8-apache\nCOPY . .\nRUN rm -r .git
+expect_text FROM php:8-apache\nCOPY --chown=33 . .\nRUN rm -r .github
+expect_text FROM python\nADD . .\nCMD ["python", "-m", "http.server"]
+expect_text FROM nginx\ncopy [ "./", "/usr/share/nginx/html/" ]
+ROWS
+echo .git >"$tmp/served/.flylightignore"
+expect_exit 0 plan "$tmp/served"
+refuse_text "$err" "copies .git"
+
 step "the patterns for a site are relative to the app's directory"
 mkdir -p "$tmp/site/public"
 touch "$tmp/site/public/"{index.html,draft.html}
