@@ -14,7 +14,12 @@ cache = redis.Redis("cache")
 batch = []
 while batch or not stopping.is_set():
     try:
-        batch = batch or [order.decode() for order in cache.lpop("to-ship", 100) or []]
+        # A Redis that shuts down may run a command without answering it, so LPOP would lose orders.
+        batch = batch or [order.decode() for order in cache.lrange("to-ship", 0, 99)]
+        removal = cache.pipeline()
+        for order in batch:
+            removal.lrem("to-ship", 0, order)
+        removal.execute()
         time.sleep(1)
         sql("insert into shipped select unnest(%s::text[]) on conflict do nothing", batch)
         batch = []
