@@ -1,7 +1,9 @@
 /* node_host_name - finds out whether a new host's machine can have the name of its node. */
+#include <string.h>
+
 #include "node/loop/node_parts.h"
 
-enum { WAIT_MS = 5000 };
+enum { WAIT_MS = 10000 };
 
 static bool is_forgotten(const struct node *n, uint32_t tag)
 {
@@ -18,10 +20,33 @@ static bool knows_machines(const struct node *n, uint32_t tag)
                                     state.stale_ms != INT64_MAX && !state.changing);
 }
 
-/* Node names are unique, so the name can only be taken by the first node's machine, which has its
- * host name, or by a row of an inventory. A row in a slice that is away counts as a duplicate when
- * that slice returns. */
-static bool knows_all_names(const struct node *n)
+/* A join accepts the name of a node that has not started yet, so both may be choosing now. */
+static bool has_namesake(const struct node *n)
+{
+    for (uint32_t i = 0; i < n->directory.member_count; i++) {
+        const struct credential *other = &n->directory.members[i].credential;
+        if (other->slice_tag != 0 && other->slice_tag != n->tag &&
+            !is_forgotten(n, other->slice_tag) && strcmp(other->name, n->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A join also accepts the name of a stopped node, of which gossip tells a new node nothing. */
+static bool has_absent_slice(const struct node *n)
+{
+    for (uint32_t i = 0; i < seen_count(n->seen); i++) {
+        const uint32_t tag = seen_at(n->seen, i)->tag;
+        if (tag != n->tag && directory_host(&n->directory, tag) == NULL &&
+            !knows_machines(n, tag)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_heard_serving_slices(const struct node *n)
 {
     for (uint32_t i = 0; i < n->directory.slice_count; i++) {
         const uint32_t tag = n->directory.slices[i].tag;
@@ -30,7 +55,7 @@ static bool knows_all_names(const struct node *n)
             return false;
         }
     }
-    return knows_machines(n, n->identity.record.root_tag);
+    return streams_complete(n->streams) && knows_machines(n, n->identity.record.root_tag);
 }
 
 bool node_settle_host_name(struct node *n, int64_t now_ms)
@@ -41,8 +66,9 @@ bool node_settle_host_name(struct node *n, int64_t now_ms)
         n->tag == n->identity.record.root_tag) {
         return true;
     }
-    if (knows_all_names(n)) {
+    if (has_heard_serving_slices(n)) {
         n->inventory.node_name_is_free =
+            !has_namesake(n) && !has_absent_slice(n) &&
             catalog_machine_slices(n->catalog, n->name, &slice, 1) == 0;
         return true;
     }

@@ -144,6 +144,17 @@ renamed=$([ "$machine" = one ] && echo zwei || echo eins)
 wait_for 30 "the machines to be $machine and $renamed" of_a \
     '(map(select(.region == "NRT") | .name) | sort) == ([$machine, $renamed] | sort)'
 expect_text "$tmp/a/log" "is already machine $machine, which has VMs and cannot be renamed"
+
+step "a new host does not take the name of a stopped one"
+cluster_join d --region NRT --name attic
+start_host d
+wait_for 30 "the first attic" machines_are 'any(.[]; .name == "attic")'
+stop_node d
+wait_for 30 "the others to notice" grep -q "member node=attic state=left" "$tmp/a/log"
+cluster_join e --region NRT --name attic
+start_host e
+wait_for 30 "the second attic" machines_are 'any(.[]; (.name | startswith("attic-")) and (.cordoned | not))'
+stop_node e
 stop_node a
 stop_node b
 stop_node c
