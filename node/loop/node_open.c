@@ -233,6 +233,7 @@ void node_make_ingress(struct node *n, uint16_t dashboard_port)
                                     .node = n->name,
                                     .apps = node_app_source(n),
                                     .routes = {domains_version, domains_each_port},
+                                    .revocations = {node_keys_refuses, n->keys.store},
                                     .lan = n->lan,
                                     .haproxy = {.dir = n->config->state,
                                                 .settings = n->config,

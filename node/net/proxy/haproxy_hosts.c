@@ -4,10 +4,14 @@
 #include <unistd.h>
 
 #include "node/net/proxy/haproxy_parts.h"
+#include "node/net/proxy/known_edges.h"
 #include "node/runtime/keeper/base/gate.h"
 #include "node/runtime/keeper/net/proxy_path.h"
 
 #define ROUTED "{ var(txn.place) -m found }"
+#define IN_MAP ",map(" HAPROXY_REPLICAS_MAP ") -m found }"
+/* Until the node has written its map, that map leads to no replica either. */
+#define UNKNOWN_EDGE "!{ var(sess.edge)" IN_MAP " { str(" KNOWN_EDGES_LISTED ")" IN_MAP
 #define HTTP2 "{ req.hdr(x-flylight-copy) -m end -- -h }"
 
 /* The edge sends its name for the server, which contains the VM's host port, or the VM and another
@@ -17,6 +21,8 @@ static const char hosts[] =
     "  timeout client 1h\n" /* the edge's timeouts decide */
     "  timeout http-keep-alive 1h\n"
     "  option idle-close-on-response\n"
+    "  tcp-request session set-var-fmt(sess.edge) " KNOWN_EDGES_PREFIX "%%[ssl_c_s_dn(CN)]\n"
+    "  http-request return status 425 hdr x-flylight-undelivered 1 if " UNKNOWN_EDGE "\n"
     "  http-request set-var(txn.key) req.hdr(x-flylight-copy),field(2,-)\n"
     "  http-request set-var(txn.place) var(txn.key),map(" HAPROXY_REPLICAS_MAP ")\n"
     "  http-request return status 425 hdr x-flylight-undelivered 1 if !" ROUTED

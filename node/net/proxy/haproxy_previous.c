@@ -5,21 +5,23 @@
 #include <unistd.h>
 
 #include "node/net/proxy/haproxy_parts.h"
+#include "proto/base/check.h"
 
-/* The line is the map's last. */
-static bool has_all_routes(int dir)
+static void read_map(int dir, struct haproxy_previous *out)
 {
-    char end[sizeof HAPROXY_ALL_ROUTES - 1];
+    char line[256];
     const int fd = openat(dir, HAPROXY_REPLICAS_MAP, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0) {
-        return false;
+        return;
     }
-    const bool found = lseek(fd, -(off_t)sizeof end, SEEK_END) >= 0 &&
-                       read(fd, end, sizeof end) == (ssize_t)sizeof end &&
-                       memcmp(end, HAPROXY_ALL_ROUTES, sizeof end) == 0;
-    (void)close(fd);
-    return found;
+    FILE *map = fdopen(fd, "r");
+    FLY_CHECK(map != NULL);
+    while (fgets(line, sizeof line, map) != NULL) {
+        out->has_all_routes = strcmp(line, HAPROXY_ALL_ROUTES) == 0; /* the last line decides */
+        known_edges_read_line(&out->edges, line);
+    }
+    (void)fclose(map);
 }
 
 struct haproxy_previous haproxy_find_previous(const struct haproxy_config *config)
@@ -30,9 +32,11 @@ struct haproxy_previous haproxy_find_previous(const struct haproxy_config *confi
     if (dir < 0) {
         return previous;
     }
+    read_map(dir, &previous);
     if (haproxy_find(dir) != 0) {
         previous.hosts_port = haproxy_bound_hosts_port(config, dir);
-        previous.has_all_routes = has_all_routes(dir);
+    } else {
+        previous.has_all_routes = false;
     }
     (void)close(dir);
     return previous;

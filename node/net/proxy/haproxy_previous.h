@@ -6,6 +6,7 @@
 #define FLY_NODE_NET_PROXY_HAPROXY_PREVIOUS_H
 
 #include "node/net/proxy/haproxy.h"
+#include "node/net/proxy/known_edges.h"
 
 /* A line of HAPROXY_REPLICAS_MAP. No request matches it, because their keys have no hyphen. */
 #define HAPROXY_ALL_ROUTES "all-routes yes\n"
@@ -13,6 +14,7 @@
 struct haproxy_previous {
     uint16_t hosts_port; /* 0: no such HAProxy listens */
     bool has_all_routes;
+    struct known_edges edges; /* even if that HAProxy has ended; the caller owns them */
 };
 
 /* Before haproxy_want. */

@@ -32,7 +32,11 @@ enum fly_status ingress_create(struct ingress **out, const struct ingress_config
         return status;
     }
     const struct haproxy_previous previous = haproxy_find_previous(&config->haproxy);
-    i->previous_hosts_port = previous.hosts_port;
+    i->expected_hosts_port = previous.hosts_port;
+    if (previous.hosts_port == 0 && config->haproxy.names.hosts) {
+        i->expected_hosts_port = config->haproxy.names.hosts_address.port;
+    }
+    i->edges = previous.edges;
     i->serves_routes = previous.has_all_routes;
     *out = i;
     return FLY_OK;
@@ -42,6 +46,7 @@ void ingress_destroy(struct ingress *i, bool for_good)
 {
     if (i != NULL) {
         haproxy_destroy(i->haproxy, for_good);
+        known_edges_fini(&i->edges);
         free(i->http2_vms);
         free(i);
     }
@@ -229,7 +234,8 @@ static void tell_replicas(struct ingress *i, const struct places *places, int64_
     i->has_map = i->has_map || places->access == NULL || now_ms - i->since_ms >= PATIENCE_MS ||
                  (places->access->known && registry_complete(i->config.registry));
     if (i->has_map && i->config.haproxy.names.hosts) {
-        haproxy_want_replicas(i->haproxy, places_map(places, &i->serves_routes));
+        known_edges_update(&i->edges, i->config.directory, i->config.revocations);
+        haproxy_want_replicas(i->haproxy, places_map(places, &i->edges, &i->serves_routes));
     }
 }
 
@@ -307,7 +313,7 @@ uint16_t ingress_hosts_port(const struct ingress *i)
     if (i == NULL) {
         return 0;
     }
-    return haproxy_state(i->haproxy) == HAPROXY_STARTS ? i->previous_hosts_port
+    return haproxy_state(i->haproxy) == HAPROXY_STARTS ? i->expected_hosts_port
                                                        : haproxy_hosts_port(i->haproxy);
 }
 

@@ -13,6 +13,7 @@
 #include "node/cluster/peers/directory.h"
 #include "node/cluster/peers/hosts.h"
 #include "node/net/proxy/haproxy.h"
+#include "node/net/proxy/known_edges.h"
 #include "node/net/proxy/places.h"
 #include "node/net/proxy/registry.h"
 
@@ -27,6 +28,7 @@ struct ingress_config {
     const char *node; /* its name */
     struct app_source apps;
     struct route_source routes;
+    struct revocation_source revocations;
     const struct proxy_access *access; /* may be NULL */
     struct lan *lan;                   /* may be NULL */
     struct haproxy_config haproxy;
@@ -47,7 +49,8 @@ void ingress_members(struct ingress *i);
 struct domain_proxy *ingress_domains(const struct ingress *i);
 /* As domain_proxy_targets. */
 const struct proxy_targets *ingress_targets(const struct ingress *i);
-/* As haproxy_hosts_port. */
+/* As haproxy_hosts_port. While HAProxy starts, the port on which it is expected to listen, so that
+ * edges wait for it instead of sending requests without TLS. */
 uint16_t ingress_hosts_port(const struct ingress *i);
 /* Whether other edges reach all ports there to which routes lead, of all routed replicas. */
 bool ingress_serves_routes(const struct ingress *i);

@@ -13,7 +13,8 @@ struct ingress {
     uint64_t places_version;
     bool has_map; /* HAProxy has been given the ports of this host's replicas */
     bool serves_routes;
-    uint16_t previous_hosts_port;
+    uint16_t expected_hosts_port;
+    struct known_edges edges;
     uint64_t *http2_vms; /* of the last collect() */
     uint32_t http2_count;
     bool begun;

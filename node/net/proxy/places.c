@@ -122,7 +122,7 @@ static void list_route(void *user, uint16_t port)
     l->has_all_routes = list(l, key, port) && l->has_all_routes;
 }
 
-char *places_map(const struct places *p, bool *has_all_routes)
+char *places_map(const struct places *p, const struct known_edges *edges, bool *has_all_routes)
 {
     char *text = NULL;
     size_t size = 0;
@@ -132,6 +132,7 @@ char *places_map(const struct places *p, bool *has_all_routes)
     char key[8];
 
     FLY_CHECK(l.out != NULL);
+    known_edges_write(edges, l.out);
     for (uint32_t i = 0; p->access != NULL && i < names_count(p->names); i++) {
         l.vm = names_at(p->names, i);
         const bool is_here = vmid_tag(l.vm->id) == p->access->tag && l.vm->state != VM_DESTROYED;

@@ -16,6 +16,7 @@
 #include "node/net/proxy/names.h"
 #include "node/net/proxy/proxy_access.h"
 
+struct known_edges;
 struct plan_copy;
 
 /* The routes of all domains, which a host knows even if it is no edge. The functions are those of
@@ -40,9 +41,9 @@ bool places_find_web(const struct places *p, const struct named_vm *vm, struct p
 bool places_find_port(const struct places *p, const struct named_vm *vm, uint16_t port,
                       struct plan_copy *out);
 
-/* The ports of this host's replicas that edges reach through the router, as the text of
+/* `edges` and the ports of this host's replicas that they reach through the router, as the text of
  * HAPROXY_REPLICAS_MAP, from malloc. *has_all_routes: it has every port of a routed replica to
  * which a route leads. */
-char *places_map(const struct places *p, bool *has_all_routes);
+char *places_map(const struct places *p, const struct known_edges *edges, bool *has_all_routes);
 
 #endif
