@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/apps/app_calls.h"
+#include "client/cli/advice.h"
 #include "client/deploy/builder/first_test.h"
 #include "client/deploy/rollout/missing_server.h"
 #include "client/lib/output/app_state.h"
@@ -33,6 +34,24 @@ static const char *timeout_hint(const struct deploy_target *t, const struct log_
                ? "check the port and the health check, or allow more time with --timeout; if the "
                  "program listens on no port, deploy it with --worker"
                : "check the port and the health check, or allow more time with --timeout";
+}
+
+static void explain_variable(const struct deploy_target *t, const char *name)
+{
+    const struct program *program = t->process_count > 0 ? t->processes[0].program : NULL;
+
+    if (name[0] == '\0' || program == NULL) {
+        return;
+    }
+    command_say(t->command,
+                "hint: the log suggests that the app needs the variable %s: set it under %s; if it "
+                "is a password or a key, %s%s",
+                name,
+                program->workload.service != NULL ? "environment in the Compose file"
+                                                  : "[env] in flylight.toml",
+                advice_has_command_line() ? "export it and deploy with --secret "
+                                          : "use the dashboard to deploy with the secret ",
+                name);
 }
 
 int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *failed,
@@ -77,6 +96,7 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
         command_say(t->command, "the whole log: flyrpc logs %s --release %u", t->name,
                     failed->release);
     }
+    explain_variable(t, signs.variable);
     missing_server_explain(t, &signs);
     (void)snprintf(failure.message, sizeof failure.message, "%s", failed->text);
     (void)fly_copy_string(failure.hint, sizeof failure.hint, hint);

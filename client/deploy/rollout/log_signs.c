@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "client/lib/logs.h"
@@ -51,6 +52,29 @@ static bool has_number(const char *text, const char *number)
     return false;
 }
 
+/* Takes the first word such as JWT_SECRET from a complaint. Error codes look alike. */
+static void find_variable(struct log_signs *signs, const char *line)
+{
+    static const char complaint[] =
+        "*@(is required|are required|not set|must be set|missing|not numeric|"
+        "unbound variable|KeyError)*";
+    char word[sizeof signs->variable];
+
+    if (signs->variable[0] != '\0' || fnmatch(complaint, line, FNM_EXTMATCH | FNM_CASEFOLD) != 0) {
+        return;
+    }
+    for (const char *at = line; *at != '\0'; at += *at != '\0') {
+        const size_t size = strspn(at, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
+        (void)snprintf(word, sizeof word, "%.*s", (int)size, at);
+        if (fnmatch("[A-Z]?*_??*", word, 0) == 0 &&
+            fnmatch("@(ERR_*|*_ERROR|*_NOT_FOUND)", word, FNM_EXTMATCH) != 0) {
+            (void)snprintf(signs->variable, sizeof signs->variable, "%s", word);
+            return;
+        }
+        at += size;
+    }
+}
+
 void log_signs_add_line(struct log_signs *signs, const char *line)
 {
     const bool is_refusal =
@@ -72,6 +96,7 @@ void log_signs_add_line(struct log_signs *signs, const char *line)
             signs->hint = causes[i].hint;
         }
     }
+    find_variable(signs, line);
     /* node/runtime/keeper/health.c begins each such cause with these words. */
     signs->check_command_failed |= strstr(line, "health check command ") != NULL;
 }

@@ -65,11 +65,29 @@ static void test_hints(void **state)
     }
 }
 
+static void test_variables(void **state)
+{
+    static const char *const rows[][2] = {
+        {"FATAL: JWT_SECRET or OTHER_KEY is not set", "JWT_SECRET"},
+        {"KeyError: 'S3_URL'", "S3_URL"},
+        {"Missing variable API_KEY", "API_KEY"},
+        {"ERR_PNPM_NO_SCRIPT Missing script", ""},
+        {"NODE_ENV is production", ""},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        struct log_signs signs = {0};
+        log_signs_add_line(&signs, rows[i][0]);
+        assert_string_equal(signs.variable, rows[i][1]);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lines),
-                                       cmocka_unit_test(test_old_driver),
-                                       cmocka_unit_test(test_hints)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_lines), cmocka_unit_test(test_old_driver),
+        cmocka_unit_test(test_hints), cmocka_unit_test(test_variables)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
