@@ -126,18 +126,29 @@ static const char *join(const char *noun, const json_t *names)
     return json_string_value(persistent_hold(text));
 }
 
+/* Many projects ship a Compose file with the published image of the app, such as you/shop:1. */
+static bool has_image_of(const json_t *service, const char *app)
+{
+    const char *slash = strrchr(text_of(service, "image"), '/');
+
+    return slash != NULL && strcspn(slash + 1, ":@") == strlen(app) &&
+           strncmp(slash + 1, app, strlen(app)) == 0;
+}
+
 static void describe(struct deploy *d, const json_t *config, const char *directory,
                      const char *file)
 {
     json_t *services = json_array();
     json_t *volumes = json_array();
+    const bool uses_source = beside_runs_application(config, directory);
     bool has_main = false;
     const char *name = NULL;
     const json_t *service = NULL;
 
     json_object_foreach(json_object_get(config, "services"), name, service)
     {
-        if (!has_main && service_runs_application(service, directory)) {
+        if (!has_main && (uses_source ? service_runs_application(service, directory)
+                                      : has_image_of(service, d->plan.input.name))) {
             has_main = true;
             list_volumes(d, service, directory, volumes);
         } else {
@@ -150,10 +161,11 @@ static void describe(struct deploy *d, const json_t *config, const char *directo
         (void)json_array_append_new(
             d->plan.app.notes,
             json_sprintf(
-                "warning: %s also runs this app, and this deploy leaves out %s%s%s; to deploy the "
+                "warning: %s also runs %s, and this deploy leaves out %s%s%s; to deploy the "
                 "whole project, use %s; `compose_files = []` at the top of flylight.toml ends this "
                 "warning",
-                file, join("service", services), has_services && has_volumes ? " and " : "",
+                file, uses_source ? "this app" : "a published image of this app",
+                join("service", services), has_services && has_volumes ? " and " : "",
                 join("volume", volumes),
                 json_string_value(persistent_hold(compose_file_options(directory, file)))));
     }

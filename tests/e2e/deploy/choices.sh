@@ -128,6 +128,9 @@ expect_json '[.services[].publish[]] == []'
 step "a Dockerfile's plan names what it leaves out, and which variables its build gets"
 enter both
 write Dockerfile 'FROM scratch\nARG API\nARG COLOUR\nARG KEY'
+write compose.yaml "services: {web: {image: 'you/both:1', volumes: ['./data:/store']}}"
+plan
+expect_text "$err" "a published image of this app, and this deploy leaves out the volume ./data at /store"
 write compose.yaml "services:\n  web: {build: ., volumes: ['orders:/store']}\n$cache\nvolumes: {orders: {}}"
 write flylight.toml '[env]\nURL = "there"\nCOLOUR = "red"\n[build.args]\nAPI = { variable = "URL" }'
 plan --secret KEY=hidden
