@@ -175,10 +175,36 @@ static void note_missing_settings(const struct search *s)
     }
 }
 
+static void find_mysql(void *user, const char *path, const char *text)
+{
+    bool *found = user;
+
+    (void)path;
+    *found |= text != NULL && sources_contain(text, "mysqli|mysql:|pdo_mysql");
+}
+
+/* Such an app tries no connection before its setup, so its log shows nothing. */
+static void note_database(const struct search *s, const char *installer)
+{
+    bool uses_mysql = false;
+
+    sources_walk(s->folder, ".php .inc", find_mysql, &uses_mysql);
+    if (uses_mysql) {
+        app_note(&(struct app_file){.app = s->app, .name = installer}, 0,
+                 "if the installer asks for MySQL, add MariaDB on the app's page in the dashboard, "
+                 "or with "
+                 "`flyrpc add mariadb --to APP`; `printenv DATABASE_URL` in the app's terminal, or "
+                 "after "
+                 "`flyrpc exec APP --`, then shows the user, password, host and database");
+    }
+}
+
 static bool note_installer(const struct search *s)
 {
-    static const char *const pages[] = {"install.php", "setup.php", "install/index.php",
-                                        "setup/index.php"};
+    static const char *const pages[] = {
+        "install.php",          "setup.php",           "install/index.php",
+        "setup/index.php",      "core/install.php",    "admin/install.php",
+        "wp-admin/install.php", "installer/index.php", "installation/index.php"};
     const char *root = s->app->document_root;
     char path[2 * APP_WORD_SIZE];
 
@@ -189,6 +215,7 @@ static bool note_installer(const struct search *s)
                      "open /%s as soon as the app is live, because any visitor can run an "
                      "installer; if the app answers with errors until then, use --health tcp",
                      pages[i]);
+            note_database(s, path);
             return true;
         }
     }

@@ -13,7 +13,7 @@
 #include "client/source/detect/detect.h"
 #include "proto/base/check.h"
 
-enum { DIRECTORIES_MAX = 256, FILES_MAX = 600, TEXT_SIZE = 256 * 1024, PATH_SIZE = 128 };
+enum { DIRECTORIES_MAX = 2048, FILES_MAX = 5000, TEXT_SIZE = 256 * 1024, PATH_SIZE = 128 };
 
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define OTHER_DIRECTORIES                                                                          \

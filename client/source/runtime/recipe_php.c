@@ -98,7 +98,7 @@ static void put_extensions(const struct recipe *r, FILE *out)
     bool used[FLY_ARRAY_COUNT(extensions)] = {false};
     char key[32];
 
-    sources_walk(r->folder, ".php", find_uses, used);
+    sources_walk(r->folder, ".php .inc .module", find_uses, used);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(extensions); i++) {
         (void)snprintf(key, sizeof key, "ext-%s", extensions[i].name);
         if (used[i] || json_object_get(required, key) != NULL) {
