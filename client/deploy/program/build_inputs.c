@@ -7,7 +7,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/prepare/build_arguments.h"
 #include "client/source/dockerfile/build.h"
-#include "client/source/dockerfile/served_git.h"
+#include "client/source/dockerfile/pitfalls.h"
 
 static bool has_own_dockerfile(const struct app *app)
 {
@@ -79,10 +79,7 @@ static void note_dockerfile(const struct deploy *d, const json_t *variables, jso
                                                              .passed = source->build_args,
                                                              .variables = variables},
                                    notes);
-    json_t *warning = served_git_warning(&source->context, text);
-    if (warning != NULL) {
-        (void)json_array_append_new(notes, warning);
-    }
+    dockerfile_note_pitfalls(&source->context, text, source->build_target, notes);
     free(text);
 }
 

@@ -23,6 +23,9 @@ static bool has_project(const char *directory)
 {
     char marker[APP_WORD_SIZE];
 
+    if (fnmatch("*/@(test?(s)|e2e|script?(s)|tools)", directory, FNM_EXTMATCH) == 0) {
+        return false;
+    }
     return app_has(directory, "Dockerfile") || app_has(directory, "Procfile") ||
            app_has(directory, "flylight.toml") || app_has(directory, "compose.yaml") ||
            app_has(directory, "docker-compose.yml") || app_has(directory, "package.json") ||

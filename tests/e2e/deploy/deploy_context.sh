@@ -73,6 +73,24 @@ echo .git >"$tmp/served/.flylightignore"
 expect_exit 0 plan "$tmp/served"
 refuse_text "$err" "copies .git"
 
+step "so does one that ends with a stage for development, or copies the results of a build"
+printf 'FROM nginx AS prod\nCOPY dist/ /srv\nFROM node AS dev\n' >"$tmp/served/Dockerfile"
+expect_exit 0 plan "$tmp/served"
+expect_text "$err" "deploy with --build-target prod"
+expect_exit 0 plan "$tmp/served" --build-target prod
+expect_text "$err" "copies dist, which the source lacks"
+mkdir "$tmp/served/dist"
+for target in prod dev; do
+    expect_exit 0 plan "$tmp/served" --build-target "$target"
+    refuse_text "$err" "warning"
+done
+
+step "a directory of tests is not suggested as the app"
+mkdir -p "$tmp/several/"{test,web}
+touch "$tmp/several/"{test,web}/Procfile
+expect_exit 64 plan "$tmp/several"
+expect_text "$err" "use --subdirectory web"
+
 step "the patterns for a site are relative to the app's directory"
 mkdir -p "$tmp/site/public"
 touch "$tmp/site/public/"{index.html,draft.html}
