@@ -242,6 +242,7 @@ static const char *put_phrase(FILE *out, const char *at)
                    {"give a command after --", start_command},
                    {"give a program after --", start_command},
                    {"give one after --", start_command},
+                   {", as in --publish OTHER:PORT,", " in flylight.toml,"},
                    {"another --name", "another name"}};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(phrases); i++) {

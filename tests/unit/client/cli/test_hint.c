@@ -57,8 +57,10 @@ static void test_prefix(void **state)
 static void test_push(void **state)
 {
     static const struct command command = {.name = "push"};
-    static const struct failure failure = {.status = FLY_INTERNAL,
-                                           .hint = "replace it with --health-cmd true; use --none"};
+    static const struct failure failure = {
+        .status = FLY_INTERNAL,
+        .hint = "publish another port, as in --publish OTHER:PORT, or else "
+                "replace it with --health-cmd true; use --none"};
     FILE *file = tmpfile();
     const int saved = dup(STDERR_FILENO);
     char text[512] = "";
@@ -72,6 +74,7 @@ static void test_push(void **state)
     assert_int_equal(dup2(saved, STDERR_FILENO), STDERR_FILENO);
     assert_true(pread(fileno(file), text, sizeof text - 1, 0) > 0);
     assert_non_null(strstr(text, "with `health_cmd = \"true\"` at the top of flylight.toml\n"));
+    assert_non_null(strstr(text, "publish another port in flylight.toml, or else"));
     assert_int_equal(close(saved), 0);
     assert_int_equal(fclose(file), 0);
 }
