@@ -224,7 +224,7 @@ json_t *context_survey_warning(const json_t *survey, bool builds)
         return NULL;
     }
     join_names(found, names);
-    return json_sprintf("warning: the %s includes files that are not in git and may be private: "
+    return json_sprintf("warning: the %s includes files that may be private: "
                         "%s; list them in .flylightignore to exclude them",
                         builds ? "build context" : "upload", names);
 }
