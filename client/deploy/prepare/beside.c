@@ -1,5 +1,7 @@
 #include "client/deploy/prepare/beside.h"
 
+#include <dirent.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -174,6 +176,26 @@ static void describe(struct deploy *d, const json_t *config, const char *directo
                                                "services", services, "volumes", volumes));
 }
 
+static int is_for_production(const struct dirent *entry)
+{
+    return fnmatch("?(docker-)compose[._-]prod?(uction).y?(a)ml", entry->d_name, FNM_EXTMATCH) == 0;
+}
+
+static void note_production_files(struct deploy *d, const char *directory, const char *file)
+{
+    struct dirent **entries = NULL;
+    const int count = scandir(directory, &entries, is_for_production, alphasort);
+
+    for (int i = 0; i < count; i++) {
+        (void)json_array_append_new(d->plan.app.notes,
+                                    json_sprintf("%s may be only for development; to deploy the "
+                                                 "project for production, use --file %s",
+                                                 file, entries[i]->d_name));
+        free(entries[i]);
+    }
+    free((void *)entries);
+}
+
 void beside_note_left_out(struct deploy *d)
 {
     const struct deploy_source *source = &d->plan.source;
@@ -201,4 +223,5 @@ void beside_note_left_out(struct deploy *d)
                                             "deploy leaves out: %s",
                                             file, error.text));
     }
+    note_production_files(d, directory, file);
 }

@@ -231,6 +231,12 @@ void setup_notes_add(struct app *app, const char *folder)
     if (app->kind == APP_IMAGE || app_has_dockerfile(app)) {
         return;
     }
+    if (app_has(folder, "docker/Dockerfile")) {
+        app_note(
+            &(struct app_file){.app = app, .name = "docker/Dockerfile"}, 0,
+            "this file is ignored, so the app may lack a part such as its server: to build it, add "
+            "`build.dockerfile = \"docker/Dockerfile\"` at the top of flylight.toml");
+    }
     note_rules(&s);
     note_missing_settings(&s);
     if (note_installer(&s)) { /* it writes the settings, and may refuse to run beside a copy */

@@ -129,7 +129,9 @@ step "a Dockerfile's plan names what it leaves out, and which variables its buil
 enter both
 write Dockerfile 'FROM scratch\nARG API\nARG COLOUR\nARG KEY'
 write compose.yaml "services: {web: {image: 'you/both:1', volumes: ['./data:/store']}}"
+touch compose.prod.yml
 plan
+expect_text "$err" "for production, use --file compose.prod.yml"
 expect_text "$err" "a published image of this app, and this deploy leaves out the volume ./data at /store"
 write compose.yaml "services:\n  web: {build: ., volumes: ['orders:/store']}\n$cache\nvolumes: {orders: {}}"
 write flylight.toml '[env]\nURL = "there"\nCOLOUR = "red"\n[build.args]\nAPI = { variable = "URL" }'

@@ -349,6 +349,7 @@ static void test_setup_notes(void **state)
         {{{"index.php", ""}, {"b.txt", "$argon2id$v=19"}, {"b.txt.public", ""}}, "[]"},
         {{{"public/index.php", ""}, {"b.txt", "$argon2id$v=19"}}, "[]"},
         {{{"index.php", "new mysqli"}, {"core/install.php", ""}}, "flyrpc add mariadb"},
+        {{{"index.html", ""}, {"docker/Dockerfile", ""}}, "build.dockerfile"},
         {{{"index.php", ""}, {"htaccess.txt", ""}}, "Apache does not read htaccess.txt"},
         {{{"public/index.php", ""}, {"public/.htaccess.dist", ""}}, "read public/.htaccess.dist"},
         {{{"index.html", ""}, {".htaccess", ""}}, ".htaccess is ignored"},
