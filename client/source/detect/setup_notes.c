@@ -72,6 +72,33 @@ static void note_settings_sample(struct search *s, const char *path, const char 
     }
 }
 
+/* Some apps sign their sessions with an empty or well-known key unless they get one. */
+static void note_secret_sample(struct search *s, const char *path, const char *name)
+{
+    struct fly_error ignored = {0};
+    char *rest = NULL;
+
+    if (!matches("?(.)env.@(example|sample|dist|template)", name)) {
+        return;
+    }
+    char *text = malloc(APP_FILE_MAX);
+    FLY_CHECK(text != NULL);
+    char *line =
+        app_read(s->folder, path, text, &ignored) == FLY_OK ? strtok_r(text, "\r\n", &rest) : NULL;
+    for (; line != NULL; line = strtok_r(NULL, "\r\n", &rest)) {
+        line[strcspn(line, "= ")] = '\0';
+        if (matches("@(?(@(APP|AUTH|NEXTAUTH|COOKIE|JWT|SESSION)_)SECRET?(_KEY)|ENCRYPTION_KEY)",
+                    line)) {
+            app_note(
+                &(struct app_file){.app = s->app, .name = path}, 0,
+                "without %s, the app may use a key that anyone can guess: if you have not set it, "
+                "add it to the app's secrets before the first use, as this sample describes",
+                line);
+        }
+    }
+    free(text);
+}
+
 static void note_rule_sample(struct search *s, const char *path, const char *name)
 {
     if (s->lacks_rules && matches(RULE_SAMPLES, name)) {
@@ -228,6 +255,9 @@ void setup_notes_add(struct app *app, const char *folder)
                                               "inc", "includes", "src",  "server"};
     struct search s = {.app = app, .folder = folder};
 
+    if (app->kind != APP_IMAGE && app->kind != APP_SITE) {
+        visit_files(&s, "", note_secret_sample);
+    }
     if (app->kind == APP_IMAGE || app_has_dockerfile(app)) {
         return;
     }

@@ -350,6 +350,8 @@ static void test_setup_notes(void **state)
         {{{"public/index.php", ""}, {"b.txt", "$argon2id$v=19"}}, "[]"},
         {{{"index.php", "new mysqli"}, {"core/install.php", ""}}, "flyrpc add mariadb"},
         {{{"index.html", ""}, {"docker/Dockerfile", ""}}, "build.dockerfile"},
+        {{{"Dockerfile", ""}, {".env.example", "A=1\r\nJWT_SECRET=x"}}, "without JWT_SECRET,"},
+        {{{"Dockerfile", ""}, {".env.example", "# SECRET=\nS3_SECRET="}}, "[]"},
         {{{"index.php", ""}, {"htaccess.txt", ""}}, "Apache does not read htaccess.txt"},
         {{{"public/index.php", ""}, {"public/.htaccess.dist", ""}}, "read public/.htaccess.dist"},
         {{{"index.html", ""}, {".htaccess", ""}}, ".htaccess is ignored"},
