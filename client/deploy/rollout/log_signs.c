@@ -38,8 +38,7 @@ static const struct {
     {"*PHP *error:*@(function get_magic_quotes|function create_function|function each[!a-zA-Z_]|"
      "curly braces is no longer supported)*",
      "the app uses a feature that PHP 8 has removed: choose PHP 7.4 in its Dockerfile, or else "
-     "with "
-     "a composer.json that contains {\"require\": {\"php\": \"^7.4\"}}"}};
+     "with a composer.json that contains {\"require\": {\"php\": \"^7.4\"}}"}};
 
 static bool has_number(const char *text, const char *number)
 {
@@ -63,7 +62,7 @@ static void find_variable(struct log_signs *signs, const char *line)
     if (signs->variable[0] != '\0' || fnmatch(complaint, line, FNM_EXTMATCH | FNM_CASEFOLD) != 0) {
         return;
     }
-    for (const char *at = line; *at != '\0'; at += *at != '\0') {
+    for (const char *at = line; *at != '\0';) {
         const size_t size = strspn(at, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
         (void)snprintf(word, sizeof word, "%.*s", (int)size, at);
         if (fnmatch("[A-Z]?*_??*", word, 0) == 0 &&
@@ -71,7 +70,7 @@ static void find_variable(struct log_signs *signs, const char *line)
             (void)snprintf(signs->variable, sizeof signs->variable, "%s", word);
             return;
         }
-        at += size;
+        at += size > 0 ? size : 1;
     }
 }
 

@@ -217,12 +217,11 @@ static void note_database(const struct search *s, const char *installer)
 
     sources_walk(s->folder, ".php .inc", find_mysql, &uses_mysql);
     if (uses_mysql) {
-        app_note(&(struct app_file){.app = s->app, .name = installer}, 0,
-                 "if the installer asks for MySQL, add MariaDB on the app's page in the dashboard, "
-                 "or with "
-                 "`flyrpc add mariadb --to APP`; `printenv DATABASE_URL` in the app's terminal, or "
-                 "after "
-                 "`flyrpc exec APP --`, then shows the user, password, host and database");
+        app_note(
+            &(struct app_file){.app = s->app, .name = installer}, 0,
+            "if the installer asks for MySQL, add MariaDB on the app's page in the dashboard, "
+            "or with `flyrpc add mariadb --to APP`; `printenv DATABASE_URL` in the app's terminal, "
+            "or after `flyrpc exec APP --`, then shows the user, password, host and database");
     }
 }
 
