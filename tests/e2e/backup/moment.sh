@@ -17,8 +17,19 @@ back_up() {
     expect_exit 0 flyrpc backup now --json
     expect_json "$1"
 }
-# A flush has late effects, so a volume may count as busy once more.
-is_unchanged() { flyrpc backup now --json >"$out" 2>"$err" </dev/null && jq -e '.unchanged == 3' "$out" >/dev/null; }
+# reuses COUNT - a backup keeps the copies of that many volumes, and never of more. It may keep fewer, because a keeper
+# probes a volume with one transaction some seconds after a flush.
+reuses() {
+    back_up ".unchanged <= $1 and .one_by_one == [] and .pruned == 1"
+    [ "$(json_get .unchanged)" -eq "$1" ]
+}
+copies_only_the_write() {
+    inside shop 'echo two 1<>/idle/word' || fail "cannot write"
+    reuses 2
+    local result=$?
+    expect_text "$err" "copying volume shop_idle"
+    return "$result"
+}
 
 step "an app with three volumes, a published port and a schedule"
 mkdir "$tmp/a" "$tmp/shop"
@@ -40,16 +51,15 @@ RESTIC_PASSWORD=staple expect_exit 0 flyrpc backup setup "$repository" --keep-la
 step "unchanged volumes keep their copies, and a write that was never synced is noticed"
 inside shop 'echo one >/idle/word' || fail "cannot write"
 back_up '.unchanged == 0 and .one_by_one == []'
-wait_for 60 "a backup without a copy" is_unchanged
-inside shop 'echo two 1<>/idle/word' || fail "cannot write"
-back_up '.unchanged == 2 and .pruned == 1'
+wait_for 60 "a backup without a copy" reuses 3
+wait_for 60 "a backup with one copy" copies_only_the_write
 
 step "a backup under writes"
 flyrpc exec shop -- sh -c 'until [ -e /tmp/enough ]; do echo >>/uploads/list && echo >>/rows/list; sleep 0.002; done' \
     >/dev/null 2>&1 </dev/null &
 writer=$!
 wait_for 30 "the first row" inside shop 'test -s /rows/list'
-back_up '.unchanged == 1 and .one_by_one == [] and .pruned == 1'
+wait_for 60 "a backup with two copies" reuses 1
 inside shop 'touch /tmp/enough && echo three >/idle/word' || fail "cannot write"
 wait "$writer" || fail "the writer failed"
 
