@@ -50,7 +50,7 @@ struct domain_proxy *ingress_domains(const struct ingress *i);
 /* As domain_proxy_targets. */
 const struct proxy_targets *ingress_targets(const struct ingress *i);
 /* As haproxy_hosts_port. While HAProxy starts, the port on which it is expected to listen, so that
- * edges wait for it instead of sending requests without TLS. */
+ * edges fail requests for this host instead of sending them without TLS. */
 uint16_t ingress_hosts_port(const struct ingress *i);
 /* Whether other edges reach all ports there to which routes lead, of all routed replicas. */
 bool ingress_serves_routes(const struct ingress *i);
