@@ -257,6 +257,34 @@ static void audit_vms(const struct audit *a)
     }
 }
 
+static bool names_this_host(const struct audit *a, const char *name)
+{
+    for (size_t i = 0; i < a->cluster->machine_count; i++) {
+        const Fly__V1__Machine *machine = a->cluster->machines[i];
+        if (strcmp(machine->name, name) == 0 && strcmp(machine->slice, a->node->slice) == 0) {
+            return true;
+        }
+    }
+    return strcmp(a->node->name, name) == 0;
+}
+
+/* The drain does not reveal a pinned process that has no replica now, such as a scheduled one. */
+static void audit_pinned_apps(const struct audit *a)
+{
+    for (size_t i = 0; i < a->data->app_count; i++) {
+        const Fly__V1__App *app = a->data->apps[i]->app;
+        for (size_t k = 0; app->current != NULL && k < app->current->n_processes; k++) {
+            const Fly__V1__AppProcess *process = app->current->processes[k];
+            if (names_this_host(a, process->machine)) {
+                losses_add(a->losses, "replicas", app->owner, app->name,
+                           "the only machine that may run %s of the app %s: change or unset the "
+                           "setting 'machine' with 'flyrpc apps set'",
+                           process->name, app->name);
+            }
+        }
+    }
+}
+
 /* Another slice takes over the schedules of apps. */
 static void audit_queues(const struct audit *a)
 {
@@ -357,6 +385,9 @@ enum fly_status removal_losses(const struct removal_cluster *cluster,
         return FLY_OK;
     }
     audit_backups(&a);
+    if (is_up(&a)) {
+        audit_pinned_apps(&a);
+    }
     if (a.slice != 0) {
         audit_volumes(&a);
         audit_groups(&a);

@@ -109,6 +109,16 @@ expect_exit 0 remove host3 --accept-loss "$losses" --plan
 expect_exit 0 fly machines --json
 expect_json 'length == 3 and all(.cordoned | not)'
 
+step "the plan names an app that only this machine may run, even without a replica"
+expect_exit 0 fly apps set site --machine host1
+expect_exit 0 fly scale site 0
+expect_exit 1 remove host1 --plan --json
+expect_json 'any(.losses[]; .name == "replicas:ada/site")'
+expect_exit 0 fly apps set site --unset machine
+expect_exit 0 fly cordon host3
+expect_exit 0 fly scale site 2
+expect_exit 0 fly uncordon host3
+
 step "a volume that cannot move stops the removal"
 expect_exit 0 fly cordon host1
 expect_exit 0 fly cordon host2

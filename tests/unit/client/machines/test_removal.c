@@ -326,6 +326,29 @@ static void test_releases(void **state)
     expect_losses(REMOVAL_DRAINED, "");
 }
 
+static void test_pinned_app_without_replicas(void **state)
+{
+    static Fly__V1__AppProcess process = {.name = "web", .machine = ""};
+    static Fly__V1__AppRelease release;
+    static Fly__V1__App app = {.owner = "ada", .name = "shop", .current = &release};
+    static const Fly__V1__AppStatus status = {.app = &app};
+    static const Fly__V1__AppStatus *const apps[] = {&status};
+
+    (void)state;
+    ONLY(release, processes, process);
+    w.data.apps = apps;
+    w.data.app_count = 1;
+    expect_node("beta", REMOVAL_LIVE, "00000b");
+    expect_losses(REMOVAL_LIVE, "");
+    process.machine = "gamma";
+    expect_losses(REMOVAL_LIVE, "");
+    process.machine = "beta";
+    expect_losses(REMOVAL_LIVE, "replicas:ada/shop");
+    process.machine = "beta-00000b";
+    expect_losses(REMOVAL_DRAINED, "replicas:ada/shop");
+    expect_losses(REMOVAL_DOWN, "unchecked");
+}
+
 static void test_slices(void **state)
 {
     static Fly__V1__WorkQueue queue = {.name = "mail", .slice = "00000a"};
@@ -354,6 +377,7 @@ int main(void)
         cmocka_unit_test_setup(test_copies, set_up),
         cmocka_unit_test_setup(test_trash_backups_and_failover, set_up),
         cmocka_unit_test_setup(test_releases, set_up),
+        cmocka_unit_test_setup(test_pinned_app_without_replicas, set_up),
         cmocka_unit_test_setup(test_slices, set_up)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
