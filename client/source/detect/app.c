@@ -46,7 +46,7 @@ void app_fini(struct app *app)
 /* "fly.toml:12: " */
 static int put_place(const struct app_file *file, unsigned line, char *out, size_t max)
 {
-    return line == 0 ? snprintf(out, max, "%s: ", file->name)
+    return line == 0 ? snprintf(out, max, "%.200s: ", file->name)
                      : snprintf(out, max, "%s:%u: ", file->name, line);
 }
 

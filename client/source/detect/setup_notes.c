@@ -12,7 +12,11 @@
 #include "proto/base/check.h"
 
 #define SETTINGS "@(config|configuration|conf|settings)*.@(php|js|json|py|y?(a)ml|toml|ini)"
-#define RULE_SAMPLES "?([._]|@(sample|example|dist).)ht?(.)access?([._-]@(txt|dist|sample|example))"
+#define LOGINS "@(db|database).@(php|json|y?(a)ml|ini)"
+#define RULE_SAMPLES                                                                               \
+    "?([._]|@(sample|example|dist).)ht?(.)access?([._-]@(txt|dist|sample|example|changeme|"        \
+    "default))"
+#define NOT_THE_APP "@(.*|doc?(s)|example?(s)|test?(s)|e2e|tools|docker|vendor|node_modules)"
 #define INSTRUCTIONS "@(@(readme|install)?(.md|.markdown|.txt|.rst)|*@(nginx|apache|vhost)*.conf*)"
 #define APACHE_RULES "RewriteRule |FallbackResource |Require all denied|eny from all"
 #define NGINX_RULES "try_files |deny all;"
@@ -20,7 +24,8 @@
 struct search {
     struct app *app;
     const char *folder;
-    bool lacks_rules; /* Apache finds no .htaccess, and no note has said so yet */
+    bool lacks_rules;   /* Apache finds no .htaccess, and no note has said so yet */
+    bool has_installer; /* it may write the settings, and refuse to run beside a copy */
 };
 
 typedef void file_visit(struct search *s, const char *path, const char *name);
@@ -51,7 +56,7 @@ static void visit_files(struct search *s, const char *directory, file_visit *vis
 /* "config.sample.php" and "config.php.dist" are samples of "config.php". */
 static void note_settings_sample(struct search *s, const char *path, const char *name)
 {
-    static const char *const marks[] = {"example", "sample", "dist", "template"};
+    static const char *const marks[] = {"example", "sample", "dist", "template", "changeme"};
     const size_t directory = strlen(path) - strlen(name);
     char real[PATH_MAX];
 
@@ -63,11 +68,11 @@ static void note_settings_sample(struct search *s, const char *path, const char 
         }
         (void)snprintf(real, sizeof real, "%.*s%s", (int)directory + (int)(mark - 1 - name), path,
                        mark + strlen(marks[i]));
-        if (matches(SETTINGS, real + directory) && !app_has(s->folder, real)) {
+        if (matches("@(" SETTINGS "|" LOGINS ")", real + directory) && !app_has(s->folder, real)) {
             app_note(&(struct app_file){.app = s->app, .name = path}, 0,
-                     "if the app needs %.80s, copy this sample to that name, and replace its "
+                     "if the app needs %.80s%s, copy this sample to that name, and replace its "
                      "passwords; git may need `git add -f` for the copy",
-                     real);
+                     real, s->has_installer ? " and its installer does not write it" : "");
         }
     }
 }
@@ -225,37 +230,64 @@ static void note_database(const struct search *s, const char *installer)
     }
 }
 
-static bool note_installer(const struct search *s)
+/* `directory` is "" or ends with a slash, and is below the document root. */
+static void note_installer(struct search *s, const char *directory)
 {
     static const char *const pages[] = {
-        "install.php",          "setup.php",           "install/index.php",
-        "setup/index.php",      "core/install.php",    "admin/install.php",
-        "wp-admin/install.php", "installer/index.php", "installation/index.php"};
+        "install.php",     "setup.php",           "install/index.php",     "install/install.php",
+        "setup/index.php", "installer/index.php", "installation/index.php"};
     const char *root = s->app->document_root;
-    char path[2 * APP_WORD_SIZE];
+    char path[3 * APP_WORD_SIZE];
 
-    for (size_t i = 0; s->app->language == APP_PHP && i < FLY_ARRAY_COUNT(pages); i++) {
-        (void)snprintf(path, sizeof path, "%s%s%s", root, root[0] != '\0' ? "/" : "", pages[i]);
-        if (app_has(s->folder, path)) {
+    for (size_t i = 0; !s->has_installer && i < FLY_ARRAY_COUNT(pages); i++) {
+        (void)snprintf(path, sizeof path, "%s%s%s%s", root, root[0] != '\0' ? "/" : "", directory,
+                       pages[i]);
+        s->has_installer = app_has(s->folder, path);
+        if (s->has_installer) {
             app_note(&(struct app_file){.app = s->app, .name = path}, 0,
-                     "open /%s as soon as the app is live, because any visitor can run an "
+                     "open /%s%s as soon as the app is live, because any visitor can run an "
                      "installer; if the app answers with errors until then, use --health tcp",
-                     pages[i]);
+                     directory, pages[i]);
             note_database(s, path);
-            return true;
         }
     }
-    return false;
+}
+
+/* A setup.php in a directory of libraries or themes is no page, unlike one beside an index.php. */
+static void note_nested_installer(struct search *s, const char *path, const char *name)
+{
+    char index[PATH_MAX + sizeof "/index.php"];
+    char directory[NAME_MAX + 2];
+
+    (void)snprintf(index, sizeof index, "%s/index.php", path);
+    (void)snprintf(directory, sizeof directory, "%s/", name);
+    if (!matches(NOT_THE_APP, name) &&
+        (matches("@(core|?(wp-)admin)", name) || app_has(s->folder, index))) {
+        note_installer(s, directory);
+    }
+}
+
+static void note_nested_samples(struct search *s, const char *path, const char *name)
+{
+    char settings[NAME_MAX + sizeof "/config"];
+
+    if (!matches(NOT_THE_APP, name)) {
+        (void)snprintf(settings, sizeof settings, "%s/config", name);
+        visit_files(s, path, note_settings_sample);
+        visit_files(s, settings, note_settings_sample);
+    }
 }
 
 void setup_notes_add(struct app *app, const char *folder)
 {
-    static const char *const directories[] = {"",    "app",      "conf", "config", "data",
-                                              "inc", "includes", "src",  "server"};
     struct search s = {.app = app, .folder = folder};
 
     if (app->kind != APP_IMAGE && app->kind != APP_SITE) {
         visit_files(&s, "", note_secret_sample);
+    }
+    if (app->language == APP_PHP || (app->kind == APP_BUILD && app_has(folder, "index.php"))) {
+        note_installer(&s, "");
+        visit_files(&s, app->document_root, note_nested_installer);
     }
     if (app->kind == APP_IMAGE || app_has_dockerfile(app)) {
         return;
@@ -268,10 +300,6 @@ void setup_notes_add(struct app *app, const char *folder)
     }
     note_rules(&s);
     note_missing_settings(&s);
-    if (note_installer(&s)) { /* it writes the settings, and may refuse to run beside a copy */
-        return;
-    }
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(directories); i++) {
-        visit_files(&s, directories[i], note_settings_sample);
-    }
+    visit_files(&s, "", note_settings_sample);
+    visit_files(&s, "", note_nested_samples);
 }
