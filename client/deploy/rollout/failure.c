@@ -89,6 +89,11 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
     if (strstr(failed->text, "exited with code 127") != NULL) {
         hint = "a program was not found: check the command, and that its script has no Windows "
                "line ends (CRLF)";
+    } else if (t->first_answer != FIRST_ANSWER_UNTESTED && hint[0] == '\0' &&
+               strstr(failed->text, "exited with code 0") != NULL) {
+        hint = "the start command ends without an error, as a library or a tool does: name the "
+               "command that runs the app's server in the foreground, in a Procfile or as the "
+               "Dockerfile's CMD";
     }
     if (failed->vm[0] != '\0' &&
         !(command_output_shown && failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_COMMAND)) {

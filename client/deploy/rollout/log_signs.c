@@ -35,6 +35,9 @@ static const struct {
     const char *pattern;
     const char *hint;
 } causes[] = {
+    {"*@(AH01276: Cannot serve directory|directory index of * is forbidden)*",
+     "the web server finds no index page, and answers 403: check that the image has the app's "
+     "files in the server's document root"},
     {"*PHP *error:*@(function get_magic_quotes|function create_function|function each[!a-zA-Z_]|"
      "curly braces is no longer supported)*",
      "the app uses a feature that PHP 8 has removed: choose PHP 7.4 in its Dockerfile, or else "

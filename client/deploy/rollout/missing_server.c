@@ -75,6 +75,10 @@ void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus
             log_signs_add_replica(&signs, t->command, now->replicas[i]->vm->id);
         }
     }
+    if (signs.hint != NULL) {
+        command_say(t->command, "warning: %s may not work, because its log says that %s", t->name,
+                    signs.hint);
+    }
     const struct local_server *server = signs.missing;
     if (server == NULL) {
         return;
