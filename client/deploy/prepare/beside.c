@@ -10,6 +10,7 @@
 #include "client/deploy/kept/image_volumes.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/source/compose/compose.h"
+#include "client/source/detect/setup_notes.h"
 
 static const char *text_of(const json_t *object, const char *key)
 {
@@ -178,7 +179,7 @@ static void describe(struct deploy *d, const json_t *config, const char *directo
 
 static int is_for_production(const struct dirent *entry)
 {
-    return fnmatch("?(docker-)compose[._-]prod?(uction).y?(a)ml", entry->d_name, FNM_EXTMATCH) == 0;
+    return fnmatch(COMPOSE_FOR_PRODUCTION, entry->d_name, FNM_EXTMATCH) == 0;
 }
 
 static void note_production_files(struct deploy *d, const char *directory, const char *file)

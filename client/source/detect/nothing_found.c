@@ -8,6 +8,7 @@
 
 #include "client/source/detect/choices.h"
 #include "client/source/detect/detect.h"
+#include "client/source/detect/setup_notes.h"
 #include "client/source/detect/sources.h"
 #include "proto/base/check.h"
 
@@ -30,6 +31,19 @@ static bool has_project(const char *directory)
            app_has(directory, "flylight.toml") || app_has(directory, "compose.yaml") ||
            app_has(directory, "docker-compose.yml") || app_has(directory, "package.json") ||
            (app_find_marker(directory, marker) && !has_page(directory));
+}
+
+/* It cannot be installed without the other packages of its workspace. */
+static bool is_workspace_program(const char *directory)
+{
+    return !app_has(directory, "Dockerfile") &&
+           detect_contains(directory, "package.json", "\"workspace:") &&
+           detect_contains(directory, "package.json", "\"start\"");
+}
+
+static bool is_production_project(const char *path)
+{
+    return fnmatch("*/" COMPOSE_FOR_PRODUCTION, path, FNM_EXTMATCH) == 0;
 }
 
 static bool is_page(const char *path)
@@ -154,6 +168,12 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
         (void)snprintf(advice, sizeof advice,
                        "; to build the image, add `build.dockerfile = \"docker/Dockerfile\"` at "
                        "the top of flylight.toml");
+    } else if (find_entries(folder, is_production_project, name) > 0) {
+        (void)snprintf(advice, sizeof advice,
+                       "; to deploy the project for production, use --file %.60s", name);
+    } else if (find_entries(folder, is_workspace_program, name) > 0) {
+        (void)snprintf(advice, sizeof advice,
+                       "; for a package of this workspace, try `web: cd %.60s && npm start`", name);
     } else if (find_entries(folder, has_project, name) > 0) {
         (void)snprintf(advice, sizeof advice,
                        "; if the app is in a subdirectory, use --subdirectory %.60s", name);

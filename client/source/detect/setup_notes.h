@@ -4,6 +4,9 @@
 
 #include "client/source/detect/app.h"
 
+/* A pattern for fnmatch with FNM_EXTMATCH. */
+#define COMPOSE_FOR_PRODUCTION "?(docker-)compose[._-]prod?(uction).y?(a)ml"
+
 /* Apache refuses data files that match this, in any case. POSIX and PCRE read it alike. */
 #define PASSWORD_HASH_PATTERN                                                                      \
     "[$]2[aby][$][0-9]{2}[$][^ ]{53}|[$]argon2id?[$]v=|"                                           \

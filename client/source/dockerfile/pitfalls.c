@@ -147,3 +147,22 @@ void dockerfile_note_pitfalls(const struct context *context, const char *text, c
                        stage.name, production));
     }
 }
+
+bool dockerfile_may_use_source(const char *text)
+{
+    char *words = malloc(strlen(text) + 1);
+    unsigned line = 0;
+    unsigned first = 0;
+    bool uses = false;
+
+    FLY_CHECK(words != NULL);
+    while (*text != '\0' && !uses) {
+        text = instruction_read(text, words, &line, &first);
+        text = instruction_skip_heredocs(words, text);
+        simplify(words);
+        uses = (matches(COPY "*", words) && strstr(words, "--from=") == NULL) ||
+               matches("@(RUN *--mount=*|*onbuild*)", words);
+    }
+    free(words);
+    return uses;
+}

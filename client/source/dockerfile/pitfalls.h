@@ -8,5 +8,7 @@
  * or NULL. `target` is a stage, "" for the last one, or NULL if --build-target could choose one. */
 void dockerfile_note_pitfalls(const struct context *context, const char *text, const char *target,
                               json_t *notes);
+/* False: no instruction reads a file of the build context. */
+bool dockerfile_may_use_source(const char *text);
 
 #endif

@@ -85,11 +85,34 @@ for target in prod dev; do
     refuse_text "$err" "warning"
 done
 
+step "so does one that leaves out the app beside it"
+touch "$tmp/served/index.php"
+while read -r check text; do
+    printf 'FROM php:8-apache\n%b\n' "$text" >"$tmp/served/Dockerfile"
+    expect_exit 0 plan "$tmp/served"
+    "$check" "$err" "copies no file of the source"
+done <<'ROWS'
+refuse_text COPY index.php .\nFROM php\nCOPY --from=0 /var/www /var/www
+refuse_text RUN --mount=target=/src cp /src/index.php .
+expect_text COPY --from=composer /usr/bin/composer /usr/bin
+ROWS
+
 step "a directory of tests is not suggested as the app"
 mkdir -p "$tmp/several/"{test,web}
 touch "$tmp/several/"{test,web}/Procfile
 expect_exit 64 plan "$tmp/several"
 expect_text "$err" "use --subdirectory web"
+
+step "a package that needs its workspace gets a start command instead"
+rm "$tmp/several/web/Procfile"
+echo '{"scripts": {"start": "node ."}, "dependencies": {"a": "workspace:*"}}' >"$tmp/several/web/package.json"
+expect_exit 64 plan "$tmp/several"
+expect_text "$err" "web: cd web && npm start"
+
+step "a Compose file for production comes first"
+touch "$tmp/several/compose.prod.yml"
+expect_exit 64 plan "$tmp/several"
+expect_text "$err" "use --file compose.prod.yml"
 
 step "the patterns for a site are relative to the app's directory"
 mkdir -p "$tmp/site/public"
