@@ -74,7 +74,8 @@ static void note_unused_source(const struct deploy *d, const char *text, json_t 
     const char *directory = d->plan.source.path;
     char marker[APP_WORD_SIZE];
 
-    if (d->target.live != NULL || text == NULL || dockerfile_may_use_source(text) ||
+    if (d->target.live != NULL || strcmp(d->plan.app.why, "Dockerfile") != 0 || text == NULL ||
+        dockerfile_may_use_source(text) ||
         !(app_find_marker(directory, marker) || app_has(directory, "public/index.php"))) {
         return;
     }

@@ -96,6 +96,9 @@ refuse_text COPY index.php .\nFROM php\nCOPY --from=0 /var/www /var/www
 refuse_text RUN --mount=target=/src cp /src/index.php .
 expect_text COPY --from=composer /usr/bin/composer /usr/bin
 ROWS
+echo 'build.dockerfile = "Dockerfile"' >"$tmp/served/flylight.toml"
+expect_exit 0 plan "$tmp/served"
+refuse_text "$err" "copies no file of the source"
 
 step "a directory of tests is not suggested as the app"
 mkdir -p "$tmp/several/"{test,web}
