@@ -2,6 +2,8 @@
  * run - what a person does with programs in VMs on a phone's screen, with nothing but the keyboard.
  * DASH_VM failed once, answers HTTP and prints each request; in DASH_EMPTY nothing runs. With SHOTS pictures go there.
  */
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { browser, check, failed, lookAt, page, pressAt, signIn, until, url } from './lib.mjs'
 
 const vm = process.env.DASH_VM
@@ -10,6 +12,11 @@ let now = ''
 function step(words) {
   now = words
   console.log(words)
+}
+
+function uselessProcess(id) {
+  const pids = execFileSync('pgrep', ['-x', 'flyuseless'], { encoding: 'utf8' }).trim().split('\n')
+  return Number(pids.find((pid) => readFileSync(`/proc/${pid}/environ`, 'utf8').includes(`FLY_VM=${id}`)))
 }
 
 const chrome = await browser()
@@ -81,6 +88,9 @@ try {
   await one.waitForURL((at) => at.hostname === '127.0.0.2')
   await one.locator('#greeting', { hasText: 'Hello, visitor!' }).waitFor()
   const useless = (await one.locator('dd').allInnerTexts()).join(' ').match(/[0-9a-z]{12}/)[0]
+  // A busy browser may need longer for the next checks than the program lives.
+  const pid = uselessProcess(useless)
+  process.kill(pid, 'SIGSTOP')
   await look('useless')
 
   step('it is in the fleet, and goes by itself')
@@ -89,6 +99,7 @@ try {
   check((await one.locator('[data-want]').count()) === 0, 'one who may not has buttons')
   await one.goto(`${url}/vms`)
   await one.locator(`[data-vm="${useless}"]`).waitFor()
+  process.kill(pid, 'SIGCONT')
   await one.locator(`[data-vm="${useless}"]`).waitFor({ state: 'detached', timeout: GONE_MS })
   await one.goto(`${url}/vm/${useless}`)
   await one.locator('[data-state="destroyed"]').waitFor()
