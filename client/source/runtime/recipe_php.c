@@ -192,25 +192,44 @@ static void put_site(const struct recipe *r, FILE *out)
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "/etc/apache2/sites-available/000-default.conf");
 }
 
-static void find_short_tag(void *user, const char *path, const char *text)
+struct open_tags {
+    bool has_short_tag;
+    bool has_xml_declaration; /* outside PHP code, where short tags make it a syntax error */
+};
+
+static void find_open_tags(void *user, const char *path, const char *text)
 {
-    bool *found = user;
+    struct open_tags *found = user;
 
     (void)path;
-    *found |= text != NULL && strncmp(text, "<?", 2) == 0 && isspace((unsigned char)text[2]);
+    if (text == NULL) {
+        return;
+    }
+    found->has_short_tag |= strncmp(text, "<?", 2) == 0 && isspace((unsigned char)text[2]);
+    for (const char *at = text; at != NULL; at = strstr(at, "?>")) {
+        at += strspn(at, "?> \t\r\n");
+        found->has_xml_declaration |= strncmp(at, "<?xml", strlen("<?xml")) == 0;
+    }
 }
 
 /* With php.ini-production alone, an upload ends at 2 MB, and visitors get the source of a script
  * that begins with "<?". */
 static void put_settings(const struct recipe *r, FILE *out)
 {
-    bool has_short_tag = false;
+    struct open_tags tags = {0};
 
-    sources_walk(r->folder, ".php", find_short_tag, &has_short_tag);
+    sources_walk(r->folder, ".php .phtml", find_open_tags, &tags);
+    const bool allows_short_tags = tags.has_short_tag && !tags.has_xml_declaration;
     const char *const lines[] = {
         "variables_order=EGPCS", ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),
-        ("post_max_size=" DECIMAL(UPLOAD_BYTES)), has_short_tag ? "short_open_tag=On" : NULL};
+        ("post_max_size=" DECIMAL(UPLOAD_BYTES)), allows_short_tags ? "short_open_tag=On" : NULL};
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "\"$PHP_INI_DIR/conf.d/environment.ini\"");
+    if (tags.has_short_tag && !allows_short_tags) {
+        const char *const rule[] = {("<If \"%{REQUEST_FILENAME} =~ /[.]php$/ && " IS_SMALL_FILE
+                                     " && file(%{REQUEST_FILENAME}) =~ /^<[?][[:space:]]/\">"),
+                                    "php_flag short_open_tag on", "</If>"};
+        put_lines(out, rule, FLY_ARRAY_COUNT(rule), "/etc/apache2/conf-enabled/short-tags.conf");
+    }
 }
 
 static void php_base(const struct recipe *r, FILE *out)
