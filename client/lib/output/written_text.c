@@ -61,8 +61,8 @@ static bool describe_deletions(const Fly__V1__WrittenFiles *files, char out[stat
         (void)fly_append_string(list, sizeof list, files->deleted_code[i]);
     }
     (void)snprintf(out, LIST_SIZE,
-                   "has deleted code that every new replica has again: %s%s. If that is an "
-                   "installer, delete it from the app's source, and deploy",
+                   "has deleted files that every new replica has again: %s%s. If they belong to "
+                   "an installer, delete them from the app's source, and deploy",
                    list, files->n_deleted_code > NAMES_SHOWN ? " and more" : "");
     return true;
 }

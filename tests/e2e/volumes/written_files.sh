@@ -42,7 +42,7 @@ mkdir -p "$tmp"/wiki/{pages/old,public/uploads}
 echo 'worker: sleep 100000' >"$tmp/wiki/Procfile"
 echo shipped | tee "$tmp"/wiki/pages/{start,deleted,old/page} "$tmp/wiki/public/"{site.css,uploads/.gitkeep} >/dev/null
 mkdir "$tmp/wiki/install"
-echo shipped | tee "$tmp"/wiki/{setup.php,install/step.php} >/dev/null
+echo shipped | tee "$tmp"/wiki/{setup.php,upgrading.lock,install/step.php} >/dev/null
 
 step "temporary files, logs, caches and declared paths cause no warning"
 expect_exit 0 flyrpc deploy "$tmp/wiki" --memory 64MB --stop-signal KILL
@@ -60,7 +60,7 @@ expect_text "$err" "has written no files"
 
 step "a change names the directories, and its advice brings them back from the trash"
 # The app seems to have been installed in the future, as after a step back of the clock.
-inside wiki 'touch -d 2099-01-01 /data/flylight/vm; echo note >pages/new; echo journal >pages/3.log; rm -r pages/deleted pages/old install setup.php
+inside wiki 'touch -d 2099-01-01 /data/flylight/vm; echo note >pages/new; echo journal >pages/3.log; rm -r pages/deleted pages/old install setup.php upgrading.lock
     mkdir pages/old public/uploads/2031
     echo photo >public/uploads/2031/a.jpg; touch -d 2001-01-01 public/uploads/2031/a.jpg; echo first >users.json'
 expect_written wiki "/app/pages /app/public/uploads /app:users.json"
@@ -69,14 +69,14 @@ expect_equal "$(cd "$tmp/copied" && echo *)" "3.log new old start" "the copied f
 expect_exit 0 flyrpc status wiki
 expect_text "$out" "/app/pages (13 B)"
 expect_text "$out" "run: flyrpc apps keep wiki"
-expect_text "$out" "every new replica has again: /app/install, /app/setup.php. If"
+expect_text "$out" "every new replica has again: /app/install, /app/setup.php, /app/upgrading.lock. If"
 echo two >"$tmp/wiki/version"
 expect_exit 0 flyrpc deploy "$tmp/wiki" --plan --json
 expect_json 'any(.change_summary[]; .action == "removed" and .name == "/app/pages")'
 FLYRPC_TOKEN=$bob expect_exit 0 flyrpc deploy "$tmp/wiki" --json
 expect_json '[.change_summary[] | select(.action == "removed" and .kind == "file")] | length == 3'
 expect_text "$err" "/app/pages (13 B)"
-expect_text "$err" "warning: worker has deleted code that every new replica has again: /app/install, /app/setup.php. If"
+expect_text "$err" "warning: worker has deleted files that every new replica has again: /app/install, /app/setup.php, /app/upgrading.lock. If"
 read -ra keep <<<"$(advice)"
 FLYRPC_TOKEN=$bob expect_exit 77 flyrpc "${keep[@]}"
 expect_exit 1 flyrpc "${keep[@]}" /app/other

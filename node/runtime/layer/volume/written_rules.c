@@ -110,6 +110,14 @@ bool written_is_shared_directory(const char *path)
             (matches(shared_names, name_of(path), 0) || matches("*/.local/share", path, 0)));
 }
 
+bool written_is_installer_marker(const char *path)
+{
+    static const char markers[] = "*install*.lock *upgrad*.lock *setup*.lock .maintenance "
+                                  "*_INSTALL ENABLE_INSTALL*";
+
+    return matches(markers, name_of(path), 0) && written_classify(path) != WRITTEN_CACHE;
+}
+
 bool written_is_code(const char *name, uint64_t size, bool executable)
 {
     /* A small index file only keeps a web server from listing the directory. */

@@ -24,6 +24,8 @@ bool written_is_cache_directory(const char *path);
 bool written_is_shared_directory(const char *path);
 /* Whether a file of a release is part of the program, and so must not be covered by a volume. */
 bool written_is_code(const char *name, uint64_t size, bool executable);
+/* Whether the presence of this file may tell an app to install or upgrade itself. */
+bool written_is_installer_marker(const char *path);
 /* Whether `path` is `directory` or lies below it. `directory` may have a trailing slash. */
 bool written_is_within(const char *path, const char *directory);
 

@@ -301,8 +301,11 @@ static bool has_no_databases(const char *visible)
  * directory is gone. No volume covers code, so the next replica has it again. */
 static bool is_deleted_code(const char *visible, const struct stat *info)
 {
-    return S_ISCHR(info->st_mode) && info->st_rdev == 0 &&
-           written_classify(visible) == WRITTEN_DATA && written_disk_has_released_code(visible);
+    if (!S_ISCHR(info->st_mode) || info->st_rdev != 0) {
+        return false;
+    }
+    return written_is_installer_marker(visible) ||
+           (written_classify(visible) == WRITTEN_DATA && written_disk_has_released_code(visible));
 }
 
 static int look_at(const char *stored, const struct stat *info, int type, struct FTW *position)
