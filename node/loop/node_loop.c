@@ -105,6 +105,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
 {
     int64_t due_ms = earlier(front_deadline(n->front), node_cluster_deadline(n));
 
+    due_ms = earlier(due_ms, node_mail_deadline(n, now.boot_ms));
     due_ms = earlier(due_ms, node_standing_deadline(n));
     due_ms = earlier(due_ms, node_standby_deadline(n, now.boot_ms));
     due_ms = earlier(due_ms, node_programs_deadline(n));

@@ -1,7 +1,29 @@
 /* node_mail - what other threads post to the loop, given to the part that it is for. */
 #include "node/auth/auth.h"
 #include "node/loop/node_parts.h"
+#include "node/server/forward.h"
 #include "proto/base/check.h"
+
+enum { DEFERRED_POLL_MS = 20 };
+
+static bool log_is_moving(const struct node *n)
+{
+    return n->phase == SERVING && n->host != NULL && host_is_moving(n->host) &&
+           host_owner(n->host) == NULL;
+}
+
+/* A healthy host that refused these calls during a move would be reported as unreachable. The
+ * other calls of nodes cannot wait, because etcd's traffic, which the move needs, is among them. */
+static bool may_need_slice(const struct node *n, const struct rpc_call *call)
+{
+    const struct peer *peer = rpc_call_peer(call);
+
+    if (peer == NULL || (rpc_call_method(call)->flags & RPC_CLIENT_STREAM) != 0) {
+        return false;
+    }
+    const uint32_t *slice = message_field(rpc_call_request(call), "slice", PROTOBUF_C_TYPE_UINT32);
+    return peer->kind == PEER_USER || (slice != NULL && *slice == n->tag);
+}
 
 /* The lane of cancels is taken before those of calls: a call that was given up while it waited has
  * had its letter, and nobody would end it later. */
@@ -13,11 +35,29 @@ static void deliver_call(struct node *n, struct rpc_call *call, struct owner_now
     } else if (n->phase >= CLOSING) { /* no timer or turn would ever answer it */
         rpc_call_turn_away(call, FLY_UNAVAILABLE, "the node is stopping",
                            (struct fly_bytes){.size = 0});
+    } else if (log_is_moving(n) && n->deferred_count < DEFERRED_MAX && may_need_slice(n, call)) {
+        n->deferred[n->deferred_count++] = call;
     } else {
         rpc_call_hold(call); /* the request stays readable after a handler has refused it */
         front_call(n->front, call, now);
         rpc_call_drop(call);
     }
+}
+
+/* A call that must wait longer returns to the list, at or before its former place. */
+static void deliver_deferred(struct node *n, struct owner_now now)
+{
+    const size_t count = n->deferred_count;
+
+    n->deferred_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        deliver_call(n, n->deferred[i], now);
+    }
+}
+
+int64_t node_mail_deadline(const struct node *n, int64_t now_ms)
+{
+    return n->deferred_count > 0 ? now_ms + DEFERRED_POLL_MS : INT64_MAX;
 }
 
 static void deliver(struct node *n, const struct mail *letter, struct owner_now now)
@@ -88,6 +128,7 @@ bool node_take_mail(struct node *n, struct owner_now now)
 {
     struct mail letters[TAKE_MAX];
 
+    deliver_deferred(n, now);
     for (unsigned lane = 0; lane < MAIL_LANES; lane++) {
         uint32_t count = 0;
         do {

@@ -150,6 +150,8 @@ struct standby {
     struct outlet outlet;
 };
 
+enum { DEFERRED_MAX = 256 };
+
 struct node {
     const struct node_config *config;
     const struct config_run *run; /* NULL: dev, a cluster of one */
@@ -162,6 +164,8 @@ struct node {
     int64_t evacuate_until_ms; /* 0: the node is not waiting for replicas to move */
     int64_t evacuate_look_ms;
     struct mailbox mailbox;
+    struct rpc_call *deferred[DEFERRED_MAX]; /* calls that wait while the slice's log moves */
+    size_t deferred_count;
     struct identity identity;
     struct node_keyring keys; /* node_keys.c */
     uint32_t roles;
@@ -285,6 +289,7 @@ void node_pass_time(struct node *n, struct owner_now now);
 
 /* node_mail.c. True: there is more, or has come meanwhile: no letter will wake the loop for it. */
 bool node_take_mail(struct node *n, struct owner_now now);
+int64_t node_mail_deadline(const struct node *n, int64_t now_ms);
 
 /* node_stop.c, in the order of phases. */
 void node_begin_drain(struct node *n);
