@@ -92,7 +92,8 @@ static void note_secret_sample(struct search *s, const char *path, const char *n
         app_read(s->folder, path, text, &ignored) == FLY_OK ? strtok_r(text, "\r\n", &rest) : NULL;
     for (; line != NULL; line = strtok_r(NULL, "\r\n", &rest)) {
         line[strcspn(line, "= ")] = '\0';
-        if (matches("@(?(@(APP|AUTH|NEXTAUTH|COOKIE|JWT|SESSION)_)SECRET?(_KEY)|ENCRYPTION_KEY)",
+        if (matches("@(?(@(APP|AUTH|NEXTAUTH|?(*_)@(COOKIE|JWT|SESSION))_)SECRET?(_KEY)|ENCRYPTION_"
+                    "KEY)",
                     line)) {
             app_note(
                 &(struct app_file){.app = s->app, .name = path}, 0,
@@ -209,22 +210,23 @@ static void note_missing_settings(const struct search *s)
 
 static void find_mysql(void *user, const char *path, const char *text)
 {
-    bool *found = user;
+    char *first_path = user;
 
-    (void)path;
-    *found |= text != NULL && sources_contain(text, "mysqli|mysql:|pdo_mysql");
+    if (first_path[0] == '\0' && text != NULL && sources_contain(text, "mysqli|mysql:|pdo_mysql")) {
+        (void)snprintf(first_path, APP_WORD_SIZE, "%s", path);
+    }
 }
 
 /* Such an app tries no connection before its setup, so its log shows nothing. */
-static void note_database(const struct search *s, const char *installer)
+static void note_database(const struct search *s)
 {
-    bool uses_mysql = false;
+    char path[APP_WORD_SIZE] = "";
 
-    sources_walk(s->folder, ".php .inc", find_mysql, &uses_mysql);
-    if (uses_mysql) {
+    sources_walk(s->folder, ".php .inc", find_mysql, path);
+    if (path[0] != '\0') {
         app_note(
-            &(struct app_file){.app = s->app, .name = installer}, 0,
-            "if the installer asks for MySQL, add MariaDB on the app's page in the dashboard, "
+            &(struct app_file){.app = s->app, .name = path}, 0,
+            "if the app needs MySQL, add MariaDB on the app's page in the dashboard, "
             "or with `flyrpc add mariadb --to APP`; `printenv DATABASE_URL` in the app's terminal, "
             "or after `flyrpc exec APP --`, then shows the user, password, host and database");
     }
@@ -234,8 +236,8 @@ static void note_database(const struct search *s, const char *installer)
 static void note_installer(struct search *s, const char *directory)
 {
     static const char *const pages[] = {
-        "install.php",     "setup.php",           "install/index.php",     "install/install.php",
-        "setup/index.php", "installer/index.php", "installation/index.php"};
+        "install.php",     "setup.php",           "install/index.php",      "install/install.php",
+        "setup/index.php", "installer/index.php", "installation/index.php", "installation.php"};
     const char *root = s->app->document_root;
     char path[3 * APP_WORD_SIZE];
 
@@ -248,7 +250,6 @@ static void note_installer(struct search *s, const char *directory)
                      "open /%s%s as soon as the app is live, because any visitor can run an "
                      "installer; if the app answers with errors until then, use --health tcp",
                      directory, pages[i]);
-            note_database(s, path);
         }
     }
 }
@@ -288,6 +289,7 @@ void setup_notes_add(struct app *app, const char *folder)
     if (app->language == APP_PHP || (app->kind == APP_BUILD && app_has(folder, "index.php"))) {
         note_installer(&s, "");
         visit_files(&s, app->document_root, note_nested_installer);
+        note_database(&s);
     }
     if (app->kind == APP_IMAGE || app_has_dockerfile(app)) {
         return;
