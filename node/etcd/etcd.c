@@ -10,7 +10,7 @@
 #include "proto/base/list.h"
 #include "proto/base/log.h"
 
-enum { PAUSE_MS = 100, COPIES_MAX = 8, TROUBLE_SIZE = 256, SEEK_ANSWERS = 128 };
+enum { PAUSE_MS = 100, COPIES_MAX = 8, TROUBLE_SIZE = 256, CAUSES_MAX = 8, SEEK_ANSWERS = 128 };
 
 struct request {
     struct fly_list node; /* of etcd.requests: first */
@@ -41,13 +41,14 @@ struct etcd {
     struct h2 *h2;
     struct fly_list requests;
     uint64_t numbers;
-    uint64_t received; /* when somebody doubted last, */
-    int64_t heard_ms;  /* and since when it was so much */
-    int64_t slow_ms;   /* what its disks may take */
-    uint64_t answers;  /* since the server was asked whether it leads */
-    unsigned misses;   /* servers in a row that did not */
-    bool seeking;      /* the connection is closed for the sake of another server */
-    char trouble[TROUBLE_SIZE];
+    uint64_t received;        /* when somebody doubted last, */
+    int64_t heard_ms;         /* and since when it was so much */
+    int64_t slow_ms;          /* what its disks may take */
+    uint64_t answers;         /* since the server was asked whether it leads */
+    unsigned misses;          /* servers in a row that did not */
+    bool seeking;             /* the connection is closed for the sake of another server */
+    char cause[TROUBLE_SIZE]; /* the last one that was logged */
+    unsigned logged_causes;   /* since etcd last answered */
     bool closing;
     void (*closed)(void *user);
     void *closed_user;
@@ -236,10 +237,12 @@ static void trouble(struct etcd *e, const char *text)
         (void)snprintf(now, sizeof now, "etcd at %s:%s: %s", s->address.host, s->address.port,
                        text);
     }
-    if (e->trouble[0] == '\0' && !e->closing) {
+    const bool is_new = e->logged_causes == 0 || strcmp(e->cause, text) != 0;
+    if (is_new && e->logged_causes < CAUSES_MAX && !e->closing) {
         fly_log_warn("etcd.trouble", F_STR("error", now));
+        (void)snprintf(e->cause, sizeof e->cause, "%s", text);
+        e->logged_causes++;
     }
-    memcpy(e->trouble, now, sizeof now);
 }
 
 static void again_soon(struct etcd *e)
@@ -310,9 +313,9 @@ static void on_answered(void *user, uint64_t number, enum fly_status status, con
             again_soon(e);
             return;
         }
-        if (status == FLY_OK && e->trouble[0] != '\0') {
+        if (status == FLY_OK && e->logged_causes > 0) {
             fly_log_info("etcd.answers", F_STR("host", e->servers[e->at].address.host));
-            e->trouble[0] = '\0';
+            e->logged_causes = 0;
         }
         const struct request copy = *r;
         r->answered = NULL;

@@ -108,10 +108,11 @@ etcd_make 1
 rm -rf "$tmp/etcd0"
 etcd_options=(--cert-file "$tmp/server.crt" --key-file "$tmp/server.key" --client-cert-auth
     --trusted-ca-file "$tmp/ca.crt")
-etcd_start 0
 cluster_init b --region SIN
 secure() { "$1" b --roles peer,edge --machines "$tmp/machines.csv" --etcd "$etcd_urls" "${@:2}"; }
 secure launch_member
+wait_for 20 "an earlier error, which must not hide the next one" grep -q etcd.trouble "$tmp/b/log"
+etcd_start 0
 distrusted() { grep -q 'etcd.trouble .*certificate' "$tmp/b/log"; }
 wait_for 20 "it to distrust etcd" distrusted
 kill9_node b
