@@ -9,6 +9,7 @@ slices_are() { fly store --json 2>"$err" </dev/null | jq -e "all(.slices[]; .tog
 
 repeat() {
     local said
+    local -x FLYRPC_TIMEOUT=30s # as in expect_exit
     until [ -e "$tmp/stop" ]; do
         said=$(fly "$@" 2>&1 >/dev/null </dev/null) || echo "$*: exit code $?: $said" >>"$tmp/failures"
         echo >>"$tmp/runs"
