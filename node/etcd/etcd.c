@@ -6,6 +6,7 @@
 #include "kv.pb-c.h"
 #include "node/etcd/h2.h"
 #include "node/etcd/padding.h"
+#include "node/etcd/servers.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
 #include "proto/base/log.h"
@@ -25,15 +26,10 @@ struct request {
     void *user;
 };
 
-struct server {
-    struct h2_address address;
-    bool tls;
-};
-
 struct etcd {
     uv_loop_t *loop;
     uv_timer_t again;
-    struct server servers[ETCD_SERVERS_MAX];
+    struct etcd_server servers[ETCD_SERVERS_MAX];
     unsigned count;
     struct etcd_dialer dialer; /* of no `servers` */
     unsigned at;
@@ -54,78 +50,12 @@ struct etcd {
     void *closed_user;
 };
 
-/* --- what a user told --- */
-
-static bool read_port(const char *text, char out[static 8])
-{
-    const size_t digits = strspn(text, "0123456789");
-    const unsigned long port = digits <= 5 ? strtoul(text, NULL, 10) : 0;
-
-    (void)snprintf(out, 8, "%lu", port);
-    return text[digits] == '\0' && port > 0 && port <= UINT16_MAX;
-}
-
-/* "http://host:port", "https://[fd00::5]", "10.0.0.5". */
-static bool read_server(const char *text, size_t size, struct server *out)
-{
-    char url[H2_HOST_SIZE];
-    char *host = url;
-
-    *out = (struct server){.address.port = "2379"};
-    if (size >= sizeof url) {
-        return false;
-    }
-    (void)snprintf(url, sizeof url, "%.*s", (int)size, text);
-    if (strncmp(url, "https://", 8) == 0) {
-        out->tls = true;
-        host += 8;
-    } else if (strncmp(url, "http://", 7) == 0) {
-        host += 7;
-    }
-    if (size > 0 && url[size - 1] == '/') {
-        url[size - 1] = '\0';
-    }
-    const bool brackets = host[0] == '[';
-    host += brackets;
-    char *end = host + strcspn(host, brackets ? "]/@?# " : ":/@?# ");
-    char *rest = end + (brackets && *end == ']');
-    if (end == host || (brackets && rest == end) || (*rest != '\0' && *rest != ':') ||
-        (*rest == ':' && !read_port(rest + 1, out->address.port))) {
-        return false;
-    }
-    *end = '\0';
-    (void)snprintf(out->address.host, sizeof out->address.host, "%s", host);
-    return true;
-}
-
-static enum fly_status read_servers(const char *text, struct server *out, unsigned *count,
-                                    struct fly_error *error)
-{
-    *count = 0;
-    while (*text != '\0') {
-        text += strspn(text, " ");
-        const size_t size = strcspn(text, ",");
-        if (*count == ETCD_SERVERS_MAX) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "etcd: more than %d servers",
-                                 ETCD_SERVERS_MAX);
-        }
-        if (!read_server(text, size, &out[*count])) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "etcd '%.*s' is not a URL such as http://10.0.0.5:2379",
-                                 (int)(size < 64 ? size : 64), text);
-        }
-        (*count)++;
-        text += size + (text[size] == ',' ? 1 : 0);
-    }
-    return *count > 0 ? FLY_OK : fly_error_set(error, FLY_INVALID_ARGUMENT, "etcd list is empty");
-}
-
 enum fly_status etcd_check(const struct etcd_config *config, struct fly_error *error)
 {
-    struct server servers[ETCD_SERVERS_MAX];
+    struct etcd_server servers[ETCD_SERVERS_MAX];
     struct h2_tls_context *tls = NULL;
     unsigned count = 0;
-    enum fly_status status = read_servers(config->servers, servers, &count, error);
+    enum fly_status status = etcd_servers_parse(config->servers, servers, &count, error);
 
     if (status == FLY_OK) {
         status = h2_tls_context_create(&tls, &config->tls, error);
@@ -228,7 +158,7 @@ void etcd_drop(struct etcd *e, const void *user)
 
 static void trouble(struct etcd *e, const char *text)
 {
-    const struct server *s = &e->servers[e->at];
+    const struct etcd_server *s = &e->servers[e->at];
     char now[TROUBLE_SIZE];
 
     if (e->dialer.dial != NULL) {
@@ -395,7 +325,7 @@ static void on_again(uv_timer_t *timer)
     static const struct h2_hooks hooks = {
         .opened = on_opened, .answered = on_answered, .closed = on_closed};
     struct etcd *e = timer->data;
-    const struct server *s = &e->servers[e->at];
+    const struct etcd_server *s = &e->servers[e->at];
     int fd = -1;
 
     const bool idle = e->dialer.dial != NULL && fly_list_empty(&e->requests);
@@ -473,9 +403,9 @@ enum fly_status etcd_create(struct etcd **out, const struct etcd_config *config,
     fly_list_init(&e->requests);
     e->loop = config->loop;
     e->dialer = config->dialer;
-    enum fly_status status = e->dialer.dial != NULL
-                                 ? FLY_OK
-                                 : read_servers(config->servers, e->servers, &e->count, error);
+    enum fly_status status =
+        e->dialer.dial != NULL ? FLY_OK
+                               : etcd_servers_parse(config->servers, e->servers, &e->count, error);
     if (status == FLY_OK && e->dialer.dial == NULL) {
         status = h2_tls_context_create(&e->tls, &config->tls, error);
     }
