@@ -42,7 +42,7 @@ mkdir -p "$tmp"/wiki/{pages/old,public/uploads}
 echo 'worker: sleep 100000' >"$tmp/wiki/Procfile"
 echo shipped | tee "$tmp"/wiki/pages/{start,deleted,old/page} "$tmp/wiki/public/"{site.css,uploads/.gitkeep} >/dev/null
 mkdir "$tmp/wiki/install"
-echo shipped | tee "$tmp"/wiki/{setup.php,upgrading.lock,install/step.php} >/dev/null
+echo shipped | tee "$tmp"/wiki/{setup.php,install.lock,upgrading.lock,install/step.php} >/dev/null
 
 step "temporary files, logs, caches and declared paths cause no warning"
 expect_exit 0 flyrpc deploy "$tmp/wiki" --memory 64MB --stop-signal KILL
@@ -60,7 +60,7 @@ expect_text "$err" "has written no files"
 
 step "a change names the directories, and its advice brings them back from the trash"
 # The app seems to have been installed in the future, as after a step back of the clock.
-inside wiki 'touch -d 2099-01-01 /data/flylight/vm; echo note >pages/new; echo journal >pages/3.log; rm -r pages/deleted pages/old install setup.php upgrading.lock
+inside wiki 'touch -d 2099-01-01 /data/flylight/vm; echo note >pages/new; echo journal >pages/3.log; rm -r pages/deleted pages/old install setup.php install.lock upgrading.lock
     mkdir pages/old public/uploads/2031
     echo photo >public/uploads/2031/a.jpg; touch -d 2001-01-01 public/uploads/2031/a.jpg; echo first >users.json'
 expect_written wiki "/app/pages /app/public/uploads /app:users.json"

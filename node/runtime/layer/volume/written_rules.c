@@ -112,8 +112,9 @@ bool written_is_shared_directory(const char *path)
 
 bool written_is_installer_marker(const char *path)
 {
-    static const char markers[] = "*install*.lock *upgrad*.lock *setup*.lock .maintenance "
-                                  "*_INSTALL ENABLE_INSTALL*";
+    /* Not install.lock or the like, whose presence locks the installer. */
+    static const char markers[] = "installing.lock upgrading.lock .maintenance "
+                                  "FIRST_INSTALL CAN_INSTALL ENABLE_INSTALL*";
 
     return matches(markers, name_of(path), 0) && written_classify(path) != WRITTEN_CACHE;
 }
