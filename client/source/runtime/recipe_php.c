@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/source/detect/detect.h"
+#include "client/source/detect/open_tags.h"
 #include "client/source/detect/setup_notes.h"
 #include "client/source/detect/sources.h"
 #include "client/source/runtime/recipe_parts.h"
@@ -192,33 +193,11 @@ static void put_site(const struct recipe *r, FILE *out)
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "/etc/apache2/sites-available/000-default.conf");
 }
 
-struct open_tags {
-    bool has_short_tag;
-    bool has_xml_declaration; /* outside PHP code, where short tags make it a syntax error */
-};
-
-static void find_open_tags(void *user, const char *path, const char *text)
-{
-    struct open_tags *found = user;
-
-    (void)path;
-    if (text == NULL) {
-        return;
-    }
-    found->has_short_tag |= strncmp(text, "<?", 2) == 0 && isspace((unsigned char)text[2]);
-    for (const char *at = text; at != NULL; at = strstr(at, "?>")) {
-        at += strspn(at, "?> \t\r\n");
-        found->has_xml_declaration |= strncmp(at, "<?xml", strlen("<?xml")) == 0;
-    }
-}
-
 /* With php.ini-production alone, an upload ends at 2 MB, and visitors get the source of a script
  * that begins with "<?". */
 static void put_settings(const struct recipe *r, FILE *out)
 {
-    struct open_tags tags = {0};
-
-    sources_walk(r->folder, ".php .phtml", find_open_tags, &tags);
+    const struct open_tags tags = open_tags_find(r->folder);
     const bool allows_short_tags = tags.has_short_tag && !tags.has_xml_declaration;
     const char *const lines[] = {
         "variables_order=EGPCS", ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),

@@ -286,6 +286,7 @@ static void test_dockerfiles(void **state)
         {{{"index.php", "<? echo '<?xml ?>';"}}, "short_open_tag=On"},
         {{{"index.php", "<? "}, {"feed.php", "<?php ?>\n<?xml "}}, "104857600' \\\n    >"},
         {{{"index.php", "<? "}, {"feed.php", "<?xml "}}, "php_flag short_open_tag on"},
+        {{{"index.php", "<? "}, {"feed.php", "<?xml "}}, "visitors may get the source"},
         {{{"index.php", "<?php "}, {"feed.php", "<?xml "}}, "'post_max_size=104857600' \\\n    >"},
         {{{"index.php", "if ($name{0} == '.')"}}, "index.php: PHP 8 has removed offsets"},
         {{{"index.php", "/*\n * if ($name{0} == '.')\n */"}}, "[]"},
