@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "client/source/detect/detect.h"
-#include "client/source/detect/open_tags.h"
 #include "client/source/detect/sources.h"
 #include "proto/base/check.h"
 
@@ -180,17 +179,6 @@ static void note_removed_feature(struct app *app, const char *folder)
     }
 }
 
-static void note_mixed_tags(struct app *app, const char *folder)
-{
-    const struct open_tags tags = open_tags_find(folder);
-
-    if (tags.has_short_tag && tags.has_xml_declaration) {
-        app_note(&(struct app_file){.app = app, .name = "warning"}, 0,
-                 "visitors may get the source of included scripts that begin with `<?`, because "
-                 "the app's XML templates need short tags off: begin those scripts with `<?php`");
-    }
-}
-
 static void start_php(struct app *app, const char *folder, const char *why)
 {
     static const char *const pages[] = {
@@ -198,7 +186,6 @@ static void start_php(struct app *app, const char *folder, const char *why)
         "htdocs/index.php", "webroot/index.php", "public_html/index.php", NULL};
     const char *page = find_first(folder, pages);
 
-    note_mixed_tags(app, folder);
     if (page != NULL && !app->states_root && strchr(page, '/') != NULL) {
         (void)snprintf(app->document_root, sizeof app->document_root, "%.*s",
                        (int)strcspn(page, "/"), page);

@@ -1,11 +1,10 @@
 /* recipe_php - PHP with Apache, Composer, and the extensions that the app's packages require. */
-#include <ctype.h>
 #include <string.h>
 
 #include "client/source/detect/detect.h"
-#include "client/source/detect/open_tags.h"
 #include "client/source/detect/setup_notes.h"
 #include "client/source/detect/sources.h"
+#include "client/source/runtime/php_adapt.h"
 #include "client/source/runtime/recipe_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -170,6 +169,8 @@ static void put_site(const struct recipe *r, FILE *out)
         document_root,
         "CustomLog ${APACHE_LOG_DIR}/access.log combined",
         "SetEnvIf X-Forwarded-Proto ^https$ HTTPS=on",
+        ("SetEnvIf Request_Method . " PHP_HTTPS_VARIABLE "=off"),
+        ("SetEnvIf X-Forwarded-Proto ^https$ " PHP_HTTPS_VARIABLE "=on"),
         "RedirectMatch 404 /\\.(?!well-known/)",
         "RedirectMatch 404 (?i)\\.php(~|\\.(bak|old|orig|save))$",
         exposed ? "RedirectMatch 404 (?i)\\.(bak|db|dist|inc|ini|lock|log|neon|phtml|sql|"
@@ -197,18 +198,11 @@ static void put_site(const struct recipe *r, FILE *out)
  * that begins with "<?". */
 static void put_settings(const struct recipe *r, FILE *out)
 {
-    const struct open_tags tags = open_tags_find(r->folder);
-    const bool allows_short_tags = tags.has_short_tag && !tags.has_xml_declaration;
-    const char *const lines[] = {
-        "variables_order=EGPCS", ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),
-        ("post_max_size=" DECIMAL(UPLOAD_BYTES)), allows_short_tags ? "short_open_tag=On" : NULL};
+    const char *const lines[] = {"variables_order=EGPCS",
+                                 ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),
+                                 ("post_max_size=" DECIMAL(UPLOAD_BYTES)),
+                                 php_has_short_tags(r->folder) ? "short_open_tag=On" : NULL};
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "\"$PHP_INI_DIR/conf.d/environment.ini\"");
-    if (tags.has_short_tag && !allows_short_tags) {
-        const char *const rule[] = {("<If \"%{REQUEST_FILENAME} =~ /[.]php$/ && " IS_SMALL_FILE
-                                     " && file(%{REQUEST_FILENAME}) =~ /^<[?][[:space:]]/\">"),
-                                    "php_flag short_open_tag on", "</If>"};
-        put_lines(out, rule, FLY_ARRAY_COUNT(rule), "/etc/apache2/conf-enabled/short-tags.conf");
-    }
 }
 
 static void php_base(const struct recipe *r, FILE *out)
@@ -273,6 +267,7 @@ static void php_install(const struct recipe *r, FILE *out)
         recipe_run(out, "COMPOSER_ALLOW_SUPERUSER=1 composer install --no-dev --no-interaction "
                         "--optimize-autoloader");
     }
+    php_adapt_files(r, out);
 }
 
 /* A new volume would hide the files that the app ships in its data directory, such as the .htaccess

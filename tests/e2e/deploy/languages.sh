@@ -106,6 +106,11 @@ PHP
     file shop/sample.xml <"$apps/shop/users.xml"
     touch "$apps/shop/sample.xml.public"
     echo '{"password": "Passwort"}' | file shop/words.json
+    echo '<? $key = "<?xml hidden";' | file shop/short.php
+    echo '<?xml version="1.0"?><a><?php include "short.php"; echo strlen($key) ?></a>' | file shop/feed.php
+    echo inside | file shop/safe/index.php
+    printf '%s\n' 'RewriteEngine On' 'RewriteCond %{HTTPS} off' 'RewriteRule ^ https://shop/ [R=301]' |
+        file shop/safe/.htaccess
     deploys "$apps/shop" --env WORD=hello --volume uploads:/app/uploads:20MB
     says shop "PHP says hello"
     hides shop .hidden data.sqlite composer.json vendor/autoload.php
@@ -113,6 +118,13 @@ PHP
     expect_text "$out" "with .public appended"
     says shop CDATA sample.xml
     says shop Passwort words.json
+
+    step "short tags work beside XML templates, and a rule that requires HTTPS trusts the edge"
+    says shop '<?xml version="1.0"?><a>12</a>' feed.php
+    expect_equal "$(ask shop.localhost safe/)" 301
+    expect_exit 0 flyrpc exec shop -- php -r 'readfile("http://127.0.0.1:8080/safe/", false,
+        stream_context_create(["http" => ["header" => "X-Forwarded-Proto: https", "follow_location" => 0]]));'
+    expect_text "$out" inside
 
     step "a framework's public directory answers all paths"
     echo '<?php echo "routed ", $_SERVER["REQUEST_URI"];' | file shop/public/index.php
