@@ -23,8 +23,9 @@ struct compose_request {
     /* The real path of the clone that holds the project; NULL: it is no clone. The project sees no
      * file outside the clone except `files` and `env_files`, and none of flyrpc's own variables. */
     const char *clone;
-    json_t *secrets;   /* its keys are the names that secrets will fill, so they may be unset */
-    bool any_secret;   /* every name may be unset: the secrets are not known yet */
+    json_t *secrets; /* its keys are the names that secrets will fill, so they may be unset */
+    bool any_secret; /* every name may be unset: the secrets are not known yet */
+    bool skips_missing_env_files; /* the project is only described, and will not run */
     json_t *variables; /* take the place of a confined project's environment; may be NULL */
 };
 

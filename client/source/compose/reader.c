@@ -119,6 +119,24 @@ static int read_whole(const char *path, char *text, size_t *size)
     return cause;
 }
 
+/* The ending of the sample that projects ship in place of a private file; NULL: there is none. */
+static const char *find_sample(const struct compose_request *request, const char *path)
+{
+    static const char *const endings[] = {".example", ".sample", ".dist", ".template"};
+    char sample[PATH_MAX];
+    char whole[PATH_MAX];
+    struct stat file;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(endings); i++) {
+        (void)snprintf(sample, sizeof sample, "%s%s", path, endings[i]);
+        if (locate(request->directory, sample, whole) && lstat(whole, &file) == 0 &&
+            !is_outside(request->directory, sample, whole)) {
+            return endings[i];
+        }
+    }
+    return NULL;
+}
+
 char *compose_file_text(struct compose_reader *r, const json_t *origin, const char *path,
                         size_t *size)
 {
@@ -136,7 +154,13 @@ char *compose_file_text(struct compose_reader *r, const json_t *origin, const ch
     char *text = malloc(COMPOSE_FILE_BYTES_MAX + 1);
     FLY_CHECK(text != NULL);
     const int cause = fits ? read_whole(whole, text, size) : ENAMETOOLONG;
-    if (cause != 0) {
+    const char *sample = cause == ENOENT ? find_sample(r->request, path) : NULL;
+    if (sample != NULL) {
+        (void)compose_refuse(
+            r, origin, "cannot read %s: %s; copy %s%s to that name, and replace its passwords",
+            path, strerror(cause), path, sample);
+        r->error->status = FLY_NOT_FOUND;
+    } else if (cause != 0) {
         (void)compose_refuse(r, origin, "cannot read %s: %s", path,
                              cause == EFBIG ? "files are limited to 4 MiB" : strerror(cause));
         r->error->status = cause == ENOENT ? FLY_NOT_FOUND : FLY_INVALID_ARGUMENT;

@@ -53,7 +53,8 @@ static bool fold_files(struct compose_reader *r, json_t *service, json_t *origin
         } else {
             ok = compose_env_file(r, origin, path, format != NULL, pairs) ||
                  (r->error->status == FLY_NOT_FOUND &&
-                  json_is_false(json_object_get(file, "required")));
+                  (r->request->skips_missing_env_files ||
+                   json_is_false(json_object_get(file, "required"))));
         }
     }
     (void)json_object_update(pairs, json_object_get(service, key));

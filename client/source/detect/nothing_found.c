@@ -97,6 +97,19 @@ const char *detect_find_other_dockerfile(const char *folder)
     return NULL;
 }
 
+const char *detect_find_nested_dockerfile(const char *folder)
+{
+    static const char *const names[] = {"docker/Dockerfile", "docker/dockerfile",
+                                        "Docker/Dockerfile", ".docker/Dockerfile"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        if (app_has(folder, names[i])) {
+            return names[i];
+        }
+    }
+    return NULL;
+}
+
 static bool is_runnable_package(const char *path)
 {
     return app_has(path, "__main__.py") && fnmatch("*/test?(s)", path, FNM_EXTMATCH) != 0;
@@ -164,10 +177,12 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
                              "needs to limit access",
                              command);
     }
-    if (app_has(folder, "docker/Dockerfile")) { /* its context is usually the whole repository */
+    const char *nested = detect_find_nested_dockerfile(folder);
+    if (nested != NULL) { /* its context is usually the whole repository */
         (void)snprintf(advice, sizeof advice,
-                       "; to build the image, add `build.dockerfile = \"docker/Dockerfile\"` at "
-                       "the top of flylight.toml");
+                       "; to build the image, add `build.dockerfile = \"%s\"` at "
+                       "the top of flylight.toml",
+                       nested);
     } else if (find_entries(folder, is_production_project, name) > 0) {
         (void)snprintf(advice, sizeof advice,
                        "; to deploy the project for production, use --file %.60s", name);

@@ -70,9 +70,12 @@ static void note_settings_sample(struct search *s, const char *path, const char 
                        mark + strlen(marks[i]));
         if (matches("@(" SETTINGS "|" LOGINS ")", real + directory) && !app_has(s->folder, real)) {
             app_note(&(struct app_file){.app = s->app, .name = path}, 0,
-                     "if the app needs %.80s%s, copy this sample to that name, and replace its "
-                     "passwords; git may need `git add -f` for the copy",
-                     real, s->has_installer ? " and its installer does not write it" : "");
+                     "if the app needs %.80s%s, copy this sample to that name, and enter your own "
+                     "passwords and addresses; git may need `git add -f` for the copy",
+                     real,
+                     s->has_installer             ? " and its installer does not write it"
+                     : app_has_dockerfile(s->app) ? " and its image does not create it"
+                                                  : "");
         }
     }
 }
@@ -83,7 +86,8 @@ static void note_secret_sample(struct search *s, const char *path, const char *n
     struct fly_error ignored = {0};
     char *rest = NULL;
 
-    if (!matches("?(.)env.@(example|sample|dist|template)", name)) {
+    if (!matches("@(?(.)env[._-]@(example|sample|dist|template)|?(.)@(example|sample).env)",
+                 name)) {
         return;
     }
     char *text = malloc(APP_FILE_MAX);
@@ -291,17 +295,22 @@ void setup_notes_add(struct app *app, const char *folder)
         visit_files(&s, app->document_root, note_nested_installer);
         note_database(&s);
     }
-    if (app->kind == APP_IMAGE || app_has_dockerfile(app)) {
+    if (app->kind == APP_IMAGE) {
         return;
     }
-    if (app_has(folder, "docker/Dockerfile")) {
+    visit_files(&s, "", note_settings_sample);
+    visit_files(&s, "", note_nested_samples);
+    if (app_has_dockerfile(app)) {
+        return;
+    }
+    const char *nested = detect_find_nested_dockerfile(folder);
+    if (nested != NULL) {
         app_note(
-            &(struct app_file){.app = app, .name = "docker/Dockerfile"}, 0,
+            &(struct app_file){.app = app, .name = nested}, 0,
             "this file is ignored, so the app may lack a part such as its server: to build it, add "
-            "`build.dockerfile = \"docker/Dockerfile\"` at the top of flylight.toml");
+            "`build.dockerfile = \"%s\"` at the top of flylight.toml",
+            nested);
     }
     note_rules(&s);
     note_missing_settings(&s);
-    visit_files(&s, "", note_settings_sample);
-    visit_files(&s, "", note_nested_samples);
 }

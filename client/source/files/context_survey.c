@@ -224,9 +224,10 @@ json_t *context_survey_warning(const json_t *survey, bool builds)
         return NULL;
     }
     join_names(found, names);
-    return json_sprintf("warning: the %s includes files that may be private: "
-                        "%s; list them in .flylightignore to exclude them",
-                        builds ? "build context" : "upload", names);
+    return json_sprintf(
+        "warning: the %s includes files that may be private: "
+        "%s; list them in .flylightignore to exclude them, unless the app needs them",
+        builds ? "build context" : "upload", names);
 }
 
 static void put_total(const char *label, const char *name, const json_t *total)
