@@ -1,10 +1,13 @@
-/* Bytes as an ignore file whose first line is a path, as a Dockerfile, and as a version range. */
+/* Bytes as an ignore file whose first line is a path, as a Dockerfile, as a version range, as a
+ * README and as a page. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/deploy/rollout/page_signs.h"
+#include "client/source/detect/run_example.h"
 #include "client/source/dockerfile/bases.h"
 #include "client/source/dockerfile/cache_keys.h"
 #include "client/source/dockerfile/features.h"
@@ -31,6 +34,17 @@ static void try_range(const char *text)
     FLY_CHECK(tag[0] != '\0' && tag[strspn(tag, "0123456789.")] == '\0');
 }
 
+static void try_documents(const char *text)
+{
+    json_t *variables = json_object();
+    struct page_signs signs;
+
+    FLY_CHECK(run_example_find(text, "shop", variables) > 0 || json_object_size(variables) == 0);
+    json_decref(variables);
+    page_signs_read(text, &signs);
+    FLY_CHECK(strchr(signs.error, '\n') == NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = strndup(size > 0 ? (const char *)data : "", size);
@@ -40,6 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     FLY_CHECK(text != NULL);
     try_range(text);
+    try_documents(text);
     FLY_CHECK(!dockerfile_find_unsupported(text, 128, &feature) || feature.line >= 1);
     free(mount_targets_resolve(text, &feature));
     free(dockerfile_add_cache_keys(text, "", NULL));

@@ -9,6 +9,7 @@
 
 #include "client/deploy/kept/image_volumes.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/deploy/prepare/expectations.h"
 #include "client/source/compose/compose.h"
 #include "client/source/detect/setup_notes.h"
 
@@ -154,6 +155,9 @@ static void describe(struct deploy *d, const json_t *config, const char *directo
                                       : has_image_of(service, d->plan.input.name))) {
             has_main = true;
             list_volumes(d, service, directory, volumes);
+            if (d->target.live == NULL) {
+                expectations_note_variables(d, file, json_object_get(service, "environment"));
+            }
         } else {
             (void)json_array_append_new(services, json_string(name));
         }
@@ -165,12 +169,16 @@ static void describe(struct deploy *d, const json_t *config, const char *directo
             d->plan.app.notes,
             json_sprintf(
                 "warning: %s also runs %s, and this deploy leaves out %s%s%s; to deploy the "
-                "whole project, use %s; `compose_files = []` at the top of flylight.toml ends this "
+                "whole project, use %s%s; `compose_files = []` at the top of flylight.toml ends "
+                "this "
                 "warning",
                 file, uses_source ? "this app" : "a published image of this app",
                 join("service", services), has_services && has_volumes ? " and " : "",
                 join("volume", volumes),
-                json_string_value(persistent_hold(compose_file_options(directory, file)))));
+                json_string_value(persistent_hold(compose_file_options(directory, file))),
+                uses_source || !app_has(directory, "Dockerfile")
+                    ? ""
+                    : ", with `build: .` in place of that image to run this source"));
     }
     d->alternative = persistent_hold(json_pack("{s:s,s:o,s:o,s:o}", "kind", "compose",
                                                "compose_files", compose_file_list(directory, file),
@@ -214,7 +222,8 @@ void beside_note_left_out(struct deploy *d)
         .name = d->plan.input.name,
         .confined = d->plan.isolated,
         .clone = source->is_copy && !d->plan.isolated ? directory : NULL,
-        .any_secret = true};
+        .any_secret = true,
+        .skips_missing_env_files = true};
     if (compose_read(&request, &project, &error) == FLY_OK) {
         describe(d, project.config, directory, file);
         compose_free(&project);

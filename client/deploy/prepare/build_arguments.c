@@ -1,5 +1,7 @@
 #include "client/deploy/prepare/build_arguments.h"
 
+#include "client/deploy/kept/built_with.h"
+#include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
 #include "client/source/dockerfile/arguments.h"
 
@@ -61,4 +63,17 @@ void build_arguments_note_dropped(const struct deploy *d, const json_t *passed, 
         }
     }
     json_decref(record);
+}
+
+json_t *build_arguments_list_variables(const struct deploy *d)
+{
+    json_t *variables =
+        built_with_variables(d->plan.app.env, &d->plan.input.program.variables,
+                             d->target.current != NULL ? &d->target.previous->variables : NULL);
+
+    for (size_t i = 0; i < d->secret_count; i++) { /* a plan has not taken them */
+        (void)json_object_setn_new(variables, d->secrets[i], strcspn(d->secrets[i], "="),
+                                   json_null());
+    }
+    return persistent_hold(variables);
 }

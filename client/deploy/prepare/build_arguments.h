@@ -18,5 +18,8 @@ struct build_arguments {
 void build_arguments_note_unreached(const struct build_arguments *build, json_t *notes);
 /* Each --build-arg of the live release that is not among `passed`. */
 void build_arguments_note_dropped(const struct deploy *d, const json_t *passed, json_t *notes);
+/* The variables that a program will have, with null for each secret. The command owns the result.
+ */
+json_t *build_arguments_list_variables(const struct deploy *d);
 
 #endif

@@ -22,19 +22,6 @@ static json_t *variable_arguments(const struct app *app)
     return json_object_get(json_object_get(app->build_settings, "variables"), "value");
 }
 
-static json_t *list_variables(const struct deploy *d)
-{
-    json_t *variables =
-        built_with_variables(d->plan.app.env, &d->plan.input.program.variables,
-                             d->target.current != NULL ? &d->target.previous->variables : NULL);
-
-    for (size_t i = 0; i < d->secret_count; i++) { /* a plan has not taken them */
-        (void)json_object_setn_new(variables, d->secrets[i], strcspn(d->secrets[i], "="),
-                                   json_null());
-    }
-    return persistent_hold(variables);
-}
-
 static void pass_variables(struct deploy *d, const json_t *variables, json_t *notes)
 {
     const struct app *app = &d->plan.app;
@@ -108,7 +95,7 @@ static void note_dockerfile(const struct deploy *d, const json_t *variables, jso
 
 void build_inputs_take_arguments(struct deploy *d)
 {
-    const json_t *variables = list_variables(d);
+    const json_t *variables = build_arguments_list_variables(d);
     json_t *notes = persistent_hold(json_array());
 
     pass_variables(d, variables, notes);

@@ -13,6 +13,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/deploy/plan/app_image.h"
 #include "client/deploy/prepare/beside.h"
+#include "client/deploy/prepare/expectations.h"
 #include "client/deploy/prepare/from_file.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/whole_app.h"
@@ -115,6 +116,9 @@ static int inherit(struct deploy *d)
     d->plan.runtime.earlier = first ? NULL : json_object_get(d->inherit.record, "runtime");
     refuse_guessed_site(d);
     beside_note_left_out(d);
+    if (first) {
+        expectations_read(d);
+    }
     deploy_plan_finish(&d->plan, d->command, first);
     build_inputs_take_arguments(d);
     if (d->pull != NULL && d->plan.app.kind != APP_BUILD &&
@@ -262,6 +266,7 @@ static void make_release(struct deploy *d, bool migrates)
     t->first_answer = t->live == NULL
                           ? first_test_choose(&plan->app, &program->workload, d->command)
                           : FIRST_ANSWER_UNTESTED;
+    t->opens_front_page = first_test_applies(&plan->app);
     t->worker_after_ms = plan->worker_after_ms;
     if (t->worker_after_ms != 0) {
         command_say(d->command, "waiting to see whether the program listens on a port; use "

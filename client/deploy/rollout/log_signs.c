@@ -43,6 +43,16 @@ static const struct {
      "the app uses a feature that PHP 8 has removed: choose PHP 7.4 in its Dockerfile, or else "
      "with a composer.json that contains {\"require\": {\"php\": \"^7.4\"}}"}};
 
+const struct local_server *log_signs_find_server(const char *name)
+{
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
+        if (strcmp(servers[i].name, name) == 0) {
+            return &servers[i];
+        }
+    }
+    return NULL;
+}
+
 static bool has_number(const char *text, const char *number)
 {
     for (const char *at = strstr(text, number); at != NULL; at = strstr(at + 1, number)) {

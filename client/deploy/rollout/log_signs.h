@@ -23,6 +23,8 @@ struct log_signs {
     const char *hint; /* for another cause that the log shows; NULL: none */
 };
 
+/* NULL: no server has this name. */
+const struct local_server *log_signs_find_server(const char *name);
 void log_signs_add_line(struct log_signs *signs, const char *line);
 /* Adds the last lines of a replica's log, if they can be read. */
 void log_signs_add_replica(struct log_signs *signs, struct command *command, const char *vm);

@@ -66,6 +66,18 @@ static void offer_project(const struct deploy_target *t, const struct local_serv
     }
 }
 
+/* Some drivers report no refusal before their first query, or before a long timeout. */
+static const struct local_server *name_likely_server(const struct deploy_target *t)
+{
+    if (t->likely_server != NULL) {
+        command_say(t->command,
+                    "warning: package.json has a driver for %s, but %s has no link or variable for "
+                    "a database",
+                    t->likely_server->name, t->name);
+    }
+    return t->likely_server;
+}
+
 void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus *now)
 {
     struct log_signs signs = {0};
@@ -79,14 +91,18 @@ void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus
         command_say(t->command, "warning: %s may not work, because its log says that %s", t->name,
                     signs.hint);
     }
-    const struct local_server *server = signs.missing;
+    const struct local_server *server =
+        signs.missing != NULL ? signs.missing : name_likely_server(t);
     if (server == NULL) {
         return;
     }
-    command_say(t->command,
-                "warning: %s may be unable to store anything: its log says that it cannot connect "
-                "to %s on localhost:%s",
-                t->name, server->name, server->port);
+    if (signs.missing != NULL) {
+        command_say(
+            t->command,
+            "warning: %s may be unable to store anything: its log says that it cannot connect "
+            "to %s on localhost:%s",
+            t->name, server->name, server->port);
+    }
     if (server->kind != NULL && advice_has_command_line()) {
         command_say(t->command, "hint: if the app reads %s, run `flyrpc add %s --to %s`",
                     server->variable, server->kind, t->name);
@@ -101,13 +117,16 @@ void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus
 
 void missing_server_explain(const struct deploy_target *t, const struct log_signs *signs)
 {
-    const struct local_server *server = signs->missing;
+    const struct local_server *server =
+        signs->missing != NULL ? signs->missing : name_likely_server(t);
 
     if (server == NULL || !is_new_program(t)) {
         return;
     }
-    command_say(t->command, "the log says that %s cannot connect to %s on localhost:%s", t->name,
-                server->name, server->port);
+    if (signs->missing != NULL) {
+        command_say(t->command, "the log says that %s cannot connect to %s on localhost:%s",
+                    t->name, server->name, server->port);
+    }
     if (server->kind != NULL && advice_has_command_line()) {
         command_say(t->command,
                     "hint: if the app reads %s, run `%s=$(flyrpc add %s --name %s-%s --print-url) "

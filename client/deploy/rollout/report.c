@@ -10,6 +10,8 @@
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/rollout/failure.h"
+#include "client/deploy/rollout/front_page.h"
+#include "client/deploy/rollout/missing_server.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_app.h"
 #include "proto/base/clock.h"
@@ -306,6 +308,8 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
     app_address(t->command, named, address);
     app_say_address_warnings(t->command, named);
     app_say_audience(t->command, named);
+    front_page_check(t, named, address);
+    missing_server_warn(t, named); /* the visit may have added a fault to the log */
     if (t->command->json) {
         put_json(t, named, number, address, started, ended);
         app_view_fini(&later);

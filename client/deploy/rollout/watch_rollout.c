@@ -10,7 +10,6 @@
 #include "client/cli/print.h"
 #include "client/deploy/follow/branch.h"
 #include "client/deploy/rollout/failure.h"
-#include "client/deploy/rollout/missing_server.h"
 #include "client/deploy/rollout/report.h"
 #include "client/lib/logs.h"
 #include "proto/base/clock.h"
@@ -357,7 +356,6 @@ static int finish_deployed(struct watch *w, const Fly__V1__AppEvent *event)
     if (code == EXIT_INTERRUPTED) {
         return code;
     }
-    missing_server_warn(t, w->view.status);
     deploy_report_done(t, w->view.status, w->number);
     return EXIT_DONE;
 }

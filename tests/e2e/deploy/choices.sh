@@ -143,6 +143,36 @@ expect_text "$err" "Dockerfile:4: ARG KEY does not get the secret"
 expect_exit 64 flyrpc deploy --plan --secret URL=hidden
 expect_text "$err" "URL is a secret"
 
+step "a first deploy names the variables of the authors' examples, without their values"
+enter notes
+write Dockerfile 'FROM scratch'
+cat >README.md <<'TEXT'
+docker run -d --name notes-db -e POSTGRES_USER=a postgres
+docker run -e "ADMIN=hidden" -e TZ=UTC \
+    --env=MODE=1 -e GIVEN=1 -d you/notes:1
+TEXT
+write compose.yaml "services: {web: {image: you/notes, env_file: .env, environment: {KEY: hidden}, volumes: ['./d:/d']}}"
+touch .env.example
+plan --env GIVEN=2
+expect_text "$err" "README.md:2: this example gives the app variables that this deploy does not set: ADMIN, MODE;"
+expect_text "$err" "compose.yaml: this example gives the app variables that this deploy does not set: KEY;"
+expect_text "$err" 'with `build: .` in place of that image'
+refuse_text "$err" hidden
+expect_exit 64 flyrpc deploy --plan -f compose.yaml
+expect_text "$err" "copy .env.example to that name"
+
+step "an app whose only database driver has no server is told so, although its log is silent"
+enter events
+write Procfile 'worker: sleep 1000'
+write driver/package.json '{"name": "mongoose", "version": "1.0.0"}'
+write package.json '{"dependencies": {"mongoose": "file:driver"}}'
+expect_exit 0 flyrpc deploy
+expect_text "$err" "package.json has a driver for MongoDB"
+expect_text "$err" "mongo:7"
+expect_exit 0 flyrpc deploy --name events-2 --env MONGO_URL=elsewhere
+refuse_text "$err" MongoDB
+for name in events events-2; do expect_exit 0 flyrpc apps destroy "$name"; done
+
 step "a push is told which line names its subdirectory, and later pushes keep the option"
 enter shop
 git init -q

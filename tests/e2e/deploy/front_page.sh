@@ -1,0 +1,90 @@
+#!/bin/bash
+# A deploy opens a new app's address as a visitor would, and says what is wrong there.
+# Labels: slow
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/names.sh"
+
+app=$tmp/app
+deployed=()
+# deploy NAME [OPTION...] - the name selects the app's behaviour
+deploy() {
+    expect_exit 0 flyrpc deploy "$app" --disk 10MB --memory 100MB --env "KIND=$1" --name "$@"
+    deployed+=("$1")
+}
+# was_asked APP PATH
+was_asked() { flyrpc exec "$1" -- grep -qx "$2" /tmp/paths; }
+
+cluster_init a --region SIN
+start_member a --host --host-cores 16 --names "$at"
+use_edges regions,launch,run,read,destroy,exec a
+mkdir "$app"
+cat >"$app/main.py" <<'PYTHON'
+import http.server, os
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        with open("/tmp/paths", "a") as paths:
+            print(self.path, file=paths)
+        host = self.headers["Host"]
+        if self.path == "/install":
+            os.mkdir("store")
+            with open("store/settings", "w") as settings:
+                settings.write("done")
+        status, headers, body = {
+            "fine/": (302, {"Location": "/in/page"}, ""),
+            "fine/in/page": (200, {}, "<script src=a.js></script>\nresult 500 \n"),
+            "fine/in/a.js": (200, {}, ""),
+            "away/": (302, {"Location": "http://%s/from-away" % host.replace("away", "fine")}, ""),
+            "tls/": (301, {"Location": "https://%s/" % host}, ""),
+            "local/": (302, {"Location": "http://localhost:3000/in?key=hidden"}, ""),
+            "loop/": (302, {"Location": "/"}, ""),
+            "unbuilt/": (200, {"Set-Cookie": "a=1; Secure"}, "<script src=/a.js></script>"),
+            "broken/": (200, {}, "<b>SQLSTATE</b> no such file"),
+            "cms/": (200, {}, "") if os.path.exists("store/settings") else (302, {"Location": "/install"}, ""),
+            "cms/install": (200, {}, ""),
+        }.get(os.environ["KIND"] + self.path, (404, {}, ""))
+        self.send_response(status)
+        for header in {"Content-Type": "text/html", **headers}.items():
+            self.send_header(*header)
+        self.end_headers()
+        self.wfile.write(body.encode())
+    def do_HEAD(self):
+        self.send_error(404)
+http.server.ThreadingHTTPServer(("", 8080), Handler).serve_forever()
+PYTHON
+
+step "a working app causes no warning, and the visit stays within the app"
+deploy fine
+refuse_text "$err" warning
+expect_exit 0 was_asked fine /in/a.js
+deploy away
+refuse_text "$err" warning
+expect_exit 1 was_asked fine /from-away
+
+step "redirects that lead nowhere, missing files and error messages are named"
+deploy tls
+expect_text "$err" "tls redirects to HTTPS, but its address serves only HTTP"
+deploy local
+expect_text "$err" "sends browsers to http://localhost:3000/in, which is not its address"
+deploy loop
+expect_text "$err" "still redirects"
+deploy unbuilt
+expect_text "$err" "/a.js, which answers 404"
+expect_text "$err" "sets a cookie for HTTPS only"
+deploy broken
+expect_text "$err" "says: SQLSTATE no such file"
+
+step "an app with --health tcp gets no request"
+deploy quiet --health tcp
+expect_exit 0 flyrpc exec quiet -- test ! -e /tmp/paths
+
+step "an installer is named but not opened, and is named again when a release brings it back"
+deploy cms
+expect_text "$err" "/install looks like an installer"
+expect_exit 1 was_asked cms /install
+expect_equal "$(ask cms.localhost install)" 200
+expect_exit 0 flyrpc env set cms A=1
+expect_text "$err" "if you had completed it, bring the app's files back now"
+
+for name in "${deployed[@]}"; do expect_exit 0 flyrpc apps destroy "$name"; done
+stop_node a
