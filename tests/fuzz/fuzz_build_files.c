@@ -11,6 +11,7 @@
 #include "client/source/dockerfile/bases.h"
 #include "client/source/dockerfile/cache_keys.h"
 #include "client/source/dockerfile/features.h"
+#include "client/source/dockerfile/late_volumes.h"
 #include "client/source/dockerfile/mount_targets.h"
 #include "client/source/files/ignore.h"
 #include "client/source/runtime/needs.h"
@@ -56,6 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     try_range(text);
     try_documents(text);
     FLY_CHECK(!dockerfile_find_unsupported(text, 128, &feature) || feature.line >= 1);
+    free(late_volumes_adapt(strdup(text), 128, NULL));
     free(mount_targets_resolve(text, &feature));
     free(dockerfile_add_cache_keys(text, "", NULL));
     json_decref(dockerfile_list_bases(text, NULL, NULL, "amd64"));

@@ -13,6 +13,7 @@
 #include "client/deploy/builder/side.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/lib/scratch.h"
+#include "client/source/dockerfile/late_volumes.h"
 #include "client/source/dockerfile/mount_targets.h"
 #include "client/source/image/edge_fetch.h"
 #include "client/source/image/manifest.h"
@@ -336,6 +337,7 @@ static enum fly_status build_on_host(struct job *job, const char *text,
     }
     char *adapted =
         job->builder.image[0] == '\0' ? dockerfile_adapt(text, job->builder.version, &found) : NULL;
+    adapted = late_volumes_adapt(adapted, job->builder.version, job->build->target);
     job->inputs = (struct builder_inputs){.build = job->build,
                                           .text = adapted != NULL ? adapted : text,
                                           .arch = job->builder.arch,

@@ -13,6 +13,7 @@
 #include "client/source/dockerfile/build_args.h"
 #include "client/source/dockerfile/cache_keys.h"
 #include "client/source/dockerfile/features.h"
+#include "client/source/dockerfile/late_volumes.h"
 #include "client/source/dockerfile/mount_targets.h"
 #include "client/source/dockerfile/store.h"
 #include "client/source/dockerfile/triggers.h"
@@ -164,6 +165,7 @@ static enum fly_status choose_builder(struct job *job, char **text)
                              job->build->file, feature.line, version / 100, version % 100,
                              feature.name, remedy);
     }
+    *text = late_volumes_adapt(*text, version, job->build->target);
     return FLY_OK;
 }
 

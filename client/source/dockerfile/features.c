@@ -18,10 +18,12 @@ static const struct {
     const char *flag;
     unsigned since; /* the first version of buildah that supports it */
 } flags[] = {
-    {"COPY", "--link", 141},          {"ADD", "--link", 141},     {"COPY", "--parents", 140},
-    {"COPY", "--exclude", 138},       {"ADD", "--exclude", 138},  {"ADD", "--checksum", 133},
-    {"ADD", "--keep-git-dir", NEVER}, {"ADD", "--unpack", NEVER}, {"RUN", "--security", NEVER},
-    {"RUN", "--device", NEVER},
+    {"COPY", "--link", 141},          {"ADD", "--link", 141},
+    {"COPY", "--parents", 140},       {"COPY", "--exclude", 138},
+    {"ADD", "--exclude", 138},        {"ADD", "--checksum", 133},
+    {"ADD", "--keep-git-dir", NEVER}, {"ADD", "--unpack", NEVER},
+    {"RUN", "--security", NEVER},     {"RUN", "--device", NEVER},
+    {"RUN", "--network", 130},        {"HEALTHCHECK", "--start-interval", 137},
 };
 
 /* An unquoted word such as <<EOF, <<-"EOF" or 3<<EOF. */

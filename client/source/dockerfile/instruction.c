@@ -1,6 +1,7 @@
 #include "client/source/dockerfile/instruction.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -83,4 +84,23 @@ const char *instruction_next_declaration(const char *at)
         }
     }
     return at + strspn(at, INSTRUCTION_BLANKS);
+}
+
+void instruction_copy_stage(const char *word, char out[static INSTRUCTION_STAGE_SIZE])
+{
+    (void)snprintf(out, INSTRUCTION_STAGE_SIZE, "%.*s", (int)strcspn(word, INSTRUCTION_BLANKS),
+                   word);
+    for (char *at = out; *at != '\0'; at++) {
+        *at = (char)tolower((unsigned char)*at);
+    }
+}
+
+const char *instruction_skip_flags(const char *instruction)
+{
+    const char *at = instruction_next_word(instruction);
+
+    while (strncmp(at, "--", 2) == 0) {
+        at = instruction_next_word(at);
+    }
+    return at;
 }

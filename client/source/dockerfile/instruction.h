@@ -16,5 +16,11 @@ bool instruction_starts_with(const char *text, const char *word);
 const char *instruction_next_word(const char *text);
 /* The same within an ARG, where a default value may have blanks between quotes. */
 const char *instruction_next_declaration(const char *at);
+/* The first word after the instruction's name and its flags. */
+const char *instruction_skip_flags(const char *instruction);
+
+enum { INSTRUCTION_STAGE_SIZE = 128 };
+/* Copies a word in lower case, in which the names of stages are compared. */
+void instruction_copy_stage(const char *word, char out[static INSTRUCTION_STAGE_SIZE]);
 
 #endif

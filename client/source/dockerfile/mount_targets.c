@@ -1,6 +1,5 @@
 #include "client/source/dockerfile/mount_targets.h"
 
-#include <ctype.h>
 #include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
@@ -11,41 +10,28 @@
 #include "client/source/dockerfile/instruction.h"
 #include "proto/base/check.h"
 
-enum { STAGE_SIZE = 128 };
-
 struct stages {
-    json_t *directories;      /* the working directory at the end of each earlier stage, by name */
-    char name[STAGE_SIZE];    /* of this stage; "": it has none */
-    char directory[PATH_MAX]; /* "": only the base image or a variable tells */
+    json_t *directories; /* the working directory at the end of each earlier stage, by name */
+    char name[INSTRUCTION_STAGE_SIZE]; /* of this stage; "": it has none */
+    char directory[PATH_MAX];          /* "": only the base image or a variable tells */
 };
-
-static void copy_lower_case(const char *word, char out[static STAGE_SIZE])
-{
-    (void)snprintf(out, STAGE_SIZE, "%.*s", (int)strcspn(word, INSTRUCTION_BLANKS), word);
-    for (char *at = out; *at != '\0'; at++) {
-        *at = (char)tolower((unsigned char)*at);
-    }
-}
 
 /* FROM [--FLAG...] BASE [AS NAME] */
 static void begin_stage(struct stages *s, const char *instruction)
 {
-    const char *at = instruction_next_word(instruction);
-    char base[STAGE_SIZE];
+    const char *at = instruction_skip_flags(instruction);
+    char base[INSTRUCTION_STAGE_SIZE];
 
     if (s->name[0] != '\0') {
         (void)json_object_set_new(s->directories, s->name, json_string(s->directory));
     }
-    while (strncmp(at, "--", 2) == 0) {
-        at = instruction_next_word(at);
-    }
-    copy_lower_case(at, base);
+    instruction_copy_stage(at, base);
     const char *inherited = json_string_value(json_object_get(s->directories, base));
     (void)snprintf(s->directory, sizeof s->directory, "%s",
                    inherited != NULL              ? inherited
                    : strcmp(base, "scratch") == 0 ? "/"
                                                   : "");
-    copy_lower_case(instruction_next_word(instruction_next_word(at)), s->name);
+    instruction_copy_stage(instruction_next_word(instruction_next_word(at)), s->name);
 }
 
 static void change_directory(struct stages *s, const char *path)

@@ -35,7 +35,7 @@ step "a registry with a base image"
 printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: %s/blobs}}\nhttp: {addr: "127.0.0.1:5000"}\n' "$tmp" \
     >"$tmp/registry.yml"
 docker-registry serve "$tmp/registry.yml" >"$tmp/registry.log" 2>&1 &
-for name in sh sleep cat find; do
+for name in sh sleep cat find mkdir; do
     cp -L "$(command -v "$name")" "$tmp/root/bin/"
     ldd "$(command -v "$name")" | grep -o '/[^ ]*' | xargs cp -L --parents -t "$tmp/root"
 done
@@ -79,6 +79,16 @@ expect_text "$err" "building with from file 2 environment"
 expect_text "$err" "entry point: 1 cat"
 inside app 'cat /args; find /app -type f'
 expect_equal "$(sort "$out" | xargs)" "/app/logs/old/keep /app/public from file 2 environment" "the image"
+
+step "a volume starts with what a step after VOLUME has written there"
+mkdir "$tmp/seeded"
+printf 'FROM golang:1.22 AS base\nVOLUME /store\nFROM base\nRUN mkdir -p /store && echo pears >/store/list\n' \
+    >"$tmp/seeded/Dockerfile"
+expect_exit 0 deploy "$tmp/seeded" --name seeded
+inside seeded 'cat /store/list /proc/mounts'
+expect_text "$out" pears
+expect_text "$out" " /store "
+expect_exit 0 flyrpc apps destroy seeded
 
 step "a mount with a relative target, on an image of a registry on loopback"
 mkdir "$tmp/mounts.d"

@@ -16,6 +16,7 @@
 #include "client/source/dockerfile/bases.h"
 #include "client/source/dockerfile/cache_keys.h"
 #include "client/source/dockerfile/features.h"
+#include "client/source/dockerfile/late_volumes.h"
 #include "client/source/dockerfile/mount_targets.h"
 #include "client/source/files/ignore.h"
 #include "proto/base/bytes.h"
@@ -129,6 +130,9 @@ static void test_features(void **state)
         {"FROM a\r\nRUN <<EOF\r\nx\r\nEOF\r\n", 128, "2 heredocs (<<)"},
         {"RUN cat >f <<-'EOF'", 128, "1 heredocs (<<)"},
         {"RUN <<EOF", 133, ""},
+        {"RUN --network=none a", 128, "1 RUN --network"},
+        {"HEALTHCHECK --retries=1 --start-interval=1s CMD a", 128,
+         "1 HEALTHCHECK --start-interval"},
         {"RUN echo ' <<EOF' \" <<A\" $((1<<2)) <<<word", 128, ""},
         {"# COPY --link a b\nRUN npm i --link\nCOPY a --link", 128, ""},
         {"RUN --mount=type=cache,target=/c --security=insecure x", 141, "1 RUN --security"},
@@ -196,6 +200,39 @@ static void test_mount_targets(void **state)
         char *text = mount_targets_resolve(rows[i][0], &feature);
         (void)snprintf(refusal, sizeof refusal, "line %u", feature.line);
         assert_string_equal(text != NULL ? text : refusal, rows[i][1]);
+        free(text);
+    }
+}
+
+#define MKDIR(paths) "RUN cd / && mkdir -p " paths " 2>/dev/null || true\n"
+
+static void test_late_volumes(void **state)
+{
+    static const struct {
+        const char *text;
+        const char *target;
+        const char *adapted; /* NULL: unchanged */
+    } rows[] = {
+        {"FROM a\nRUN b\nVOLUME /d\nCMD c", NULL, NULL},
+        {"FROM a\nVOLUME [\"/d\",\"/e\"]\nRUN b", NULL,
+         "FROM a\n" MKDIR(" \"/d\" \"/e\" ") "RUN b\nVOLUME [\"/d\",\"/e\"]\n"},
+        {"FROM a AS One\nVOLUME /d\nFROM one\nRUN b", NULL,
+         "FROM a AS One\nFROM one\n" MKDIR("/d") "RUN b\nVOLUME /d\n"},
+        {"FROM a AS One\nVOLUME /d\nFROM one\nRUN b", "one", NULL},
+        {"FROM a AS one\nVOLUME /d\nFROM one\nRUN b\nFROM $BASE", NULL, NULL},
+        {"FROM a AS one\nVOLUME /d\nFROM other\nRUN b", NULL, NULL},
+        {"FROM a\nVOLUME $D\nRUN b\nENV A=1 D=/e", NULL,
+         "FROM a\n" MKDIR("$D") "RUN b\nVOLUME $D\nENV A=1 D=/e\n"},
+        {"FROM a\nVOLUME /d\nRUN [\"b\"]", NULL, NULL},
+        {"FROM a\nVOLUME /d\nRUN b \\\n# c\n", NULL, NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        char *text = late_volumes_adapt(strdup(rows[i].text), 137, rows[i].target);
+        assert_string_equal(text, rows[i].text);
+        text = late_volumes_adapt(text, 128, rows[i].target);
+        assert_string_equal(text, rows[i].adapted != NULL ? rows[i].adapted : rows[i].text);
         free(text);
     }
 }
@@ -369,16 +406,13 @@ static void test_variable_keys(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_patterns),
-                                       cmocka_unit_test(test_against_regex),
-                                       cmocka_unit_test(test_invalid_patterns),
-                                       cmocka_unit_test(test_features),
-                                       cmocka_unit_test(test_local_images),
-                                       cmocka_unit_test(test_mount_targets),
-                                       cmocka_unit_test(test_bases),
-                                       cmocka_unit_test(test_cache_keys),
-                                       cmocka_unit_test(test_heredoc_keys),
-                                       cmocka_unit_test(test_variable_keys)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_patterns),         cmocka_unit_test(test_against_regex),
+        cmocka_unit_test(test_invalid_patterns), cmocka_unit_test(test_features),
+        cmocka_unit_test(test_local_images),     cmocka_unit_test(test_mount_targets),
+        cmocka_unit_test(test_late_volumes),     cmocka_unit_test(test_bases),
+        cmocka_unit_test(test_cache_keys),       cmocka_unit_test(test_heredoc_keys),
+        cmocka_unit_test(test_variable_keys)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
