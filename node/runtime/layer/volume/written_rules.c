@@ -19,7 +19,8 @@ static const char cache_paths[] =
 
 static const char incidental_names[] = "tmp temp .tmp *_temp log logs node_modules staticfiles";
 static const char incidental_paths[] =
-    "/etc/nginx /etc/apache2 /etc/php /etc/ssl/certs /etc/alternatives /usr/local/etc";
+    "/etc/nginx /etc/apache2 /etc/php /etc/ssl/certs /etc/alternatives /usr/local/etc "
+    "/etc/*/supervise";
 static const char incidental_files[] =
     "*.log *.log.[0-9]* *.pid *.lock *.tmp .~* *.pyc *.swp .*_history .lesshst .viminfo "
     ".wget-hsts nohup.out";

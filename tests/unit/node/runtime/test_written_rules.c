@@ -24,6 +24,7 @@ static void test_classes(void **state)
         {"/var/lib/gitea/repositories/a.git/HEAD", WRITTEN_DATA},
         {"/data/.config/wiki/users.json", WRITTEN_DATA},
         {"/app/store/000003.log", WRITTEN_INCIDENTAL},
+        {"/etc/services.d/cron/supervise/status", WRITTEN_INCIDENTAL},
         {"/app/storage/logs/today", WRITTEN_INCIDENTAL},
         {"/app/tmp/pids/server", WRITTEN_INCIDENTAL},
         {"/var/log/nginx/access", WRITTEN_INCIDENTAL},
