@@ -114,7 +114,9 @@ void expectations_read(struct deploy *d)
     const bool has_database =
         d->plan.input.program.links.count > 0 ||
         has_key(build_arguments_list_variables(d), "*@(DATABASE|DB_|MONGO|POSTGRES|PGHOST|SQL)*");
-    if (!has_database && node_read(d->plan.source.path, &package, &ignored) == FLY_OK) {
+    const bool has_project = json_array_size(json_object_get(d->alternative, "services")) > 0;
+    if (!has_database && !has_project &&
+        node_read(d->plan.source.path, &package, &ignored) == FLY_OK) {
         d->target.likely_server = find_only_database(json_object_get(package, "dependencies"));
         json_decref(package);
     }

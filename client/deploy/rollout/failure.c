@@ -91,7 +91,8 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
                "line ends (CRLF)";
     } else if (t->first_answer != FIRST_ANSWER_UNTESTED && hint[0] == '\0' &&
                strstr(failed->text, "exited with code 0") != NULL) {
-        hint = "the start command ends without an error, as a library or a tool does: name the "
+        hint = "the start command ends without an error, as a library or a tool does: unless its "
+               "log shows another cause, name the "
                "command that runs the app's server in the foreground, in a Procfile or as the "
                "Dockerfile's CMD";
     }

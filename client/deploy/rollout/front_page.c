@@ -165,7 +165,8 @@ static void report(const struct deploy_target *t, const struct page *page)
                     "warning: %.*s looks like an installer, with which any visitor could take over "
                     "the app: %s",
                     size, page->url,
-                    t->live == NULL ? "complete it now"
+                    t->live == NULL ? "complete it now, and then run `flyrpc apps keep APP`, so "
+                                      "that the next release has the files that it writes"
                                     : "if you had completed it, bring the app's files back now, as "
                                       "described above");
     } else if (status >= SERVER_ERROR && status != NOT_IMPLEMENTED) {

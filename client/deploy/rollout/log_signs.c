@@ -37,7 +37,7 @@ static const struct {
 } causes[] = {
     {"*@(AH01276: Cannot serve directory|directory index of * is forbidden)*",
      "the web server finds no index page, and answers 403: check that the image has the app's "
-     "files in the server's document root"},
+     "files in the server's document root, and that the server accepts the app's host name"},
     {"*PHP *error:*@(function get_magic_quotes|function create_function|function each[!a-zA-Z_]|"
      "curly braces is no longer supported)*",
      "the app uses a feature that PHP 8 has removed: choose PHP 7.4 in its Dockerfile, or else "
@@ -71,8 +71,11 @@ static void find_variable(struct log_signs *signs, const char *line)
         "*@(is required|are required|not set|must be set|missing|not numeric|"
         "unbound variable|KeyError)*";
     char word[sizeof signs->variable];
+    const bool is_listed = signs->lists_variables;
 
-    if (signs->variable[0] != '\0' || fnmatch(complaint, line, FNM_EXTMATCH | FNM_CASEFOLD) != 0) {
+    signs->lists_variables = fnmatch("*missing*variable*:", line, FNM_CASEFOLD) == 0;
+    if (signs->variable[0] != '\0' ||
+        (!is_listed && fnmatch(complaint, line, FNM_EXTMATCH | FNM_CASEFOLD) != 0)) {
         return;
     }
     for (const char *at = line; *at != '\0';) {

@@ -19,6 +19,7 @@ struct local_server {
 struct log_signs {
     const struct local_server *missing; /* refused a connection on localhost; NULL: none did */
     char variable[64];                  /* the app complains about it; "": none */
+    bool lists_variables;               /* the last line has announced missing variables */
     bool check_command_failed;
     const char *hint; /* for another cause that the log shows; NULL: none */
 };

@@ -124,6 +124,8 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
 bool detect_find_page_directory(const char *folder, char out[static NAME_MAX + 1]);
 /* The name of a Dockerfile that only other builders find by themselves; NULL: there is none. */
 const char *detect_find_other_dockerfile(const char *folder);
+/* The first PHP file at the top of the directory. */
+bool detect_find_php_script(const char *folder, char out[static NAME_MAX + 1]);
 /* A path such as docker/Dockerfile; NULL: none. */
 const char *detect_find_nested_dockerfile(const char *folder);
 

@@ -138,6 +138,18 @@ static bool has_brace_offset(const char *text)
     return false;
 }
 
+static bool has_outside_line_comment(const char *text, const char *part)
+{
+    for (const char *at = strstr(text, part); at != NULL; at = strstr(strchrnul(at, '\n'), part)) {
+        const char *line = memrchr(text, '\n', (size_t)(at - text));
+        line = line != NULL ? line : text;
+        if (strncmp(line + strspn(line, "\n\t "), "//", 2) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A file that has the function's name in quotes probably tests whether it exists. */
 static bool needs_function(const char *text, const char *name)
 {
@@ -146,7 +158,7 @@ static bool needs_function(const char *text, const char *name)
 
     (void)snprintf(call, sizeof call, "%s(", name);
     (void)snprintf(guards, sizeof guards, "'%s'|\"%s\"", name, name);
-    return strstr(text, call) != NULL && !sources_contain(text, guards);
+    return has_outside_line_comment(text, call) && !sources_contain(text, guards);
 }
 
 static void find_removed_feature(void *user, const char *path, const char *text)

@@ -79,6 +79,9 @@ static bool has_stated_page(const struct app *app, const char *folder, const str
         (void)snprintf(name, NAME_MAX + 1, "%.200s/index.php", app->document_root);
         return app_has(folder, name);
     }
+    if (app->states_root && !app_has(folder, "index.php") && detect_find_php_script(folder, name)) {
+        return true;
+    }
     (void)snprintf(name, NAME_MAX + 1, ".htaccess");
     return !app_has(folder, "index.php") && language_has_directory_index(folder);
 }
@@ -97,11 +100,12 @@ static enum fly_status require(struct app *app, const char *folder, const struct
     if (app->kind == APP_UNKNOWN && l->language == APP_PHP) {
         char directory[NAME_MAX + 1] = "DIRECTORY";
         (void)detect_find_page_directory(folder, directory);
-        return fly_error_set(error, FLY_NOT_FOUND,
-                             "%.64s: cannot tell how this PHP app starts: name the directory of "
-                             "its index.php with --document-root %.60s, or add a Procfile with a "
-                             "line such as web: %s",
-                             name, directory, l->advice);
+        return fly_error_set(
+            error, FLY_NOT_FOUND,
+            "%.64s: cannot tell how this PHP app starts: name the directory of "
+            "its public files with --document-root %.60s, or add a Procfile with a "
+            "line such as web: %s",
+            name, directory, l->advice);
     }
     return app->kind != APP_UNKNOWN
                ? FLY_OK

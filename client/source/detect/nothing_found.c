@@ -80,9 +80,24 @@ static size_t find_entries(const char *folder, bool (*passes)(const char *path),
     return count;
 }
 
+bool detect_find_php_script(const char *folder, char out[static NAME_MAX + 1])
+{
+    return find_entries(folder, is_php, out) > 0;
+}
+
 bool detect_find_page_directory(const char *folder, char out[static NAME_MAX + 1])
 {
-    return find_entries(folder, has_page, out) > 0;
+    char script[NAME_MAX + 1];
+
+    if (find_entries(folder, has_page, out) == 0) {
+        return false;
+    }
+    /* These pages are only a part of the site, whose scripts and style sheets are above them. */
+    if (fnmatch("@(admin*|install*|setup)", out, FNM_EXTMATCH) == 0 &&
+        detect_find_php_script(folder, script)) {
+        (void)snprintf(out, NAME_MAX + 1, ".");
+    }
+    return true;
 }
 
 const char *detect_find_other_dockerfile(const char *folder)
@@ -194,8 +209,8 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
                        "; if the app is in a subdirectory, use --subdirectory %.60s", name);
     } else if (detect_find_page_directory(folder, name)) {
         (void)snprintf(advice, sizeof advice,
-                       "; to serve the pages in a subdirectory, use --document-root %.60s", name);
-    } else if (find_entries(folder, is_php, name) > 0) {
+                       "; to serve the pages of a directory, use --document-root %.60s", name);
+    } else if (detect_find_php_script(folder, name)) {
         (void)snprintf(advice, sizeof advice,
                        "; for PHP, name the first page in .htaccess, as in: DirectoryIndex %.60s",
                        name);

@@ -1,5 +1,6 @@
 #include "client/source/detect/run_example.h"
 
+#include <fnmatch.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -46,9 +47,8 @@ static bool read_command(char *command, const char *app, json_t *variables)
 
     for (const char *word = strtok_r(command, SEPARATORS, &rest); word != NULL;
          word = strtok_r(NULL, SEPARATORS, &rest)) {
-        const bool is_value = previous[0] == '-' && strchr(previous, '=') == NULL &&
-                              strcmp(previous, "-d") != 0 && strcmp(previous, "-it") != 0 &&
-                              strcmp(previous, "--rm") != 0;
+        const bool is_value = fnmatch("@(-*([dit])[ehlpuvw]|--!(*=*|detach|init|read-only|rm))",
+                                      previous, FNM_EXTMATCH) == 0;
         if (strcmp(previous, "-e") == 0 || strcmp(previous, "--env") == 0) {
             add_variable(variables, word);
         } else if (strncmp(word, "--env=", strlen("--env=")) == 0) {

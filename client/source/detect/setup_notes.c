@@ -20,6 +20,11 @@
 #define INSTRUCTIONS "@(@(readme|install)?(.md|.markdown|.txt|.rst)|*@(nginx|apache|vhost)*.conf*)"
 #define APACHE_RULES "RewriteRule |FallbackResource |Require all denied|eny from all"
 #define NGINX_RULES "try_files |deny all;"
+#define VARIABLE_SAMPLES "@(?(.)env[._-]@(example|sample|dist|template)|?(.)@(example|sample).env)"
+#define KEY_VARIABLES                                                                              \
+    "@(?(@(APP|AUTH|NEXTAUTH|?(*_)@(COOKIE|JWT|SESSION))_)SECRET?(_KEY)|ENCRYPTION_KEY)"
+#define ADDRESS_VARIABLES                                                                          \
+    "@(SERVER?(_)NAME|?(@(APP|BASE|DEFAULT|NEXTAUTH|PUBLIC|ROOT|SITE)_)@(DOMAIN|ORIGIN|URL))"
 
 struct search {
     struct app *app;
@@ -80,14 +85,34 @@ static void note_settings_sample(struct search *s, const char *path, const char 
     }
 }
 
-/* Some apps sign their sessions with an empty or well-known key unless they get one. */
-static void note_secret_sample(struct search *s, const char *path, const char *name)
+/* Some apps sign their sessions with an empty or well-known key unless they get one, and some
+ * build their links from a variable. */
+static void note_variable(const struct app_file *file, char *declaration)
 {
+    const bool is_local = matches("*[= ]?([\"'])?(http?(s)://)localhost*", declaration);
+
+    declaration[strcspn(declaration, "= ")] = '\0';
+    if (matches(KEY_VARIABLES, declaration)) {
+        app_note(file, 0,
+                 "without %s, the app may use a key that anyone can guess: if you have not set it, "
+                 "add it to the app's secrets before the first use, as this file describes",
+                 declaration);
+    } else if (is_local && matches(ADDRESS_VARIABLES, declaration)) {
+        app_note(file, 0,
+                 "%s names localhost, where visitors do not find the app: if you have not set it, "
+                 "give it the app's address in the same form, under [env] in flylight.toml",
+                 declaration);
+    }
+}
+
+static void note_default_variables(struct search *s, const char *path, const char *name)
+{
+    const bool is_dockerfile = strcmp(path, s->app->build) == 0;
+    const char *prefix = is_dockerfile ? "ENV " : "";
     struct fly_error ignored = {0};
     char *rest = NULL;
 
-    if (!matches("@(?(.)env[._-]@(example|sample|dist|template)|?(.)@(example|sample).env)",
-                 name)) {
+    if (!is_dockerfile && !matches(VARIABLE_SAMPLES, name)) {
         return;
     }
     char *text = malloc(APP_FILE_MAX);
@@ -95,15 +120,8 @@ static void note_secret_sample(struct search *s, const char *path, const char *n
     char *line =
         app_read(s->folder, path, text, &ignored) == FLY_OK ? strtok_r(text, "\r\n", &rest) : NULL;
     for (; line != NULL; line = strtok_r(NULL, "\r\n", &rest)) {
-        line[strcspn(line, "= ")] = '\0';
-        if (matches("@(?(@(APP|AUTH|NEXTAUTH|?(*_)@(COOKIE|JWT|SESSION))_)SECRET?(_KEY)|ENCRYPTION_"
-                    "KEY)",
-                    line)) {
-            app_note(
-                &(struct app_file){.app = s->app, .name = path}, 0,
-                "without %s, the app may use a key that anyone can guess: if you have not set it, "
-                "add it to the app's secrets before the first use, as this sample describes",
-                line);
+        if (strncmp(line, prefix, strlen(prefix)) == 0 && strlen(line) < APP_WORD_SIZE) {
+            note_variable(&(struct app_file){.app = s->app, .name = path}, line + strlen(prefix));
         }
     }
     free(text);
@@ -288,7 +306,7 @@ void setup_notes_add(struct app *app, const char *folder)
     struct search s = {.app = app, .folder = folder};
 
     if (app->kind != APP_IMAGE && app->kind != APP_SITE) {
-        visit_files(&s, "", note_secret_sample);
+        visit_files(&s, "", note_default_variables);
     }
     if (app->language == APP_PHP || (app->kind == APP_BUILD && app_has(folder, "index.php"))) {
         note_installer(&s, "");

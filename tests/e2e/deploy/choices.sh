@@ -75,6 +75,15 @@ expect_json '.site == "docs"'
 expect_exit 64 flyrpc deploy --plan --document-root ../php
 expect_text "$err" "the document root '../php'"
 
+step "the pages for admins are not taken for the whole site"
+enter links
+write admin/index.php '<?php'
+write loader.php '<?php'
+expect_exit 64 flyrpc deploy --plan
+expect_text "$err" "--document-root ."
+plan --document-root .
+expect_text "$out" apache2-foreground
+
 step "a Dockerfile in lower case is named, and a Compose service builds it"
 enter lower
 write dockerfile 'FROM scratch'
@@ -149,7 +158,7 @@ write Dockerfile 'FROM scratch'
 cat >README.md <<'TEXT'
 docker run -d --name notes-db -e POSTGRES_USER=a postgres
 docker run -e "ADMIN=hidden" -e TZ=UTC \
-    --env=MODE=1 -e GIVEN=1 -d you/notes:1
+    --env=MODE=1 -e GIVEN=1 -p80:80 you/notes:1
 TEXT
 write compose.yaml "services: {web: {image: you/notes, env_file: .env, environment: {KEY: hidden}, volumes: ['./d:/d']}}"
 touch .env.example

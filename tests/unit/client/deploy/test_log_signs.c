@@ -85,11 +85,22 @@ static void test_variables(void **state)
     }
 }
 
+static void test_listed_variable(void **state)
+{
+    struct log_signs signs = {0};
+
+    (void)state;
+    log_signs_add_line(&signs, "Missing environment variables:");
+    log_signs_add_line(&signs, "  \033[34mJWT_SECRET\033[0m: undefined");
+    assert_string_equal(signs.variable, "JWT_SECRET");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lines), cmocka_unit_test(test_old_driver),
-        cmocka_unit_test(test_hints), cmocka_unit_test(test_variables)};
+        cmocka_unit_test(test_hints), cmocka_unit_test(test_variables),
+        cmocka_unit_test(test_listed_variable)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
