@@ -17,9 +17,20 @@ enum {
 
 /* --- starts --- */
 
+/* A host attributes the write of a process that has exited to every user of the volume. */
+static bool can_write(const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < p->n_volumes; i++) {
+        if (snapshots_is_writer(p, p->volumes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_new_with_volume(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
-    return p != NULL && p->n_volumes > 0 && app_release_of(app, p) != app->current &&
+    return p != NULL && can_write(p) && app_release_of(app, p) != app->current &&
            !app_is_command(app, p);
 }
 

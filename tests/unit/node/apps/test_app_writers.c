@@ -17,6 +17,7 @@ struct story {
     bool guesses_port;
     bool has_old_nodes;
     bool crash_loops;
+    bool is_read_only;
     /* The outcome: */
     int ends_at;
     Fly__V1__AppFailure failure;
@@ -49,6 +50,8 @@ static void begin(const struct story *s, const char *old_image, const char *imag
         deploy();
     }
     prepare_project(image);
+    x.worker.read_only_volumes = x.worker.volumes;
+    x.worker.n_read_only_volumes = s->is_read_only ? x.worker.n_volumes : 0;
     x.rollout.guesses_port = s->guesses_port;
     x.view.has_old_nodes = s->has_old_nodes;
     assert_true(submit());
@@ -119,6 +122,8 @@ static void test_stories(void **state)
          .failure = FAILURE(TIMEOUT), .extended = true, .warning = changed},
         {"writes without end", NEVER, NEVER, .ends_at = TIMEOUT_S + HOUR_S,
          .failure = FAILURE(TIMEOUT), .extended = true, .warning = incomplete},
+        {"the writes of others to a read-only mount", NEVER, NEVER, .is_read_only = true,
+         .ends_at = TIMEOUT_S, .failure = FAILURE(TIMEOUT)},
         {"a crash loop that writes", NEVER, NEVER, .crash_loops = true, .ends_at = 64,
          .failure = FAILURE(CRASH), .warning = incomplete},
         {"a program that may be a worker", NEVER, NEVER, .guesses_port = true, .ends_at = TIMEOUT_S,
