@@ -7,7 +7,6 @@
 
 #include "client/deploy/prepare/build_arguments.h"
 #include "client/deploy/rollout/log_signs.h"
-#include "client/source/detect/detect.h"
 #include "client/source/detect/run_example.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -79,6 +78,20 @@ static void read_readme(struct deploy *d, const char *name)
     free(text);
 }
 
+/* NULL: it is missing or invalid. */
+static json_t *read_package(const char *folder)
+{
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error ignored = {0};
+
+    FLY_CHECK(text != NULL);
+    json_t *package = app_read(folder, "package.json", text, &ignored) == FLY_OK
+                          ? json_loads(text, 0, NULL)
+                          : NULL;
+    free(text);
+    return package;
+}
+
 /* An app with drivers for several databases lets its user choose. */
 static const struct local_server *find_only_database(json_t *dependencies)
 {
@@ -102,8 +115,6 @@ static const struct local_server *find_only_database(json_t *dependencies)
 void expectations_read(struct deploy *d)
 {
     static const char *const readmes[] = {"README.md", "readme.md", "Readme.md"};
-    struct fly_error ignored = {0};
-    json_t *package = NULL;
 
     if (d->plan.app.kind != APP_PROGRAM && d->plan.app.kind != APP_BUILD) {
         return;
@@ -115,8 +126,8 @@ void expectations_read(struct deploy *d)
         d->plan.input.program.links.count > 0 ||
         has_key(build_arguments_list_variables(d), "*@(DATABASE|DB_|MONGO|POSTGRES|PGHOST|SQL)*");
     const bool has_project = json_array_size(json_object_get(d->alternative, "services")) > 0;
-    if (!has_database && !has_project &&
-        node_read(d->plan.source.path, &package, &ignored) == FLY_OK) {
+    if (!has_database && !has_project) {
+        json_t *package = read_package(d->plan.source.path);
         d->target.likely_server = find_only_database(json_object_get(package, "dependencies"));
         json_decref(package);
     }
