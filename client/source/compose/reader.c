@@ -122,7 +122,8 @@ static int read_whole(const char *path, char *text, size_t *size)
 /* The ending of the sample that projects ship in place of a private file; NULL: there is none. */
 static const char *find_sample(const struct compose_request *request, const char *path)
 {
-    static const char *const endings[] = {".example", ".sample", ".dist", ".template"};
+    static const char *const endings[] = {".example", ".sample", ".dist", ".template",
+                                          "-example", "-sample", "-dist"};
     char sample[PATH_MAX];
     char whole[PATH_MAX];
     struct stat file;

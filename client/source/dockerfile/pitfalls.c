@@ -12,7 +12,6 @@
 #include "proto/base/check.h"
 
 /* The patterns are for an instruction after `simplify`. */
-#define WEB_ROOT "@(/var/www|/usr/share/nginx|/usr/share/caddy|/usr/local/apache2/htdocs)?(/*)"
 #define COPY "@(COPY|ADD) *(--+([! ]) )"
 #define COPY_ALL COPY "@(.|./|/) "
 #define FILE_SERVER "@(CMD|ENTRYPOINT) *@(php -S|http.server|http-server|file-server|httpd -f)*"

@@ -11,4 +11,7 @@ void dockerfile_note_pitfalls(const struct context *context, const char *text, c
 /* False: no instruction reads a file of the build context. */
 bool dockerfile_may_use_source(const char *text);
 
+/* The usual directories of web servers, as a pattern for fnmatch with FNM_EXTMATCH. */
+#define WEB_ROOT "@(/var/www|/usr/share/nginx|/usr/share/caddy|/usr/local/apache2/htdocs)?(/*)"
+
 #endif

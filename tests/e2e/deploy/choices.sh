@@ -170,6 +170,15 @@ refuse_text "$err" hidden
 expect_exit 64 flyrpc deploy --plan -f compose.yaml
 expect_text "$err" "copy .env.example to that name"
 
+step "a mount that puts .env into a web server's directory causes a warning"
+write .env KEY=1
+write compose.yaml "services: {web: {image: '$image', volumes: ['.:/var/www/html:ro']}}"
+plan -f compose.yaml
+expect_text "$out" ".env is mounted in /var/www/html"
+sed -i 's|/var/www/html|/app|' compose.yaml
+plan -f compose.yaml
+refuse_text "$out" "is mounted in"
+
 step "an app whose only database driver has no server is told so, although its log is silent"
 enter events
 write Procfile 'worker: sleep 1000'
