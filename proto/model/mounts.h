@@ -28,7 +28,7 @@ bool mounts_are_new(const Fly__V1__Workload *w);
 /* Whether Workload.folder is the source of mounts. It is then not mounted at /app. */
 bool mounts_use_folder(const Fly__V1__Workload *w);
 
-enum { MOUNTS_LINKED_FILES_MAX = 32, MOUNTS_DISPOSABLE_MAX = 32 };
+enum { MOUNTS_LINKED_FILES_MAX = 128, MOUNTS_DISPOSABLE_MAX = 32 };
 
 /* Whether it is a printable absolute path other than /, without ".", ".." or a trailing slash. */
 bool mounts_path_ok(const char *path);

@@ -60,10 +60,11 @@ static bool describe_deletions(const Fly__V1__WrittenFiles *files, char out[stat
         (void)fly_append_string(list, sizeof list, i > 0 ? ", " : "");
         (void)fly_append_string(list, sizeof list, files->deleted_code[i]);
     }
-    (void)snprintf(out, LIST_SIZE,
-                   "has deleted files that every new replica has again: %s%s. If they belong to "
-                   "an installer, delete them from the app's source, and deploy",
-                   list, files->n_deleted_code > NAMES_SHOWN ? " and more" : "");
+    (void)snprintf(
+        out, LIST_SIZE,
+        "has deleted files that every new replica has again: %s%s. If they belong to "
+        "an installer, and the app's source still has them, delete them there and deploy",
+        list, files->n_deleted_code > NAMES_SHOWN ? " and more" : "");
     return true;
 }
 
@@ -163,6 +164,7 @@ static void warn_of_files(const struct loss *loss)
 {
     const Fly__V1__WrittenFiles *files = loss->entry->written;
     char list[4 * LIST_SIZE] = "";
+    uint32_t unnamed = files->omitted;
     char text[LIST_SIZE];
 
     for (size_t i = 0; i < files->n_directories; i++) {
@@ -170,16 +172,20 @@ static void warn_of_files(const struct loss *loss)
             continue;
         }
         describe(files->directories[i], text);
-        (void)fly_append_string(list, sizeof list, list[0] != '\0' ? ", " : "");
-        (void)fly_append_string(list, sizeof list, text);
+        if (strlen(list) < LIST_SIZE) {
+            (void)fly_append_string(list, sizeof list, list[0] != '\0' ? ", " : "");
+            (void)fly_append_string(list, sizeof list, text);
+        } else {
+            unnamed++;
+        }
         if (loss->change->summary != NULL) {
             add_directory(loss->change->summary, loss->before->name, loss->is_certain, loss->entry,
                           files->directories[i]);
         }
     }
-    if (files->omitted > 0) {
+    if (unnamed > 0) {
         (void)snprintf(text, sizeof text, "%s%u more directories", list[0] != '\0' ? " and " : "",
-                       files->omitted);
+                       unnamed);
         (void)fly_append_string(list, sizeof list, text);
     }
     if (loss->is_shown && files->omitted == 0 && count_fate(loss, WRITTEN_LOST) == 0) {

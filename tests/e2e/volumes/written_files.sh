@@ -122,6 +122,24 @@ holds wiki/mailer outbox/a letter || fail "the letter is lost"
 holds wiki/mailer config.php $'installed\nchanged' || fail "the script is lost"
 holds wiki users.json fourth || fail "the users are lost"
 
+step "an installer's many directories, single files, link and style sheets are all kept"
+mkdir -p "$tmp"/forum/{mail,img/{1,2},cache/themes}
+cp "$tmp/wiki/setup.php" "$tmp/forum/mail"
+printf '<?php /* %01000d */ exit;' 0 >"$tmp/forum/img/index.php"
+echo 'worker: sleep 100000' >"$tmp/forum/Procfile"
+expect_exit 0 flyrpc deploy "$tmp/forum" --memory 64MB --stop-signal KILL
+inside forum 'for file in img/1/a img/2/a cache/themes/a.css cache/page; do echo x >$file; done; ln -s /app/img shown'
+expect_written forum "/app/cache/themes /app/img /app:shown"
+inside forum 'for i in $(seq 128); do echo x >mail/letter-to-customer-$i.txt; done
+    for i in $(seq 14); do mkdir part$i; echo x >part$i/a; done'
+expect_exit 0 flyrpc apps keep forum
+echo two >"$tmp/forum/version"
+expect_exit 0 flyrpc deploy "$tmp/forum"
+refuse_text "$err" "outside any volume"
+inside forum 'cat mail/*.txt part*/a shown/*/a cache/themes/a.css | wc -l; test ! -e cache/page'
+expect_equal "$(cat "$out")" 145 "the kept files"
+expect_exit 0 flyrpc apps destroy forum
+
 step "a service's last write and its database reach the volume, although the node restarts meanwhile"
 shell_tree "$tmp/store" sleep
 mkdir "$tmp/store/data"

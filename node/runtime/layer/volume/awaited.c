@@ -16,9 +16,11 @@
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_rules.h"
 #include "node/runtime/trash/store.h"
+#include "proto/model/mounts.h"
 
-enum { VM, FILES_ID, DATABASE_ID, DIRECTORY, FIRST_NAME, LINES_MAX = 64 }; /* the lines */
-enum { ARCHIVES = 2, TEXT_SIZE = 16 << 10, BUFFER_BYTES = 256 << 10 };
+enum { VM, FILES_ID, DATABASE_ID, DIRECTORY, FIRST_NAME }; /* the lines */
+enum { LINES_MAX = FIRST_NAME + MOUNTS_LINKED_FILES_MAX };
+enum { ARCHIVES = 2, TEXT_SIZE = PATH_MAX + LINES_MAX * (NAME_MAX + 1), BUFFER_BYTES = 256 << 10 };
 
 struct source {
     int archive;

@@ -24,10 +24,11 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
+#include "proto/model/mounts.h"
 
 enum { DATABASE_ID, FILES_ID, VM, OWNER, APP, PROCESS, FACTS }; /* the arguments */
 enum { DATABASES, FILES, ENTRIES };
-enum { DIRECTORIES_MAX = 16, NAMES_MAX = 32, TEXT_SIZE = 300, BACKGROUND_NICENESS = 10 };
+enum { DIRECTORIES_MAX = 64, EXAMPLES = 4, TEXT_SIZE = 300, BACKGROUND_NICENESS = 10 };
 
 static struct {
     struct archive *out;
@@ -71,7 +72,7 @@ static Fly__V1__WrittenDirectory *directory_for(Fly__V1__WrittenFiles *files, co
     Fly__V1__WrittenDirectory *directory = allocate(1, sizeof *directory);
     fly__v1__written_directory__init(directory);
     directory->path = path;
-    directory->names = (char **)allocate(NAMES_MAX, sizeof(char *));
+    directory->names = (char **)allocate(MOUNTS_LINKED_FILES_MAX, sizeof(char *));
     files->directories[files->n_directories++] = directory;
     return directory;
 }
@@ -85,6 +86,16 @@ static int largest_first(const void *x, const void *y)
         return a->bytes > b->bytes ? -1 : 1;
     }
     return strcmp(a->path, b->path);
+}
+
+/* A list of names that `apps keep` cannot use must not displace the other directories. */
+static void shorten_names(Fly__V1__WrittenDirectory *directory)
+{
+    if (directory->n_names > EXAMPLES &&
+        (directory->file_count > directory->n_names ||
+         fly__v1__written_directory__get_packed_size(directory) > TRASH_CONTENTS_BYTES / 2)) {
+        directory->n_names = EXAMPLES;
+    }
 }
 
 static Fly__V1__WrittenFiles describe(const struct written_scan *scan, char **arguments)
@@ -106,9 +117,12 @@ static Fly__V1__WrittenFiles describe(const struct written_scan *scan, char **ar
         Fly__V1__WrittenDirectory *directory = directory_for(&files, item->path);
         directory->bytes += item->bytes;
         directory->file_count += name[0] != '\0' ? 1 : item->file_count;
-        if (name[0] != '\0' && directory->n_names < NAMES_MAX) {
+        if (name[0] != '\0' && directory->n_names < MOUNTS_LINKED_FILES_MAX) {
             directory->names[directory->n_names++] = printable(name, strlen(name));
         }
+    }
+    for (size_t i = 0; i < files.n_directories; i++) {
+        shorten_names(files.directories[i]);
     }
     qsort((void *)files.directories, files.n_directories, sizeof(void *), largest_first);
     while (files.n_directories > DIRECTORIES_MAX ||

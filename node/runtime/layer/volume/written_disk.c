@@ -235,6 +235,20 @@ bool written_disk_is_written(const char *visible, const struct stat *info)
 
 /* --- code --- */
 
+static bool is_placeholder(int directory, const char *name)
+{
+    char script[4096] = "";
+    const int fd =
+        strcmp(name, "index.php") == 0 ? beneath_open(directory, name, O_RDONLY | O_NONBLOCK) : -1;
+
+    if (fd < 0) {
+        return false;
+    }
+    const ssize_t size = read(fd, script, sizeof script);
+    (void)close(fd);
+    return size > 0 && (size_t)size < sizeof script && written_is_placeholder(script);
+}
+
 /* Closes `directory`, which may be -1. On the replica's disk, only installed files count. */
 // NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX limits it
 static bool contains_code(int directory, bool is_on_disk, int depth)
@@ -254,7 +268,8 @@ static bool contains_code(int directory, bool is_on_disk, int depth)
                                   depth + 1);
         } else if (S_ISREG(info.st_mode)) {
             found = (!is_on_disk || is_installed(name, &info)) &&
-                    written_is_code(name, (uint64_t)info.st_size, (info.st_mode & S_IXUSR) != 0);
+                    written_is_code(name, (uint64_t)info.st_size, (info.st_mode & S_IXUSR) != 0) &&
+                    !is_placeholder(directory, name);
         }
     }
     if (list != NULL) {

@@ -17,6 +17,9 @@ static const char cache_paths[] =
     "/var/lib/apache2 /var/lib/php /data/flylight/bin /data/flylight/vm */storage/framework "
     "*/.config/nextjs-nodejs */.config/configstore */.config/go */.config/matplotlib";
 
+/* Forums write their style sheets there only when they are installed, or when a theme changes. */
+static const char lasting_cache_files[] = "*/cache/themes/*.css";
+
 static const char incidental_names[] = "tmp temp .tmp *_temp log logs node_modules staticfiles";
 static const char incidental_paths[] =
     "/etc/nginx /etc/apache2 /etc/php /etc/ssl/certs /etc/alternatives /usr/local/etc "
@@ -89,7 +92,7 @@ enum written_class written_classify(const char *path)
 
     for (const char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - path), path);
-        if (written_is_cache_directory(directory)) {
+        if (written_is_cache_directory(directory) && !matches(lasting_cache_files, path, 0)) {
             return WRITTEN_CACHE;
         }
         incidental = incidental || is_incidental_directory(directory);
@@ -118,6 +121,32 @@ bool written_is_installer_marker(const char *path)
                                   "FIRST_INSTALL CAN_INSTALL ENABLE_INSTALL*";
 
     return matches(markers, name_of(path), 0) && written_classify(path) != WRITTEN_CACHE;
+}
+
+bool written_is_placeholder(const char *script)
+{
+    char code[PLACEHOLDER_BYTES];
+    size_t size = 0;
+
+    for (const char *at = script; *at != '\0';) {
+        const char *end = strncmp(at, "/*", 2) == 0 ? strstr(at + 2, "*/") : NULL;
+        if (end != NULL) {
+            at = end + 2;
+        } else if (size + 1 < sizeof code) {
+            code[size++] = *at++;
+        } else {
+            return false;
+        }
+    }
+    code[size] = '\0';
+    return !matches("*require* *include* *$*", code, FNM_CASEFOLD);
+}
+
+bool written_is_link_within_app(const char *path, const char *target)
+{
+    static const char app_files[] = "/app/* /var/www/*";
+
+    return matches(app_files, path, 0) && matches(app_files, target, 0);
 }
 
 bool written_is_code(const char *name, uint64_t size, bool executable)

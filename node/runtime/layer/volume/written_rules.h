@@ -18,12 +18,17 @@ enum written_class {
 
 /* For a regular file. */
 enum written_class written_classify(const char *path);
-/* Whether all files below the directory are WRITTEN_CACHE. */
+/* Whether the directory as a whole is a cache. */
 bool written_is_cache_directory(const char *path);
 /* Whether several programs keep their files in the directory, so that no volume should cover it. */
 bool written_is_shared_directory(const char *path);
 /* Whether a file of a release is part of the program, and so must not be covered by a volume. */
 bool written_is_code(const char *name, uint64_t size, bool executable);
+/* Whether an index.php only keeps visitors out of its directory, however long its licence is. */
+bool written_is_placeholder(const char *script);
+/* Whether a symbolic link joins two parts of an app, as one that an installer makes to publish the
+ * uploads. A relative link would lead elsewhere from a volume. */
+bool written_is_link_within_app(const char *path, const char *target);
 /* Whether the presence of this file may tell an app to install or upgrade itself. */
 bool written_is_installer_marker(const char *path);
 /* Whether `path` is `directory` or lies below it. `directory` may have a trailing slash. */

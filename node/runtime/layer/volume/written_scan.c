@@ -115,6 +115,16 @@ static bool is_linked(const char *visible)
 
 /* --- visiting one item --- */
 
+/* Such a cache may have files that count as data. */
+static bool has_themes(const char *stored)
+{
+    char path[PATH_MAX + sizeof "/themes"];
+    struct stat info;
+
+    (void)snprintf(path, sizeof path, "%s/themes", stored);
+    return lstat(path, &info) == 0;
+}
+
 static int visit_entry(const char *stored, const struct stat *info, int type, struct FTW *position)
 {
     char visible[PATH_MAX];
@@ -125,7 +135,7 @@ static int visit_entry(const char *stored, const struct stat *info, int type, st
     /* The start script's directory is on the same disk as /data, but is no part of it. */
     const bool is_foreign = position->level == 1 && strcmp(stored, "/flylight") == 0;
     const bool is_cache = walk.omits_caches && type == FTW_D && position->level > 0 &&
-                          written_is_cache_directory(visible) &&
+                          written_is_cache_directory(visible) && !has_themes(stored) &&
                           !written_disk_has("kept=", visible);
     if (is_foreign || is_cache || is_declared_disposable(visible)) {
         return type == FTW_D ? FTW_SKIP_SUBTREE : FTW_CONTINUE;
@@ -230,7 +240,7 @@ static void add_data(const char *visible)
     const char *slash = visible + (is_in_home ? strlen(SCRIPT_HOME) : 0);
     while ((slash = strchr(slash + 1, '/')) != NULL) {
         (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - visible), visible);
-        if (written_disk_suits_volume(directory)) {
+        if (!written_is_cache_directory(directory) && written_disk_suits_volume(directory)) {
             add(&scan.files, directory, strlen(directory), "/");
             return;
         }
@@ -308,6 +318,15 @@ static bool is_deleted_code(const char *visible, const struct stat *info)
            (written_classify(visible) == WRITTEN_DATA && written_disk_has_released_code(visible));
 }
 
+static bool is_own_link(const char *stored, const char *visible, const struct stat *info)
+{
+    char target[PATH_MAX] = "";
+
+    return readlink(stored, target, sizeof target - 1) > 0 &&
+           written_is_link_within_app(visible, target) && !is_linked(visible) &&
+           written_classify(visible) == WRITTEN_DATA && written_disk_is_written(visible, info);
+}
+
 static int look_at(const char *stored, const struct stat *info, int type, struct FTW *position)
 {
     const int skip = type == FTW_D ? FTW_SKIP_SUBTREE : FTW_CONTINUE;
@@ -324,6 +343,9 @@ static int look_at(const char *stored, const struct stat *info, int type, struct
     }
     if (type == FTW_F && scan.deleted_code.count < DELETED_MAX && is_deleted_code(visible, info)) {
         add(&scan.deleted_code, visible, strlen(visible), "");
+    }
+    if (type == FTW_SL && is_own_link(stored, visible, info)) {
+        add_data(visible);
     }
     if (type != FTW_F || !S_ISREG(info->st_mode) || is_linked(visible)) {
         return FTW_CONTINUE;

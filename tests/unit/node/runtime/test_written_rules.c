@@ -68,6 +68,8 @@ static void test_code(void **state)
     assert_true(written_is_code("server", 10, true));
     assert_true(written_is_code("index.php", 2000, false));
     assert_false(written_is_code("index.php", 30, false));
+    assert_true(written_is_placeholder("<?php /* includes $ */ header('Location: ../');"));
+    assert_false(written_is_placeholder("<?php /* licence */ require '../start.php';"));
     assert_false(written_is_code("notes.json", 10, true));
 }
 
