@@ -40,6 +40,18 @@ void app_databases_say_shared(const struct command *command, const Fly__V1__AppS
     }
 }
 
+void app_databases_say_outside_snapshot(const struct command *command,
+                                        const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < status->n_databases; i++) {
+        command_say(command,
+                    "the snapshot does not include the database %s, which keeps its newer data in "
+                    "a rollback",
+                    status->databases[i]);
+    }
+    app_databases_say_shared(command, status, "keeps its newer data in a rollback");
+}
+
 void app_databases_put(const Fly__V1__AppStatus *status)
 {
     char line[2 * RPC_TEXT_SIZE];

@@ -19,6 +19,9 @@ const char *app_databases_join(char *const *names, size_t count, char out[static
 /* Names each database that the app shares with other apps. `outcome` completes "it …". */
 void app_databases_say_shared(const struct command *command, const Fly__V1__AppStatus *status,
                               const char *outcome);
+/* Names each database, because a snapshot of the app's volumes has none of its data. */
+void app_databases_say_outside_snapshot(const struct command *command,
+                                        const Fly__V1__AppStatus *status);
 /* The lines of `apps show`. */
 void app_databases_put(const Fly__V1__AppStatus *status);
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_databases.h"
 #include "client/apps/database_secrets.h"
 #include "client/apps/trash/calls.h"
 #include "client/cli/confirm.h"
@@ -267,6 +268,7 @@ static int take(struct deploy_target *t, const struct rollback_data *data,
                 const struct selection *choice, const char *list)
 {
     say_other_volumes(t, choice);
+    app_databases_say_outside_snapshot(t->command, t->view.status);
     database_secrets_warn_of_snapshot(t->command, t->view.app, choice->snapshots[0]->time_ms);
     if (data->yes || !command_asks(t->command)) {
         command_say(t->command, "restoring %s", list);

@@ -6,6 +6,7 @@
 
 #include "client/apps/app_address.h"
 #include "client/apps/app_audience.h"
+#include "client/apps/app_databases.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
@@ -368,6 +369,9 @@ void deploy_report_warning(const struct deploy_target *t, const Fly__V1__AppEven
         command_say(t->command, "warning: %s", event->warning);
     }
     say_clauses(t, "", event->note);
+    if (strstr(event->note, "--with-data") != NULL) {
+        app_databases_say_outside_snapshot(t->command, t->view.status);
+    }
     if (t->restore_count > 0 && event->note[0] == '\0' &&
         event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED) {
         command_say(t->command,

@@ -103,6 +103,18 @@ expect_text "$err" "the snapshot has an earlier password of db"
 expect_exit 0 flyrpc rollback db 2 --with-data --yes
 expect_text "$err" "cannot sign in until you run \`flyrpc database password db\`"
 
+step "an app's snapshot is said to lack its database"
+deploy_site() { expect_exit 0 flyrpc deploy "$registry/vector:$1" --name site --worker --volume site:/store:20MB; }
+push one 1
+push two 2
+deploy_site one
+expect_exit 0 flyrpc add postgres --to site --image "$registry/vector:pg17"
+deploy_site two
+expect_text "$err" "the snapshot does not include the database site-postgres"
+expect_exit 0 flyrpc rollback site 2 --with-data --yes
+expect_text "$err" "the snapshot does not include the database site-postgres"
+expect_exit 0 flyrpc apps destroy site --with-databases
+
 step "a database stays while a launched VM links to it"
 expect_exit 0 flyrpc launch --region SIN --name reader --link db --cores 1 --memory 64MB -- sleep 1000
 has_reader() { flyrpc apps --json 2>"$err" | jq -e 'any(.[].database_users[]; endswith("/reader"))' >/dev/null; }
