@@ -13,6 +13,9 @@
 enum { REQUESTS_MAX = 8, PAGE_BYTES = 131072 };
 enum { OK = 200, FORBIDDEN = 403, NOT_FOUND = 404, SERVER_ERROR = 500, NOT_IMPLEMENTED = 501 };
 
+#define INSTALLER_WARNING                                                                          \
+    "warning: %.*s looks like an installer, with which any visitor could take over the app: "
+
 struct page {
     char url[VISIT_URL_SIZE];
     size_t origin_size; /* of "http://shop.local:7480" in `url` */
@@ -160,15 +163,16 @@ static void report(const struct deploy_target *t, const struct page *page)
     if (page->signs.error[0] != '\0') {
         command_say(t->command, "warning: %s may not work, because %.*s says: %s", t->name, size,
                     page->url, page->signs.error);
+    } else if (page->signs.is_installer && t->live == NULL) {
+        command_say(t->command,
+                    INSTALLER_WARNING "complete it now, and then run `flyrpc apps keep %s`, so "
+                                      "that the next release has the files that it writes",
+                    size, page->url, t->name);
     } else if (page->signs.is_installer) {
         command_say(t->command,
-                    "warning: %.*s looks like an installer, with which any visitor could take over "
-                    "the app: %s",
-                    size, page->url,
-                    t->live == NULL ? "complete it now, and then run `flyrpc apps keep APP`, so "
-                                      "that the next release has the files that it writes"
-                                    : "if you had completed it, bring the app's files back now, as "
-                                      "described above");
+                    INSTALLER_WARNING
+                    "if you had completed it, bring the app's files back now, as described above",
+                    size, page->url);
     } else if (status >= SERVER_ERROR && status != NOT_IMPLEMENTED) {
         command_say(t->command, "warning: %s may not work, because %.*s answers %ld: see its log",
                     t->name, size, page->url, status);

@@ -12,7 +12,7 @@ enum { TAG_SIZE = 1024 };
 #define ERRORS                                                                                     \
     "*@(SQLSTATE|fatal error|parse error|database error|error establishing|"                       \
     "@(cannot|could not|unable to|failed to) connect|connection @(failed|refused)|"                \
-    "not writ?(e)able|permission denied|config*@(not found|missing|not exist))*"
+    "not @(writ?(e)|read)able|permission denied|config*@(not found|missing|not exist))*"
 
 static bool matches(const char *pattern, const char *text)
 {

@@ -254,6 +254,21 @@ static void note_database(const struct search *s)
     }
 }
 
+static void note_scheduler(const struct search *s)
+{
+    static const char *const files[] = {"app/Console/Kernel.php", "routes/console.php"};
+
+    for (size_t i = 0; json_object_size(s->app->cron) == 0 && i < FLY_ARRAY_COUNT(files); i++) {
+        if (detect_contains(s->folder, files[i], "  $schedule->") ||
+            detect_contains(s->folder, files[i], "\nSchedule::")) {
+            app_note(&(struct app_file){.app = s->app, .name = files[i]}, 0,
+                     "no process runs the app's scheduled tasks: add a Procfile with the line `%s`",
+                     "web: while sleep $((60 - $(date +%s) % 60)); do php artisan schedule:run & "
+                     "done & exec apache2-foreground");
+        }
+    }
+}
+
 /* `directory` is "" or ends with a slash, and is below the document root. */
 static void note_installer(struct search *s, const char *directory)
 {
@@ -328,6 +343,9 @@ void setup_notes_add(struct app *app, const char *folder)
             "this file is ignored, so the app may lack a part such as its server: to build it, add "
             "`build.dockerfile = \"%s\"` at the top of flylight.toml",
             nested);
+    }
+    if (strcmp(app->start, "apache2-foreground") == 0 && json_object_size(app->processes) == 0) {
+        note_scheduler(&s);
     }
     note_rules(&s);
     note_missing_settings(&s);

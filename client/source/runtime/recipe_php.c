@@ -15,20 +15,21 @@ static const struct {
     const char *name;
     const char *packages;
     const char *uses; /* source code with one of these parts needs it; NULL: it must be declared */
-} extensions[] = {{"bcmath", "", "bcadd(|bcmul(|bcdiv(|bccomp("},
-                  {"bz2", " libbz2-dev", NULL},
-                  {"calendar", "", "cal_days_in_month("},
-                  {"exif", "", "exif_read_data(|exif_imagetype("},
-                  {"gd", " libfreetype-dev libjpeg-dev libpng-dev libwebp-dev", "imagecreate"},
-                  {"gettext", "", "bindtextdomain("},
-                  {"gmp", " libgmp-dev", "gmp_init("},
-                  {"intl", " libicu-dev", "NumberFormatter|IntlDateFormatter"},
-                  {"ldap", " libldap2-dev", NULL},
-                  {"pcntl", "", NULL},
-                  {"soap", " libxml2-dev", "SoapClient("},
-                  {"sockets", "", NULL},
-                  {"xsl", " libxslt1-dev", "XSLTProcessor("},
-                  {"zip", " libzip-dev", "ZipArchive"}};
+} extensions[] = {
+    {"bcmath", "", "bcadd(|bcmul(|bcdiv(|bccomp("},
+    {"bz2", " libbz2-dev", NULL},
+    {"calendar", "", "cal_days_in_month("},
+    {"exif", "", "exif_read_data(|exif_imagetype("},
+    {"gd", " libfreetype-dev libjpeg-dev libpng-dev libwebp-dev", "imagecreate|gd_info"},
+    {"gettext", "", "bindtextdomain("},
+    {"gmp", " libgmp-dev", "gmp_init("},
+    {"intl", " libicu-dev", "NumberFormatter|IntlDateFormatter"},
+    {"ldap", " libldap2-dev", NULL},
+    {"pcntl", "", NULL},
+    {"soap", " libxml2-dev", "SoapClient("},
+    {"sockets", "", NULL},
+    {"xsl", " libxslt1-dev", "XSLTProcessor("},
+    {"zip", " libzip-dev", "ZipArchive"}};
 
 #define UPLOAD_BYTES 104857600
 #define SEARCHED_BYTES 1000000
@@ -83,10 +84,14 @@ static json_t *list_required(const struct recipe *r)
 static void find_uses(void *user, const char *path, const char *text)
 {
     bool *used = user;
+    char tests[APP_WORD_SIZE];
 
     (void)path;
     for (size_t i = 0; text != NULL && i < FLY_ARRAY_COUNT(extensions); i++) {
-        used[i] |= extensions[i].uses != NULL && sources_contain(text, extensions[i].uses);
+        (void)snprintf(tests, sizeof tests, "extension_loaded('%s')|extension_loaded(\"%s\")",
+                       extensions[i].name, extensions[i].name);
+        used[i] |= extensions[i].uses != NULL &&
+                   (sources_contain(text, extensions[i].uses) || sources_contain(text, tests));
     }
 }
 
