@@ -108,7 +108,6 @@ struct deploy_target {
     int64_t worker_after_ms;
     bool is_worker;
     enum first_answer first_answer;           /* applies if the app has no live release */
-    bool opens_front_page;                    /* likewise; see rollout/front_page.h */
     const struct local_server *likely_server; /* by a new app's packages; NULL: none */
 
     /* Summaries, as in client/lib/output/shape_summary.h. Each may be NULL. */

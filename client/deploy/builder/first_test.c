@@ -5,24 +5,21 @@
 #include "client/cli/cluster_version.h"
 #include "proto/model/software.h"
 
-static bool has_own_check(const Fly__V1__Workload *w)
+static bool has_own_check(const struct app *app, const Fly__V1__Workload *w)
 {
-    return (w->health[0] != '\0' && strcmp(w->health, "any") != 0) ||
+    return app->check.declared || (w->health[0] != '\0' && strcmp(w->health, "any") != 0) ||
            (w->check != NULL && w->check->n_command > 0);
 }
 
 /* A ready-made image or the user's own command may be any server, even one that answers with errors
  * until somebody has set it up. */
-bool first_test_applies(const struct app *app)
-{
-    return (app->kind == APP_PROGRAM || app->kind == APP_BUILD) && app->command == NULL &&
-           !app->check.declared;
-}
-
 enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload,
                                     struct command *command)
 {
-    if (!first_test_applies(app) || has_own_check(workload) ||
+    const bool detected =
+        (app->kind == APP_PROGRAM || app->kind == APP_BUILD) && app->command == NULL;
+
+    if (!detected || has_own_check(app, workload) ||
         cluster_version_below(command, SOFTWARE_DATA_SAFETY)) {
         return FIRST_ANSWER_UNTESTED;
     }

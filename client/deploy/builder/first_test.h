@@ -8,8 +8,6 @@
 #include "client/source/detect/app.h"
 #include "proto/model/first_answer.h"
 
-/* Whether Flylight has detected how the app starts, and its files declare no check. */
-bool first_test_applies(const struct app *app);
 /* `workload` is the main process, already with the HEALTHCHECK of its image. */
 enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload,
                                     struct command *command);

@@ -266,7 +266,6 @@ static void make_release(struct deploy *d, bool migrates)
     t->first_answer = t->live == NULL
                           ? first_test_choose(&plan->app, &program->workload, d->command)
                           : FIRST_ANSWER_UNTESTED;
-    t->opens_front_page = first_test_applies(&plan->app);
     t->worker_after_ms = plan->worker_after_ms;
     if (t->worker_after_ms != 0) {
         command_say(d->command, "waiting to see whether the program listens on a port; use "

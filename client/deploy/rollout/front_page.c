@@ -194,7 +194,8 @@ void front_page_check(const struct deploy_target *t, const Fly__V1__AppStatus *n
                       const char *address)
 {
     const Fly__V1__AppRelease *release = now->app->current;
-    const bool is_due = t->live == NULL ? t->opens_front_page : has_lost_files(t);
+    const bool is_due =
+        t->live == NULL ? t->first_answer != FIRST_ANSWER_UNTESTED : has_lost_files(t);
     struct visit_url parts;
 
     if (!is_due || release == NULL || release->n_processes == 0 || !release->processes[0]->probe ||

@@ -4,8 +4,9 @@
 
 #include "client/deploy/deploy_target.h"
 
-/* Acts after a first release with `opens_front_page`, and after a release that starts without the
- * files that the app had written. The edge must already route `address`. */
+/* Acts after a first release, and after a release that starts without the files that the app had
+ * written. It acts only where a host has requested / already, because an app with its own health
+ * check may still be creating its database. The edge must route `address`. */
 void front_page_check(const struct deploy_target *t, const Fly__V1__AppStatus *now,
                       const char *address);
 

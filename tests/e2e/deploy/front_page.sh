@@ -74,8 +74,8 @@ expect_text "$err" "sets a cookie for HTTPS only"
 deploy broken
 expect_text "$err" "says: SQLSTATE no such file"
 
-step "an app with --health tcp gets no request"
-deploy quiet --health tcp
+step "an app with its own health check gets no request"
+deploy quiet --health-cmd true
 expect_exit 0 flyrpc exec quiet -- test ! -e /tmp/paths
 
 step "an installer is named but not opened, and is named again when a release brings it back"
