@@ -38,7 +38,7 @@ static const char shared_names[] = ".config .local";
 static const char code_files[] =
     "*.js *.mjs *.cjs *.jsx *.ts *.tsx *.vue *.svelte *.py *.php *.rb *.erb *.pl *.pm *.cgi *.lua "
     "*.go *.rs *.ex *.exs *.beam *.jar *.war *.class *.dll *.so *.so.* *.wasm *.sh *.html *.css "
-    "*.ejs *.hbs *.pug *.twig *.tmpl *.j2";
+    "*.ejs *.hbs *.pug *.twig *.tmpl *.j2 *.sql";
 
 static bool matches(const char *patterns, const char *text, int flags)
 {

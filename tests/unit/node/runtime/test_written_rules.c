@@ -65,6 +65,7 @@ static void test_code(void **state)
 {
     (void)state;
     assert_true(written_is_code("server.js", 10, false));
+    assert_true(written_is_code("002-users.sql", 10, false));
     assert_true(written_is_code("server", 10, true));
     assert_true(written_is_code("index.php", 2000, false));
     assert_false(written_is_code("index.php", 30, false));
