@@ -33,6 +33,8 @@ static void find_short_tag(void *user, const char *path, const char *text)
 
     (void)path;
     *found |= text != NULL && strncmp(text, "<?", 2) == 0 && isspace((unsigned char)text[2]);
+    /* Some apps guard their data files with this, which is no long tag without a space. */
+    *found |= text != NULL && strstr(text, "<?php/") != NULL;
 }
 
 bool php_has_short_tags(const char *folder)

@@ -276,6 +276,7 @@ static void test_dockerfiles(void **state)
         {{{"index.php", ""}}, "docker-php-ext-enable redis"},
         {{{"index.php", "function_exists('gd_info')"}}, "docker-php-ext-configure gd"},
         {{{"index.php", "extension_loaded('intl')"}}, "pdo_mysql intl"},
+        {{{"index.php", "<?php $guard = '<?php/*|';"}}, "short_open_tag=On"},
         {{{"index.php", "imagecreatefrompng($a)"}}, "docker-php-ext-configure gd"},
         {{{"index.php", ""}, {"composer.json", "{\"require\": {\"ext-zend-opcache\": \"*\"}}"}},
          "docker-php-ext-install opcache"},
