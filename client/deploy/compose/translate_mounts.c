@@ -298,7 +298,8 @@ static void mount_project(struct stack_service *service, const json_t *mount)
         stack_note(
             key,
             "warning: %.100s/.env is mounted in %.100s, where a web server may give it to any "
-            "visitor: make the server refuse that file, or move its passwords to the app's secrets",
+            "visitor: unless the server refuses it already, add `RedirectMatch 404 /\\.env` to "
+            "Apache's .htaccess, or `location ~ /\\.env { deny all; }` for nginx",
             shown_path(path), target);
     }
     if (root != NULL) {

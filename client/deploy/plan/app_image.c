@@ -1,5 +1,6 @@
 #include "client/deploy/plan/app_image.h"
 
+#include "client/cli/advice.h"
 #include "client/deploy/builder/host_build.h"
 #include "client/deploy/kept/persistent.h"
 
@@ -47,7 +48,11 @@ const char *app_image_build(const struct deploy_plan *plan, struct command *comm
         &request, &build, request.any_arch ? NULL : plan->input.program.live.workload, &error);
     if (image == NULL) {
         if (build.text != NULL) {
-            command_say(command, "--write-dockerfile saves the Dockerfile for you to edit");
+            command_say(command, "%s",
+                        advice_has_command_line()
+                            ? "--write-dockerfile saves the Dockerfile for you to edit"
+                            : "correct the error above in the app's source, or add a Dockerfile of "
+                              "your own");
         }
         command_usage("%s", error.text);
     }

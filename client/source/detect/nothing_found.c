@@ -24,7 +24,7 @@ static bool has_project(const char *directory)
 {
     char marker[APP_WORD_SIZE];
 
-    if (fnmatch("*/@(test?(s)|e2e|script?(s)|tools)", directory, FNM_EXTMATCH) == 0) {
+    if (fnmatch("*/@(doc?(s)|test?(s)|e2e|script?(s)|tools)", directory, FNM_EXTMATCH) == 0) {
         return false;
     }
     return app_has(directory, "Dockerfile") || app_has(directory, "Procfile") ||

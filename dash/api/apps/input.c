@@ -10,7 +10,9 @@ enum { TEXT_MAX = 1000 };
 bool input_app_name(struct http_call *call, const char *name)
 {
     if (!fly_name_ok(name)) {
-        api_refuse_input(call, "list apps with GET /v1/apps", "invalid app name '%.64s'", name);
+        api_refuse_input(
+            call, "list apps with GET /v1/apps",
+            "invalid app name '%.64s': use 1 to 63 lower-case letters, digits and hyphens", name);
         return false;
     }
     return true;

@@ -150,7 +150,7 @@ static void test_bad_input_reaches_no_edge(void **state)
         {"POST /v1/apps?secrets=hunter2", "{\"image\":\"a\"}", "unknown parameter"},
         {"POST /v1/apps/shop/stop?wait=", "", "wait must be"},
         {"POST /v1/apps/shop/stop?wait=2h", "", "wait must be"},
-        {"POST /v1/apps/Shop/stop", "", "invalid app name"},
+        {"POST /v1/apps/Shop/stop", "", "invalid app name 'Shop': use 1 to 63"},
         {"POST /v1/apps/shop/scale", "{\"copies\":\"0\"}", "copies must be"},
         {"POST /v1/apps/shop/scale", "{\"processes\":{\"web\":-1}}", "processes must be"},
         {"POST /v1/apps/shop/scale", "{\"processes\":{\"web\":1},\"cores\":1}", "combined"},

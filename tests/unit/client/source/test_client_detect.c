@@ -213,6 +213,7 @@ static void test_start(void **state)
         {{{"run.py", "app.run(debug=True)"}}, "web: ./server"},
         {{{"board.mjs", "server.listen(80)"}}, "`web: node board.mjs`"},
         {{{"docker/Dockerfile", ""}}, "build.dockerfile = \"docker/Dockerfile\""},
+        {{{"docs/package.json", "{}"}, {"web/package.json", "{}"}}, "--subdirectory web"},
         {{{"files.php", ""}}, "as in: DirectoryIndex files.php"},
         {{{"Staticfile", ""}, {"config.PHP", ""}}, "refused: config.PHP is server code"},
         {{{"requirements.txt", "Flask"}, {"shop.py", ""}, {"index.html", ""}}, "refused: cannot"},
