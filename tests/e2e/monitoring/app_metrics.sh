@@ -27,7 +27,7 @@ require("http").createServer((request, response) => {
 JS
 
 step "two replicas, and requests through both edges"
-expect_exit 0 fly deploy "$tmp/shop" --count 2 --json
+expect_exit 0 fly deploy "$tmp/shop" --count 2 --health tcp --json # so that the deploy itself visits no page
 stable=$(json_get .port)
 for edge in 1 2; do
     wait_for 30 "the name on edge $edge" serves_shop "$edge"
