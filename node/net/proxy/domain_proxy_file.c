@@ -59,6 +59,12 @@ void domain_proxy_path(const char *name, char out[static DOMAIN_PATH_SIZE])
                    sodium_bin2hex(hex, sizeof hex, hash, sizeof hash));
 }
 
+/* Over HTTP/2, git with curl 7.88 sometimes waits forever at the end of a push of over 1 MiB. */
+const char *domain_proxy_tls_options(const struct domain_route *route)
+{
+    return route->dashboard ? " [alpn http/1.1]" : "";
+}
+
 static bool empty_directory(int dir)
 {
     if (mkdirat(dir, DOMAIN_DIRECTORY, 0700) != 0 && errno != EEXIST) {
@@ -102,7 +108,8 @@ static bool write_certificate(const struct domain_proxy *d, int dir, FILE *list,
     } else {
         domain_proxy_path(route->name, path);
         written = write_file(dir, path, c.pem);
-        (void)fprintf(list, "%s %s\n", path, route->name);
+        (void)fprintf(list, "%s%s %s\n", path, domain_proxy_tls_options(route), route->name);
+        out->dashboard = route->dashboard;
         out->id = route->certificate;
     }
     explicit_bzero(&c, sizeof c);

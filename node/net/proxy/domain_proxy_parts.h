@@ -20,6 +20,7 @@ struct loaded_certificate {
     char name[DOMAIN_NAME_SIZE];
     uint64_t id;      /* 0: nothing */
     uint64_t refused; /* a certificate that is not offered again */
+    bool dashboard;   /* its entry in the list has the dashboard's options */
 };
 
 struct served_route {
@@ -76,6 +77,8 @@ const struct loaded_certificate *domain_proxy_loaded(const struct domain_proxy *
 
 /* domain_proxy_file.c */
 void domain_proxy_path(const char *name, char out[static DOMAIN_PATH_SIZE]);
+/* What stands between the file and the name in the list of certificates. */
+const char *domain_proxy_tls_options(const struct domain_route *route);
 
 /* domain_proxy_tls.c */
 /* The HTTPS listener of the frontend `names`. */

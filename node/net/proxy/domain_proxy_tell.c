@@ -37,9 +37,10 @@ static enum outcome send_command(struct exchange *x, const char *expected)
 #define SEND(x, expected, ...)                                                                     \
     ((void)snprintf((x)->command, sizeof(x)->command, __VA_ARGS__), send_command(x, expected))
 
-static enum outcome send_certificate(struct exchange *x, const char *name, const char *pem,
-                                     bool is_new)
+static enum outcome send_certificate(struct exchange *x, const struct domain_route *route,
+                                     const char *pem, bool is_new)
 {
+    const char *name = route->name;
     char path[DOMAIN_PATH_SIZE];
     enum outcome outcome = DONE;
 
@@ -52,7 +53,8 @@ static enum outcome send_certificate(struct exchange *x, const char *name, const
         outcome == DONE ? SEND(x, "Transaction", "set ssl cert %s <<\n%s\n", path, pem) : outcome;
     outcome = outcome == DONE ? SEND(x, "Success!", "commit ssl cert %s\n", path) : outcome;
     if (outcome == DONE && is_new) {
-        outcome = SEND(x, "Success!", "add ssl crt-list " DOMAIN_LIST " <<\n%s %s\n\n", path, name);
+        outcome = SEND(x, "Success!", "add ssl crt-list " DOMAIN_LIST " <<\n%s%s %s\n\n", path,
+                       domain_proxy_tls_options(route), name);
     }
     if (outcome == REFUSED) {
         fly_log_warn("domains.certificate_refused", F_STR("domain", name),
@@ -70,7 +72,7 @@ static void load(struct domain_proxy *d, struct exchange *x, const struct domain
     enum outcome outcome = REFUSED;
 
     if (certificate_read(route->pem, route->pem, route->name, &c, &error) == FLY_OK) {
-        outcome = send_certificate(x, route->name, c.pem, loaded->id == 0);
+        outcome = send_certificate(x, route, c.pem, loaded->id == 0);
     } else {
         fly_log_warn("domains.certificate_refused", F_STR("domain", route->name),
                      F_STR("error", error.text));
@@ -110,6 +112,10 @@ static struct loaded_certificate *load_all(struct domain_proxy *d, struct exchan
             *loaded = *before;
         }
         memcpy(loaded->name, route->name, sizeof loaded->name);
+        if (loaded->id != 0 && loaded->dashboard != route->dashboard) {
+            d->diverged = true; /* only a reload changes the options of an entry */
+        }
+        loaded->dashboard = route->dashboard;
         if (!d->diverged && loaded->id != route->certificate &&
             loaded->refused != route->certificate) {
             load(d, x, route, loaded);

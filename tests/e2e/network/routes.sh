@@ -16,6 +16,13 @@ expect_status() {
 }
 # protect ARGUMENTS of domains add
 protect() { echo "$password" | ada domains add "$@" --password >"$out" 2>"$err" || fail "the password is refused"; }
+# Over HTTP/2, a large push sometimes hangs in git.
+expect_protocols() {
+    answers 1 https://dash.example.net/v1/apps 401 || fail "the dashboard does not answer"
+    expect_text "$tmp/headers" "HTTP/1.1 401"
+    expect_status 401 /admin
+    expect_text "$tmp/headers" "HTTP/2 401"
+}
 password='open: sesame, ü'
 login=(-u "ada:$password")
 
@@ -133,6 +140,7 @@ expect_exit 0 admin domains add --dashboard dash.example.net
 wait_for 60 "the dashboard" answers 1 https://dash.example.net/v1/session 200 -H "Origin: https://dash.example.net" \
     -H "Content-Type: application/json" -d "{\"token\": \"$ada_token\"}"
 expect_text "$tmp/headers" "; Secure"
+expect_protocols
 answers 1 https://dash.example.net/v1/apps/shop 200 -H "Authorization: Bearer $ada_token" || fail "no app"
 expect_exit 0 at "$laptop" env FLYRPC_TOKEN="$ada_token" TERMINAL_CA="$trusted" TERMINAL_ADDRESS=10.74.0.1 \
     python3 -B "$root/tests/e2e/lib/terminal.py" https://dash.example.net "$(json_get '.replicas[0].id')" session
@@ -268,7 +276,7 @@ step "the routes survive a restart, and the trash names them"
 power_off 1
 power_on 1
 wait_for 120 "the route after the restart" shows 1 https://example.org/api "api on 8000"
-expect_status 401 /admin
+expect_protocols
 expect_exit 0 ada domains remove example.org/api
 wait_for 60 "the shorter path to serve" shows 1 https://example.org/api "web on"
 expect_exit 0 ada apps destroy shop
