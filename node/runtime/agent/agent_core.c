@@ -325,6 +325,13 @@ static bool find_action(const struct agent_core *c, const struct slot *slot, int
            (vm->lease_ms == 0 || vm->lease_ms > now_ms);
 }
 
+/* The coordinator answers a loss with a new turn once the VM's dependencies are healthy. A turn
+ * that it grants during a shutdown would begin at boot, before those dependencies. */
+static bool reports_loss(const struct slot *slot)
+{
+    return slot->folder.once && !slot->folder.awaits_boot;
+}
+
 /* What the VM's state is, if that can be said of its present turn. */
 static bool find_state(const struct slot *slot, struct agent_step *out)
 {
@@ -345,6 +352,13 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
     if (folder->held || is_over(vm->state)) {
         return false;
     }
+    if (vm->want == VM_WANT_RUN && !slot->waits && is_lost(slot) && !reports_loss(slot)) {
+        /* The next keeper may take minutes to start. A lease reports its own end. */
+        *out = (struct agent_step){
+            .action = AGENT_REPORT, .vm = *vm, .state = VM_CREATING, .seen = vm->seen};
+        out->seen.healthy = false;
+        return vm->seen.healthy && vm->lease_ms == 0;
+    }
     out->seen.healthy = false;
     out->state = slot->waits && vm->want == VM_WANT_RUN ? VM_CREATING : VM_STOPPED;
     if (out->state == VM_CREATING) {
@@ -356,7 +370,7 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
         (void)fly_copy_string(
             out->text, sizeof out->text,
             "the VM's keeper exited, and the restart policy does not allow a restart");
-        return is_lost(slot) && folder->once;
+        return is_lost(slot);
     }
     return true;
 }

@@ -77,6 +77,7 @@ struct agent_folder {
     bool remove;         /* the VM is to go when it has ended for good … */
     uint32_t ttl_s;      /* … or is so old; 0: never */
     bool once;           /* never start it a second time */
+    bool awaits_boot;    /* it depends on other services, and the host is shutting down */
     bool past;           /* what follows was stored before the host's last start */
     uint32_t turn;       /* 0: no want's */
     enum vm_state state; /* 0: none is stored */

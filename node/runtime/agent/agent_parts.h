@@ -64,6 +64,7 @@ struct vm_file {
     char ids_shared_by[2 * FLY_NAME_SIZE];
     char builds_for[FLY_SUBJECT_SIZE]; /* the user whose build cache it mounts; "": none */
     bool once;
+    bool dependent; /* a service with depends_on */
     bool remove;
     uint32_t ttl_s;
     char env_file[VARIABLES_PATH_SIZE]; /* of this start; "": the program has no variables */

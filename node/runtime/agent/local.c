@@ -151,6 +151,11 @@ static void look(struct local *l)
                                      .remove = l->file.remove,
                                      .ttl_s = l->file.ttl_s};
     read_state(l, &dir);
+    l->found.awaits_boot =
+        !l->found.held && l->file.dependent && l->file.once && host_is_stopping(a);
+    if (l->found.awaits_boot) {
+        loop_set(&a->loop, &l->again, AGENT_PAUSE_MIN_MS); /* the shutdown may be undone */
+    }
     if (l->found.held && l->ctl.fd < 0) {
         int fd = dial(&dir);
         l->size = 0;
@@ -263,6 +268,7 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     l->file.remove = workload->remove != 0;
     l->file.ttl_s = workload->ttl_s;
     l->file.once = workload->restart == FLY__V1__RESTART__RESTART_NO;
+    l->file.dependent = workload->service != NULL && workload->service->n_depends_on > 0;
     char *text = vm_file_encode(&a->config, a->dir, &step->vm, workload, &l->file);
     json_decref(l->file.container);
     l->file.container = NULL;

@@ -78,7 +78,7 @@ void service_file_add(json_t *vm, const Fly__V1__Workload *w)
     if (service_has_shared_network(s)) {
         add_shared_network(vm, w);
     }
-    if (s->n_depends_on > 0) { /* for stop-vms */
+    if (s->n_depends_on > 0) { /* for a shutdown */
         (void)json_object_set_new(vm, "dependent", json_true());
     }
     if (s->internal) {

@@ -229,6 +229,7 @@ void vm_file_decode(const char *text, struct vm_file *out)
                                 .obeys_lan_limit = json_object_get(all, "app") != NULL,
                                 .ids = (uint32_t)ids,
                                 .once = strcmp(restart, "no") == 0,
+                                .dependent = json_is_true(json_object_get(all, "dependent")),
                                 .remove = remove != 0,
                                 .ttl_s = (uint32_t)ttl};
         const char *app = json_string_value(json_object_get(all, "ids_shared_by"));

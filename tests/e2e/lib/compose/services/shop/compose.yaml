@@ -51,7 +51,8 @@ services:
     networks: [front]
   egg:
     <<: *httpd
-    environment: {ANSWER: egg}
+    # While it stops during a shutdown, web is already down and db is still healthy.
+    command: sh -c 'echo egg >/tmp/index.html; trap "sleep 5; exit" TERM; httpd -f -p 80 -h /tmp & wait'
     healthcheck: {<<: *quick, test: [CMD, wget, -qO-, hen]}
     ports: ["127.0.0.1:8087:80"]
     networks: [front]
