@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/source/detect/detect.h"
+#include "client/source/detect/short_tags.h"
 #include "client/source/detect/sources.h"
 #include "proto/base/check.h"
 
@@ -210,6 +211,7 @@ static void start_php(struct app *app, const char *folder, const char *why)
     if (!app_has(folder, "composer.json")) {
         note_removed_feature(app, folder);
     }
+    short_tags_note(app, folder);
     if (strstr(app->start, "heroku-php") != NULL) {
         take_heroku_php(app, folder);
     } else if (app->kind == APP_UNKNOWN &&

@@ -7,8 +7,6 @@
 /* Apache sets it to "on" or "off". HTTPS itself is never "off", which many apps take for true. */
 #define PHP_HTTPS_VARIABLE "FLYLIGHT_HTTPS"
 
-/* Whether the app relies on "<?" to begin code. */
-bool php_has_short_tags(const char *folder);
 /* Writes the steps, which run in the app's directory. */
 void php_adapt_files(const struct recipe *r, FILE *out);
 

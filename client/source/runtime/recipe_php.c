@@ -3,6 +3,7 @@
 
 #include "client/source/detect/detect.h"
 #include "client/source/detect/setup_notes.h"
+#include "client/source/detect/short_tags.h"
 #include "client/source/detect/sources.h"
 #include "client/source/runtime/php_adapt.h"
 #include "client/source/runtime/recipe_parts.h"
@@ -206,7 +207,7 @@ static void put_settings(const struct recipe *r, FILE *out)
     const char *const lines[] = {"variables_order=EGPCS",
                                  ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),
                                  ("post_max_size=" DECIMAL(UPLOAD_BYTES)),
-                                 php_has_short_tags(r->folder) ? "short_open_tag=On" : NULL};
+                                 short_tags_are_on(r->folder) ? "short_open_tag=On" : NULL};
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "\"$PHP_INI_DIR/conf.d/environment.ini\"");
 }
 
