@@ -131,13 +131,13 @@ expect_exit 0 flyrpc deploy "$tmp/forum" --memory 64MB --stop-signal KILL
 inside forum 'for file in img/1/a img/2/a cache/themes/a.css cache/page; do echo x >$file; done; ln -s /app/img shown'
 expect_written forum "/app/cache/themes /app/img /app:shown"
 inside forum 'for i in $(seq 128); do echo x >mail/letter-to-customer-$i.txt; done
-    for i in $(seq 14); do mkdir part$i; echo x >part$i/a; done'
+    for i in $(seq 14); do mkdir part$i; echo x >part$i/a; done; ln -s img/1 first'
 expect_exit 0 flyrpc apps keep forum
 echo two >"$tmp/forum/version"
 expect_exit 0 flyrpc deploy "$tmp/forum"
 refuse_text "$err" "outside any volume"
-inside forum 'cat mail/*.txt part*/a shown/*/a cache/themes/a.css | wc -l; test ! -e cache/page'
-expect_equal "$(cat "$out")" 145 "the kept files"
+inside forum 'cat mail/*.txt part*/a shown/*/a first/a cache/themes/a.css | wc -l; test ! -e cache/page'
+expect_equal "$(cat "$out")" 146 "the kept files"
 expect_exit 0 flyrpc apps destroy forum
 
 step "a service's last write and its database reach the volume, although the node restarts meanwhile"

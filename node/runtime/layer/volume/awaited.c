@@ -148,6 +148,18 @@ static void delete_path(int top, char *path)
     }
 }
 
+/* Single files move into a volume at another path, from where a relative link leads elsewhere. */
+static void anchor_link(struct archive_entry *entry)
+{
+    const char *target = archive_entry_symlink(entry);
+    char absolute[2 * PATH_MAX];
+
+    if (awaited.line_count > FIRST_NAME && target != NULL && target[0] != '/') {
+        (void)snprintf(absolute, sizeof absolute, "%s%s", awaited.lines[DIRECTORY], target);
+        archive_entry_copy_symlink(entry, absolute);
+    }
+}
+
 static void extract(struct archive *in, struct archive_entry *entry, int top, char *path)
 {
     const int flags = ARCHIVE_EXTRACT_OWNER | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_TIME |
@@ -168,6 +180,7 @@ static void extract(struct archive *in, struct archive_entry *entry, int top, ch
         delete_path(top, path);
     }
     archive_entry_copy_pathname(entry, path);
+    anchor_link(entry);
     if (!is_root && archive_entry_filetype(entry) != AE_IFCHR &&
         archive_read_extract(in, entry, flags) != ARCHIVE_OK) {
         const char *cause = archive_error_string(in);

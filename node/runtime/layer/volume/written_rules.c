@@ -146,7 +146,7 @@ bool written_is_link_within_app(const char *path, const char *target)
 {
     static const char app_files[] = "/app/* /var/www/*";
 
-    return matches(app_files, path, 0) && matches(app_files, target, 0);
+    return matches(app_files, path, 0) && (target[0] != '/' || matches(app_files, target, 0));
 }
 
 bool written_is_code(const char *name, uint64_t size, bool executable)

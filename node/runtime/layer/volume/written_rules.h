@@ -27,7 +27,7 @@ bool written_is_code(const char *name, uint64_t size, bool executable);
 /* Whether an index.php only keeps visitors out of its directory, however long its licence is. */
 bool written_is_placeholder(const char *script);
 /* Whether a symbolic link joins two parts of an app, as one that an installer makes to publish the
- * uploads. A relative link would lead elsewhere from a volume. */
+ * uploads. */
 bool written_is_link_within_app(const char *path, const char *target);
 /* Whether the presence of this file may tell an app to install or upgrade itself. */
 bool written_is_installer_marker(const char *path);
