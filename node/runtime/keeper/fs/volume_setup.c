@@ -67,7 +67,7 @@ static enum fly_status start(struct volume_setup *s, const struct volume_place *
     s->words = volume >= 0 ? memfd_create("words", MFD_CLOEXEC) : -1;
     const struct child_way way = {.argv = argv, .fds = {source, s->words, s->words, volume, ids}};
     if (s->words >= 0 && child_start(s->children, &s->child, &way)) {
-        (void)fly_error_set(error, FLY_ABORTED, "copying files into the volume at %s",
+        (void)fly_error_set(error, FLY_ABORTED, "preparing the volume at %s",
                             text_of(place, "path"));
     } else {
         (void)fly_error_set(error, FLY_UNAVAILABLE, "cannot prepare the volume at %s: %s",
@@ -246,7 +246,7 @@ enum fly_status volume_setup_advance(struct volume_setup *s, const struct vm *vm
     const bool ran = s->words >= 0;
 
     if (s->child.pid != 0) {
-        return fly_error_set(error, FLY_ABORTED, "copying files into the volume at %s",
+        return fly_error_set(error, FLY_ABORTED, "preparing the volume at %s",
                              text_of(place, "path"));
     }
     const enum fly_status status = ran         ? take_result(s, place, error)
