@@ -160,7 +160,11 @@ static void report(const struct deploy_target *t, const struct page *page)
     const long status = page->response.status;
     const int size = shown_size(page->url);
 
-    if (page->signs.error[0] != '\0') {
+    if (status == 0) {
+        command_say(t->command,
+                    "the page %.*s was not checked: curl is missing, or got no complete response",
+                    size, page->url);
+    } else if (page->signs.error[0] != '\0') {
         command_say(t->command, "warning: %s may not work, because %.*s says: %s", t->name, size,
                     page->url, page->signs.error);
     } else if (page->signs.is_installer && t->live == NULL) {

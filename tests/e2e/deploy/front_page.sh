@@ -26,6 +26,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         with open("/tmp/paths", "a") as paths:
             print(self.path, file=paths)
         host = self.headers["Host"]
+        if self.path == "/cut":
+            return self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: 9\r\n\r\nhalf")
         if self.path == "/install":
             os.mkdir("store")
             with open("store/settings", "w") as settings:
@@ -37,6 +39,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             "away/": (302, {"Location": "http://%s/from-away" % host.replace("away", "fine")}, ""),
             "tls/": (301, {"Location": "https://%s/" % host}, ""),
             "local/": (302, {"Location": "http://localhost:3000/in?key=hidden"}, ""),
+            "cut/": (302, {"Location": "/cut"}, ""),
             "loop/": (302, {"Location": "/"}, ""),
             "unbuilt/": (200, {"Set-Cookie": "a=1; Secure"}, "<script src=/a.js></script>"),
             "broken/": (200, {}, "<b>SQLSTATE</b> no such file"),
@@ -71,6 +74,8 @@ expect_text "$err" "still redirects"
 deploy unbuilt
 expect_text "$err" "/a.js, which answers 404"
 expect_text "$err" "sets a cookie for HTTPS only"
+deploy cut
+expect_text "$err" "/cut was not checked"
 deploy broken
 expect_text "$err" "says: SQLSTATE no such file"
 
