@@ -1,5 +1,6 @@
 #include "node/server/output.h"
 
+#include <fnmatch.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,28 @@ static void drop_oldest(struct deploy_output *o)
     memmove(o->lines, o->lines + 1, o->line_count * sizeof o->lines[0]);
 }
 
+/* Build tools and apps colour their output even without a terminal. */
+static void remove_colours(char *line)
+{
+    char *to = line;
+
+    for (const char *at = line; *at != '\0';) {
+        const size_t size = at[0] == '\033' && at[1] == '[' ? 2 + strspn(at + 2, "0123456789;") : 0;
+        if (size > 0 && at[size] == 'm') {
+            at += size + 1;
+        } else {
+            *to++ = *at++;
+        }
+    }
+    *to = '\0';
+}
+
+/* buildah says this of each ARG without a value, but the user has no command line here. */
+static bool advises_build_option(const char *line)
+{
+    return fnmatch("time=* level=warning *Try adding *--build-arg *", line, 0) == 0;
+}
+
 void deploy_output_end_line(struct deploy_output *o)
 {
     char clean[DEPLOY_LINE_SIZE];
@@ -28,6 +51,10 @@ void deploy_output_end_line(struct deploy_output *o)
     }
     o->partial[o->partial_size] = '\0';
     o->partial_size = 0;
+    if (advises_build_option(o->partial)) {
+        return;
+    }
+    remove_colours(o->partial);
     fly_text_copy(o->partial, clean, sizeof clean, FLY_TEXT_LINE);
     if (o->lines == NULL) {
         o->lines = calloc(LINES_MAX, sizeof o->lines[0]);

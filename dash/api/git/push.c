@@ -1,6 +1,5 @@
 #include "dash/api/git/push.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,12 +7,12 @@
 #include "dash/api/apps/deploys.h"
 #include "dash/api/git/app_url.h"
 #include "dash/api/git/body.h"
+#include "dash/api/git/messages.h"
 #include "dash/api/git/wire.h"
 #include "fly/v1/deploys.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
-#include "proto/base/text.h"
 
 #define RESULT_TYPE "application/x-git-receive-pack-result"
 #define NOT_DEPLOYED "nothing was deployed"
@@ -45,7 +44,7 @@ struct push {
     char token[TOKEN_TEXT_MAX + 1];
     char refusal[REFUSAL_SIZE];
     uint64_t sent;
-    uint64_t next_line;
+    struct push_shown shown;
     int64_t keepalive_ms;
     struct git_commands commands;
     uint8_t head[GIT_COMMANDS_MAX]; /* the lines of `commands` */
@@ -140,65 +139,24 @@ static void fail(struct push *push, struct http_call *call, const char *outcome,
 
 /* --- the deploy --- */
 
-/* The user did not run flyrpc. */
-static const char *without_program(const char *line)
-{
-    const char *colon = strstr(line, ": ");
-
-    return colon != NULL && strncmp(line, "flyrpc", strlen("flyrpc")) == 0 ? colon + 2 : line;
-}
-
-static void put_lines(const struct push *push, FILE *out, const Fly__V1__Deploy *deploy)
-{
-    const uint64_t first = deploy->next_line - deploy->n_lines;
-
-    if (first > push->next_line) {
-        git_put_message(out, "[%" PRIu64 " lines were omitted]", first - push->next_line);
-    }
-    for (size_t i = 0; i < deploy->n_lines; i++) {
-        if (strncmp(deploy->lines[i], "Try 'flyrpc ", strlen("Try 'flyrpc ")) != 0) {
-            git_put_message(out, "%s", without_program(deploy->lines[i]));
-        }
-    }
-}
-
-static void put_outcome(const struct push *push, FILE *out, const Fly__V1__Deploy *deploy)
-{
-    json_t *result = json_loads(deploy->result, 0, NULL);
-    const json_int_t release = json_integer_value(json_object_get(result, "release"));
-    const char *hint = json_string_value(json_object_get(json_object_get(result, "error"), "hint"));
-    const char *last = deploy->n_lines > 0 ? deploy->lines[deploy->n_lines - 1] : "";
-    char clean[REFUSAL_SIZE];
-
-    if (deploy->state == FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED) {
-        if (push->commands.tags > 0) {
-            git_put_message(out, "the tags were ignored: the cluster stores no repository");
-        }
-        fly_text_copy(app_url_choose(result, push->local), clean, sizeof clean, FLY_TEXT_LINE);
-        git_put_message(out, "release %lld of %s is live%s%s", (long long)release, push->app,
-                        clean[0] != '\0' ? " at " : "", clean);
-    } else if (strstr(last, deploy->error) == NULL) {
-        git_put_message(out, "error: %s", deploy->error);
-        if (hint != NULL && hint[0] != '\0') {
-            fly_text_copy(hint, clean, sizeof clean, FLY_TEXT_LINE);
-            git_put_message(out, "hint: %s", clean);
-        }
-    }
-    json_decref(result);
-}
-
 /* If git reads too slowly, the next poll gets the same lines again. */
 static void relay(struct push *push, struct http_call *call, const Fly__V1__Deploy *deploy)
 {
     const bool ended = deploy->state >= FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED;
     const bool succeeded = deploy->state == FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED;
+    struct push_shown shown = push->shown;
     struct text text;
     FILE *out = text_open(&text);
 
     if (push->commands.sideband) {
-        put_lines(push, out, deploy);
-        if (ended) {
-            put_outcome(push, out, deploy);
+        push_put_lines(out, deploy, &shown);
+        if (succeeded && push->commands.tags > 0) {
+            git_put_message(out, "the tags were ignored: the cluster stores no repository");
+        }
+        if (succeeded) {
+            push_put_success(out, deploy, push->app, push->local);
+        } else if (ended) {
+            push_put_failure(out, deploy, &shown);
         }
     }
     if (ended) {
@@ -209,7 +167,8 @@ static void relay(struct push *push, struct http_call *call, const Fly__V1__Depl
                                              : deploy->error);
     }
     if (text_send(push, call, &text)) {
-        push->next_line = deploy->next_line;
+        push->shown = shown;
+        push->shown.next_line = deploy->next_line;
         if (ended) {
             http_stream_end(call);
             push->phase = PHASE_ENDED;
@@ -256,7 +215,7 @@ static void watch(struct push *push, struct http_call *call)
     }
     if (!push->calling) { /* with a full queue, the next tick tries again */
         request.id = push->id;
-        request.from_line = push->next_line;
+        request.from_line = push->shown.next_line;
         (void)call_edge(push, &rpc_deploys_get, &request.base, on_polled);
     }
 }

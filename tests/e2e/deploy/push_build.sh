@@ -121,6 +121,7 @@ step "a Dockerfile with two stages builds once the login is stored"
 new_repository shop
 cat >Dockerfile <<END
 FROM $base AS first
+ARG REVISION
 COPY page /page
 RUN cat /proc/sys/kernel/random/uuid >/stamp && echo "built \$(cat /page)" >/result
 FROM $base
@@ -136,6 +137,7 @@ dash PUT /v1/credentials --json "{\"target\":\"$private\",\"user\":\"ada\",\"sec
 http_is 200
 push 0 shop
 expect_text "$err" "remote: building on the host"
+refuse_text "$err" --build-arg
 expect_text "$err" "remote: release 1 of shop is live"
 expect_page shop "built one"
 source_is shop '.kind == "other" and .origin == "a git push"'
