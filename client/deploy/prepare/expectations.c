@@ -41,7 +41,8 @@ void expectations_note_variables(struct deploy *d, const char *place, json_t *va
 
     json_object_foreach(variables, name, value)
     {
-        if (json_object_get(given, name) != NULL || matches("@(PORT|TZ|?(P)[UG]ID)", name)) {
+        if (json_object_get(given, name) != NULL ||
+            matches("@(NODE_ENV|PORT|TZ|?(P)[UG]ID)", name)) {
             continue;
         }
         const bool fits = strlen(names) + strlen(", ") + strlen(name) < NAMES_SIZE;
@@ -76,20 +77,6 @@ static void read_readme(struct deploy *d, const char *name)
     }
     json_decref(variables);
     free(text);
-}
-
-/* NULL: it is missing or invalid. */
-static json_t *read_package(const char *folder)
-{
-    char *text = malloc(APP_FILE_MAX);
-    struct fly_error ignored = {0};
-
-    FLY_CHECK(text != NULL);
-    json_t *package = app_read(folder, "package.json", text, &ignored) == FLY_OK
-                          ? json_loads(text, 0, NULL)
-                          : NULL;
-    free(text);
-    return package;
 }
 
 /* An app with drivers for several databases lets its user choose. */
@@ -127,7 +114,9 @@ void expectations_read(struct deploy *d)
         has_key(build_arguments_list_variables(d), "*@(DATABASE|DB_|MONGO|POSTGRES|PGHOST|SQL)*");
     const bool has_project = json_array_size(json_object_get(d->alternative, "services")) > 0;
     if (!has_database && !has_project) {
-        json_t *package = read_package(d->plan.source.path);
+        struct fly_error ignored = {0};
+        json_t *package = NULL;
+        (void)node_read(d->plan.source.path, &package, &ignored);
         d->target.likely_server = find_only_database(json_object_get(package, "dependencies"));
         json_decref(package);
     }

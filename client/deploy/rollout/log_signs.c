@@ -53,6 +53,29 @@ const struct local_server *log_signs_find_server(const char *name)
     return NULL;
 }
 
+bool log_signs_find_addressed_server(const char *variable, struct local_server *out)
+{
+    static const struct {
+        const char *variables;
+        const char *server;
+        const char *url; /* of a server without a login */
+    } rows[] = {{"*POSTGRES*_UR[IL]", "PostgreSQL", NULL},
+                {"*MYSQL*_UR[IL]", "MySQL", NULL},
+                {"*REDIS_UR[IL]", "Redis", "redis://127.0.0.1:6379"},
+                {"*MONGO*_UR[IL]", "MongoDB", "mongodb://127.0.0.1:27017/app"}};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        const struct local_server *server = log_signs_find_server(rows[i].server);
+        if (server != NULL && fnmatch(rows[i].variables, variable, FNM_EXTMATCH) == 0) {
+            *out = *server;
+            out->variable = variable;
+            out->url = server->url != NULL ? server->url : rows[i].url;
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_number(const char *text, const char *number)
 {
     for (const char *at = strstr(text, number); at != NULL; at = strstr(at + 1, number)) {

@@ -26,6 +26,8 @@ struct log_signs {
 
 /* NULL: no server has this name. */
 const struct local_server *log_signs_find_server(const char *name);
+/* The server whose address belongs in a variable such as APP_REDIS_URL. `out` borrows the name. */
+bool log_signs_find_addressed_server(const char *variable, struct local_server *out);
 void log_signs_add_line(struct log_signs *signs, const char *line);
 /* Adds the last lines of a replica's log, if they can be read. */
 void log_signs_add_replica(struct log_signs *signs, struct command *command, const char *vm);

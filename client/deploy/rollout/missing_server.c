@@ -50,7 +50,7 @@ static void offer_project(const struct deploy_target *t, const struct local_serv
                           bool is_live)
 {
     /* A server with a login needs a variable anyway, so an added database is better if possible. */
-    if (server->url != NULL && (advice_has_command_line() || is_live)) {
+    if (server->url != NULL && server->kind != NULL && (advice_has_command_line() || is_live)) {
         return;
     }
     command_say(
@@ -117,9 +117,14 @@ void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus
 
 void missing_server_explain(const struct deploy_target *t, const struct log_signs *signs)
 {
-    const struct local_server *server =
-        signs->missing != NULL ? signs->missing : name_likely_server(t);
+    const struct local_server *server = signs->missing;
+    struct local_server addressed;
 
+    if (server == NULL) {
+        server = log_signs_find_addressed_server(signs->variable, &addressed)
+                     ? &addressed
+                     : name_likely_server(t);
+    }
     if (server == NULL || !is_new_program(t)) {
         return;
     }

@@ -205,6 +205,8 @@ bool app_has(const char *folder, const char *name);
 bool app_leaves(const char *folder, const char *name);
 /* Its text into out[APP_FILE_MAX]; NOT_FOUND, and no error, if it is not there. */
 enum fly_status app_read(const char *folder, const char *name, char *out, struct fly_error *error);
+/* *package is NULL if there is no package.json. The caller frees it. */
+enum fly_status node_read(const char *folder, json_t **package, struct fly_error *error);
 /* NOT_FOUND: the directory of a static site contains a page that a server must execute. */
 enum fly_status languages_check_site(struct app *app, const char *directory,
                                      struct fly_error *error);

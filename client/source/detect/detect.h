@@ -35,8 +35,6 @@ bool detect_contains(const char *folder, const char *name, const char *text);
 /* Whether a command has one of these words, which spaces separate, also as the end of a path. */
 bool detect_has_word(const char *command, const char *words);
 
-/* *package is NULL if there is no package.json. The caller frees it. */
-enum fly_status node_read(const char *folder, json_t **package, struct fly_error *error);
 bool node_depends_on(const json_t *package, const char *name);
 /* NULL: the script is missing or empty. */
 const char *node_script(const json_t *package, const char *name);

@@ -51,7 +51,8 @@ static const struct {
     {"formation, run", "use [processes] in flylight.toml"},
     {"healthchecks", "use [[http_service.checks]] in flylight.toml"},
     {"scripts, release", "use release_command in [deploy] of flylight.toml"},
-    {"addons", "deploy each service as an app of its own"},
+    {"addons",
+     "add a database in the dashboard or with `flyrpc add`, and any other service as an app"},
     {"buildpacks, stack", "write a Procfile or a Dockerfile"},
 };
 

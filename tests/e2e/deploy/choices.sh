@@ -179,6 +179,16 @@ sed -i 's|/var/www/html|/app|' compose.yaml
 plan -f compose.yaml
 refuse_text "$out" "is mounted in"
 
+step "a stale lock file is named with its remedy"
+enter locked
+write package.json '{"scripts": {"start": "node a.js"}, "dependencies": {"a": "1", "b": "1"}}'
+write package-lock.json '{"packages": {"node_modules/a": {}}}'
+plan
+expect_text "$err" "package-lock.json lacks b,"
+write package-lock.json '{"packages": {"node_modules/a": {}, "node_modules/b": {}}}'
+plan
+refuse_text "$err" "package-lock.json lacks"
+
 step "an app whose only database driver has no server is told so, although its log is silent"
 enter events
 write Procfile 'worker: sleep 1000'
@@ -191,6 +201,17 @@ expect_exit 0 flyrpc deploy --name events-2 --env MONGO_URL=elsewhere
 refuse_text "$err" MongoDB
 for name in events events-2; do expect_exit 0 flyrpc apps destroy "$name"; done
 
+step "a push of an app that lacks a server's address is offered that server, in plain lines"
+enter counter
+write Procfile 'web: sh start'
+write start 'printf "\033[1;33mMissing\033[0m COUNTER_REDIS_URL\n"; exit 1'
+expect_exit 1 flyrpc deploy
+expect_text "$err" "--secret COUNTER_REDIS_URL --link counter-redis"
+git init -q
+expect_exit 1 push counter
+expect_text "$err" "COUNTER_REDIS_URL: 'redis://127.0.0.1:6379'"
+expect_text "$err" "Missing COUNTER_REDIS_URL"
+
 step "a push is told which line names its subdirectory, and later pushes keep the option"
 enter shop
 git init -q
@@ -198,6 +219,7 @@ write api/flylight.toml "[build]\nimage = '$image'"
 expect_exit 1 push shop
 expect_text "$err" 'use `subdirectory = "api"` at the top of flylight.toml'
 ! grep -q -e ' --' "$err" || fail "the push is told of an option"
+expect_equal "$(grep -c "cannot detect" "$err")" 1 "the lines with the error"
 ln -s /etc outside
 expect_exit 1 push shop -o subdirectory=outside
 expect_text "$err" "'outside' is a symbolic link that may point outside the repository"
