@@ -21,6 +21,7 @@ static const struct {
     {"bz2", " libbz2-dev", NULL},
     {"calendar", "", "cal_days_in_month("},
     {"exif", "", "exif_read_data(|exif_imagetype("},
+    {"ftp", "", "ftp_connect("},
     {"gd", " libfreetype-dev libjpeg-dev libpng-dev libwebp-dev", "imagecreate|gd_info"},
     {"gettext", "", "bindtextdomain("},
     {"gmp", " libgmp-dev", "gmp_init("},
@@ -30,7 +31,7 @@ static const struct {
     {"soap", " libxml2-dev", "SoapClient("},
     {"sockets", "", NULL},
     {"xsl", " libxslt1-dev", "XSLTProcessor("},
-    {"zip", " libzip-dev", "ZipArchive"}};
+    {"zip", " libzip-dev", "ZipArchive|zip_open("}};
 
 #define UPLOAD_BYTES 104857600
 #define SEARCHED_BYTES 1000000
@@ -85,12 +86,15 @@ static json_t *list_required(const struct recipe *r)
 static void find_uses(void *user, const char *path, const char *text)
 {
     bool *used = user;
+    /* An installer may test the names of a list in a loop. */
+    const bool tests_list = text != NULL && strstr(text, "extension_loaded($") != NULL;
+    const char *test = tests_list ? "" : "extension_loaded(";
     char tests[APP_WORD_SIZE];
 
     (void)path;
     for (size_t i = 0; text != NULL && i < FLY_ARRAY_COUNT(extensions); i++) {
-        (void)snprintf(tests, sizeof tests, "extension_loaded('%s')|extension_loaded(\"%s\")",
-                       extensions[i].name, extensions[i].name);
+        (void)snprintf(tests, sizeof tests, "%s'%s'|%s\"%s\"", test, extensions[i].name, test,
+                       extensions[i].name);
         used[i] |= extensions[i].uses != NULL &&
                    (sources_contain(text, extensions[i].uses) || sources_contain(text, tests));
     }
