@@ -235,7 +235,9 @@ static enum fly_status find_start_or_refuse(struct app *app, const char *folder,
         /* Jekyll copies all other files into the site. */
         return app->language == APP_JEKYLL ? site_source_refuse_compose(folder, error) : FLY_OK;
     }
-    if ((guessed || nothing) && site_source_refuse_generator(app, folder, error) != FLY_OK) {
+    /* Beside an image, a generator's site is only the manual. */
+    const bool may_be_site = guessed || (nothing && detect_find_nested_dockerfile(folder) == NULL);
+    if (may_be_site && site_source_refuse_generator(app, folder, error) != FLY_OK) {
         app->kind = APP_UNKNOWN;
         return FLY_NOT_FOUND;
     }

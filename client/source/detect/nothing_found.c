@@ -12,7 +12,10 @@
 #include "client/source/detect/sources.h"
 #include "proto/base/check.h"
 
-enum { COMMAND_SIZE = 128 };
+enum { COMMAND_SIZE = 128, ADVICE_SIZE = 2 * NAME_MAX };
+
+#define DOCKERFILE_ADVICE(path)                                                                    \
+    "; to build the image, add `build.dockerfile = \"" path "\"` at the top of flylight.toml"
 
 static bool has_page(const char *directory)
 {
@@ -24,7 +27,10 @@ static bool has_project(const char *directory)
 {
     char marker[APP_WORD_SIZE];
 
-    if (fnmatch("*/@(doc?(s)|test?(s)|e2e|script?(s)|tools)", directory, FNM_EXTMATCH) == 0) {
+    if (fnmatch("*/@(doc?(s)|test?(s)|e2e|script?(s)|tools|build)", directory, FNM_EXTMATCH) == 0) {
+        return false;
+    }
+    if (detect_contains(directory, "package.json", "\"workspace:")) {
         return false;
     }
     return app_has(directory, "Dockerfile") || app_has(directory, "Procfile") ||
@@ -39,6 +45,13 @@ static bool is_workspace_program(const char *directory)
     return !app_has(directory, "Dockerfile") &&
            detect_contains(directory, "package.json", "\"workspace:") &&
            detect_contains(directory, "package.json", "\"start\"");
+}
+
+/* Its image needs the other packages, so its build context is the whole repository. */
+static bool is_workspace_image(const char *directory)
+{
+    return app_has(directory, "Dockerfile") &&
+           detect_contains(directory, "package.json", "\"workspace:");
 }
 
 static bool is_production_project(const char *path)
@@ -145,6 +158,23 @@ static void find_server_script(void *user, const char *path, const char *text)
     }
 }
 
+static void find_package_script(const char *folder, char out[static COMMAND_SIZE])
+{
+    static const char *const names[] = {"start:prod", "start:production", "prod", "serve",
+                                        "server"};
+    struct fly_error ignored = {0};
+    json_t *package = NULL;
+
+    (void)node_read(folder, &package, &ignored);
+    for (size_t i = 0; out[0] == '\0' && i < FLY_ARRAY_COUNT(names); i++) {
+        const char *script = node_script(package, names[i]);
+        if (script != NULL && detect_has_word(script, "node tsx ts-node")) {
+            (void)snprintf(out, COMMAND_SIZE, "npm run %s", names[i]);
+        }
+    }
+    json_decref(package);
+}
+
 /* Such a program may be a tool, or may serve its working directory, so only the user starts it. */
 static bool find_likely_command(const char *folder, char out[static COMMAND_SIZE])
 {
@@ -158,18 +188,51 @@ static bool find_likely_command(const char *folder, char out[static COMMAND_SIZE
     } else if (app_has(folder, "src") && find_entries(src, is_runnable_package, name) > 0) {
         (void)snprintf(out, COMMAND_SIZE, "PYTHONPATH=src:$PYTHONPATH python3 -m %.60s", name);
     } else {
+        find_package_script(folder, out);
         sources_walk(folder, ".py .js .mjs .cjs", find_server_script, out);
     }
     return out[0] != '\0';
 }
 
+static void advise_by_layout(const char *folder, char advice[static ADVICE_SIZE])
+{
+    char marker[APP_WORD_SIZE];
+    char name[NAME_MAX + 1];
+    const char *nested = detect_find_nested_dockerfile(folder);
+
+    if (nested != NULL) { /* its context is usually the whole repository */
+        (void)snprintf(advice, ADVICE_SIZE, DOCKERFILE_ADVICE("%s"), nested);
+    } else if (find_entries(folder, is_production_project, name) > 0) {
+        (void)snprintf(advice, ADVICE_SIZE,
+                       "; to deploy the project for production, use --file %.60s", name);
+    } else if (find_entries(folder, is_workspace_image, name) > 0) {
+        (void)snprintf(advice, ADVICE_SIZE, DOCKERFILE_ADVICE("%.60s/Dockerfile"), name);
+    } else if (find_entries(folder, is_workspace_program, name) > 0) {
+        (void)snprintf(advice, ADVICE_SIZE,
+                       "; for a package of this workspace, try `web: cd %.60s && npm start`", name);
+    } else if (app_has(folder, "CMakeLists.txt") || app_has(folder, "configure.ac")) {
+        (void)snprintf(advice, ADVICE_SIZE, "; to compile this source, add a Dockerfile");
+    } else if (find_entries(folder, has_project, name) > 0) {
+        (void)snprintf(advice, ADVICE_SIZE,
+                       "; if the app is in a subdirectory, use --subdirectory %.60s", name);
+    } else if (detect_find_page_directory(folder, name)) {
+        (void)snprintf(advice, ADVICE_SIZE,
+                       "; to serve the pages of a directory, use --document-root %.60s", name);
+    } else if (detect_find_php_script(folder, name)) {
+        (void)snprintf(advice, ADVICE_SIZE,
+                       "; for PHP, name the first page in .htaccess, as in: DirectoryIndex %.60s",
+                       name);
+    } else if (!app_find_marker(folder, marker) && find_entries(folder, is_page, name) > 0) {
+        (void)snprintf(advice, ADVICE_SIZE, "; for a static site, rename %.60s to index.html",
+                       name);
+    }
+}
+
 enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *error)
 {
     static const char *const others[] = {"captain-definition", "config/deploy.yml"};
-    char marker[APP_WORD_SIZE];
-    char name[NAME_MAX + 1];
     char command[COMMAND_SIZE];
-    char advice[2 * NAME_MAX] = "";
+    char advice[ADVICE_SIZE] = "";
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
         if (app_has(folder, others[i])) {
@@ -192,32 +255,7 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
                              "needs to limit access",
                              command);
     }
-    const char *nested = detect_find_nested_dockerfile(folder);
-    if (nested != NULL) { /* its context is usually the whole repository */
-        (void)snprintf(advice, sizeof advice,
-                       "; to build the image, add `build.dockerfile = \"%s\"` at "
-                       "the top of flylight.toml",
-                       nested);
-    } else if (find_entries(folder, is_production_project, name) > 0) {
-        (void)snprintf(advice, sizeof advice,
-                       "; to deploy the project for production, use --file %.60s", name);
-    } else if (find_entries(folder, is_workspace_program, name) > 0) {
-        (void)snprintf(advice, sizeof advice,
-                       "; for a package of this workspace, try `web: cd %.60s && npm start`", name);
-    } else if (find_entries(folder, has_project, name) > 0) {
-        (void)snprintf(advice, sizeof advice,
-                       "; if the app is in a subdirectory, use --subdirectory %.60s", name);
-    } else if (detect_find_page_directory(folder, name)) {
-        (void)snprintf(advice, sizeof advice,
-                       "; to serve the pages of a directory, use --document-root %.60s", name);
-    } else if (detect_find_php_script(folder, name)) {
-        (void)snprintf(advice, sizeof advice,
-                       "; for PHP, name the first page in .htaccess, as in: DirectoryIndex %.60s",
-                       name);
-    } else if (!app_find_marker(folder, marker) && find_entries(folder, is_page, name) > 0) {
-        (void)snprintf(advice, sizeof advice, "; for a static site, rename %.60s to index.html",
-                       name);
-    }
+    advise_by_layout(folder, advice);
     return fly_error_set(error, FLY_NOT_FOUND,
                          "cannot detect a start command: give the command after --, or add a "
                          "Procfile with a line such as web: ./server%s",

@@ -309,7 +309,13 @@ static void note_nested_samples(struct search *s, const char *path, const char *
 {
     char settings[NAME_MAX + sizeof "/config"];
 
-    if (!matches(NOT_THE_APP, name)) {
+    if (matches("@(sample|example)[_-]conf?(ig)", name) &&
+        !app_has(s->folder, strcasestr(name, "conf"))) {
+        app_note(&(struct app_file){.app = s->app, .name = name}, 0,
+                 "if the app needs %s, copy this sample to that name, and enter your own passwords "
+                 "and addresses; git may need `git add -f` for the copy",
+                 strcasestr(name, "conf"));
+    } else if (!matches(NOT_THE_APP, name)) {
         (void)snprintf(settings, sizeof settings, "%s/config", name);
         visit_files(s, path, note_settings_sample);
         visit_files(s, settings, note_settings_sample);

@@ -75,6 +75,22 @@ expect_json '.site == "docs"'
 expect_exit 64 flyrpc deploy --plan --document-root ../php
 expect_text "$err" "the document root '../php'"
 
+step "a refusal points to the server, and not to its manual, its front end or its tools"
+# advises TEXT
+advises() { expect_exit 64 flyrpc deploy --plan && expect_text "$err" "$1"; }
+enter layouts
+touch CMakeLists.txt
+write build/Dockerfile 'FROM scratch'
+advises "to compile this source, add a Dockerfile"
+for part in client server; do write "$part/package.json" '{"dependencies": {"shared": "workspace:*"}}'; done
+write server/Dockerfile 'FROM scratch'
+advises 'build.dockerfile = "server/Dockerfile"'
+write docs/.vitepress/config.js ''
+write docker/Dockerfile 'FROM scratch'
+advises 'build.dockerfile = "docker/Dockerfile"'
+write package.json '{"scripts": {"prod": "webpack", "serve": "node build/main.js"}}'
+advises "web: npm run serve"
+
 step "the pages for admins are not taken for the whole site"
 enter links
 write admin/index.php '<?php'
