@@ -126,13 +126,36 @@ static const char *consequence(const struct loss *loss, const char *pronoun,
     return loss->after != NULL ? out : "When the replica has stopped";
 }
 
+static bool is_replaced_by_volume(const struct loss *loss)
+{
+    const Fly__V1__WrittenFiles *files = loss->entry->written;
+
+    return files != NULL && files->omitted == 0 && count_fate(loss, WRITTEN_LOST) == 0;
+}
+
+static bool has_directory_of(const Fly__V1__WrittenFiles *files, const char *path)
+{
+    for (size_t i = 0; i < files->n_directories; i++) {
+        const char *directory = files->directories[i]->path;
+        if (strncmp(path, directory, strlen(directory)) == 0 && path[strlen(directory)] == '/') {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void warn_of_database(const struct loss *loss)
 {
     const Fly__V1__TrashEntry *e = loss->entry;
     const char *process = loss->before->name;
     char text[LIST_SIZE];
 
-    if (loss->is_shown) {
+    if (loss->is_shown && is_replaced_by_volume(loss) && has_directory_of(e->written, e->detail)) {
+        SAY(loss->lines,
+            "a volume with other files takes the place of the running replica's database %s, which "
+            "goes to the trash for up to 7 days: flyrpc trash restore %s",
+            e->detail, e->id);
+    } else if (loss->is_shown) {
         SAY(loss->lines,
             "warning: %s has written the database %s outside any volume. %s, the file goes "
             "to the trash for up to 7 days: flyrpc trash restore %s",
@@ -188,7 +211,7 @@ static void warn_of_files(const struct loss *loss)
                        unnamed);
         (void)fly_append_string(list, sizeof list, text);
     }
-    if (loss->is_shown && files->omitted == 0 && count_fate(loss, WRITTEN_LOST) == 0) {
+    if (loss->is_shown && is_replaced_by_volume(loss)) {
         SAY(loss->lines,
             "a volume with other files takes the place of what the running replica of %s has "
             "written to %s. Those files go to the trash for up to 7 days, if its host has space",

@@ -80,7 +80,12 @@ expect_text "$err" "warning: worker has deleted files that every new replica has
 read -ra keep <<<"$(advice)"
 FLYRPC_TOKEN=$bob expect_exit 77 flyrpc "${keep[@]}"
 expect_exit 1 flyrpc "${keep[@]}" /app/other
+inside wiki 'echo table >pages/empty.sqlite'
 expect_exit 0 flyrpc "${keep[@]}"
+expect_text "$err" "takes the place of the running replica's database /app/pages/empty.sqlite"
+id=$(sed -n 's/.*empty.sqlite.* trash restore //p' "$err")
+wait_for 60 "the replaced database" trash_has ".id == \"$id\""
+expect_exit 0 flyrpc trash empty "$id" --yes
 check='echo $(find pages/ public/uploads/ -type f | LC_ALL=C sort) $(cat pages/new users.json)'
 kept="pages/3.log pages/new pages/start public/uploads/.gitkeep public/uploads/2031/a.jpg note"
 inside wiki "$check; echo second >users.json"
