@@ -51,8 +51,7 @@ const char *app_image_build(const struct deploy_plan *plan, struct command *comm
             command_say(command, "%s",
                         advice_has_command_line()
                             ? "--write-dockerfile saves the Dockerfile for you to edit"
-                            : "correct the error above in the app's source, or add a Dockerfile of "
-                              "your own");
+                            : "to change how the app is built, add a Dockerfile of your own");
         }
         command_usage("%s", error.text);
     }

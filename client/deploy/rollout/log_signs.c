@@ -38,6 +38,10 @@ static const struct {
     {"*@(AH01276: Cannot serve directory|directory index of * is forbidden)*",
      "the web server finds no index page, and answers 403: check that the image has the app's "
      "files in the server's document root, and that the server accepts the app's host name"},
+    {"*[Uu]nsupported @(version of Node|Node?(.js) version)*",
+     "the app needs another version of Node.js: choose it in the app's Dockerfile, or else in "
+     ".nvmrc "
+     "or engines.node of package.json"},
     {"*PHP *error:*@(function get_magic_quotes|function create_function|function each[!a-zA-Z_]|"
      "curly braces is no longer supported)*",
      "the app uses a feature that PHP 8 has removed: choose PHP 7.4 in its Dockerfile, or else "

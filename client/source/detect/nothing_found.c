@@ -39,6 +39,12 @@ static bool has_project(const char *directory)
            (app_find_marker(directory, marker) && !has_page(directory));
 }
 
+static bool has_server_project(const char *directory)
+{
+    return fnmatch("*/@(server|backend|api)", directory, FNM_EXTMATCH) == 0 &&
+           has_project(directory);
+}
+
 /* It cannot be installed without the other packages of its workspace. */
 static bool is_workspace_program(const char *directory)
 {
@@ -127,8 +133,10 @@ const char *detect_find_other_dockerfile(const char *folder)
 
 const char *detect_find_nested_dockerfile(const char *folder)
 {
-    static const char *const names[] = {"docker/Dockerfile", "docker/dockerfile",
-                                        "Docker/Dockerfile", ".docker/Dockerfile"};
+    static const char *const names[] = {"docker/Dockerfile",      "docker/dockerfile",
+                                        "Docker/Dockerfile",      ".docker/Dockerfile",
+                                        "docker/Dockerfile.prod", "docker/Dockerfile.production",
+                                        "Dockerfile.prod",        "Dockerfile.production"};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
         if (app_has(folder, names[i])) {
@@ -212,7 +220,8 @@ static void advise_by_layout(const char *folder, char advice[static ADVICE_SIZE]
                        "; for a package of this workspace, try `web: cd %.60s && npm start`", name);
     } else if (app_has(folder, "CMakeLists.txt") || app_has(folder, "configure.ac")) {
         (void)snprintf(advice, ADVICE_SIZE, "; to compile this source, add a Dockerfile");
-    } else if (find_entries(folder, has_project, name) > 0) {
+    } else if (find_entries(folder, has_server_project, name) > 0 ||
+               find_entries(folder, has_project, name) > 0) {
         (void)snprintf(advice, ADVICE_SIZE,
                        "; if the app is in a subdirectory, use --subdirectory %.60s", name);
     } else if (detect_find_page_directory(folder, name)) {

@@ -191,6 +191,26 @@ static void note_hashes(struct app *app, const char *folder)
     regfree(&s.pattern);
 }
 
+/* Without a rule, Apache answers 404 for the paths that such a script serves. */
+static void note_nested_router(void *user, const char *path, const char *text)
+{
+    const struct search *s = user;
+    char rules[APP_WORD_SIZE];
+
+    if (text == NULL || !matches("*/index.php", path) ||
+        !sources_contain(text, "AppFactory::create(|Slim\\App(|Flight::start(")) {
+        return;
+    }
+    (void)snprintf(rules, sizeof rules, "%.*s.htaccess", (int)(strlen(path) - strlen("index.php")),
+                   path);
+    if (!app_has(s->folder, rules)) {
+        app_note(&(struct app_file){.app = s->app, .name = "warning"}, 0,
+                 "no rule sends requests to the router in %.60s: add %.60s with the line "
+                 "`FallbackResource /%s`",
+                 path, rules, path);
+    }
+}
+
 static void note_rules(struct search *s)
 {
     const struct app *app = s->app;
@@ -202,6 +222,9 @@ static void note_rules(struct search *s)
         note_hashes(s->app, s->folder);
         s->lacks_rules = !app_has(s->folder, rules);
         visit_files(s, root, note_rule_sample);
+        if (s->lacks_rules && root[0] == '\0') {
+            sources_walk(s->folder, ".php", note_nested_router, s);
+        }
         if (root[0] == '\0' || app->states_root) { /* public/ has a front controller already */
             visit_files(s, "", note_instructions);
         }

@@ -79,6 +79,8 @@ step "a refusal points to the server, and not to its manual, its front end or it
 # advises TEXT
 advises() { expect_exit 64 flyrpc deploy --plan && expect_text "$err" "$1"; }
 enter layouts
+for part in client server; do write "$part/package.json" '{}'; done
+advises "--subdirectory server"
 touch CMakeLists.txt
 write build/Dockerfile 'FROM scratch'
 advises "to compile this source, add a Dockerfile"

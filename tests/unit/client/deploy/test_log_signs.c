@@ -55,6 +55,7 @@ static void test_hints(void **state)
     static const char *const rows[][2] = {
         {"PHP Fatal error:  Uncaught Error: Call to undefined function each() in", "PHP 7.4"},
         {"PHP Fatal error:  Uncaught Error: Call to undefined function each_row()", "no hint"},
+        {"Unsupported version of Node.js: v20.20.2", "engines.node"},
         {"[autoindex:error] AH01276: Cannot serve directory /var/www/html/: No", "no index page"},
         {"[error] 7#7: *1 directory index of \"/srv/\" is forbidden, client", "no index page"},
     };

@@ -369,6 +369,8 @@ static void test_setup_notes(void **state)
         {{{"Dockerfile", ""}, {"config/config.example.toml", ""}}, "its image does not create it"},
         {{{"Dockerfile", ""}, {"example.env", "JWT_SECRET="}}, "without JWT_SECRET,"},
         {{PYTHON, {"sample_conf/config.json", ""}}, "sample_conf: if the app needs conf,"},
+        {{{"index.php", ""}, {"api/index.php", "AppFactory::create()"}}, "add api/.htaccess with"},
+        {{PYTHON, {"docker/Dockerfile.prod", ""}}, "docker/Dockerfile.prod: this file"},
         {{{"Dockerfile", "ENV SERVERNAME=localhost"}}, "SERVERNAME names localhost"},
         {{PYTHON, {".env.dist", "APP_URL='http://localhost:80'"}}, "APP_URL names localhost"},
         {{{"Dockerfile", "ENV DB_URL=localhost\nENV URL=a.example"}}, "[]"},
