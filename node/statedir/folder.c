@@ -3,13 +3,18 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/auth/cluster.h"
 #include "proto/base/bytes.h"
+
+enum { PID_SIZE = 16, ORPHAN_MS = 10000, ORPHAN_POLL_MS = 20 };
 
 static enum fly_status system_error(struct fly_error *error, const char *dir, const char *name,
                                     const char *what)
@@ -95,12 +100,38 @@ static enum fly_status make_dir(const char *dir, struct fly_error *error)
                                   dir, strerror(reason));
 }
 
-static enum fly_status say_holder(int fd, const char *dir, struct fly_error *error)
+static void read_holder(int fd, char pid[static PID_SIZE])
 {
-    char pid[16] = {0};
-    ssize_t size = pread(fd, pid, sizeof pid - 1, 0);
+    memset(pid, 0, PID_SIZE);
+    const ssize_t size = pread(fd, pid, PID_SIZE - 1, 0);
 
     pid[size > 0 ? strspn(pid, "0123456789") : 0] = '\0';
+}
+
+/* A node that is killed while it starts a program leaves a child that has the lock until its exec.
+ */
+static void wait_for_orphans(int fd)
+{
+    char pid[PID_SIZE];
+
+    for (int waited_ms = 0; waited_ms < ORPHAN_MS; waited_ms += ORPHAN_POLL_MS) {
+        struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+        if (fcntl(fd, F_OFD_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
+            return;
+        }
+        read_holder(fd, pid);
+        if (pid[0] == '\0' || kill((pid_t)strtol(pid, NULL, 10), 0) == 0 || errno != ESRCH) {
+            return;
+        }
+        (void)poll(NULL, 0, ORPHAN_POLL_MS);
+    }
+}
+
+static enum fly_status say_holder(int fd, const char *dir, struct fly_error *error)
+{
+    char pid[PID_SIZE];
+
+    read_holder(fd, pid);
     return fly_error_set(error, FLY_FAILED_PRECONDITION,
                          "%s: in use by process %s; to run another node, use a different --state",
                          dir, pid[0] != '\0' ? pid : "(unknown)");
@@ -117,6 +148,7 @@ static enum fly_status take_lock(int folder, const char *dir, int *out_fd, struc
     if (fd < 0) {
         return system_error(error, dir, CLUSTER_LOCK_FILE, "cannot open");
     }
+    wait_for_orphans(fd);
     if (fcntl(fd, F_OFD_SETLK, &lock) != 0) {
         enum fly_status status = errno == EAGAIN || errno == EACCES
                                      ? say_holder(fd, dir, error)

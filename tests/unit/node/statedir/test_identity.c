@@ -144,8 +144,10 @@ static void test_lock(void **state)
     assert_int_equal(pipe(pipe_fds), 0);
     pid_t child = fork();
     if (child == 0) {
-        if (identity_lock(folder->dir, &fd, &error) == FLY_OK) {
+        if (identity_lock(folder->dir, &fd, &error) == FLY_OK && fork() == 0) {
             (void)!write(pipe_fds[1], "x", 1);
+            (void)usleep(500000); /* a child that has not reached exec outlives the node */
+            _exit(0);
         }
         (void)pause();
         _exit(0);
