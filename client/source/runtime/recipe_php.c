@@ -111,7 +111,8 @@ static void put_extensions(const struct recipe *r, FILE *out)
     sources_walk(r->folder, ".php .inc .module", find_uses, used);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(extensions); i++) {
         (void)snprintf(key, sizeof key, "ext-%s", extensions[i].name);
-        if (used[i] || json_object_get(required, key) != NULL) {
+        const bool is_included = strcmp(extensions[i].name, "ftp") == 0 && is_retired(r);
+        if (!is_included && (used[i] || json_object_get(required, key) != NULL)) {
             (void)fly_append_string(names, sizeof names, " ");
             (void)fly_append_string(names, sizeof names, extensions[i].name);
             (void)fly_append_string(packages, sizeof packages, extensions[i].packages);
