@@ -12,6 +12,8 @@
 #include "client/deploy/prepare/expectations.h"
 #include "client/source/compose/compose.h"
 #include "client/source/detect/setup_notes.h"
+#include "client/source/dockerfile/declared_volumes.h"
+#include "proto/base/check.h"
 
 static const char *text_of(const json_t *object, const char *key)
 {
@@ -96,6 +98,24 @@ static bool has_volume_at(const struct deploy *d, const char *path)
            image_volume_covering(&d->target.previous->workload, path) != NULL;
 }
 
+static bool gets_image_volume(const struct deploy *d, const json_t *mount)
+{
+    const bool has_target = json_object_get(d->plan.options, "build-target") != NULL ||
+                            json_object_get(d->plan.app.build_settings, "build-target") != NULL;
+    struct fly_error ignored = {0};
+
+    if (has_target || d->target.current != NULL || d->plan.app.kind != APP_BUILD ||
+        strcmp(text_of(mount, "type"), "volume") != 0) {
+        return false;
+    }
+    char *text = malloc(APP_FILE_MAX);
+    FLY_CHECK(text != NULL);
+    const bool gets = app_read(d->plan.source.path, d->plan.app.build, text, &ignored) == FLY_OK &&
+                      dockerfile_declares_volume(text, text_of(mount, "target"));
+    free(text);
+    return gets;
+}
+
 /* Appends "orders at /store" and so on to `volumes`. */
 static void list_volumes(const struct deploy *d, const json_t *service, const char *directory,
                          json_t *volumes)
@@ -107,7 +127,7 @@ static void list_volumes(const struct deploy *d, const json_t *service, const ch
         const char *source = text_of(mount, "source");
         const char *target = text_of(mount, "target");
         if (strcmp(text_of(mount, "type"), "tmpfs") != 0 && !mounts_application(mount, directory) &&
-            !has_volume_at(d, target)) {
+            !has_volume_at(d, target) && !gets_image_volume(d, mount)) {
             (void)json_array_append_new(
                 volumes, json_sprintf("%s%s%s", source, source[0] != '\0' ? " at " : "", target));
         }

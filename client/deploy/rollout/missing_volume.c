@@ -138,6 +138,28 @@ void missing_volume_warn_of_upgrade(const struct deploy_target *t, const struct 
     }
 }
 
+/* An app that starts without its data often lets any visitor create the first account. */
+static void warn_of_program_volume(const struct deploy_target *t, const struct deploy_process *p,
+                                   const Fly__V1__Volume *wanted)
+{
+    const Fly__V1__Workload *before = &t->previous->workload;
+
+    if (before->service != NULL || p->program->workload.service == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < before->n_volumes; i++) {
+        const Fly__V1__Volume *old = before->volumes[i];
+        if (strcmp(old->path, wanted->path) == 0) {
+            command_say(
+                t->command,
+                "warning: %s starts without the app's data in %s, and may offer its setup "
+                "to any visitor; if it needs that data, mount `kept:%s` instead, add `kept: "
+                "{name: %s}` under the Compose file's top-level volumes, and deploy again",
+                p->name, old->path, old->path, old->name);
+        }
+    }
+}
+
 int missing_volume_check(const struct deploy_target *t, const struct deploy_process *p,
                          const Fly__V1__Volume *wanted)
 {
@@ -160,6 +182,7 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
         command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
                     wanted->concurrent || wanted->fill ? "is created" : "starts empty");
         deletion_recall_volume(t->command, t->owner, wanted->name);
+        warn_of_program_volume(t, p, wanted);
     }
     return EXIT_DONE;
 }

@@ -169,6 +169,12 @@ expect_text "$err" "Dockerfile:3: ARG COLOUR does not get the app's variable"
 expect_text "$err" "Dockerfile:4: ARG KEY does not get the secret"
 expect_exit 64 flyrpc deploy --plan --secret URL=hidden
 expect_text "$err" "URL is a secret"
+write Dockerfile 'FROM scratch\nVOLUME ["/other", "/store"]'
+plan
+expect_text "$err" "leaves out the service cache;"
+echo 'FROM scratch' >>Dockerfile
+plan
+expect_text "$err" "the volume orders at /store"
 
 step "a first deploy names the variables of the authors' examples, without their values"
 enter notes
@@ -287,6 +293,21 @@ rm index.html
 expect_exit 1 push shop -o unset=subdirectory
 expect_text "$err" "cannot detect a start command"
 expect_exit 0 flyrpc apps destroy shop --yes
+
+step "a program that becomes a project is told how to keep its volume"
+enter ledger
+echo row >rows
+tar -c rows | flyrpc volume import old-rows >"$out" 2>"$err" || fail "cannot create the volume"
+expect_exit 0 flyrpc deploy "$image" --name ledger --volume old-rows:/store
+write compose.yaml "services: {app: {image: '$image', volumes: ['kept:/store']}}\nvolumes:\n  kept: {}"
+expect_exit 0 flyrpc deploy -f compose.yaml --name ledger
+expect_text "$err" "app starts without the app's data in /store"
+sed -i "s/kept: {}/$(grep -o 'kept: {name: [^}]*}' "$err")/" compose.yaml
+expect_exit 0 flyrpc deploy
+refuse_text "$err" "starts without"
+expect_text "$err" "app mounts volume 'old-rows' at /store"
+expect_equal "$(flyrpc volume export old-rows </dev/null 2>"$err" | tar -xO ./rows)" row "the data"
+expect_exit 0 flyrpc apps destroy ledger --yes
 
 step "a changed variable reaches a build script with the next deploy"
 enter front
