@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -142,11 +143,13 @@ static void test_lock(void **state)
     identity_unlock(fd);
 
     assert_int_equal(pipe(pipe_fds), 0);
+    const int reads = inotify_init1(IN_CLOEXEC);
     pid_t child = fork();
     if (child == 0) {
         if (identity_lock(folder->dir, &fd, &error) == FLY_OK && fork() == 0) {
             (void)!write(pipe_fds[1], "x", 1);
-            (void)usleep(500000); /* a child that has not reached exec outlives the node */
+            /* The node's own child keeps the lock until the next node asks who has it. */
+            (void)!read(reads, expected, sizeof expected);
             _exit(0);
         }
         (void)pause();
@@ -160,8 +163,10 @@ static void test_lock(void **state)
     assert_string_equal(error.text, expected);
     assert_int_equal(kill(child, SIGKILL), 0);
     assert_int_equal(waitpid(child, NULL, 0), child);
+    assert_true(inotify_add_watch(reads, folder->dir, IN_ACCESS) >= 0);
     assert_int_equal(identity_open(folder->dir, now_ms, &other, &error), FLY_OK);
     identity_close(&other);
+    (void)close(reads);
     (void)close(pipe_fds[0]);
     (void)close(pipe_fds[1]);
 }
