@@ -36,7 +36,7 @@ foreach(source ${unit_tests})
     target_compile_definitions(${name} PRIVATE FLY_VECTORS="${vectors}"
         FLY_BINARY="${CMAKE_BINARY_DIR}")
     # the test's own code is not worth optimising, and compiles in half the time
-    target_compile_options(${name} PRIVATE $<$<NOT:$<BOOL:${FLY_SANITIZE}>>:-O0>)
+    target_compile_options(${name} PRIVATE -O0)
     fly_test(NAME unit.${subject}.${name} COMMAND ${name})
     # cmocka goes on after a failure, and the threads that the failed test left would hang the next
     set_tests_properties(unit.${subject}.${name} PROPERTIES LABELS unit ENVIRONMENT CMOCKA_TEST_ABORT=1)

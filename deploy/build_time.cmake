@@ -1,0 +1,35 @@
+# Shortens the build, which every new user waits for.
+
+# Most sources are far shorter than the headers that they include, above all the generated ones.
+set(system_headers <errno.h> <fcntl.h> <limits.h> <stdbool.h> <stdint.h> <stdio.h> <stdlib.h> <string.h>
+    <sys/stat.h> <jansson.h>)
+set(api_headers ${system_headers} <sodium.h> <fly/v1/admin.pb-c.h> <fly/v1/apps.pb-c.h> <fly/v1/edge.pb-c.h>)
+target_precompile_headers(fly_keeper PRIVATE ${system_headers} <netinet/in.h> <unistd.h>)
+target_precompile_headers(fly_apps PRIVATE <stdio.h> <string.h> <fly/v1/app_nodes.pb-c.h>)
+target_precompile_headers(fly_client PRIVATE ${api_headers})
+target_precompile_headers(fly_commands PRIVATE ${api_headers} <argp.h>)
+target_precompile_headers(fly_agent PRIVATE ${api_headers} <pthread.h> <unistd.h>)
+target_precompile_headers(fly_dash PRIVATE ${api_headers} <pthread.h>)
+target_precompile_headers(fly_node PRIVATE ${api_headers} <uv.h> <fly/v1/app_nodes.pb-c.h> <fly/v1/keys.pb-c.h>
+    <fly/v1/slice.pb-c.h>)
+
+# optimize_lightly(TARGET REGEX): for the target's sources whose path in the repository matches
+function(optimize_lightly target pattern)
+    get_target_property(sources ${target} SOURCES)
+    foreach(source ${sources})
+        file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${source})
+        if(path MATCHES "^(${pattern})/")
+            set_property(SOURCE ${source} TARGET_DIRECTORY ${target} APPEND PROPERTY COMPILE_OPTIONS -Og)
+        endif()
+    endforeach()
+endfunction()
+
+# This code runs once for a command, and mostly waits. Calls, launches, events, jobs, packets and disk blocks pass
+# through other code, which keeps the build type's optimization.
+if(FLY_QUICK_BUILD)
+    optimize_lightly(fly_commands client)
+    optimize_lightly(fly_client client/source)
+    optimize_lightly(fly_dash dash/api)
+    optimize_lightly(fly_node "node/(admin|backup|cluster/join|config|domains|statedir|storage)")
+    target_compile_options(protoc-gen-flyrpc PRIVATE -Og)
+endif()
