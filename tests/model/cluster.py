@@ -77,7 +77,8 @@ class Cluster:
             (tools / "etcd").symlink_to(os.environ["FLY_ETCD"])
         os.environ.update(PATH=f"{os.environ['FLY_BIN']}:{tools}:/usr/sbin:/usr/bin", HOME=str(self.directory),
                           XDG_CONFIG_HOME=str(self.directory / "config"), LC_ALL="C", FLYNODE_GRPC="off",
-                          FLYNODE_NNG="off", FLYNODE_MEMBERS="3" if len(self.hosts) == 3 else "0")
+                          FLYNODE_NNG="off", FLYNODE_MEMBERS="3" if len(self.hosts) == 3 else "0",
+                          FLYNODE_STORE_TRIGGER=str(self.directory / "store-trigger"))
 
     def identity(self, name):
         return "--state", self.directory / name, "--name", name

@@ -76,6 +76,7 @@ class Player:
             if sum("etcd members" in text for text in moved) < len(self.cluster.hosts):
                 raise NotYet("the hosts do not form a quorum")
         if len(self.cluster.hosts) > 1:
+            (self.cluster.directory / "store-trigger").touch()
             eventually(has_quorum, 150)
         self.wait_for_cluster()
         self.alarms.start()

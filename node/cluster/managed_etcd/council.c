@@ -154,15 +154,23 @@ static size_t nodes(const struct council_view *v)
     return count;
 }
 
-static size_t settled(const struct council_view *v)
+static size_t settled(const struct council_view *v, int64_t for_ms)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < v->node_count; i++) {
-        count += v->nodes[i].lives && v->nodes[i].may_sit &&
-                 for_long(v, v->nodes[i].since_ms, COUNCIL_SETTLED_MS);
+        count +=
+            v->nodes[i].lives && v->nodes[i].may_sit && for_long(v, v->nodes[i].since_ms, for_ms);
     }
     return count;
+}
+
+static bool may_found(const struct council_view *v)
+{
+    const int64_t for_ms = v->founding == COUNCIL_FOUNDS_NOW ? 0 : COUNCIL_SETTLED_MS;
+
+    return v->wanted > 0 && v->founding != COUNCIL_FOUNDS_LATER &&
+           settled(v, for_ms) >= COUNCIL_LEAST;
 }
 
 /* --- steps --- */
@@ -222,8 +230,7 @@ struct council_step council_next(const struct council_view *v)
     const struct council_member *lost = NULL;
 
     if (v->member_count == 0) {
-        return step(v->wanted > 0 && settled(v) >= COUNCIL_LEAST ? COUNCIL_FOUNDS : COUNCIL_WAITS,
-                    NULL, NULL);
+        return step(may_found(v) ? COUNCIL_FOUNDS : COUNCIL_WAITS, NULL, NULL);
     }
     for (size_t i = 0; i < v->member_count; i++) {
         const struct council_member *m = &v->members[i];
@@ -242,7 +249,7 @@ struct council_step council_next(const struct council_view *v)
         return step(COUNCIL_REMOVES, loser, lost);
     }
     if (next != NULL && voters(v, false) < v->wanted &&
-        (settled(v) >= COUNCIL_SEATS_MAX || voters(v, false) < COUNCIL_LEAST)) {
+        (settled(v, COUNCIL_SETTLED_MS) >= COUNCIL_SEATS_MAX || voters(v, false) < COUNCIL_LEAST)) {
         return step(COUNCIL_ADDS, next, NULL);
     }
     if (stranger(v) != NULL) {

@@ -76,6 +76,13 @@ enum council_leases {
 /* `volumes` and `replicas`: whether any app has such leases. */
 enum council_leases council_leases(bool volumes, bool replicas, bool together);
 
+/* When three live nodes found their etcd. Only tests choose another time than the first. */
+enum council_founding {
+    COUNCIL_FOUNDS_WHEN_SETTLED,
+    COUNCIL_FOUNDS_LATER,
+    COUNCIL_FOUNDS_NOW,
+};
+
 struct council_view {
     const struct council_node *nodes;
     size_t node_count;
@@ -88,6 +95,7 @@ struct council_view {
     int64_t began_ms;   /* who decides has run since then */
     int64_t strange_ms; /* the members are as they are since then */
     enum council_leases leases;
+    enum council_founding founding;
     /* The root slice is in etcd, and its own node is dead or gone. Only a node whose slice is there
      * too can lead it, and without that leader nobody decides. */
     bool root_is_orphan;

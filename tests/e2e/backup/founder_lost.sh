@@ -57,7 +57,7 @@ for i in 2 3; do
     start_host "$i"
 done
 wait_for 60 "3 hosts" has_hosts 3
-expect_exit 0 at 1 flyrpc store together # the cluster would do this by itself after a minute
+move_slices_into_etcd 3
 wait_for 120 "copies of the cluster's state" tolerates_loss
 mkdir "$tmp/site"
 echo hello >"$tmp/site/index.html"

@@ -73,7 +73,6 @@ expect_mounts
 lists machines "host1 host2 host3" || fail "the machines have other names: $(fly machines)"
 expect_exit 0 at 1 flyrpc invite ada --scope regions,launch,run,read,destroy,watch,exec,admin
 expect_exit 0 fly login "$(cat "$out")"
-expect_exit 0 fly store together
 mkdir "$tmp/site" "$tmp/keeper"
 echo hello >"$tmp/site/index.html"
 echo 'worker: sleep 100000' >"$tmp/keeper/Procfile"

@@ -10,6 +10,7 @@ copies() { flyrpc replicas --json 2>/dev/null </dev/null | jq -e --argjson n "$1
 
 step "three peers with copies, and VMs"
 three_peers
+start_move
 wait_for 200 "their logs to be together" shared 3
 wait_for 20 "three copies to be known" copies 3
 for ((i = 0; i < 20; i++)); do

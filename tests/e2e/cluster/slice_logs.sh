@@ -6,6 +6,7 @@
 . "$root/tests/e2e/lib/three_peers.sh"
 
 own_etcd
+unset FLYNODE_STORE_TRIGGER # this script waits for the move that the nodes begin by themselves
 
 step "three peers and an edge; etcd is installed later, and does not mind their environment"
 mkdir "$tmp/bin"

@@ -31,7 +31,6 @@ count_runs() { fly work stats --json </dev/null | jq "map(.$1) | add // 0"; }
 has_runs() { [ "$(count_runs worked_total 2>"$err")" -ge "$1" ] 2>/dev/null; }
 # A step of the clocks ends all connections, and a login lasts only 30 days.
 logs_in() { at 1 flyrpc invite ada >"$out" 2>"$err" </dev/null && fly login "$(cat "$out")" >"$err" 2>&1 </dev/null; }
-has_quorum() { [ "$(cat "$tmp"/home*/state/slices/*/moved 2>/dev/null | grep -c 'etcd members')" -ge 3 ]; }
 is_healthy() {
     fly apps --json </dev/null 2>"$err" | jq -e 'length == 3 and all(.healthy == 1)' >/dev/null && has_hosts 3
 }
@@ -64,7 +63,6 @@ sample() {
 step "three hosts with three sites, each with $schedules_per_site daily schedules"
 with_etcd
 app_hosts_up 3
-wait_for 200 "etcd" has_quorum
 hour=$(date -u -d "12 hours" +%-H) # only the steps of the clocks reach it
 mkdir "$tmp/brief"
 for site in "${sites[@]}"; do

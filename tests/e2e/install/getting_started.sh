@@ -52,6 +52,10 @@ run_line() {
     case $line in
     ./deploy/release) make_release "$tmp/home$laptop/build/dist" 1 && expect_exit 0 test -x "$root/$line" ;;
     "flyrpc store") wait_for 300 "the replicated store" store_is_ready ;;
+    "flyrpc machines add "*.3) # installed nodes move their slices after a minute, and no later step may meet that by chance
+        expect_exit 0 laptop bash -ec "$line"
+        out=$tmp/store.out err=$tmp/store.err wait_for 300 "the replicated store" store_is_ready
+        ;;
     "sudo ln "*)
         line=${line/-amd64/-$arch}
         expect_exit 0 laptop bash -ec "$(sed "s/^sudo //; s,/usr/local/bin,$tmp/laptop-tools," <<<"$line")"

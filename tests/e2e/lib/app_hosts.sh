@@ -23,7 +23,7 @@ app_hosts_end() {
 
 launch_host() {
     env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
-        ${FLYNODE_OUTBOUND:+FLYNODE_OUTBOUND="$FLYNODE_OUTBOUND"} \
+        FLYNODE_STORE_TRIGGER="$store_trigger" ${FLYNODE_OUTBOUND:+FLYNODE_OUTBOUND="$FLYNODE_OUTBOUND"} \
         setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \
         flynode run </dev/null >>"$tmp/h$1/log" 2>&1 &
     node_pid[h$1]=$!
@@ -44,7 +44,16 @@ carrier_of() { pgrep -x flylight-carry | grep -xFf <(ip netns pids "$(space "$1"
 
 fly() { at "$laptop" flyrpc "$@"; }
 has_hosts() { [ "$(fly machines --json 2>/dev/null | jq length)" = "$1" ]; }
+has_quorum() { [ "$(grep -l "^etcd members" "$tmp"/home?/state/slices/*/moved 2>/dev/null | wc -l)" -ge "${1:-3}" ]; }
 
+# move_slices_into_etcd HOSTS
+move_slices_into_etcd() {
+    touch "$store_trigger"
+    wait_for 300 "the hosts to form a quorum" has_quorum "$1"
+    wait_for 60 "$1 hosts" has_hosts "$1"
+}
+
+# app_hosts_up COUNT - after with_etcd, the slices of three or more hosts are in etcd when it returns
 app_hosts_up() {
     local i
     laptop=$(($1 + 1))
@@ -60,6 +69,7 @@ app_hosts_up() {
     expect_exit 0 at 1 flyrpc invite ada
     expect_exit 0 fly login "$(cat "$out")"
     wait_for 60 "$1 hosts" has_hosts "$1"
+    [ -z "$slices_move_at_start" ] || [ "$1" -lt 3 ] || move_slices_into_etcd "$1"
 }
 
 # A killed process leaves its network namespace before its last thread releases its locks.

@@ -11,6 +11,7 @@ start_store() {
     stop_node p1
     peer_arguments=(--roles "peer,edge,dash" --http "127.0.0.1:$http_port")
     peer start_member 1
+    start_move
     wait_for 180 "the logs to move to etcd" shared 3
     wait_for 60 "the moved slices to answer" sets_queue
 }

@@ -12,6 +12,7 @@
 . "$root/tests/e2e/lib/netns.sh"
 export FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 etcd_members=0 # the hosts behave alike whether or not this machine has etcd; with_etcd changes that
+slices_move_at_start=
 
 # with_etcd - before hosts_up: three hosts form an etcd cluster, as they do by default
 with_etcd() {
@@ -19,6 +20,7 @@ with_etcd() {
     unpacked etcd etcd-server
     PATH=$PATH:${program%/*}
     etcd_members=3
+    slices_move_at_start=1
 }
 
 space() { printf '%s%s\n' "$FLY_NETNS_PREFIX" "$1"; }

@@ -41,6 +41,8 @@ export XDG_CONFIG_HOME=$tmp/config
 export FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 # where logs are is what a script says, however long it takes
 export FLYNODE_MEMBERS=0
+# Nodes with this file's name in FLYNODE_STORE_TRIGGER move their slices into etcd once it exists, and not after a minute.
+store_trigger=$tmp/store-trigger
 out=$tmp/out
 err=$tmp/err
 : >"$out"
@@ -118,7 +120,20 @@ needs() {
     done
 }
 
-needs_root() { [ "$EUID" -eq 0 ] || skip "needs root"; }
+# can_run_containers - asks the product's own probe, and sets `no_containers` to the cause. In CI, a no is a failure.
+can_run_containers() {
+    local status=1
+    no_containers="needs root"
+    if [ "$EUID" -eq 0 ]; then
+        no_containers="needs containers: $(env -u FLYNODE_RUNTIME flynode probe 2>&1)" && status=0 || status=$?
+    fi
+    [ "$status" -eq 1 ] || return 0 # the programs of older releases have no probe
+    [ -z "${FLY_CI:-}" ] || fail "$no_containers"
+    return 1
+}
+
+# needs_root - skips the script without root's full privileges, which an unprivileged container withholds
+needs_root() { can_run_containers || skip "$no_containers"; }
 
 # step WORDS - what the script is about to show; printed, and named when it fails
 step() {

@@ -3,6 +3,7 @@
 #   own_etcd                     # before: they may run an etcd for copies of their slices
 #   three_peers                  # p1 p2 p3 e; peer_arguments are the peers'
 #   peer start_member 2          # one comes back
+#   start_move                   # the slices begin to move into that etcd
 #   shared 3                     # so many slices have their logs with that etcd
 # shellcheck shell=bash disable=SC2034,SC2154
 
@@ -13,12 +14,13 @@ own_etcd() {
     . "$root/tests/unpacked.sh"
     unpacked etcd etcd-server
     PATH=$PATH:${program%/*}
-    export FLYNODE_MEMBERS=3
+    export FLYNODE_MEMBERS=3 FLYNODE_STORE_TRIGGER=$store_trigger
 }
 
 peer() { "$1" "p$2" --roles peer --machines "$tmp/machines.csv" --share "$2/3" "${peer_arguments[@]}"; }
 launch() { flyrpc launch --region SIN --memory 1 --cores 1 --json "$@"; }
 shared() { [ "$(grep -l "^etcd members" "$tmp"/p?/state/slices/*/moved 2>/dev/null | wc -l)" -eq "$1" ]; }
+start_move() { touch "$store_trigger"; }
 
 three_peers() {
     local i

@@ -87,6 +87,7 @@ for node in p1 p2 p3; do
     wait_for "$ready_s" "$node to serve" member_serves "$node"
 done
 use_edges regions,launch,run,read,destroy,admin p1
+start_move
 wait_for 200 "all logs to be in etcd" shared 3
 wait_for 60 "all to serve" members_are alive p1 p2 p3
 deploy db --port 5000 --volume data:/data:50MB

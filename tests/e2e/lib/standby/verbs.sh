@@ -5,11 +5,7 @@ needs qemu-storage-daemon qemu-img
 
 volumes=()
 
-has_quorum() { [ "$(grep -l "^etcd members" "$tmp"/home?/state/slices/*/moved 2>/dev/null | wc -l)" -eq 3 ]; }
-await_quorum() {
-    wait_for 300 "the hosts to form a quorum" has_quorum
-    wait_for 60 "three hosts" has_hosts 3
-}
+await_quorum() { move_slices_into_etcd 3; }
 
 image_on() { echo "$tmp/home$1/state/volumes/ada/$2/disk"; }
 
