@@ -106,6 +106,7 @@ struct gossip_meta {
     uint8_t clock_jump; /* enum timeline_jump */
     struct gossip_keys keys;
     uint16_t store_choice; /* the latest `flyrpc store local` or `together`; 0: none */
+    uint8_t runtime_obstacle; /* of a peer: enum runtime_obstacle */
 };
 
 enum gossip_state {

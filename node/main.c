@@ -1,5 +1,5 @@
 /*
- * flynode - the one daemon. Subcommands: dev, init, join, run, check, accept-loss, version.
+ * flynode - the one daemon. Subcommands: dev, init, join, run, probe, check, accept-loss, version.
  */
 #include <argp.h>
 #include <stdio.h>
@@ -305,6 +305,37 @@ static int run_run(int argc, char **argv)
     return check_and_run(&config);
 }
 
+/* --- probe --- */
+
+static int run_probe(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        SETTING("runtime", OPTION_FIRST + 23, "PATH", "OCI runtime for VM containers [crun]"),
+        {0},
+    };
+    struct node_config config;
+    struct config_agent agent;
+    struct fly_error error;
+
+    if (config_load_run(&config, &error) != FLY_OK) {
+        die(&error);
+    }
+    parse_settings(argc, argv, &config, options,
+                   (struct fly_help){.example = "--runtime /usr/sbin/runc"},
+                   "Tests whether this machine can run containers, and changes nothing.\vExit "
+                   "code 0: it can. 1: it cannot, and the cause is printed.");
+    if (config_take_agent(&config, &agent, &error) != FLY_OK) {
+        die(&error);
+    }
+    const enum runtime_obstacle obstacle = node_runtime_obstacle(&agent);
+    if (obstacle != RUNTIME_NO_OBSTACLE) {
+        (void)puts(runtime_obstacle_text(obstacle));
+        return EXIT_FAILURE;
+    }
+    (void)puts("this machine can run containers");
+    return EXIT_SUCCESS;
+}
+
 /* --- check --- */
 
 static int run_check(int argc, char **argv)
@@ -345,6 +376,7 @@ static const struct {
     {"init", init_run, "create a cluster, its keys and a join token"},
     {"join", join_run, "join this machine to a cluster"},
     {"run", run_run, "run a cluster node"},
+    {"probe", run_probe, "test whether this machine can run containers"},
     {"check", run_check, "verify the logs in a state directory"},
     {"accept-loss", accept_loss_run, "resume a quarantined slice without its lost events"},
     {"version", run_version, "print the version"},

@@ -175,6 +175,7 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.self = from->self;
     m->pb.version_text = m->software;
     m->pb.unconfined = from->meta.unconfined;
+    m->pb.runtime_obstacle = (char *)runtime_obstacle_text(from->meta.runtime_obstacle);
     m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
     add_note(m, from->meta.note);
     fill_foreign(m, from);

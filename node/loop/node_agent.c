@@ -14,6 +14,7 @@
 #include "node/apps/reconcile.h"
 #include "node/domains/domains.h"
 #include "node/loop/node_parts.h"
+#include "node/node.h"
 #include "node/slice/ticket.h"
 #include "node/storage/storage.h"
 #include "proto/base/check.h"
@@ -38,10 +39,10 @@ struct told {
     uint8_t bytes[];
 };
 
-const char *node_agent_missing(const struct config_agent *config)
+enum runtime_obstacle node_runtime_obstacle(const struct config_agent *config)
 {
-    return config->off ? "disabled by `flynode run --runtime off`"
-                       : agent_missing(config->runtime[0] != '\0' ? config->runtime : NULL);
+    return config->off ? RUNTIME_TURNED_OFF
+                       : agent_obstacle(config->runtime[0] != '\0' ? config->runtime : NULL);
 }
 
 /* --- on the agent's thread --- */
@@ -336,13 +337,17 @@ void node_agent_open(struct node *n)
     fly_list_init(&n->cron_runs.live);
     n->tunnels = tunnels_create(&tunnels);
     fly_list_init(&a->runs);
+    FLY_CHECK(config_take_agent(n->config, &config, &error) == FLY_OK);
+    if ((n->roles & NODE_ROLE_PEER) != 0) {
+        a->obstacle = node_runtime_obstacle(&config);
+    }
     a->none = n->inventory.host == 0;
     if (a->none) {
         return;
     }
     facts_open(&n->facts);
-    FLY_CHECK(config_take_agent(n->config, &config, &error) == FLY_OK);
-    const char *missing = node_agent_missing(&config);
+    const char *missing =
+        a->obstacle != RUNTIME_NO_OBSTACLE ? runtime_obstacle_text(a->obstacle) : NULL;
     if (missing == NULL && n->http->on && !n->http->https && !n->http->address.loopback) {
         missing = "with `flynode run --http-insecure`, programs would receive dashboard session "
                   "cookies: use https";

@@ -241,6 +241,7 @@ void node_self_member(const struct node *n, struct gossip_member *out)
                                            .serving = atomic_load(&n->serving),
                                            .runs = n->agent.agent != NULL,
                                            .disk_failed = n->disk.failed,
+                                           .runtime_obstacle = (uint8_t)n->agent.obstacle,
                                            .software = software()},
                                   .state = GOSSIP_ALIVE,
                                   .generation = n->identity.generation,
@@ -330,6 +331,7 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
     n->meta.names_port = ingress_hosts_port(n->ingress);
     n->meta.serves_routes = ingress_serves_routes(n->ingress);
     n->meta.unconfined = !host_has_landlock();
+    n->meta.runtime_obstacle = (uint8_t)n->agent.obstacle;
     n->meta.http_port = node_dash_told_port(n);
     n->meta.https = n->meta.http_port != 0 && n->http->https;
     (void)fly_copy_string(n->meta.region, sizeof n->meta.region, n->region);

@@ -20,7 +20,8 @@ static void serving(struct node *n)
                  F_STR("cluster", n->identity.record.id), F_STR("grpc", node_gateways_grpc_url(n)));
     if (n->run == NULL && strcmp(n->config->log_format, "text") == 0) {
         founding_say_dev(n->config->state, rpc_server_url(n->server, 0),
-                         n->dash != NULL ? node_dash_url(n) : NULL);
+                         n->dash != NULL ? node_dash_url(n) : NULL,
+                         runtime_obstacle_text(n->agent.obstacle));
     }
 }
 

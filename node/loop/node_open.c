@@ -16,6 +16,7 @@
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
+#include "node/node.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
@@ -69,7 +70,9 @@ static enum fly_status bring_this(struct node *n, struct fly_error *error)
         return FLY_OK;
     }
     FLY_CHECK(config_take_agent(c, &agent, error) == FLY_OK);
-    const char *missing = told ? NULL : node_agent_missing(&agent);
+    const enum runtime_obstacle obstacle =
+        told ? RUNTIME_NO_OBSTACLE : node_runtime_obstacle(&agent);
+    const char *missing = obstacle != RUNTIME_NO_OBSTACLE ? runtime_obstacle_text(obstacle) : NULL;
     enum fly_status status = FLY_OK;
     if (!config_take_code(c->region[0] != '\0' ? c->region : "SIN", run.region)) {
         status = fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid region '%.32s'", c->region);

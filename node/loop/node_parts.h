@@ -102,6 +102,7 @@ struct node_builtin {
 struct node_agent {
     struct agent *agent; /* NULL: not yet, or … */
     bool none;           /* … there will be none */
+    enum runtime_obstacle obstacle; /* of a peer, even if it is no host */
     const char *region;
     struct log_pages *logs;
     struct fly_list runs; /* calls whose workload is being stored */
@@ -353,8 +354,7 @@ void node_builtin_health(struct node *n, bool serving);
 /* Never again: it drains. */
 void node_builtin_shutdown(struct node *n);
 
-/* node_agent.c. Why nothing can run here; NULL: something can. */
-const char *node_agent_missing(const struct config_agent *config);
+/* node_agent.c */
 /* Says in one line why there will be none, if programs cannot run. After the inventory, before the
  * front. */
 void node_agent_open(struct node *n);

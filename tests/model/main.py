@@ -48,6 +48,9 @@ def find_etcd():
 def missing_requirement(variants):
     if os.geteuid() != 0:
         return "root"
+    probe = subprocess.run([os.environ["FLY_BIN"] + "/flynode", "probe"], capture_output=True, text=True)
+    if probe.returncode == 1:
+        return "containers: " + probe.stdout.strip()
     has_hosts = any(VARIANTS[name or "plain"].hosts > 1 for name in variants)
     if has_hosts and not os.environ.setdefault("FLY_ETCD", find_etcd()):
         return "etcd"

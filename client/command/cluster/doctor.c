@@ -11,6 +11,7 @@
 #include "client/apps/app_audience.h"
 #include "client/apps/app_findings.h"
 #include "client/apps/app_list.h"
+#include "client/cli/cluster_runtimes.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
@@ -32,34 +33,46 @@
 #include "proto/base/time.h"
 #include "proto/model/check_worker.h"
 
+static void report_missing_runtime(struct doctor *d, const char *machine, const char *obstacle)
+{
+    char fix[DOCTOR_TEXT_SIZE];
+
+    if (obstacle[0] != '\0') {
+        (void)snprintf(fix, sizeof fix, "on %s: %s; then restart the node", machine, obstacle);
+    } else {
+        (void)snprintf(fix, sizeof fix,
+                       "on %s: fix what `sudo flynode probe` or the node's log reports, then sudo "
+                       "systemctl restart flyagent flynode",
+                       machine);
+    }
+    doctor_put(d, "runtimes", doctor_text(d, "%s accepts VMs but cannot run programs", machine),
+               fix);
+}
+
 static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     struct machine_list list = {.count = 0};
     size_t before = d->wrong;
     size_t hosts = 0;
-    char mend[DOCTOR_TEXT_SIZE];
 
     if (machine_list_fetch(d->command, "", "", 0, &list) == EXIT_DONE) {
         for (size_t i = 0; i < list.count; i++) {
             const Fly__V1__Machine *m = list.machines[i];
             hosts += m->programs && strcmp(m->state, "unreachable") != 0 ? 1 : 0;
             if (m->host != NULL && !m->programs && strcmp(m->state, "unreachable") != 0) {
-                (void)snprintf(
-                    mend, sizeof mend,
-                    "on %s: sudo apt install crun slirp4netns e2fsprogs && sudo systemctl "
-                    "restart flyagent flynode",
-                    m->name);
-                doctor_put(d, "runtimes",
-                           doctor_text(d, "%s accepts VMs but cannot run programs", m->name), mend);
+                report_missing_runtime(d, m->name, cluster_runtime_obstacle(all, m->slice));
             }
         }
     } else {
         doctor_unknown(d, "disk:host/");
     }
     if (d->wrong == before && hosts == 0) {
-        doctor_warn(d, "runtimes",
-                    "no reachable machine runs programs, so apps cannot be deployed: a host needs "
-                    "`flynode run --host` as root");
+        const Fly__V1__Member *peer = cluster_without_runtime(all);
+        doctor_warn(
+            d, "runtimes",
+            doctor_text(d, "no reachable machine runs programs, so apps cannot be deployed: %s",
+                        peer != NULL ? peer->runtime_obstacle
+                                     : "a host needs `flynode run --host` as root"));
     } else if (d->wrong == before) {
         doctor_put(d, "runtimes", doctor_text(d, "machines that run programs: %zu", hosts), NULL);
     }

@@ -5,6 +5,7 @@
 
 #include "client/apps/app_audience.h"
 #include "client/apps/trash/written.h"
+#include "client/cli/cluster_runtimes.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/record.h"
@@ -13,6 +14,7 @@
 #include "client/deploy/rollout/network.h"
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
+#include "fly/v1/admin.rpc.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/auth/token_claims.h"
@@ -27,9 +29,31 @@ static int read_app(struct deploy_target *t, enum deploy_purpose purpose)
     return code == EXIT_DONE ? deploy_target_read_previous(t) : code;
 }
 
+/* Spares the user a build and an upload that no machine could run. */
+static int require_runtime(struct command *command)
+{
+    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+    const Fly__V1__Member *peer = NULL;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    if (command_try(command, &rpc_admin_members, &request.base, &reply, NULL) == FLY_OK) {
+        peer = cluster_without_runtime((const Fly__V1__MembersReply *)reply.message);
+    }
+    if (peer != NULL) {
+        code = deploy_refuse(command, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL,
+                             "no machine runs programs; on %s: %s", peer->name,
+                             peer->runtime_obstacle);
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
 int deploy_read_app(struct deploy *d)
 {
-    return read_app(&d->target, DEPLOY_TO_CHANGE);
+    const int code = read_app(&d->target, DEPLOY_TO_CHANGE);
+
+    return code == EXIT_DONE ? require_runtime(d->command) : code;
 }
 
 void deploy_look_up(struct deploy *d)

@@ -46,10 +46,11 @@ static void say_invite(const char *state, const char *rpc)
     folder_close(&identity.folder);
 }
 
-void founding_say_dev(const char *state, const char *rpc, const char *dashboard)
+void founding_say_dev(const char *state, const char *rpc, const char *dashboard,
+                      const char *runtime_obstacle)
 {
     char *whole = realpath(state, NULL);
-    const bool is_root = geteuid() == 0;
+    const bool can_deploy = runtime_obstacle[0] == '\0';
 
     (void)fputs("\nPress Ctrl-C to stop the node. In another shell:\n\n", stderr);
     say_path();
@@ -61,11 +62,11 @@ void founding_say_dev(const char *state, const char *rpc, const char *dashboard)
                   "  flyrpc regions\n"
                   "  flyrpc launch --region SIN --memory 6 --cores 4\n"
                   "  flyrpc top\n\n",
-                  rpc, whole != NULL ? whole : state, is_root ? "  flyrpc deploy DIRECTORY\n" : "");
-    if (!is_root) {
-        (void)fputs("To deploy apps, start the node as root. Without root, VMs only reserve "
-                    "capacity.\n\n",
-                    stderr);
+                  rpc, whole != NULL ? whole : state,
+                  can_deploy ? "  flyrpc deploy DIRECTORY\n" : "");
+    if (!can_deploy) {
+        (void)fprintf(stderr, "VMs only reserve capacity here, and apps cannot be deployed: %s\n\n",
+                      runtime_obstacle);
     }
     say_invite(state, rpc);
     if (dashboard != NULL) {

@@ -8,6 +8,7 @@
 int init_run(int argc, char **argv);
 int join_run(int argc, char **argv);
 /* `flynode dev` serves: what to type next, on stderr. `dashboard`: its URL, or NULL. */
-void founding_say_dev(const char *state, const char *rpc, const char *dashboard);
+void founding_say_dev(const char *state, const char *rpc, const char *dashboard,
+                      const char *runtime_obstacle);
 
 #endif

@@ -35,6 +35,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/model/env.h"
+#include "proto/model/runtime_obstacle.h"
 
 /* Where flyagent listens, for the user that it was told. */
 #define AGENT_SOCKET "/run/flyagent/socket"
@@ -151,9 +152,8 @@ struct agent_upload {
 
 struct agent;
 
-/* Why no programs can run on this machine, and what to do; NULL: they can. `runtime` as in
- * agent_config. */
-const char *agent_missing(const char *runtime);
+/* Probes whether this machine can run containers. `runtime` as in agent_config. */
+enum runtime_obstacle agent_obstacle(const char *runtime);
 
 /* Everything is copied. The words say what to do when it cannot begin. */
 enum fly_status agent_create(struct agent **out, const struct agent_config *config,

@@ -7,11 +7,9 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/probe.h"
 #include "proto/base/check.h"
 #include "proto/model/service.h"
-
-/* Users and groups from here on are nobody's on most hosts. */
-#define IDS_MIN UINT32_C(0x70000000)
 
 enum {
     IDS_EACH = 65536, /* as VM_IDS of node/runtime/keeper/base/vm.h */
@@ -107,6 +105,6 @@ void allot_ids(struct local *l, const Fly__V1__Workload *workload)
         join_app(l, workload);
     }
     for (; l->file.ids == 0 || others_have(l, l->file.ids, 0); place = (place + 1) % IDS_COUNT) {
-        l->file.ids = IDS_MIN + place * IDS_EACH;
+        l->file.ids = CONTAINER_IDS_MIN + place * IDS_EACH;
     }
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/probe.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/sibling.h"
@@ -47,23 +48,22 @@ static bool in_path(const char *program, bool (*suits)(const char *path))
     return false;
 }
 
-const char *agent_missing(const char *runtime)
+enum runtime_obstacle agent_obstacle(const char *runtime)
 {
     if (geteuid() != 0) {
         if (access(AGENT_SOCKET, W_OK) != 0) {
-            return "programs in VMs need root: start flynode with sudo, or run flyagent too (sudo "
-                   "systemctl restart flyagent flynode)";
+            return RUNTIME_NEEDS_ROOT;
         }
-        return runtime == NULL ? NULL
-                               : "`flynode run --runtime` applies only as root: set the runtime on "
-                                 "flyagent instead (sudo systemctl edit flyagent)";
+        return runtime == NULL ? RUNTIME_NO_OBSTACLE : RUNTIME_SET_WITHOUT_ROOT;
+    }
+    const enum runtime_obstacle obstacle = probe_kernel(); /* first: no package would help then */
+    if (obstacle != RUNTIME_NO_OBSTACLE) {
+        return obstacle;
     }
     if (runtime != NULL) {
-        return access(runtime, X_OK) == 0 ? NULL
-                                          : "the configured runtime does not point to an "
-                                            "executable (`flynode run --runtime`)";
+        return can_run(runtime) ? RUNTIME_NO_OBSTACLE : RUNTIME_NOT_EXECUTABLE;
     }
-    return in_path("crun", can_run) ? NULL : "crun is missing: apt install crun slirp4netns";
+    return in_path("crun", can_run) ? RUNTIME_NO_OBSTACLE : RUNTIME_CRUN_MISSING;
 }
 
 /* --- what users want to run --- */
@@ -184,11 +184,11 @@ uint32_t programs_missing_runtimes(void)
 enum fly_status programs_find(struct agent *a, const struct agent_config *given,
                               struct fly_error *error)
 {
-    const char *missing = agent_missing(given->runtime);
+    const enum runtime_obstacle obstacle = agent_obstacle(given->runtime);
     char useless[PATH_MAX];
 
-    if (missing != NULL) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s", missing);
+    if (obstacle != RUNTIME_NO_OBSTACLE) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s", runtime_obstacle_text(obstacle));
     }
     if (given->useless == NULL && fly_find_sibling("flyuseless", useless)) {
         a->config.useless = strdup(useless);

@@ -8,7 +8,7 @@
 
 needs strace
 strace -o /dev/null true 2>/dev/null || skip "strace cannot trace here"
-[ "$EUID" -eq 0 ] || ! grep -qs '[1-9]' /proc/sys/kernel/yama/ptrace_scope ||
+can_run_containers || ! grep -qs '[1-9]' /proc/sys/kernel/yama/ptrace_scope ||
     skip "needs root, because kernel.yama.ptrace_scope keeps strace from attaching"
 
 tracer=

@@ -2,7 +2,7 @@
 # Programs that want more than they have: each suffers alone, and its status says why. A host whose disk
 # is full runs on. With --long, a program prints 1 GB.
 # Labels: slow cost=100 no-asan
-if [ "$(id -u)" -eq 0 ] && [ -z "${FLY_OWN_DISK:-}" ]; then # everything is on a small disk of its own
+if unshare --mount true 2>/dev/null && [ -z "${FLY_OWN_DISK:-}" ]; then # everything is on a small disk of its own
     command -v mkfs.ext4 >/dev/null || { echo "faults/limits.sh: skipped: needs mkfs.ext4"; exit 77; }
     disk=$(mktemp -d) ports=${TMPDIR:-/tmp}/fly-ports-0
     mkdir -p "$ports"

@@ -11,6 +11,7 @@ if [ "${1:-}" != --inside ]; then
 fi
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/manual.sh"
+needs_root
 needs mke2fs strace
 
 ip link set lo up

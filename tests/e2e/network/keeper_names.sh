@@ -2,7 +2,8 @@
 # A VM resolves names as its host does, and reaches the host's networks. The name servers are dnsmasq, in this script's
 # own network and mount namespaces.
 # shellcheck disable=SC2016
-[ "$(id -u)" -ne 0 ] || [ -n "${OWN_NAMESPACES:-}" ] || OWN_NAMESPACES=1 exec unshare --net --mount bash "$0"
+! unshare --mount true 2>/dev/null || [ -n "${OWN_NAMESPACES:-}" ] ||
+    OWN_NAMESPACES=1 exec unshare --net --mount bash "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/keeper.sh"
 needs slirp4netns /usr/sbin/dnsmasq dig

@@ -3,7 +3,8 @@
 # slirp4netns and /dev/null. Runs in its own network and mount namespaces.
 # Labels: slow no-asan
 # shellcheck disable=SC2016
-[ "$(id -u)" -ne 0 ] || [ -n "${OWN_NAMESPACES:-}" ] || OWN_NAMESPACES=1 exec unshare --net --mount bash "$0"
+! unshare --mount true 2>/dev/null || [ -n "${OWN_NAMESPACES:-}" ] ||
+    OWN_NAMESPACES=1 exec unshare --net --mount bash "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/keeper.sh"
 needs slirp4netns

@@ -3,7 +3,7 @@
 # host 1 is in its node, and that of host 2 is a flyagent.
 # Labels: long
 # shellcheck disable=SC2154
-[ -n "${FLY_OWN_RUN:-}" ] || [ "$(id -u)" -ne 0 ] ||
+[ -n "${FLY_OWN_RUN:-}" ] || ! unshare --mount true 2>/dev/null ||
     FLY_OWN_RUN=1 exec unshare --mount bash -c 'mount -t tmpfs none /run && exec bash "$0"' "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # A node without root, whose programs flyagent runs: each of the two is killed, and the VM runs on.
 # Nobody but the node's user gets in.
-[ -n "${FLY_OWN_RUN:-}" ] || [ "$(id -u)" -ne 0 ] ||
+[ -n "${FLY_OWN_RUN:-}" ] || ! unshare --mount true 2>/dev/null ||
     FLY_OWN_RUN=1 exec unshare --mount bash -c 'mount -t tmpfs none /run && exec bash "$0"' "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"

@@ -73,8 +73,7 @@ expect_text "$err" "PORT must be a number from 1 to 65535"
 expect_exit 64 env PORT=80 USELESS_SECONDS=1x flyuseless
 expect_text "$err" "USELESS_SECONDS must be"
 
-[ "$(id -u)" -eq 0 ] || { skip_part "the same in a VM: needs root"; exit 0; }
-command -v crun >/dev/null || { skip_part "the same in a VM: needs crun"; exit 0; }
+can_run_containers || { skip_part "the same in a VM: $no_containers"; exit 0; }
 
 step "the same in a VM"
 vm=$tmp/vm

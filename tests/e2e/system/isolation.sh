@@ -22,7 +22,7 @@ until [ -e "$2" ]; do sleep 0.05; done
 exit 3
 SH
 as=user
-if [ "$EUID" -eq 0 ] && [ -e /dev/loop-control ] && command -v mkfs.ext4 >/dev/null; then
+if can_run_containers && [ -e /dev/loop-control ] && command -v mkfs.ext4 >/dev/null; then
     as=root
 else
     skip_part "needs root, for mounts and loop devices"

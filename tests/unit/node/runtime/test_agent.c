@@ -288,7 +288,7 @@ static int destroy(void **state)
 
 static bool can_run(void)
 {
-    return geteuid() == 0 && access("/usr/bin/crun", X_OK) == 0;
+    return geteuid() == 0 && agent_obstacle(NULL) == RUNTIME_NO_OBSTACLE;
 }
 
 /* The first agent lives in a process that is killed while its VM runs. */
@@ -346,7 +346,7 @@ static void test_life(void **state)
 
     (void)state;
     if (!can_run()) {
-        skip_because("needs root and crun");
+        skip_because("needs root on a machine that can run containers");
     }
     init_log(&slice);
     start_in_another_process(&slice, command, FLY_ARRAY_COUNT(command));
@@ -381,7 +381,7 @@ static void test_refused(void **state)
 
     (void)state;
     if (!can_run()) {
-        skip_because("needs root and crun");
+        skip_because("needs root on a machine that can run containers");
     }
     init_log(&slice);
     begin_agent(&slice);
@@ -397,7 +397,7 @@ static void test_useless(void **state)
 {
     (void)state;
     if (!can_run()) {
-        skip_because("needs root and crun");
+        skip_because("needs root on a machine that can run containers");
     }
     init_log(&slice);
     begin_agent(&slice);

@@ -21,6 +21,7 @@
 
 #include "fly/v1/edge.pb-c.h"
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/probe.h"
 #include "proto/base/id.h"
 #include "proto/model/workload.h"
 #include "tests/unit/support/skip.h"
@@ -380,8 +381,8 @@ int main(void)
         cmocka_unit_test(test_kept),  cmocka_unit_test(test_full),
     };
 
-    if (geteuid() != 0) {
-        (void)puts("skipped: flylayer needs root");
+    if (geteuid() != 0 || probe_kernel() != RUNTIME_NO_OBSTACLE) {
+        (void)puts("skipped: flylayer needs root on a machine that can run containers");
         return 77;
     }
     return cmocka_run_group_tests(tests, set_up, tear_down);

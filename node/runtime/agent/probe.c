@@ -1,0 +1,76 @@
+#include "node/runtime/agent/probe.h"
+
+#include <errno.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <sys/mount.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/fs/idmap.h"
+#include "proto/base/process.h"
+#include "proto/model/container/host_access.h"
+
+enum { NAMESPACES = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC | CLONE_NEWUTS };
+
+static bool is_refusal(int error)
+{
+    return error == EPERM || error == EACCES || error == EINVAL || error == ENOSYS;
+}
+
+/* The child makes only system calls, because the caller may have threads. */
+static enum runtime_obstacle try_namespaces(void)
+{
+    const pid_t child = (pid_t)syscall(SYS_clone, NAMESPACES | SIGCHLD, NULL, NULL, NULL, NULL);
+
+    if (child == 0) {
+        const bool denied =
+            mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 && is_refusal(errno);
+        (void)syscall(SYS_exit_group, denied ? RUNTIME_MOUNTS_DENIED : RUNTIME_NO_OBSTACLE);
+    }
+    if (child < 0) {
+        return is_refusal(errno) ? RUNTIME_NAMESPACES_DENIED : RUNTIME_NO_OBSTACLE;
+    }
+    return fly_process_wait(child) == RUNTIME_MOUNTS_DENIED ? RUNTIME_MOUNTS_DENIED
+                                                            : RUNTIME_NO_OBSTACLE;
+}
+
+static bool is_read_only(const char *path)
+{
+    return access(path, W_OK) != 0 && errno == EROFS;
+}
+
+/* With version 1, the top directory is read-only on ordinary hosts too. */
+static bool are_cgroups_read_only(void)
+{
+    return is_read_only("/sys/fs/cgroup/cgroup.procs") ||
+           is_read_only("/sys/fs/cgroup/pids/cgroup.procs");
+}
+
+static bool are_user_ids_denied(void)
+{
+    const int namespace_fd = idmap_open(CONTAINER_IDS_MIN);
+
+    if (namespace_fd < 0) {
+        return is_refusal(errno);
+    }
+    (void)close(namespace_fd);
+    return false;
+}
+
+enum runtime_obstacle probe_kernel(void)
+{
+    const enum runtime_obstacle obstacle = try_namespaces();
+
+    if (obstacle != RUNTIME_NO_OBSTACLE) {
+        return obstacle;
+    }
+    if (are_cgroups_read_only()) {
+        return RUNTIME_CGROUPS_READ_ONLY;
+    }
+    if (access(HOST_ACCESS_FILE, F_OK) == 0) { /* it may let containers use the host's IDs */
+        return RUNTIME_NO_OBSTACLE;
+    }
+    return are_user_ids_denied() ? RUNTIME_USER_IDS_DENIED : RUNTIME_NO_OBSTACLE;
+}
