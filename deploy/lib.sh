@@ -8,6 +8,85 @@ die() {
     exit 1
 }
 
+# usable_cores - FLY_JOBS, or the cores that this process may use. nproc does not know a container's CPU quota.
+usable_cores() {
+    local cores controllers group top quota period
+    if [ -n "${FLY_JOBS:-}" ]; then
+        [[ $FLY_JOBS =~ ^[1-9][0-9]*$ ]] || die "FLY_JOBS must be a number from 1"
+        printf '%s\n' "$FLY_JOBS"
+        return
+    fi
+    cores=$(env -u OMP_NUM_THREADS -u OMP_THREAD_LIMIT nproc)
+    while IFS=: read -r _ controllers group; do
+        case ,$controllers, in
+        ,,) top=/sys/fs/cgroup ;;
+        *,cpu,*) top=/sys/fs/cgroup/cpu ;;
+        *) continue ;;
+        esac
+        while :; do
+            read -r quota period < <(cat "$top$group"/cpu.{max,cfs_quota_us,cfs_period_us} 2>/dev/null | xargs)
+            if [[ $quota == [1-9]* ]] && [ "$quota" -lt $((cores * period)) ]; then
+                cores=$(((quota + period - 1) / period))
+            fi
+            [ -n "$group" ] || break
+            group=${group%/*}
+        done
+    done </proc/self/cgroup
+    printf '%s\n' "$cores"
+}
+
+# show_progress - reads the output of Ninja or apt, and shows their count: in one line of a terminal, and otherwise in
+# a new line every ten seconds
+show_progress() {
+    local line count='' shown_at=$SECONDS downloaded=0 unpacked=0 configured=0
+    while IFS= read -r line; do
+        case $line in
+        '['[1-9]*/*']'*) line=${line%%]*} && count="compiling: ${line#[}" ;;
+        Get:*) count="files downloaded: $((++downloaded))" ;;
+        'Unpacking '*) count="packages unpacked: $((++unpacked))" ;;
+        'Setting up '*) count="packages set up: $((++configured))" ;;
+        *) continue ;;
+        esac
+        if [ -t 2 ]; then
+            printf '\r\033[K  %s' "$count" >&2
+        elif [ $((SECONDS - shown_at)) -ge 10 ]; then
+            say "  $count"
+            shown_at=$SECONDS
+        fi
+    done
+    [ -z "$count" ] || [ ! -t 2 ] || printf '\r\033[K' >&2
+}
+
+# logged LOG COMMAND... - appends the command's output to the log, and shows only its progress. A failure shows the
+# log's end.
+logged() {
+    local code=0
+    mkdir -p "${1%/*}"
+    (set -o pipefail && NINJA_STATUS='[%f/%t] ' "${@:2}" </dev/null 2>&1 | tee -a "$1" | show_progress) || code=$?
+    [ "$code" -eq 0 ] || { tail -n 40 "$1" >&2 && say "the whole log: $(shown "$1")"; }
+    return "$code"
+}
+
+# build_programs LOG TARGET... - in build/release
+build_programs() {
+    local start=$SECONDS cores
+    cores=$(usable_cores) || exit
+    rm -f "$1"
+    say "building on $cores cores (log: $(shown "$1"))"
+    logged "$1" cmake -S "$root" --preset release &&
+        logged "$1" ninja -C "$root/build/release" -j "$cores" "${@:2}" || die "the build failed"
+    say "built in $((SECONDS - start)) s"
+}
+
+# run_apt ARGUMENT... - apt-get, whose output goes to the file FLY_APT_LOG if that is set
+run_apt() {
+    if [ -n "${FLY_APT_LOG:-}" ]; then
+        logged "$FLY_APT_LOG" env LC_ALL=C apt-get "$@"
+    else
+        apt-get "$@" </dev/null >&2
+    fi
+}
+
 # packages_listed SECTION... - the lines of deploy/packages there, each as one word: NAME or NAME|ALTERNATIVE...
 packages_listed() {
     awk -v sections=" $* " '
@@ -52,7 +131,8 @@ packages_missing() {
 
 # packages_refresh - updates apt's lists, once. Which names the distribution offers is unknown before that.
 packages_refresh() {
-    [ -n "${packages_fresh:-}" ] || apt-get update -q </dev/null >&2 || die "apt-get update failed"
+    [ -n "${packages_fresh:-}" ] || { say "updating apt's package lists" && run_apt update -q; } ||
+        die "apt-get update failed"
     packages_fresh=1
 }
 
@@ -96,8 +176,8 @@ packages_add() {
     say "installing $# packages: $*"
     export DEBIAN_FRONTEND=noninteractive
     packages_refresh
-    apt-get install -q -y --no-install-recommends -o Dpkg::Options::=--force-confold "${packages_options[@]}" "$@" \
-        </dev/null >&2 || die "apt-get install failed: see above"
+    run_apt install -q -y --no-install-recommends -o Dpkg::Options::=--force-confold "${packages_options[@]}" "$@" ||
+        die "apt-get install failed: see above"
 }
 
 # packages_try SECTION... - the same, for what can be done without
