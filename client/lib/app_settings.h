@@ -3,7 +3,7 @@
  *
  * The rows are in app_setting_rows.h. The options of `deploy`, `apps set` and `launch`, the keys of
  * flylight.toml and x-flylight, the fields of the HTTP API, --unset, the kept record and
- * docs/reference/APP-SETTINGS.md all come from them.
+ * docs/reference/APPS.md all come from them.
  */
 #ifndef FLY_CLIENT_LIB_APP_SETTINGS_H
 #define FLY_CLIENT_LIB_APP_SETTINGS_H

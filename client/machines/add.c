@@ -87,7 +87,7 @@ static void check_address_is_free(struct addition *add)
             strcmp(rpc.host, add->address) == 0) {
             (void)snprintf(fix, sizeof fix,
                            "if this machine replaces that node, run 'flyrpc members revoke %s' "
-                           "first, and see docs/operate/MACHINES.md",
+                           "first, and see docs/guides/MACHINES.md",
                            node->name);
             findings_add(&add->target.findings, "network", FINDING_PROBLEM, fix,
                          "%s is the address of the node %s", add->address, node->name);
@@ -226,7 +226,7 @@ static enum fly_status check_existing(struct addition *add, struct fly_error *er
     if (add->without_keys && fact_flag(target->facts, "holds_keys")) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "--without-keys: %s is already the node %s, which holds the cluster's "
-                             "keys: see docs/operate/KEYS.md to demote it",
+                             "keys: see docs/reference/KEYS.md to demote it",
                              target->ssh.destination, add->name);
     }
     target_say(target, "is already the node %s", add->name);

@@ -1,5 +1,5 @@
 /*
- * api_work - queues over HTTP (docs/apps/JOBS.md): a job's data and its result are bodies as they
+ * api_work - queues over HTTP (docs/guides/JOBS.md): a job's data and its result are bodies as they
  * are, and what else there is to say stands in the query and in headers. So a shell script with
  * curl can put jobs and do them.
  */

@@ -1,5 +1,5 @@
 /*
- * front_work - the service Work: queues of jobs (docs/apps/JOBS.md).
+ * front_work - the service Work: queues of jobs (docs/guides/JOBS.md).
  *
  * A queue is at home in one slice, where it stays (node/slice/core/queue/home.h); a
  * job's id names its slice. An edge hands a call to the node that leads it (Work.At), or serves it

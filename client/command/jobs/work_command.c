@@ -1,4 +1,4 @@
-/* flyrpc work - queues of jobs: put them, do them, see what came of them (docs/apps/JOBS.md). */
+/* flyrpc work - queues of jobs: put them, do them, see what came of them (docs/guides/JOBS.md). */
 #include <string.h>
 
 #include "client/cli/dispatch.h"

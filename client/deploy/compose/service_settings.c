@@ -29,7 +29,7 @@ static const struct app_setting *read_key(struct stack_key key, const char *name
     char text[SETTING_REASON_SIZE];
 
     if (setting == NULL) {
-        stack_refuse(key, "unknown key: see docs/reference/APP-SETTINGS.md");
+        stack_refuse(key, "unknown key: see docs/reference/APPS.md");
         return NULL;
     }
     const char *fault = app_setting_refusal(setting, SETTING_IN_FILE, true, text);

@@ -1,5 +1,5 @@
 /*
- * app - how the program of a folder is started, as the files in it say (docs/apps/BUILDS.md has
+ * app - how the program of a folder is started, as the files in it say (docs/guides/BUILDS.md has
  * the order in which they are looked at).
  *
  * `flyrpc deploy` asks for no file of its own: most folders tell already.
