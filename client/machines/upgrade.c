@@ -11,7 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 
-/* Older clusters need the manual steps of docs/operate/UPGRADING.md. */
+/* Older clusters need the manual steps of docs/reference/UPGRADING.md. */
 #define OLDEST_VERSION "0.13.0"
 
 enum { RESTART_MS = 60000 }; /* a node that left more recently may be restarting */
@@ -267,7 +267,7 @@ static enum fly_status check_members(struct upgrade *upgrade, struct fly_error *
         if (member_lives(member) && strverscmp(member->version_text, OLDEST_VERSION) < 0) {
             return fly_error_set(error, FLY_FAILED_PRECONDITION,
                                  "%s runs %s: the upgrade to " OLDEST_VERSION " needs the manual "
-                                 "steps of docs/operate/UPGRADING.md",
+                                 "steps of docs/reference/UPGRADING.md",
                                  member->name, member->version_text);
         }
         const bool is_down =

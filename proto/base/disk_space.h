@@ -3,7 +3,7 @@
  *
  * The host keeps a reserve for the node's log and etcd. The free space above the reserve is spare.
  * Each running VM gets an allowance from the spare space, which holds until its keeper checks again
- * (docs/internals/decisions, record 0042).
+ * (decision 0042).
  */
 #ifndef FLY_PROTO_BASE_DISK_SPACE_H
 #define FLY_PROTO_BASE_DISK_SPACE_H

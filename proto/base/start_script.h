@@ -3,7 +3,7 @@
  *
  * The script copies the read-only /app to a writable working directory, once for each VM. If the VM
  * has volumes, the keeper provides a second view of both directories that contains no volume, and
- * the script deletes, copies and installs only there (docs/internals/decisions, record 0032).
+ * the script deletes, copies and installs only there (decision 0032).
  */
 #ifndef FLY_PROTO_BASE_START_SCRIPT_H
 #define FLY_PROTO_BASE_START_SCRIPT_H

@@ -1,6 +1,6 @@
 /*
  * agent_core_cache - a host's copy of its own VM records, and the rule for when the agent gets them
- * in place of the log's (docs/internals/decisions/0037). The stored form is
+ * in place of the log's (decision 0037). The stored form is
  *
  *   u32 magic | u8 version | u32 count | count records
  *

@@ -6,7 +6,7 @@
  * the folder, our own reader (segment.h) walks every byte of it: a torn tail is reported, kept
  * aside and repaired by us; every other damage is refused by file, offset and reason. After that
  * libraft has nothing left to decide. The file `mark` remembers the last acknowledged index, so
- * that a log cut exactly between two writes is seen too (docs/internals/decisions/0002-journal.md).
+ * that a log cut exactly between two writes is seen too (decision 0002).
  *
  * Shell: libraft, libuv, files. All calls and hooks are on the thread of the loop, but encode().
  * The journal never listens and never connects; its ids hold no address (DESIGN 10).

@@ -2,7 +2,7 @@
  * entrances - the ways into an app that its releases have, and the record's list of who added each
  * and to which user each link leads. Pure.
  *
- * docs/internals/decisions/0095-entrances.md explains the design.
+ * Decision 0095 explains the design.
  */
 #ifndef FLY_NODE_APPS_CORE_ACCESS_ENTRANCES_H
 #define FLY_NODE_APPS_CORE_ACCESS_ENTRANCES_H

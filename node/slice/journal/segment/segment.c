@@ -2,7 +2,7 @@
  * segment - the wrap, and the walk over batches. See segment.h for the format.
  *
  * Source: raft/uv.h of libraft 0.15 and what its loader accepts
- * (docs/internals/decisions/0002-journal.md). Pure.
+ * (decision 0002). Pure.
  */
 #include "node/slice/journal/segment/segment.h"
 #include "proto/base/bytes.h"
