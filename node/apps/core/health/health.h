@@ -14,7 +14,7 @@ enum {
     APP_FAILING_LIMIT_MS = 10000, /* after failed health checks, which took up to 30 s themselves */
     APP_START_LIMIT_MS = 60000,   /* for any other start, plus its start period */
     APP_RUN_LIMIT_S = 7200,       /* for a scheduled run, once the next one is due too */
-    APP_PROBLEMS_MAX = FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_MACHINE,
+    APP_PROBLEMS_MAX = FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_DATABASE,
     APP_PROBLEM_SIZE = 3 * APP_TEXT_SIZE,
 };
 
