@@ -77,6 +77,8 @@ struct front_config {
     /* The machine that runs programs here, and its architecture; NULL: the agent is not ready, or
      * the disk has failed. */
     const char *(*host_machine)(void *user, const char **arch);
+    /* Whether gossip lacks a stored member that was neither revoked nor forgotten. */
+    bool (*misses_members)(void *user);
     const bool *disk_failed;  /* the node's verdict, which changes */
     struct etcd *const *etcd; /* the node's, which it opens later; may point to NULL */
     front_lead *lead;

@@ -42,6 +42,7 @@ enum {
     SOFTWARE_CARRIER = 15 << 8,         /* a process of its own carries packets between hosts */
     SOFTWARE_PROXY_OPTIONS = 15 << 8,   /* TLS passthrough, sticky sessions and options of routes */
     SOFTWARE_MACHINE_REMOVAL = 15 << 8, /* one command removes a machine */
+    SOFTWARE_NETWORK_FAULTS = 16 << 8,  /* gossip over TCP, and reports of failed syncs */
     SOFTWARE_PRESETS = 16 << 8,         /* changes that start no app: AppPreset, `stays_stopped` */
 };
 

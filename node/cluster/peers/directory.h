@@ -42,6 +42,9 @@ struct directory {
     /* Behind NAT, this node's advertised and local address as they stand in a URL; else "". */
     char nat_outside[DIRECTORY_HOST_SIZE];
     char nat_inside[DIRECTORY_HOST_SIZE];
+    /* The cluster uses etcd, and gossip shows this node only a minority of the running peers. The
+     * node then performs no shared duty (node/cluster/core/mandate.h). */
+    bool in_minority;
 };
 
 void directory_init(struct directory *d);
@@ -93,7 +96,7 @@ bool directory_takes_replicas(const struct gossip_member *m);
  * Two nodes with different pictures may therefore both act for a while. */
 typedef bool directory_eligible(const struct gossip_member *m, const void *user);
 bool directory_precedes(const struct gossip_member *m, const struct node_id *id);
-/* NULL: no member is eligible. */
+/* NULL: no member is eligible, or this node is `in_minority`. */
 const struct gossip_member *directory_acting(const struct directory *d,
                                              directory_eligible *eligible, const void *user);
 /* How many eligible members precede `id`. The count stops at `max`. */
