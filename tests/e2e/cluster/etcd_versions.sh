@@ -32,6 +32,7 @@ lists_the_vm() { flyrpc list --json --timeout 2s 2>/dev/null </dev/null | jq -e 
 step "without the package, the cluster names the node"
 three_peers
 expect_exit 0 launch
+start_move
 wait_for 200 "store to name p2" store_says "The etcd on p2 is older than the other members"
 wait_for 30 "doctor to name p2" doctor_says "The etcd on p2 is older than the other members"
 
