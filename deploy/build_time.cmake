@@ -5,6 +5,9 @@ set(system_headers <errno.h> <fcntl.h> <limits.h> <stdbool.h> <stdint.h> <stdio.
     <sys/stat.h> <jansson.h>)
 set(api_headers ${system_headers} <sodium.h> <fly/v1/admin.pb-c.h> <fly/v1/apps.pb-c.h> <fly/v1/edge.pb-c.h>)
 target_precompile_headers(fly_keeper PRIVATE ${system_headers} <netinet/in.h> <unistd.h>)
+target_precompile_headers(fly_volume_tool PRIVATE ${system_headers} <unistd.h>)
+target_precompile_headers(fly_wire PRIVATE ${system_headers} <sodium.h> <fly/v1/common.pb-c.h>)
+target_precompile_headers(fly_rpc PRIVATE <pthread.h> <stdlib.h> <string.h> <fly/v1/common.pb-c.h>)
 target_precompile_headers(fly_apps PRIVATE <stdio.h> <string.h> <fly/v1/app_nodes.pb-c.h>)
 target_precompile_headers(fly_client PRIVATE ${api_headers})
 target_precompile_headers(fly_commands PRIVATE ${api_headers} <argp.h>)
@@ -24,12 +27,17 @@ function(optimize_lightly target pattern)
     endforeach()
 endfunction()
 
-# This code runs once for a command, and mostly waits. Calls, launches, events, jobs, packets and disk blocks pass
-# through other code, which keeps the build type's optimization.
+# This code runs once for a command or a timer, and mostly waits. Calls, launches, events, jobs, packets and disk blocks
+# pass through other code, which keeps the build type's optimization.
 if(FLY_QUICK_BUILD)
     optimize_lightly(fly_commands client)
-    optimize_lightly(fly_client client/source)
+    optimize_lightly(fly_client "client/(source|lib/config|lib/input|lib/output)")
     optimize_lightly(fly_dash dash/api)
-    optimize_lightly(fly_node "node/(admin|backup|cluster/join|config|domains|statedir|storage)")
+    optimize_lightly(fly_wire "proto/model/(container|ports|summary)")
+    optimize_lightly(fly_node "node/(admin|apps|backup|config|domains|inventory|monitoring|net/lan|statedir|storage)")
+    optimize_lightly(fly_node "node/cluster/(join|keys|managed_etcd)")
+    optimize_lightly(fly_agent node/runtime/agent)
+    optimize_lightly(fly_keeper "node/runtime/keeper/(fs|host|oci)")
+    optimize_lightly(fly_volume_tool node/runtime/layer)
     target_compile_options(protoc-gen-flyrpc PRIVATE -Og)
 endif()
