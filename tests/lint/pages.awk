@@ -74,6 +74,12 @@ fenced {
     anchors[FILENAME "#" name (times ? "-" times : "")] = 1
 }
 
+/^<a id="/ {
+    for (i = split($0, quoted, "\"") - 1; i > 0; i -= 2) {
+        anchors[FILENAME "#" quoted[i]] = 1
+    }
+}
+
 {
     links_of($0)
 }
