@@ -55,7 +55,7 @@ PROGRAM_SETTING(take_spread, .name = "spread",
                 .not_for_compose = "the cluster places its services")
 DEPLOY_SETTING(
     take_failover, .name = "failover", .value_name = "TIME|off|default",
-    .help = "Replace the replicas of a host that is down for this long, and never run one twice",
+    .help = "When to replace the replicas of a lost host; with 'default', one can run twice",
     .example = "off", .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP, .has_field = true,
     .removal = "use --failover default")
 DEPLOY_SETTING(take_protect, .name = "protect",

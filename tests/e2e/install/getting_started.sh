@@ -1,10 +1,10 @@
 #!/bin/bash
-# The commands of docs/start/GETTING-STARTED.md print what the guide shows, on a laptop and three hosts in network
+# The commands of docs/guides/GETTING-STARTED.md print what the guide shows, on a laptop and three hosts in network
 # namespaces, with default settings. To run offline, the test departs from the guide in these ways:
 #
 # - The release wraps the built programs, and the hosts have no systemd. tests/e2e/system/fleet has the real ones.
 # - The laptop has a registry with an image of Debian's PostgreSQL, and a package index with Debian's psycopg2.
-# - A directory replaces the SFTP repository. The sections without a number need a domain or a project, and are left out.
+# - A directory replaces the SFTP repository.
 # - The laptop's curl is told where the app's name leads. tests/e2e/network/mdns.sh covers multicast DNS.
 # Labels: slow cost=200 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
@@ -67,7 +67,7 @@ run_line() {
 publish_postgres
 publish_driver
 sed "s|10\.0\.0\.|10.74.0.|g; s|sftp:[^ ]* --ssh-key [^ ]*|$tmp/repository|" \
-    "$root/docs/start/GETTING-STARTED.md" >"$tmp/guide.md"
+    "$root/docs/guides/GETTING-STARTED.md" >"$tmp/guide.md"
 resolve_to 1
 follow_page "$tmp/guide.md" '[0-9]'
 

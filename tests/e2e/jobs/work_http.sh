@@ -1,5 +1,5 @@
 #!/bin/bash
-# jobs/work_http.sh - queues over HTTP: the two workers of docs/apps/JOBS.md as they stand there, and the routes of
+# jobs/work_http.sh - queues over HTTP: the two workers of docs/reference/JOBS.md as they stand there, and the routes of
 # the older queue.
 . "$(dirname "$0")/../lib/lib.sh"
 
@@ -18,7 +18,7 @@ ask() {
 
 # script LANGUAGE - that of the manual
 script() {
-    awk -v "begin=\`\`\`$1" '$0 == begin { on = 1; next } /^```$/ { on = 0 } on' "$root/docs/apps/JOBS.md"
+    awk -v "begin=\`\`\`$1" '$0 == begin { on = 1; next } /^```$/ { on = 0 } on' "$root/docs/reference/JOBS.md"
 }
 
 step "the worker in bash and the one in Python, from the manual"

@@ -1,5 +1,5 @@
 #!/bin/bash
-# A home machine behind NAT and a server form a cluster over WireGuard, as docs/operate/VPN.md describes.
+# A home machine behind NAT and a server form a cluster over WireGuard, as docs/reference/INSTALL.md describes.
 # Labels: long
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/isolated.sh"
 run_isolated vpn "" "$@"

@@ -212,7 +212,7 @@ event_power() {
     judge sudden
 }
 
-# replace_host LOST NEW - the steps of docs/operate/MACHINES.md
+# replace_host LOST NEW - the steps of docs/guides/MACHINES.md
 replace_host() {
     local slice
     slice=$(jq -r --arg node "host$1" '.slices[] | select(.node == $node) | .slice' "$tmp/store")

@@ -1,4 +1,4 @@
-"""Who may use each RPC method and HTTP route, according to docs/operate/ACCESS.md.
+"""Who may use each RPC method and HTTP route, according to docs/reference/ACCESS.md.
 
 rpc(METHOD, RULE, FIELDS) and http(ROUTE, RULE, URL, BODY) add a row. An entry may have several rows. The request must
 be valid, and may contain the placeholders of world.py. The URL defaults to the route's path. Options:
