@@ -107,8 +107,9 @@ struct deploy_target {
      * rollout sets `is_worker` and shows no failure. */
     int64_t worker_after_ms;
     bool is_worker;
-    enum first_answer first_answer;           /* applies if the app has no live release */
-    const struct local_server *likely_server; /* by a new app's packages; NULL: none */
+    enum first_answer first_answer; /* applies if the app has no live release */
+    bool builds_nothing;            /* the uploaded files run as they are */
+    json_t *private_files;          /* see front_page_add_source; may be NULL */
 
     /* Summaries, as in client/lib/output/shape_summary.h. Each may be NULL. */
     json_t *ignored; /* entries that the command mentions itself, such as edits without effect */

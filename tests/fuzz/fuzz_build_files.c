@@ -1,5 +1,5 @@
-/* Bytes as an ignore file whose first line is a path, as a Dockerfile, as a version range, as a
- * README and as a page. */
+/* Bytes as an ignore file whose first line is a path, as a Dockerfile, as a version range
+ * and as a page. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "client/deploy/rollout/page_signs.h"
-#include "client/source/detect/run_example.h"
 #include "client/source/dockerfile/bases.h"
 #include "client/source/dockerfile/cache_keys.h"
 #include "client/source/dockerfile/features.h"
@@ -37,13 +36,10 @@ static void try_range(const char *text)
 
 static void try_documents(const char *text)
 {
-    json_t *variables = json_object();
     struct page_signs signs;
 
-    FLY_CHECK(run_example_find(text, "shop", variables) > 0 || json_object_size(variables) == 0);
-    json_decref(variables);
     page_signs_read(text, &signs);
-    FLY_CHECK(strchr(signs.error, '\n') == NULL);
+    FLY_CHECK(signs.file_count <= PAGE_FILES_MAX);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

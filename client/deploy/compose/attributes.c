@@ -43,30 +43,6 @@ static bool has_writer_other_than_root(const struct stack *stack, const char *vo
     return false;
 }
 
-/* PHP's official images start as root, run scripts as www-data, and change no owner. Another entry
- * point may change them. */
-static bool runs_php_as_other_user(const struct stack_service *service)
-{
-    const Fly__V1__Workload *w = stack_workload(service);
-
-    return w->n_command == 2 && strcmp(w->command[0], "docker-php-entrypoint") == 0 &&
-           value_is_one_of(w->command[1], "apache2-foreground php-fpm");
-}
-
-void attributes_note_unwritable(const struct stack_service *service,
-                                const struct stack_source *source)
-{
-    if (source->volume != NULL && runs_php_as_other_user(service) &&
-        !has_writer_other_than_root(service->stack, source->volume)) {
-        stack_add_finding(
-            service->stack->notes,
-            stack_format(
-                "warning: %s: PHP runs as www-data, and may be unable to write to %s: if the app "
-                "stores files there, give the service `user: www-data` in the Compose file",
-                source->origin, source->shown));
-    }
-}
-
 static bool has_valid_owner(const struct stat *info)
 {
     return info->st_uid <= SEED_ATTRIBUTES_ID_MAX && info->st_gid <= SEED_ATTRIBUTES_ID_MAX;

@@ -11,9 +11,6 @@
 /* Adds the file of proto/model/seed_attributes.h to the part of a source that seeds a
  * volume. False: there is nothing to add. */
 bool attributes_add(const struct stack *stack, struct stack_source *source);
-/* Warns if the service's server gives up root, and so may be unable to write to the source. */
-void attributes_note_unwritable(const struct stack_service *service,
-                                const struct stack_source *source);
 /* Keeps a read-only file private if it is so at `path`. SSH and databases refuse other keys. */
 void attributes_keep_private(const struct stack_service *service, const char *path,
                              Fly__V1__FileMount *file);

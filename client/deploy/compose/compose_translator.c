@@ -5,6 +5,7 @@
 #include "client/cli/arguments.h"
 #include "client/deploy/compose/cluster.h"
 #include "client/deploy/compose/images.h"
+#include "client/deploy/compose/local_path.h"
 #include "client/deploy/compose/plan.h"
 #include "client/deploy/compose/project.h"
 #include "client/deploy/compose/release.h"
@@ -21,6 +22,7 @@
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/prepare/whole_app.h"
+#include "client/deploy/rollout/front_page.h"
 #include "proto/base/check.h"
 
 struct job {
@@ -404,6 +406,20 @@ static int translate_for_app(struct job *job)
     return code;
 }
 
+static void watch_mounted_files(const struct stack_service *service, struct deploy_target *t)
+{
+    for (size_t i = 0; i < json_array_size(service->mounts); i++) {
+        const json_t *mount = json_array_get(service->mounts, i);
+        if (strcmp(value_member(mount, "kind"), "project") != 0) {
+            continue;
+        }
+        const char *path = local_path_find(service->stack, value_member(mount, "source")).real;
+        if (path != NULL) {
+            front_page_add_source(t, path, NULL);
+        }
+    }
+}
+
 static int translate(struct deploy *d)
 {
     struct job *job = &the_job;
@@ -416,6 +432,7 @@ static int translate(struct deploy *d)
     }
     for (size_t i = 0; i < stack->count; i++) {
         sources_pack(&stack->services[i], d->target.live);
+        watch_mounted_files(&stack->services[i], &d->target);
     }
     refuse_findings(job, stack->missing);
     release_keep_links(stack, d, first ? d->plan.kept : NULL);

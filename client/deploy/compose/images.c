@@ -9,8 +9,8 @@
 #include "client/deploy/compose/service_arguments.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/deploy/rollout/front_page.h"
 #include "client/deploy/source/source.h"
-#include "client/source/dockerfile/pitfalls.h"
 #include "client/source/files/placeholders.h"
 #include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
@@ -361,22 +361,16 @@ void images_plan(const struct stack *stack, struct deploy *d)
     }
 }
 
-static void note_pitfalls(const struct stack_service *service, const struct deploy *d,
-                          struct build_paths paths, const char *text)
+static void watch_private_files(const struct stack_service *service, struct deploy *d,
+                                struct build_paths paths)
 {
     struct context context = {
         .root = paths.context, .dockerfile = paths.file, .untrusted = service->stack->root != NULL};
     struct fly_error ignored = {0}; /* the build reports it */
-    json_t *notes = json_array();
 
     if (context_load(&context, &ignored) == FLY_OK) {
-        dockerfile_note_pitfalls(
-            &context, text, value_text(stack_get(SERVICE_KEY(service, "build", "target"))), notes);
+        front_page_add_source(&d->target, paths.context, &context.ignore);
     }
-    for (size_t i = 0; i < json_array_size(notes); i++) {
-        command_say(d->command, "%s: %s", service->name, value_text(json_array_get(notes, i)));
-    }
-    json_decref(notes);
     context_fini(&context);
 }
 
@@ -392,7 +386,7 @@ static int take_arguments(struct stack_service *service, struct deploy *d)
                                                             .file = paths.file,
                                                             .text = inline_text(service)},
                                  &ignored);
-    note_pitfalls(service, d, paths, text);
+    watch_private_files(service, d, paths);
     const int code = service_arguments_take(service, d, text);
     free(text);
     return code;

@@ -342,9 +342,6 @@ void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live
         if (uses[i] != OMIT) {
             const bool first =
                 source.volume != NULL && uses[i] != EMPTIED && !is_deployed(live, source.volume);
-            if (first) {
-                attributes_note_unwritable(service, &source);
-            }
             has_more =
                 (first && attributes_add(service->stack, &source)) || uses[i] == ONCE || has_more;
             parts[count++] = source.part;

@@ -5,7 +5,6 @@
  * seed. Every mount of that path, or of a path below it, uses the volume. Other paths are mounted
  * read-only from the release.
  */
-#include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,8 +13,6 @@
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
-#include "client/source/detect/app.h"
-#include "client/source/dockerfile/pitfalls.h"
 #include "proto/base/check.h"
 #include "proto/model/mounts.h"
 
@@ -291,16 +288,6 @@ static void mount_project(struct stack_service *service, const json_t *mount)
                    "%.200s does not exist, so it starts as an empty directory; if the service "
                    "expects a file, create it",
                    shown_path(path));
-    }
-    /* The app may read the file there, so the deploy cannot leave it out. */
-    if (local.real != NULL && fnmatch(WEB_ROOT, target, FNM_EXTMATCH) == 0 &&
-        app_has(local.real, ".env")) {
-        stack_note(
-            key,
-            "warning: %.100s/.env is mounted in %.100s, where a web server may give it to any "
-            "visitor: unless the server refuses it already, add `RedirectMatch 404 /\\.env` to "
-            "Apache's .htaccess, or `location ~ /\\.env { deny all; }` for nginx",
-            shown_path(path), target);
     }
     if (root != NULL) {
         mount_from_volume(service, path, root, target,

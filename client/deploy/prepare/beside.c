@@ -1,7 +1,5 @@
 #include "client/deploy/prepare/beside.h"
 
-#include <dirent.h>
-#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,10 +7,8 @@
 
 #include "client/deploy/kept/image_volumes.h"
 #include "client/deploy/kept/persistent.h"
-#include "client/deploy/prepare/expectations.h"
 #include "client/source/compose/compose.h"
-#include "client/source/detect/setup_notes.h"
-#include "client/source/dockerfile/declared_volumes.h"
+#include "client/source/dockerfile/late_volumes.h"
 #include "proto/base/check.h"
 
 static const char *text_of(const json_t *object, const char *key)
@@ -175,9 +171,6 @@ static void describe(struct deploy *d, const json_t *config, const char *directo
                                       : has_image_of(service, d->plan.input.name))) {
             has_main = true;
             list_volumes(d, service, directory, volumes);
-            if (d->target.live == NULL) {
-                expectations_note_variables(d, file, json_object_get(service, "environment"));
-            }
         } else {
             (void)json_array_append_new(services, json_string(name));
         }
@@ -203,26 +196,6 @@ static void describe(struct deploy *d, const json_t *config, const char *directo
     d->alternative = persistent_hold(json_pack("{s:s,s:o,s:o,s:o}", "kind", "compose",
                                                "compose_files", compose_file_list(directory, file),
                                                "services", services, "volumes", volumes));
-}
-
-static int is_for_production(const struct dirent *entry)
-{
-    return fnmatch(COMPOSE_FOR_PRODUCTION, entry->d_name, FNM_EXTMATCH) == 0;
-}
-
-static void note_production_files(struct deploy *d, const char *directory, const char *file)
-{
-    struct dirent **entries = NULL;
-    const int count = scandir(directory, &entries, is_for_production, alphasort);
-
-    for (int i = 0; i < count; i++) {
-        (void)json_array_append_new(d->plan.app.notes,
-                                    json_sprintf("%s may be only for development; to deploy the "
-                                                 "project for production, use --file %s",
-                                                 file, entries[i]->d_name));
-        free(entries[i]);
-    }
-    free((void *)entries);
 }
 
 void beside_note_left_out(struct deploy *d)
@@ -253,5 +226,4 @@ void beside_note_left_out(struct deploy *d)
                                             "deploy leaves out: %s",
                                             file, error.text));
     }
-    note_production_files(d, directory, file);
 }

@@ -6,10 +6,7 @@
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/prepare/build_arguments.h"
-#include "client/source/compose/compose.h"
-#include "client/source/detect/choices.h"
 #include "client/source/dockerfile/build.h"
-#include "client/source/dockerfile/pitfalls.h"
 
 static bool has_own_dockerfile(const struct app *app)
 {
@@ -55,26 +52,6 @@ static void pass_variables(struct deploy *d, const json_t *variables, json_t *no
     }
 }
 
-/* A Dockerfile for development has only the tools, and expects a mount with the source. */
-static void note_unused_source(const struct deploy *d, const char *text, json_t *notes)
-{
-    const char *directory = d->plan.source.path;
-    char marker[APP_WORD_SIZE];
-
-    if (d->target.live != NULL || strcmp(d->plan.app.why, "Dockerfile") != 0 || text == NULL ||
-        dockerfile_may_use_source(text) ||
-        !(app_find_marker(directory, marker) || app_has(directory, "public/index.php"))) {
-        return;
-    }
-    (void)json_array_append_new(
-        notes, json_sprintf("warning: %s copies no file of the source, so the image may lack the "
-                            "app: to let Flylight build the app, delete that file%s",
-                            d->plan.app.build,
-                            compose_find(directory) != NULL
-                                ? ", and add `compose_files = []` at the top of flylight.toml"
-                                : ""));
-}
-
 static void note_dockerfile(const struct deploy *d, const json_t *variables, json_t *notes)
 {
     const struct deploy_source *source = &d->plan.source;
@@ -88,8 +65,6 @@ static void note_dockerfile(const struct deploy *d, const json_t *variables, jso
                                                              .passed = source->build_args,
                                                              .variables = variables},
                                    notes);
-    dockerfile_note_pitfalls(&source->context, text, source->build_target, notes);
-    note_unused_source(d, text, notes);
     free(text);
 }
 

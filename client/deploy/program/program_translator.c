@@ -13,7 +13,6 @@
 #include "client/deploy/kept/record.h"
 #include "client/deploy/plan/app_image.h"
 #include "client/deploy/prepare/beside.h"
-#include "client/deploy/prepare/expectations.h"
 #include "client/deploy/prepare/from_file.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/whole_app.h"
@@ -22,6 +21,7 @@
 #include "client/deploy/program/packages.h"
 #include "client/deploy/program/plan.h"
 #include "client/deploy/program/processes.h"
+#include "client/deploy/rollout/front_page.h"
 #include "client/deploy/rollout/volumes.h"
 #include "client/deploy/source/write.h"
 #include "client/lib/output/shape_summary.h"
@@ -116,9 +116,6 @@ static int inherit(struct deploy *d)
     d->plan.runtime.earlier = first ? NULL : json_object_get(d->inherit.record, "runtime");
     refuse_guessed_site(d);
     beside_note_left_out(d);
-    if (first) {
-        expectations_read(d);
-    }
     deploy_plan_finish(&d->plan, d->command, first);
     build_inputs_take_arguments(d);
     if (d->pull != NULL && d->plan.app.kind != APP_BUILD &&
@@ -263,6 +260,10 @@ static void make_release(struct deploy *d, bool migrates)
     }
     t->user = d;
     t->installs = app_has_steps(&plan->app) && t->build == NULL;
+    t->builds_nothing = plan->app.kind == APP_PROGRAM && !app_has_steps(&plan->app);
+    if (plan->app.kind == APP_PROGRAM || plan->app.kind == APP_BUILD) {
+        front_page_add_source(t, plan->source.path, &plan->source.context.ignore);
+    }
     t->first_answer = t->live == NULL
                           ? first_test_choose(&plan->app, &program->workload, d->command)
                           : FIRST_ANSWER_UNTESTED;

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "client/apps/app_calls.h"
-#include "client/cli/advice.h"
 #include "client/deploy/builder/first_test.h"
 #include "client/deploy/rollout/missing_server.h"
 #include "client/lib/output/app_state.h"
@@ -36,22 +35,14 @@ static const char *timeout_hint(const struct deploy_target *t, const struct log_
                : "check the port and the health check, or allow more time with --timeout";
 }
 
-static void explain_variable(const struct deploy_target *t, const char *name)
+static void say_if_unbuilt(const struct deploy_target *t, const Fly__V1__AppEvent *failed)
 {
-    const struct program *program = t->process_count > 0 ? t->processes[0].program : NULL;
-
-    if (name[0] == '\0' || program == NULL) {
-        return;
+    if (t->builds_nothing && failed->vm[0] != '\0' &&
+        failed->failure != FLY__V1__APP_FAILURE__APP_FAILURE_HOST &&
+        failed->failure != FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED) {
+        command_say(t->command, "this deploy built nothing and installed no packages: if the app "
+                                "needs a build, add a Dockerfile");
     }
-    command_say(t->command,
-                "hint: the log suggests that the app needs the variable %s: set it under %s; if it "
-                "is a password or a key, %s%s",
-                name,
-                program->workload.service != NULL ? "environment in the Compose file"
-                                                  : "[env] in flylight.toml",
-                advice_has_command_line() ? "export it and deploy with --secret "
-                                          : "use the dashboard to deploy with the secret ",
-                name);
 }
 
 int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *failed,
@@ -85,7 +76,6 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
     default:
         break;
     }
-    hint = signs.hint != NULL ? signs.hint : hint;
     if (strstr(failed->text, "exited with code 127") != NULL) {
         hint = "a program was not found: check the command, and that its script has no Windows "
                "line ends (CRLF)";
@@ -102,7 +92,7 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
         command_say(t->command, "the whole log: flyrpc logs %s --release %u", t->name,
                     failed->release);
     }
-    explain_variable(t, signs.variable);
+    say_if_unbuilt(t, failed);
     missing_server_explain(t, &signs);
     (void)snprintf(failure.message, sizeof failure.message, "%s", failed->text);
     (void)fly_copy_string(failure.hint, sizeof failure.hint, hint);

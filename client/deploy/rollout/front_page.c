@@ -6,11 +6,13 @@
 
 #include "client/apps/visit.h"
 #include "client/cli/advice.h"
+#include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/page_signs.h"
 #include "client/lib/output/shape_summary.h"
+#include "client/source/detect/app.h"
 #include "proto/base/check.h"
 
-enum { REQUESTS_MAX = 8, PAGE_BYTES = 131072 };
+enum { REQUESTS_MAX = 8, PAGE_BYTES = 131072, COMPARED_BYTES = 1024 };
 enum { OK = 200, FORBIDDEN = 403, NOT_FOUND = 404, SERVER_ERROR = 500, NOT_IMPLEMENTED = 501 };
 
 #define INSTALLER_WARNING                                                                          \
@@ -164,9 +166,6 @@ static void report(const struct deploy_target *t, const struct page *page)
         command_say(t->command,
                     "the page %.*s was not checked: curl is missing, or got no complete response",
                     size, page->url);
-    } else if (page->signs.error[0] != '\0') {
-        command_say(t->command, "warning: %s may not work, because %.*s says: %s", t->name, size,
-                    page->url, page->signs.error);
     } else if (page->signs.is_installer && t->live == NULL) {
         command_say(t->command,
                     INSTALLER_WARNING "complete it now, and then run `flyrpc apps keep %s`, so "
@@ -194,6 +193,53 @@ static bool has_lost_files(const struct deploy_target *t)
     return has_lost;
 }
 
+void front_page_add_source(struct deploy_target *t, const char *directory,
+                           const struct ignore *ignore)
+{
+    static const char *const names[] = {".git/HEAD", ".env"};
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error ignored = {0};
+
+    FLY_CHECK(text != NULL);
+    if (t->private_files == NULL) {
+        t->private_files = persistent_hold(json_object());
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        if ((ignore != NULL && ignore_excludes(ignore, names[i])) ||
+            app_read(directory, names[i], text, &ignored) != FLY_OK || text[0] == '\0') {
+            continue;
+        }
+        if (json_object_get(t->private_files, names[i]) == NULL) {
+            (void)json_object_set_new(t->private_files, names[i], json_object());
+        }
+        text[COMPARED_BYTES] = '\0';
+        (void)json_object_set_new_nocheck(json_object_get(t->private_files, names[i]), text,
+                                          json_true());
+    }
+    free(text);
+}
+
+/* Many apps answer 200 for every path, so only the file's own content counts. */
+static void check_private_files(const struct deploy_target *t, const char *origin, int origin_size)
+{
+    char url[VISIT_URL_SIZE];
+    char body[COMPARED_BYTES + 1];
+    const char *name = NULL;
+    const json_t *contents = NULL;
+
+    json_object_foreach(t->private_files, name, contents)
+    {
+        (void)snprintf(url, sizeof url, "%.*s/%s", origin_size, origin, name);
+        if (visit_get(t->command, url, body, sizeof body).status == OK &&
+            json_object_get(contents, body) != NULL) {
+            command_say(t->command,
+                        "warning: visitors can download %s: keep %.*s out of the web server's "
+                        "directory, or make the server refuse it, and change any passwords in it",
+                        url, (int)strcspn(name, "/"), name);
+        }
+    }
+}
+
 void front_page_check(const struct deploy_target *t, const Fly__V1__AppStatus *now,
                       const char *address)
 {
@@ -202,8 +248,11 @@ void front_page_check(const struct deploy_target *t, const Fly__V1__AppStatus *n
         t->live == NULL ? t->first_answer != FIRST_ANSWER_UNTESTED : has_lost_files(t);
     struct visit_url parts;
 
-    if (!is_due || release == NULL || release->n_processes == 0 || !release->processes[0]->probe ||
-        !visit_split_url(address, &parts)) {
+    if (release == NULL || release->n_processes == 0 || !visit_split_url(address, &parts)) {
+        return;
+    }
+    check_private_files(t, address, (int)(parts.path - address));
+    if (!is_due || !release->processes[0]->probe) {
         return;
     }
     struct page *page = calloc(1, sizeof *page);

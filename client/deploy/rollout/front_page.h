@@ -3,10 +3,15 @@
 #define FLY_CLIENT_DEPLOY_ROLLOUT_FRONT_PAGE_H
 
 #include "client/deploy/deploy_target.h"
+#include "client/source/files/ignore.h"
 
-/* Acts after a first release, and after a release that starts without the files that the app had
- * written. It acts only where a host has requested / already, because an app with its own health
- * check may still be creating its database. The edge must route `address`. */
+/* The release has the files of this directory, so front_page_check tests whether the app serves
+ * its .git or .env. `ignore` may be NULL. */
+void front_page_add_source(struct deploy_target *t, const char *directory,
+                           const struct ignore *ignore);
+/* Opens the first page after a first release, and after a release that starts without the files
+ * that the app had written. It does so only where a host has requested / already, because an app
+ * with its own health check may still be creating its database. The edge must route `address`. */
 void front_page_check(const struct deploy_target *t, const Fly__V1__AppStatus *now,
                       const char *address);
 

@@ -1,18 +1,13 @@
 #include "client/deploy/rollout/page_signs.h"
 
-#include <ctype.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-enum { TAG_SIZE = 1024 };
+enum { TAG_SIZE = 1024, TITLE_SIZE = 160 };
 
 #define INSTALLER "@(install?(er|ation)|setup|onboarding)"
-#define ERRORS                                                                                     \
-    "*@(SQLSTATE|fatal error|parse error|database error|error establishing|"                       \
-    "@(cannot|could not|unable to|failed to) connect|connection @(failed|refused)|"                \
-    "not @(writ?(e)|read)able|permission denied|config*@(not found|missing|not exist))*"
 
 static bool matches(const char *pattern, const char *text)
 {
@@ -27,21 +22,6 @@ bool page_signs_is_installer_path(const char *path)
 bool page_signs_is_localhost(const char *url)
 {
     return matches("http?(s)://@(localhost|127.0.0.1|0.0.0.0)?([:/]*)", url);
-}
-
-/* Collapses white space, and ends each part with a space. */
-static void append_words(char out[static PAGE_TEXT_SIZE], const char *text, size_t size)
-{
-    size_t length = strlen(out);
-
-    for (size_t i = 0; i <= size && length + 1 < PAGE_TEXT_SIZE; i++) {
-        if (i < size && !isspace((unsigned char)text[i])) {
-            out[length++] = text[i];
-        } else if (length > 0 && out[length - 1] != ' ') {
-            out[length++] = ' ';
-        }
-    }
-    out[length] = '\0';
 }
 
 static void add_file(struct page_signs *signs, const char *tag, const char *attribute)
@@ -74,7 +54,7 @@ static const char *skip_past(const char *text, const char *end)
 static const char *read_tag(const char *at, struct page_signs *signs)
 {
     const char *after = skip_past(at, ">");
-    char title[PAGE_TEXT_SIZE] = "";
+    char title[TITLE_SIZE];
     char tag[TAG_SIZE];
 
     (void)snprintf(tag, sizeof tag, "%.*s", (int)strcspn(at, ">"), at);
@@ -91,7 +71,7 @@ static const char *read_tag(const char *at, struct page_signs *signs)
     if (matches("<link*stylesheet*", tag)) {
         add_file(signs, tag, " href=");
     } else if (matches("<title*", tag)) {
-        append_words(title, after, strcspn(after, "<"));
+        (void)snprintf(title, sizeof title, "%.*s ", (int)strcspn(after, "<"), after);
         signs->is_installer |= matches("?(*[!a-z])" INSTALLER "[!a-z]*", title);
     }
     return after;
@@ -99,16 +79,10 @@ static const char *read_tag(const char *at, struct page_signs *signs)
 
 void page_signs_read(const char *html, struct page_signs *out)
 {
-    char words[PAGE_TEXT_SIZE] = "";
-
     *out = (struct page_signs){.is_installer = false};
     for (const char *at = html; *at != '\0';) {
         const size_t size = strcspn(at, "<");
-        append_words(words, at, size);
         at = at[size] == '<' ? read_tag(at + size, out) : at + size;
-    }
-    if (matches(ERRORS, words)) {
-        (void)snprintf(out->error, sizeof out->error, "%.*s", (int)strlen(words) - 1, words);
     }
     if (strcasestr(html, "<base ") != NULL) {
         out->file_count = 0;

@@ -1,15 +1,14 @@
-/* page_signs - recognizes an installer, an error and the required files in an app's HTML page. */
+/* page_signs - recognizes an installer and the required files in an app's HTML page. */
 #ifndef FLY_CLIENT_DEPLOY_ROLLOUT_PAGE_SIGNS_H
 #define FLY_CLIENT_DEPLOY_ROLLOUT_PAGE_SIGNS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { PAGE_FILES_MAX = 4, PAGE_TEXT_SIZE = 160, PAGE_FILE_SIZE = 256 };
+enum { PAGE_FILES_MAX = 4, PAGE_FILE_SIZE = 256 };
 
 struct page_signs {
     bool is_installer;
-    char error[PAGE_TEXT_SIZE]; /* the page's first words, if they report a fault; "": none */
     /* Its first scripts and style sheets, as the page writes them. Only paths and URLs on localhost
      * are listed, and none if the page has a <base>. */
     char files[PAGE_FILES_MAX][PAGE_FILE_SIZE];

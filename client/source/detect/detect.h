@@ -118,8 +118,6 @@ void language_find_bun(struct app *app, const char *folder, const json_t *packag
 /* nothing_found.c */
 /* NOT_FOUND, with what the directory should state. */
 enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *error);
-/* Finds a subdirectory with index.php or index.html. */
-bool detect_find_page_directory(const char *folder, char out[static NAME_MAX + 1]);
 /* The name of a Dockerfile that only other builders find by themselves; NULL: there is none. */
 const char *detect_find_other_dockerfile(const char *folder);
 /* The first PHP file at the top of the directory. */

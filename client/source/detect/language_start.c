@@ -1,5 +1,4 @@
 /* language_start - the start commands of the languages that are built in an image. */
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -111,87 +110,6 @@ bool language_has_directory_index(const char *folder)
     return found;
 }
 
-struct removed_feature {
-    const char *name; /* NULL: none was found */
-    char path[APP_WORD_SIZE];
-};
-
-/* Whether the line of `at` begins like a line of a comment. */
-static bool is_in_comment(const char *text, const char *at)
-{
-    while (at > text && at[-1] != '\n') {
-        at--;
-    }
-    at += strspn(at, " \t");
-    return at[0] == '*' || at[0] == '#' || strncmp(at, "//", 2) == 0 || strncmp(at, "/*", 2) == 0;
-}
-
-/* "$text{0}" */
-static bool has_brace_offset(const char *text)
-{
-    for (const char *at = strchr(text, '$'); at != NULL; at = strchr(at + 1, '$')) {
-        const char *end = at + 1 + strspn(at + 1, PLAIN);
-        if (end > at + 1 && end[0] == '{' && isdigit((unsigned char)end[1]) && end[2] == '}' &&
-            !is_in_comment(text, at)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool has_outside_line_comment(const char *text, const char *part)
-{
-    for (const char *at = strstr(text, part); at != NULL; at = strstr(strchrnul(at, '\n'), part)) {
-        const char *line = memrchr(text, '\n', (size_t)(at - text));
-        line = line != NULL ? line : text;
-        if (strncmp(line + strspn(line, "\n\t "), "//", 2) != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A file that has the function's name in quotes probably tests whether it exists. */
-static bool needs_function(const char *text, const char *name)
-{
-    char call[APP_WORD_SIZE];
-    char guards[APP_WORD_SIZE];
-
-    (void)snprintf(call, sizeof call, "%s(", name);
-    (void)snprintf(guards, sizeof guards, "'%s'|\"%s\"", name, name);
-    return has_outside_line_comment(text, call) && !sources_contain(text, guards);
-}
-
-static void find_removed_feature(void *user, const char *path, const char *text)
-{
-    static const char *const functions[] = {"get_magic_quotes_gpc", "get_magic_quotes_runtime",
-                                            "create_function"};
-    struct removed_feature *found = user;
-
-    if (text == NULL || found->name != NULL) {
-        return;
-    }
-    found->name = has_brace_offset(text) ? "offsets such as $text{0}" : NULL;
-    for (size_t i = 0; found->name == NULL && i < FLY_ARRAY_COUNT(functions); i++) {
-        found->name = needs_function(text, functions[i]) ? functions[i] : NULL;
-    }
-    (void)snprintf(found->path, sizeof found->path, "%s", path);
-}
-
-/* PHP 7 gets no security updates, so only the user chooses it. */
-static void note_removed_feature(struct app *app, const char *folder)
-{
-    struct removed_feature found = {0};
-
-    sources_walk(folder, ".php", find_removed_feature, &found);
-    if (found.name != NULL) {
-        app_note(&(struct app_file){.app = app, .name = found.path}, 0,
-                 "PHP 8 has removed %s: if the app fails, choose PHP 7.4 with a composer.json "
-                 "that contains {\"require\": {\"php\": \"^7.4\"}}",
-                 found.name);
-    }
-}
-
 static void start_php(struct app *app, const char *folder, const char *why)
 {
     static const char *const pages[] = {
@@ -207,9 +125,6 @@ static void start_php(struct app *app, const char *folder, const char *why)
         char vendor[APP_WORD_SIZE];
         find_vendor(folder, vendor);
         note(app, vendor, "Composer does not run, because .gitignore does not list this directory");
-    }
-    if (!app_has(folder, "composer.json")) {
-        note_removed_feature(app, folder);
     }
     short_tags_note(app, folder);
     if (strstr(app->start, "heroku-php") != NULL) {

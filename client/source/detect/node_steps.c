@@ -105,33 +105,6 @@ static enum fly_status find_manager(struct manager *m, const struct app_file *fi
     return FLY_OK;
 }
 
-static void note_stale_lock(const struct app_file *file, const char *folder, const json_t *package)
-{
-    static const char *const groups[] = {"dependencies", "devDependencies"};
-    char path[PATH_MAX];
-    const char *unlocked = NULL;
-    const char *name = NULL;
-    const json_t *version = NULL;
-
-    (void)snprintf(path, sizeof path, "%s/package-lock.json", folder);
-    json_t *lock = json_load_file(path, 0, NULL);
-    const json_t *locked = json_object_get(lock, "packages");
-    for (size_t i = 0; locked != NULL && i < FLY_ARRAY_COUNT(groups); i++) {
-        json_object_foreach(json_object_get(package, groups[i]), name, version)
-        {
-            (void)snprintf(path, sizeof path, "node_modules/%s", name);
-            unlocked = json_object_get(locked, path) == NULL ? name : unlocked;
-        }
-    }
-    if (unlocked != NULL) {
-        app_note(file, 0,
-                 "package-lock.json lacks %.80s, which `npm ci` refuses: run `npm install "
-                 "--package-lock-only`, and deploy the updated file",
-                 unlocked);
-    }
-    json_decref(lock);
-}
-
 static const char *install_command(const struct manager *m, bool dev)
 {
     static const char *const commands[][2][2] = {
@@ -333,9 +306,6 @@ enum fly_status node_find_steps(struct app *app, const char *folder, const json_
     if (strcmp(m.name, "bun") == 0) { /* for the assets of an app in another language */
         m = (struct manager){.name = "npm"};
         app_note(&file, 0, "packageManager is ignored: npm installs the packages");
-    }
-    if (m.locked && strcmp(m.name, "npm") == 0 && !app_has(folder, "npm-shrinkwrap.json")) {
-        note_stale_lock(&file, folder, package);
     }
     if (m.version[0] != '\0') {
         (void)snprintf(fetch, sizeof fetch,

@@ -65,7 +65,7 @@ step "the document root"
 enter pages
 write src/index.php '<?php'
 expect_exit 64 flyrpc deploy --plan
-expect_text "$err" "--document-root src"
+expect_text "$err" "found src/index.php"
 write flylight.toml 'document_root = "./src/"'
 plan
 expect_json '.runtime.dockerfile | contains("DocumentRoot /app/src") and contains("sqlite")'
@@ -75,30 +75,11 @@ expect_json '.site == "docs"'
 expect_exit 64 flyrpc deploy --plan --document-root ../php
 expect_text "$err" "the document root '../php'"
 
-step "a refusal points to the server, and not to its manual, its front end or its tools"
-# advises TEXT
-advises() { expect_exit 64 flyrpc deploy --plan && expect_text "$err" "$1"; }
-enter layouts
-for part in client server; do write "$part/package.json" '{}'; done
-advises "--subdirectory server"
-touch CMakeLists.txt
-write build/Dockerfile 'FROM scratch'
-advises "to compile this source, add a Dockerfile"
-for part in client server; do write "$part/package.json" '{"dependencies": {"shared": "workspace:*"}}'; done
-write server/Dockerfile 'FROM scratch'
-advises 'build.dockerfile = "server/Dockerfile"'
-write docs/.vitepress/config.js ''
-write docker/Dockerfile 'FROM scratch'
-advises 'build.dockerfile = "docker/Dockerfile"'
-write package.json '{"scripts": {"prod": "webpack", "serve": "node build/main.js"}}'
-advises "web: npm run serve"
-
 step "the pages for admins are not taken for the whole site"
 enter links
 write admin/index.php '<?php'
 write loader.php '<?php'
 expect_exit 64 flyrpc deploy --plan
-expect_text "$err" "--document-root ."
 plan --document-root .
 expect_text "$out" apache2-foreground
 
@@ -123,42 +104,23 @@ expect_text "$err" "Windows line ends"
 write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:27017\nexit 1'
 expect_exit 1 flyrpc deploy
 expect_text "$err" "cannot connect to MongoDB on localhost:27017"
-expect_text "$err" "network_mode: 'service:db'"
 write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexec sleep 1000'
 expect_exit 0 flyrpc deploy
 expect_text "$err" "cannot connect to Redis on localhost:6379"
 expect_text "$err" "flyrpc add redis --to board"
 expect_exit 0 flyrpc apps destroy board
 
-step "the advice for a missing database keeps the app's audience, and fits a push"
-# plan_advice - plans the Compose file that the last command has printed
-plan_advice() {
-    sed -n "s/^remote: //; s|build: \.|image: '$image'|; /^name: /,/^volumes: /p" "$err" >"$tmp/advice.yaml"
-    plan -f "$tmp/advice.yaml"
-}
+step "the advice for a missing database keeps the app's audience"
 write Procfile 'web: ./run'
 write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexit 1'
 expect_exit 1 flyrpc deploy --private
 expect_text "$err" "flyrpc deploy --name board --private"
-expect_text "$err" "link_ports: [8080]"
-refuse_text "$err" " ports:"
-plan_advice
-sed -i s/6379/5432/ run
-write flylight.toml '[http_service]\ninternal_port = 1883'
-git init -q
-expect_exit 1 push board
-expect_text "$err" 'compose_files = ["compose.flylight.yaml"]'
-refuse_text "$err" "flyrpc deploy"
-plan_advice
-expect_json '[.services[].publish[]] == []'
 
 step "a Dockerfile's plan names what it leaves out, and which variables its build gets"
 enter both
 write Dockerfile 'FROM scratch\nARG API\nARG COLOUR\nARG KEY'
 write compose.yaml "services: {web: {image: 'you/both:1', volumes: ['./data:/store']}}"
-touch compose.prod.yml
 plan
-expect_text "$err" "for production, use --file compose.prod.yml"
 expect_text "$err" "a published image of this app, and this deploy leaves out the volume ./data at /store"
 write compose.yaml "services:\n  web: {build: ., volumes: ['orders:/store']}\n$cache\nvolumes: {orders: {}}"
 write flylight.toml '[env]\nURL = "there"\nCOLOUR = "red"\n[build.args]\nAPI = { variable = "URL" }'
@@ -176,64 +138,23 @@ echo 'FROM scratch' >>Dockerfile
 plan
 expect_text "$err" "the volume orders at /store"
 
-step "a first deploy names the variables of the authors' examples, without their values"
+step "a Compose file with the app's published image is named, and so is the sample of a missing file"
 enter notes
 write Dockerfile 'FROM scratch'
-cat >README.md <<'TEXT'
-docker run -d --name notes-db -e POSTGRES_USER=a postgres
-docker run -e "ADMIN=hidden" -e TZ=UTC \
-    --env=MODE=1 -e GIVEN=1 -p80:80 you/notes:1
-TEXT
 write compose.yaml "services: {web: {image: you/notes, env_file: .env, environment: {KEY: hidden}, volumes: ['./d:/d']}}"
 touch .env.example
-plan --env GIVEN=2
-expect_text "$err" "README.md:2: this example gives the app variables that this deploy does not set: ADMIN, MODE;"
-expect_text "$err" "compose.yaml: this example gives the app variables that this deploy does not set: KEY;"
+plan
 expect_text "$err" 'with `build: .` in place of that image'
 refuse_text "$err" hidden
 expect_exit 64 flyrpc deploy --plan -f compose.yaml
 expect_text "$err" "copy .env.example to that name"
 
-step "a mount that puts .env into a web server's directory causes a warning"
-write .env KEY=1
-write compose.yaml "services: {web: {image: '$image', volumes: ['.:/var/www/html:ro']}}"
-plan -f compose.yaml
-expect_text "$out" ".env is mounted in /var/www/html"
-sed -i 's|/var/www/html|/app|' compose.yaml
-plan -f compose.yaml
-refuse_text "$out" "is mounted in"
-
-step "a stale lock file is named with its remedy"
-enter locked
-write package.json '{"scripts": {"start": "node a.js"}, "dependencies": {"a": "1", "b": "1"}}'
-write package-lock.json '{"packages": {"node_modules/a": {}}}'
-plan
-expect_text "$err" "package-lock.json lacks b,"
-write package-lock.json '{"packages": {"node_modules/a": {}, "node_modules/b": {}}}'
-plan
-refuse_text "$err" "package-lock.json lacks"
-
-step "an app whose only database driver has no server is told so, although its log is silent"
-enter events
-write Procfile 'worker: sleep 1000'
-write driver/package.json '{"name": "mongoose", "version": "1.0.0"}'
-write package.json '{"dependencies": {"mongoose": "file:driver"}}'
-expect_exit 0 flyrpc deploy
-expect_text "$err" "package.json has a driver for MongoDB"
-expect_text "$err" "mongo:7"
-expect_exit 0 flyrpc deploy --name events-2 --env MONGO_URL=elsewhere
-refuse_text "$err" MongoDB
-for name in events events-2; do expect_exit 0 flyrpc apps destroy "$name"; done
-
-step "a push of an app that lacks a server's address is offered that server, in plain lines"
+step "a failed push shows the app's log in plain lines"
 enter counter
 write Procfile 'web: sh start'
 write start 'printf "\033[1;33mMissing\033[0m COUNTER_REDIS_URL\n"; exit 1'
-expect_exit 1 flyrpc deploy
-expect_text "$err" "--secret COUNTER_REDIS_URL --link counter-redis"
 git init -q
 expect_exit 1 push counter
-expect_text "$err" "COUNTER_REDIS_URL: 'redis://127.0.0.1:6379'"
 expect_text "$err" "Missing COUNTER_REDIS_URL"
 
 step "a push is told which line names its subdirectory, and later pushes keep the option"
@@ -241,7 +162,8 @@ enter shop
 git init -q
 write api/flylight.toml "[build]\nimage = '$image'"
 expect_exit 1 push shop
-expect_text "$err" 'use `subdirectory = "api"` at the top of flylight.toml'
+expect_text "$err" "found api/flylight.toml"
+expect_text "$err" 'use `subdirectory = "PATH"` at the top of flylight.toml'
 ! grep -q -e ' --' "$err" || fail "the push is told of an option"
 expect_equal "$(grep -c "cannot detect" "$err")" 1 "the lines with the error"
 ln -s /etc outside

@@ -44,17 +44,12 @@ deploy 0 command --port 8080 -- python3 main.py
 printf '[checks.port]\ntype = "tcp"\n' >"$app/flylight.toml"
 deploy 0 checked
 
-step "a known fault in the log of a live app causes a warning"
-refuse_text "$err" "may not work"
-rm "$app/flylight.toml"
-sed -i '1a print("AH01276: Cannot serve directory /srv/", flush=True)' "$app/main.py"
-deploy 0 empty --env STATUS=403
-expect_text "$err" "empty may not work, because its log says that the web server finds no index page"
-
 step "a program that ends at once is no server"
+rm "$app/flylight.toml"
 echo pass >"$app/main.py"
 deploy 1 tool --port 8080
 expect_text "$err" "as a library or a tool does"
+expect_text "$err" "this deploy built nothing"
 
 step "Django accepts the app's local names beside ALLOWED_HOSTS, and the app's sitecustomize still runs"
 app=$tmp/library
@@ -81,5 +76,5 @@ serves library 200
 for row in library.local=200 example.org=200 other.local=400 library.example.net=400; do
     expect_equal "${row%=*}=$(ask library.localhost "${row%=*}")" "$row"
 done
-for name in shop api command checked empty library; do expect_exit 0 flyrpc apps destroy "$name"; done
+for name in shop api command checked library; do expect_exit 0 flyrpc apps destroy "$name"; done
 stop_node a

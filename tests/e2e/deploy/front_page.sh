@@ -42,7 +42,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             "cut/": (302, {"Location": "/cut"}, ""),
             "loop/": (302, {"Location": "/"}, ""),
             "unbuilt/": (200, {"Set-Cookie": "a=1; Secure"}, "<script src=/a.js></script>"),
-            "broken/": (200, {}, "<b>SQLSTATE</b> no such file"),
+            "leaky/.env": (200, {}, "KEY=hidden\n"),
+            "leaky/.git/HEAD": (200, {}, "ref: refs/heads/main\n"),
+            "fallback/.env": (200, {}, "PAGE=1\n"),
             "cms/": (200, {}, "") if os.path.exists("store/settings") else (302, {"Location": "/install"}, ""),
             "cms/install": (200, {}, ""),
         }.get(os.environ["KIND"] + self.path, (404, {}, ""))
@@ -64,7 +66,7 @@ deploy away
 refuse_text "$err" warning
 expect_exit 1 was_asked fine /from-away
 
-step "redirects that lead nowhere, missing files and error messages are named"
+step "redirects that lead nowhere and missing files are named"
 deploy tls
 expect_text "$err" "tls redirects to HTTPS, but its address serves only HTTP"
 deploy local
@@ -76,8 +78,6 @@ expect_text "$err" "/a.js, which answers 404"
 expect_text "$err" "sets a cookie for HTTPS only"
 deploy cut
 expect_text "$err" "/cut was not checked"
-deploy broken
-expect_text "$err" "says: SQLSTATE no such file"
 
 step "an app with its own health check gets no request"
 deploy quiet --health-cmd true
@@ -90,6 +90,18 @@ expect_exit 1 was_asked cms /install
 expect_equal "$(ask cms.localhost install)" 200
 expect_exit 0 flyrpc env set cms A=1
 expect_text "$err" "if you had completed it, bring the app's files back now"
+
+step "a private file of the source is named only if the app serves its content"
+git init -q -b main "$app"
+echo KEY=hidden >"$app/.env"
+printf '!.env\n!.git\n' >"$app/.flylightignore"
+deploy leaky --health-cmd true
+expect_text "$err" "/.env: keep .env out of the web server's directory"
+expect_text "$err" "/.git/HEAD: keep .git out"
+refuse_text "$err" hidden
+deploy fallback
+expect_exit 0 was_asked fallback /.env
+refuse_text "$err" "can download"
 
 for name in "${deployed[@]}"; do expect_exit 0 flyrpc apps destroy "$name"; done
 stop_node a

@@ -15,22 +15,19 @@ static void test_pages(void **state)
     static const struct {
         const char *html;
         bool is_installer;
-        const char *error;
         const char *file;
     } rows[] = {
-        {"", false, "", NULL},
-        {"<TITLE>Blog &rsaquo; Installation</TITLE>", true, "", NULL},
-        {"<title>Setup</title>", true, "", NULL},
-        {"<title>Installments</title>Install our app", false, "", NULL},
-        {"<b>Fatal error</b>:\n  no class", false, "Fatal error : no class", NULL},
-        {"\"config.php\" not found", false, "\"config.php\" not found", NULL},
-        {"<script>a('fatal error')</script><!-- > SQLSTATE --><style>parse error", false, "", NULL},
-        {"<script defer src='/a.js?1'></script>", false, "", "/a.js?1"},
-        {"<link rel=icon href=a.ico><link href=a.css rel=stylesheet>", false, "", "a.css"},
-        {"<script src=\"http://localhost:3000/a.js\">", false, "", "http://localhost:3000/a.js"},
-        {"<script src=\"http://localhost.example/a.js\">", false, "", NULL},
-        {"<script src=\"//cdn.example/a.js\">", false, "", NULL},
-        {"<base href=/b/><script src=a.js>", false, "", NULL},
+        {"", false, NULL},
+        {"<TITLE>Blog &rsaquo; Installation</TITLE>", true, NULL},
+        {"<title>Setup</title>", true, NULL},
+        {"<title>Installments</title>Install our app", false, NULL},
+        {"<script>'<title>Setup'</script><!-- > <title>Setup --><style><title>Setup", false, NULL},
+        {"<script defer src='/a.js?1'></script>", false, "/a.js?1"},
+        {"<link rel=icon href=a.ico><link href=a.css rel=stylesheet>", false, "a.css"},
+        {"<script src=\"http://localhost:3000/a.js\">", false, "http://localhost:3000/a.js"},
+        {"<script src=\"http://localhost.example/a.js\">", false, NULL},
+        {"<script src=\"//cdn.example/a.js\">", false, NULL},
+        {"<base href=/b/><script src=a.js>", false, NULL},
     };
     struct page_signs signs;
 
@@ -38,7 +35,6 @@ static void test_pages(void **state)
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
         page_signs_read(rows[i].html, &signs);
         assert_int_equal(signs.is_installer, rows[i].is_installer);
-        assert_string_equal(signs.error, rows[i].error);
         assert_int_equal(signs.file_count, rows[i].file != NULL ? 1 : 0);
         if (rows[i].file != NULL) {
             assert_string_equal(signs.files[0], rows[i].file);

@@ -164,26 +164,6 @@ static const Fly__V1__Workload *with_image(struct stack *stack, const char *conf
     return stack_workload(&stack->services[0]);
 }
 
-static void test_php_cannot_write(void **state)
-{
-    static const struct {
-        const char *keys;
-        bool warns;
-    } rows[] = {{"volumes: ['.:/srv']", true},
-                {"volumes: ['.:/srv:ro']", false},
-                {"volumes: ['.:/srv']\n    user: www-data", false},
-                {"volumes: ['.:/srv']\n    entrypoint: /start", false}};
-
-    (void)state;
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
-        struct stack *stack = translate_web(rows[i].keys);
-        (void)with_image(stack,
-                         "{\"Entrypoint\":[\"docker-php-entrypoint\"],\"Cmd\":[\"php-fpm\"]}");
-        attributes_note_unwritable(&stack->services[0], &stack->services[0].sources[0]);
-        assert_int_equal(contains(stack->notes, "user: www-data"), rows[i].warns);
-    }
-}
-
 static const char *joined(char *const *words, size_t count)
 {
     const char *text = "";
@@ -530,14 +510,21 @@ static void test_clean_paths(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_findings),           cmocka_unit_test(test_a_copy_stays_apart),
-        cmocka_unit_test(test_command_and_check),  cmocka_unit_test(test_image_settings),
-        cmocka_unit_test(test_php_cannot_write),   cmocka_unit_test(test_address),
-        cmocka_unit_test(test_address_stays),      cmocka_unit_test(test_nested_mounts),
-        cmocka_unit_test(test_joined_mounts),      cmocka_unit_test(test_seeds),
-        cmocka_unit_test(test_left_over_database), cmocka_unit_test(test_dockers_volume_name),
-        cmocka_unit_test(test_private_files),      cmocka_unit_test(test_secret_directories),
-        cmocka_unit_test(test_confinement),        cmocka_unit_test(test_clean_paths),
+        cmocka_unit_test(test_findings),
+        cmocka_unit_test(test_a_copy_stays_apart),
+        cmocka_unit_test(test_command_and_check),
+        cmocka_unit_test(test_image_settings),
+        cmocka_unit_test(test_address),
+        cmocka_unit_test(test_address_stays),
+        cmocka_unit_test(test_nested_mounts),
+        cmocka_unit_test(test_joined_mounts),
+        cmocka_unit_test(test_seeds),
+        cmocka_unit_test(test_left_over_database),
+        cmocka_unit_test(test_dockers_volume_name),
+        cmocka_unit_test(test_private_files),
+        cmocka_unit_test(test_secret_directories),
+        cmocka_unit_test(test_confinement),
+        cmocka_unit_test(test_clean_paths),
     };
 
     FLY_CHECK(scratch_folder(directory));
