@@ -23,7 +23,8 @@ enum {
     KEEPER_FETCHES_MAX = 4, /* fetches for a slot do not wait for these */
     RETRY_MS = 500,
     STARTS_MS = 250, /* between two questions about the starts of a rollout */
-    ORDERS_MS = 25,  /* and about its snapshots, for which a replica waits */
+    LATER_STARTS_MS = 1000,
+    ORDERS_MS = 25, /* and about its snapshots, for which a replica waits */
 };
 
 struct flight {
@@ -305,16 +306,7 @@ int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
     uint8_t bytes[8 * USAGE_STARTS_MAX + 1];
     struct fly_writer ids = fly_writer_over(bytes, sizeof bytes);
 
-    for (size_t i = 0; entry->app->rollout != NULL && i < share->replica_count; i++) {
-        const Fly__V1__AppReplica *replica = share->replicas[i];
-        const Fly__V1__AppProcess *p =
-            app_process_of(entry->app, replica->release, replica->digest);
-        uint64_t vm = 0;
-        if (p != NULL && p->n_volumes > 0 && app_release_of(entry->app, p) != entry->app->current &&
-            ids.size / 8 < USAGE_STARTS_MAX && vmid_parse(replica->vm->id, &vm)) {
-            fly_put_u64(&ids, vm);
-        }
-    }
+    progress_choose_starts(entry, share, now_ms, &ids);
     if (ids.size == 0 || progress_of(entry)->asks_starts) {
         return INT64_MAX;
     }
@@ -324,7 +316,8 @@ int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
         const struct agent_upload about = {.bytes = {bytes, ids.size}};
         struct flight *flight = begin(r, entry, &action);
         flight->starts = ids.size / 8;
-        progress->starts_due_ms = now_ms + STARTS_MS;
+        progress->starts_due_ms =
+            now_ms + (entry->app->rollout != NULL ? STARTS_MS : LATER_STARTS_MS);
         progress->asks_starts =
             fetch_ask(r->f->config.fetch, AGENT_USAGE, &about, on_starts, r->f, flight->id);
         if (!progress->asks_starts) {

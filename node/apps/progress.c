@@ -7,10 +7,12 @@
 #include "node/apps/members.h"
 #include "node/apps/parts.h"
 #include "node/net/private/private_network.h"
+#include "node/runtime/agent/usage.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
 enum { PAUSE_MS = 500, PAUSE_MAX_MS = 30000, REPORT_MS = 10000, RESTART_PAUSE_MS = 20000 };
+enum { SERVICE_START_MS = 30000 };
 
 struct app_progress *progress_of(struct app_entry *entry)
 {
@@ -178,6 +180,41 @@ bool progress_has_files(const struct stock *stock)
 bool progress_reports(const struct stock *stock, int64_t now_ms)
 {
     return stock->failures > 0 && now_ms < stock->retry_ms + REPORT_MS;
+}
+
+const struct start_state *progress_find_start(const struct app_progress *progress, uint64_t vm)
+{
+    for (size_t i = 0; progress != NULL && i < progress->start_count; i++) {
+        if (progress->starts[i].vm == vm) {
+            return &progress->starts[i].state;
+        }
+    }
+    return NULL;
+}
+
+void progress_choose_starts(struct app_entry *entry, const struct app_share *share, int64_t now_ms,
+                            struct fly_writer *ids)
+{
+    for (size_t i = 0; i < share->replica_count && ids->size / 8 < USAGE_STARTS_MAX; i++) {
+        const Fly__V1__AppReplica *replica = share->replicas[i];
+        const Fly__V1__AppProcess *p =
+            app_process_of(entry->app, replica->release, replica->digest);
+        uint64_t vm = 0;
+        if (p == NULL || p->n_volumes == 0 || !vmid_parse(replica->vm->id, &vm)) {
+            continue;
+        }
+        const bool is_new = app_release_of(entry->app, p) != entry->app->current;
+        if (!is_new && p->service == NULL) {
+            continue;
+        }
+        fly_put_u64(ids, vm);
+        if (is_new || progress_find_start(entry->progress, vm) == NULL) {
+            progress_of(entry)->starts_until_ms = now_ms + SERVICE_START_MS;
+        }
+    }
+    if (ids->size > 0 && now_ms >= entry->progress->starts_until_ms) {
+        ids->size = 0;
+    }
 }
 
 static enum app_stock stock_of(void *user, const Fly__V1__AppProcess *p)

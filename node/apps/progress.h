@@ -10,6 +10,7 @@
 #include "node/apps/parts.h"
 #include "node/apps/probe.h"
 #include "node/runtime/keeper/base/start_state.h"
+#include "proto/base/bytes.h"
 
 struct stock {
     uint32_t release;
@@ -41,10 +42,11 @@ struct app_progress {
         restart_ms; /* when the replicas that could not start get another try; 0: there are none */
     bool attention;
     struct probe probes[2];      /* of the previous release and the new one */
-    struct start_sample *starts; /* of a rollout's replicas with volumes */
+    struct start_sample *starts; /* of the replicas that progress_choose_starts names */
     size_t start_count;
     int64_t starts_ms; /* when the agent reported them */
     int64_t starts_due_ms;
+    int64_t starts_until_ms; /* without a rollout, the host asks until then */
     bool asks_starts;
     struct observations observations;
     Fly__V1__AppSnapshotReport **snapshots; /* the agent's latest answers */
@@ -76,6 +78,13 @@ bool progress_has_files(const struct stock *stock);
 bool progress_finds_open(const struct app_entry *entry);
 /* Whether the coordinator should still hear of the last failure. */
 bool progress_reports(const struct stock *stock, int64_t now_ms);
+
+/* Writes the IDs of the replicas whose starts the host needs to know now: those of a rollout that
+ * have volumes, and for a while those of services with volumes, which may run a database. */
+void progress_choose_starts(struct app_entry *entry, const struct app_share *share, int64_t now_ms,
+                            struct fly_writer *ids);
+/* NULL: the agent has not been asked about this VM. `progress` may be NULL. */
+const struct start_state *progress_find_start(const struct app_progress *progress, uint64_t vm);
 
 /* Fills in the share of a slice, for app_host_step. `host` may be NULL. */
 struct app_share progress_share(struct reconciler *r, struct app_entry *entry,

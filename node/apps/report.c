@@ -127,25 +127,28 @@ static uint32_t time_since(const struct builder *b, int64_t then_ms)
     return then_ms < b->now_ms ? (uint32_t)earlier_ms(b->now_ms - then_ms, UINT32_MAX) : 0;
 }
 
-static void add_start(const struct builder *b, const struct app_progress *progress,
+static void add_start(const struct builder *b, const struct app_entry *entry,
                       Fly__V1__AppReplica *replica)
 {
+    const Fly__V1__AppProcess *p = app_process_of(entry->app, replica->release, replica->digest);
     uint64_t vm = 0;
+    const struct start_state *state =
+        vmid_parse(replica->vm->id, &vm) ? progress_find_start(entry->progress, vm) : NULL;
 
-    if (b->now_ms - progress->starts_ms >= SAMPLE_MS || !vmid_parse(replica->vm->id, &vm)) {
+    if (state == NULL || state->began_ms == 0) {
         return;
     }
-    for (size_t i = 0; i < progress->start_count; i++) {
-        const struct start_state *state = &progress->starts[i].state;
-        if (progress->starts[i].vm == vm && state->began_ms != 0) {
-            replica->start = pool_message(b->pool, &fly__v1__app_start__descriptor);
-            replica->start->running = (state->flags & START_RUNNING) != 0;
-            replica->start->finished = (state->flags & START_FINISHED) != 0;
-            replica->start->wrote = (state->flags & START_WROTE) != 0;
-            replica->start->age_ms = time_since(b, state->began_ms);
-            replica->start->quiet_ms = time_since(b, state->written_ms);
-        }
+    replica->runs_database = (state->flags & START_DATABASE) != 0;
+    if (b->now_ms - entry->progress->starts_ms >= SAMPLE_MS ||
+        (p != NULL && app_release_of(entry->app, p) == entry->app->current)) {
+        return;
     }
+    replica->start = pool_message(b->pool, &fly__v1__app_start__descriptor);
+    replica->start->running = (state->flags & START_RUNNING) != 0;
+    replica->start->finished = (state->flags & START_FINISHED) != 0;
+    replica->start->wrote = (state->flags & START_WROTE) != 0;
+    replica->start->age_ms = time_since(b, state->began_ms);
+    replica->start->quiet_ms = time_since(b, state->written_ms);
 }
 
 static void add_snapshots(const struct builder *b, const struct app_progress *progress,
@@ -179,7 +182,7 @@ static void add_progress(const struct builder *b, struct app_entry *entry,
         }
     }
     for (size_t i = 0; progress != NULL && i < report->n_replicas; i++) {
-        add_start(b, progress, report->replicas[i]);
+        add_start(b, entry, report->replicas[i]);
         for (size_t k = 0; k < 2; k++) {
             if (strcmp(progress->probes[k].vm, report->replicas[i]->vm->id) == 0) {
                 report->replicas[i]->http_status = progress->probes[k].status;

@@ -118,8 +118,21 @@ static void look(struct loop_timer *timer)
     }
 }
 
-void start_watch_init(struct start_watch *w)
+static void on_database(struct database_guard *guard)
 {
+    struct start_watch *w = FLY_CONTAINER(guard, struct start_watch, databases);
+    const bool has_file = w->events >= 0 || (w->state.flags & START_FINISHED) != 0;
+
+    if (has_file && (w->state.flags & START_DATABASE) == 0) {
+        w->state.flags |= START_DATABASE;
+        start_state_store(&w->state);
+    }
+}
+
+void start_watch_init(struct start_watch *w, struct output *output)
+{
+    w->databases = (struct database_guard){
+        .loop = w->loop, .vm = w->vm, .cgroup = w->cgroup, .output = output, .found = on_database};
     w->events = -1;
     w->timer.due = look;
     start_state_drop();
@@ -134,6 +147,7 @@ void start_watch_begin(struct start_watch *w, const struct volume_mounts *volume
     w->volumes = volumes;
     w->changed_ns = fly_clock_wall_ms() * NS_PER_MS;
     traffic_begin(&w->traffic, w->vm, volumes);
+    database_guard_begin(&w->databases);
     if (volumes->count == 0 || (w->state.flags & START_FINISHED) != 0) {
         return;
     }
@@ -151,12 +165,14 @@ void start_watch_begin(struct start_watch *w, const struct volume_mounts *volume
         start_state_drop();
         return;
     }
-    w->state = (struct start_state){now_ms, now_ms, START_RUNNING | (w->state.flags & START_WROTE)};
+    w->state = (struct start_state){
+        now_ms, now_ms, START_RUNNING | (w->state.flags & (START_WROTE | START_DATABASE))};
     start_state_store(&w->state);
     loop_set(w->loop, &w->timer, LOOK_MS);
 }
 
 void start_watch_rest(struct start_watch *w)
 {
+    database_guard_end(&w->databases);
     traffic_end(&w->traffic, w->vm, w->inside);
 }

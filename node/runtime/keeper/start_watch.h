@@ -14,6 +14,7 @@
 #include "node/runtime/keeper/base/loop.h"
 #include "node/runtime/keeper/base/start_state.h"
 #include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/database_guard.h"
 #include "node/runtime/keeper/fs/volume_mounts.h"
 #include "node/runtime/keeper/net/inside.h"
 #include "node/runtime/keeper/oci/cgroup.h"
@@ -27,6 +28,7 @@ struct start_watch {
     const struct cgroup *cgroup;
     const struct volume_mounts *volumes;
     struct traffic traffic;
+    struct database_guard databases;
     int64_t mapped_ms;  /* when to look at mapped files next */
     int64_t changed_ns; /* the latest change of one, by the wall clock */
     int events;         /* -1: it does not watch */
@@ -35,7 +37,7 @@ struct start_watch {
 };
 
 /* The caller has set the five pointers up to `cgroup`. */
-void start_watch_init(struct start_watch *w);
+void start_watch_init(struct start_watch *w, struct output *output);
 /* The volumes are mounted, and the program is about to start. The watch ends by itself. */
 void start_watch_begin(struct start_watch *w, const struct volume_mounts *volumes);
 /* The program is not running, and has left no process. */

@@ -183,6 +183,7 @@ void status_run_ended(struct keeper *k, struct life_end end)
     k->looking = false;
     loop_unset(&k->look);
     status_check_limits(k);
+    database_guard_end(&k->start.databases);
     memory_watch_end(&k->memory, end);
 }
 
@@ -203,7 +204,7 @@ void status_init(struct keeper *k)
                                     .life = &k->life,
                                     .inside = &k->run.inside,
                                     .cgroup = &k->cgroup};
-    start_watch_init(&k->start);
+    start_watch_init(&k->start, &k->output);
 }
 
 const char *status_line(struct ctl *ctl)

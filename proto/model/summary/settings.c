@@ -30,14 +30,50 @@ static const char *reservation_of(const struct summary_process *p)
     return shares_memory ? "shared memory" : "reserved cores and memory";
 }
 
+/* The first volume that the process can write to; NULL: there is none. */
+static const char *find_writable_volume(const struct summary_process *p)
+{
+    for (size_t i = 0; p->workload != NULL && i < p->workload->n_volumes; i++) {
+        if (!p->workload->volumes[i]->read_only) {
+            return p->workload->volumes[i]->name;
+        }
+    }
+    for (size_t i = 0; p->workload == NULL && i < p->record->n_volumes; i++) {
+        bool writes = true;
+        for (size_t k = 0; k < p->record->n_read_only_volumes; k++) {
+            writes = writes && strcmp(p->record->read_only_volumes[k], p->record->volumes[i]) != 0;
+        }
+        if (writes) {
+            return p->record->volumes[i];
+        }
+    }
+    return NULL;
+}
+
+static void compare_count(const struct comparison *c)
+{
+    const char *volume = c->is->count > 1 ? find_writable_volume(c->is) : NULL;
+    char from[sizeof "4294967295"];
+    char to[sizeof from];
+    char worded[SUMMARY_TEXT_SIZE];
+
+    (void)snprintf(from, sizeof from, "%u", c->was->count);
+    (void)snprintf(to, sizeof to, "%u", c->is->count);
+    if (volume == NULL) {
+        summary_report_setting(c, "replicas", from, to);
+        return;
+    }
+    (void)snprintf(worded, sizeof worded, "%s, which share the volume %s", to, volume);
+    summary_report_worded(c, (struct summary_setting){"replicas", from, to},
+                          (struct summary_setting){"replicas", from, worded});
+}
+
 static void compare_size(const struct comparison *c)
 {
     char from[FLY_TIME_TEXT_SIZE + CORES_TEXT_SIZE];
     char to[FLY_TIME_TEXT_SIZE + CORES_TEXT_SIZE];
 
-    (void)snprintf(from, sizeof from, "%u", c->was->count);
-    (void)snprintf(to, sizeof to, "%u", c->is->count);
-    summary_report_setting(c, "replicas", from, to);
+    compare_count(c);
     fly_size_format(c->was->memory_bytes, from);
     fly_size_format(c->is->memory_bytes, to);
     summary_report_setting(c, "memory", from, to);

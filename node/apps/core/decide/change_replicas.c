@@ -8,6 +8,7 @@
 #include "node/apps/core/in_place.h"
 #include "node/apps/core/machine.h"
 #include "node/apps/core/services/depends.h"
+#include "node/apps/core/services/one_server.h"
 #include "node/apps/core/services/services.h"
 #include "node/apps/core/services/volume_group.h"
 #include "node/apps/core/slots.h"
@@ -247,6 +248,13 @@ bool change_deploy(const struct change *c)
     if (c->q->restore != NULL) {
         return change_restore(c);
     }
+    one_server_remember(d, c->v);
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
+        const Fly__V1__AppProcess *p = &d->next.processes[i];
+        if (!one_server_allows(&d->app, p, p->count, c->refusal)) {
+            return false;
+        }
+    }
     if (!restrict_region(c) || !within_quota(c, use_of(d->app.current), use_of(&d->next.pb)) ||
         !change_select(c, &d->next.pb, selected) || !volume_groups_place(d, c->v, c->refusal)) {
         return false;
@@ -328,6 +336,9 @@ static bool set_count(const struct change *c, const Fly__V1__AppCount *count)
             c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, NULL,
             "%s is limited to one replica, because other services use its network", named->name);
     }
+    if (!one_server_allows(&d->app, named, count->count, c->refusal)) {
+        return false;
+    }
     d->current.processes[named - d->current.processes].count = count->count;
     return true;
 }
@@ -354,6 +365,7 @@ bool change_scale(const struct change *c)
     for (size_t i = 0; i < d->current.pb.n_processes; i++) {
         before[i] = d->current.processes[i].count;
     }
+    one_server_remember(d, c->v);
     for (size_t i = 0; i < c->q->n_counts; i++) {
         if (!set_count(c, c->q->counts[i])) {
             return false;

@@ -52,7 +52,7 @@ void services_keep(struct app_draft *d, const struct app_view *v, const bool *se
 
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         Fly__V1__AppProcess *p = &d->next.processes[i];
-        p->waiting = p->completed = p->ran_long = p->stopped = false;
+        p->waiting = p->completed = p->ran_long = p->stopped = p->runs_database = false;
         changed[i] = find_same(d, p) == NULL || (recreate && selected[i]);
     }
     depends_add_restarted(&d->next.pb, changed);
@@ -88,6 +88,7 @@ void services_hand_over(struct app_draft *d)
             p->waiting = old->waiting;
             p->completed = old->completed;
             p->ran_long = old->ran_long;
+            p->runs_database = old->runs_database;
             p->stopped = old->stopped || d->app.stopped;
         }
     }

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 enum { START_RUNNING = 1, START_FINISHED = 2, START_WROTE = 4 }; /* as in fly.v1.AppStart */
+enum { START_DATABASE = 8 };                                     /* AppReplica.runs_database */
 
 /* Times are those of fly_clock_boot_ms. */
 struct start_state {

@@ -1,0 +1,20 @@
+/*
+ * one_server - limits a database server to one replica, because replicas share their volumes. Pure.
+ *
+ * This refuses a change before it has any effect. A server that no host has reported yet is left to
+ * its keeper (node/runtime/keeper/database_guard.h).
+ */
+#ifndef FLY_NODE_APPS_CORE_SERVICES_ONE_SERVER_H
+#define FLY_NODE_APPS_CORE_SERVICES_ONE_SERVER_H
+
+#include "node/apps/core/draft.h"
+#include "node/apps/core/place.h"
+#include "node/apps/core/view.h"
+
+/* Notes the reported servers in the current release, which outlasts their replicas. */
+void one_server_remember(struct app_draft *d, const struct app_view *v);
+/* After that: whether `p`, of the current or the next release, may get this count. */
+bool one_server_allows(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t count,
+                       struct app_refusal *refusal);
+
+#endif

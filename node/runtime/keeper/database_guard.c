@@ -1,0 +1,336 @@
+#include "node/runtime/keeper/database_guard.h"
+
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <linux/major.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/fanotify.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "node/runtime/keeper/fs/volume_mounts.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum {
+    STARTING_MS = 30000,
+    LOOK_STARTING_MS = 250,
+    LOOK_MS = 5000,
+    UNUSED_MS = 2000,      /* a first start runs several servers, one after the other */
+    PROCESSES_SIZE = 2048, /* about 250 processes */
+    PATH_SIZE = 64,
+    TEXT_SIZE = 200,
+};
+
+/* --- refusing a server --- */
+
+/* Opens the process's stderr if that is a pipe or a terminal. Root must open nothing else that a
+ * container has chosen. */
+static int open_stderr(pid_t pid)
+{
+    char path[PATH_SIZE];
+    struct stat info;
+    struct statfs system;
+    int fd = -1;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/fd/2", (int)pid);
+    const int handle = open(path, O_PATH | O_CLOEXEC);
+    if (handle < 0) {
+        return -1;
+    }
+    if (fstat(handle, &info) == 0 && fstatfs(handle, &system) == 0 &&
+        (system.f_type == PIPEFS_MAGIC ||
+         (system.f_type == DEVPTS_SUPER_MAGIC && major(info.st_rdev) == UNIX98_PTY_SLAVE_MAJOR))) {
+        (void)snprintf(path, sizeof path, "/proc/self/fd/%d", handle);
+        fd = open(path, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    }
+    (void)close(handle);
+    return fd;
+}
+
+static void explain(const struct data_directory *d, pid_t pid)
+{
+    const struct sigaction ignore = {.sa_handler = SIG_IGN};
+    struct sigaction before;
+    char text[TEXT_SIZE];
+    const int fd = open_stderr(pid);
+
+    (void)snprintf(text, sizeof text,
+                   "%s already runs on these files in another replica, and a second server would "
+                   "destroy the database",
+                   d->server->title);
+    FLY_CHECK(sigaction(SIGPIPE, &ignore, &before) == 0);
+    if (fd < 0 || dprintf(fd, "flylight: %s\n", text) < 0) {
+        output_say(d->guard->output, text);
+    }
+    (void)sigaction(SIGPIPE, &before, NULL);
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
+static bool lock(struct data_directory *d)
+{
+    d->locked = d->locked || flock(d->fd, LOCK_EX | LOCK_NB) == 0;
+    d->used_ms = fly_clock_boot_ms();
+    return d->locked;
+}
+
+/* --- a server that asks for permission --- */
+
+struct rival_search {
+    ino_t inode;
+    bool found;
+};
+
+static void compare_rival(void *user, const struct database_server *server, int directory)
+{
+    struct rival_search *search = user;
+    struct stat info;
+
+    (void)server;
+    if (fstat(directory, &info) == 0 && info.st_ino == search->inode) {
+        search->found = true;
+    }
+}
+
+/* A server has no lock until its keeper has seen it, and none under a keeper before 0.16.0. */
+static bool has_rival(const struct data_directory *d)
+{
+    struct rival_search search = {.inode = d->inode};
+
+    database_servers_outside(d->guard->vm->id, d->device, compare_rival, &search);
+    return search.found;
+}
+
+static bool may_open(struct data_directory *d, pid_t pid)
+{
+    if (!database_server_runs_as(d->server, pid) ||
+        !database_process_is_in(d->guard->vm->id, pid)) {
+        return true;
+    }
+    if ((!d->locked && has_rival(d)) || !lock(d)) {
+        explain(d, pid);
+        return false;
+    }
+    d->admitted = pid;
+    d->guard->found(d->guard);
+    return true;
+}
+
+static void on_open(struct loop_watch *watch, uint32_t events)
+{
+    struct data_directory *d = FLY_CONTAINER(watch, struct data_directory, opens);
+    struct fanotify_event_metadata event;
+
+    (void)events;
+    if (read(watch->fd, &event, sizeof event) == (ssize_t)sizeof event && event.fd >= 0) {
+        const struct fanotify_response response = {
+            .fd = event.fd, .response = may_open(d, event.pid) ? FAN_ALLOW : FAN_DENY};
+        (void)!write(watch->fd, &response, sizeof response);
+        (void)close(event.fd);
+    }
+}
+
+static void mark(struct data_directory *d)
+{
+    const int group = fanotify_init(FAN_CLASS_CONTENT | FAN_NONBLOCK | FAN_CLOEXEC,
+                                    O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    if (group < 0) {
+        return;
+    }
+    if (fanotify_mark(group, FAN_MARK_ADD | FAN_MARK_DONT_FOLLOW,
+                      FAN_OPEN_PERM | FAN_EVENT_ON_CHILD, d->fd, d->server->marker) == 0) {
+        (void)loop_watch(d->guard->loop, &d->opens, group, EPOLLIN);
+    } else {
+        (void)close(group);
+    }
+}
+
+/* Closing alone would leave the mark for as long as a forked child has the descriptor. */
+static void unmark(struct data_directory *d)
+{
+    if (d->opens.fd >= 0) {
+        (void)fanotify_mark(d->opens.fd, FAN_MARK_FLUSH, 0, AT_FDCWD, NULL);
+        loop_close(d->guard->loop, &d->opens);
+    }
+}
+
+/* --- the data directories --- */
+
+static struct data_directory *find(struct database_guard *guard, const struct stat *info)
+{
+    for (size_t i = 0; i < guard->count; i++) {
+        struct data_directory *d = &guard->directories[i];
+        if (d->device == info->st_dev && d->inode == info->st_ino) {
+            return d;
+        }
+    }
+    return NULL;
+}
+
+static void add(void *user, const struct database_server *server, int directory)
+{
+    struct database_guard *guard = user;
+    struct stat info;
+
+    if (guard->count == DATABASE_GUARD_DIRECTORIES || fstat(directory, &info) != 0 ||
+        find(guard, &info) != NULL) {
+        return;
+    }
+    const int fd = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        guard->directories[guard->count++] =
+            (struct data_directory){.guard = guard,
+                                    .server = server,
+                                    .fd = fd,
+                                    .device = info.st_dev,
+                                    .inode = info.st_ino,
+                                    .opens = {.fd = -1, .ready = on_open}};
+    }
+}
+
+/* False: this entry of the VM's volumes is not a directory that the VM can write to. The keeper
+ * itself opens linked files, so they must get no mark. */
+static bool locate_volume(const struct vm *vm, size_t index, char path[static PATH_SIZE],
+                          dev_t *device)
+{
+    const json_t *entry = json_array_get(vm->volumes, index);
+    struct stat info;
+
+    (void)snprintf(path, PATH_SIZE, "bundle/" VOLUME_MOUNT, index);
+    if (json_is_true(json_object_get(entry, "read_only")) ||
+        json_is_true(json_object_get(entry, "project")) ||
+        json_object_get(entry, "linked_files") != NULL || stat(path, &info) != 0) {
+        return false;
+    }
+    *device = info.st_dev;
+    return S_ISDIR(info.st_mode);
+}
+
+static bool is_in_volume(const struct vm *vm, const struct stat *info)
+{
+    char path[PATH_SIZE];
+    dev_t device = 0;
+
+    for (size_t i = 0; i < json_array_size(vm->volumes); i++) {
+        if (locate_volume(vm, i, path, &device) && device == info->st_dev) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- servers that run --- */
+
+static void check_server(struct database_guard *guard, pid_t pid, int cwd)
+{
+    struct stat info;
+
+    if (fstat(cwd, &info) != 0) {
+        return;
+    }
+    if (find(guard, &info) == NULL && is_in_volume(guard->vm, &info)) {
+        const struct database_server *server = database_server_of(cwd);
+        if (server != NULL) {
+            add(guard, server, cwd);
+        }
+    }
+    struct data_directory *d = find(guard, &info);
+    if (d == NULL || !database_server_runs_as(d->server, pid)) {
+        return;
+    }
+    if (!d->server->needs_guard) {
+        guard->found(guard);
+        return;
+    }
+    /* Redis enters its directory before it asks for permission. */
+    const bool is_second = !d->locked && d->opens.fd >= 0 && has_rival(d);
+    if (!is_second && lock(d)) {
+        unmark(d); /* the kernel limits the number of fanotify groups */
+        guard->found(guard);
+    } else {
+        explain(d, pid);
+        (void)kill(pid, SIGKILL); /* a clean shutdown would write to the files */
+    }
+}
+
+static void release_if_unused(struct data_directory *d, int64_t now_ms)
+{
+    if (!d->locked || now_ms - d->used_ms < UNUSED_MS ||
+        database_server_runs_as(d->server, d->admitted)) {
+        return;
+    }
+    if (d->opens.fd < 0) {
+        mark(d);
+    }
+    (void)flock(d->fd, LOCK_UN);
+    d->locked = false;
+    d->admitted = 0;
+}
+
+static void look(struct loop_timer *timer)
+{
+    struct database_guard *guard = FLY_CONTAINER(timer, struct database_guard, timer);
+    const int64_t now_ms = fly_clock_boot_ms();
+    char processes[PROCESSES_SIZE];
+
+    cgroup_processes(guard->cgroup, processes, sizeof processes);
+    for (char *at = processes;;) {
+        const pid_t pid = (pid_t)strtol(at, &at, 10);
+        if (pid <= 0 || *at != '\n') {
+            break;
+        }
+        const int cwd = database_server_open_cwd(pid);
+        if (cwd >= 0) {
+            check_server(guard, pid, cwd);
+            (void)close(cwd);
+        }
+    }
+    for (size_t i = 0; i < guard->count; i++) {
+        release_if_unused(&guard->directories[i], now_ms);
+    }
+    loop_set(guard->loop, timer,
+             now_ms - guard->began_ms < STARTING_MS ? LOOK_STARTING_MS : LOOK_MS);
+}
+
+void database_guard_begin(struct database_guard *guard)
+{
+    const json_t *volumes = guard->vm->volumes;
+    char path[PATH_SIZE];
+    dev_t device = 0;
+
+    database_guard_end(guard);
+    guard->began_ms = fly_clock_boot_ms();
+    guard->timer.due = look;
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        if (!locate_volume(guard->vm, i, path, &device)) {
+            continue;
+        }
+        if (json_is_true(json_object_get(json_array_get(volumes, i), "shared"))) {
+            database_servers_outside(guard->vm->id, device, add, guard); /* at any depth */
+        }
+        database_servers_search(path, add, guard);
+        loop_set(guard->loop, &guard->timer, LOOK_STARTING_MS);
+    }
+    for (size_t i = 0; i < guard->count; i++) {
+        mark(&guard->directories[i]);
+    }
+}
+
+void database_guard_end(struct database_guard *guard)
+{
+    loop_unset(&guard->timer);
+    while (guard->count > 0) {
+        struct data_directory *d = &guard->directories[--guard->count];
+        unmark(d);
+        (void)flock(d->fd, LOCK_UN);
+        (void)close(d->fd);
+    }
+}

@@ -1,0 +1,54 @@
+/*
+ * database_guard - keeps a VM from starting a database server on files that the server of another
+ * VM uses. All other programs, such as clients and backup tools, keep their access. Shell.
+ *
+ * The keeper holds flock(2) on each data directory in which its VM runs a server. It learns of a
+ * server in two ways:
+ *
+ * - A data directory that exists at the VM's start gets a fanotify(7) mark. A starting server then
+ *   waits for the keeper's permission, so a second server fails before it has written anything.
+ * - The keeper looks at the VM's processes regularly, and kills a second server. That covers new
+ *   data directories, and kernels without permission events.
+ */
+#ifndef FLY_NODE_RUNTIME_KEEPER_DATABASE_GUARD_H
+#define FLY_NODE_RUNTIME_KEEPER_DATABASE_GUARD_H
+
+#include "node/runtime/keeper/base/loop.h"
+#include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/database_servers.h"
+#include "node/runtime/keeper/log/output.h"
+#include "node/runtime/keeper/oci/cgroup.h"
+
+enum { DATABASE_GUARD_DIRECTORIES = 16 };
+
+struct data_directory {
+    struct database_guard *guard;
+    const struct database_server *server;
+    int fd;
+    dev_t device;
+    ino_t inode;
+    bool locked;
+    pid_t admitted;          /* the last process that got permission; 0: none */
+    int64_t used_ms;         /* when the VM last had a server in it */
+    struct loop_watch opens; /* of its marker; closed while the VM's server runs */
+};
+
+/* Zero at first. The caller sets the members up to `found`. */
+struct database_guard {
+    struct loop *loop;
+    const struct vm *vm;
+    const struct cgroup *cgroup;
+    struct output *output;
+    void (*found)(struct database_guard *guard); /* the VM runs a server on a volume; repeats */
+    struct data_directory directories[DATABASE_GUARD_DIRECTORIES];
+    size_t count;
+    int64_t began_ms;
+    struct loop_timer timer;
+};
+
+/* The volumes are exposed, and the program is about to start. */
+void database_guard_begin(struct database_guard *guard);
+/* The program has left no process. Releases the volumes, and may be repeated. */
+void database_guard_end(struct database_guard *guard);
+
+#endif
