@@ -147,6 +147,14 @@ class Cluster:
         for name, starts in [(name, self.spawn(name)) for name in self.names]:
             self.await_log(name, " node.serving ", starts)
 
+    def form_quorum(self):
+        def has_quorum():
+            moved = [file.read_text() for file in self.directory.glob("*/slices/*/moved")]
+            if sum("etcd members" in text for text in moved) < len(self.hosts):
+                raise NotYet("the hosts do not form a quorum")
+        (self.directory / "store-trigger").touch()
+        eventually(has_quorum, 150)
+
     def stop(self, name, how):
         self.restarted_at = time.monotonic()
         self.processes[name].send_signal(signal.Signals[how])

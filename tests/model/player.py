@@ -71,13 +71,8 @@ class Player:
         eventually(has_host, 60)
 
     def begin(self):
-        def has_quorum():
-            moved = [file.read_text() for file in self.cluster.directory.glob("*/slices/*/moved")]
-            if sum("etcd members" in text for text in moved) < len(self.cluster.hosts):
-                raise NotYet("the hosts do not form a quorum")
         if len(self.cluster.hosts) > 1:
-            (self.cluster.directory / "store-trigger").touch()
-            eventually(has_quorum, 150)
+            self.cluster.form_quorum()
         self.wait_for_cluster()
         self.alarms.start()
 

@@ -76,6 +76,7 @@ class Registry(http.server.ThreadingHTTPServer):
         host, port = ADDRESS.split(":")
         super().__init__((host, int(port)), Handler)
         self.contents = {"/v2/": b"{}"}
+        self.platform = {"architecture": output_of("dpkg", "--print-architecture").strip(), "os": "linux"}
         self.add_images()
         key, certificate = directory / "registry.key", directory / "certificates/registry.crt"
         certificate.parent.mkdir()
@@ -96,18 +97,20 @@ class Registry(http.server.ThreadingHTTPServer):
         self.contents[digest] = data
         return {"mediaType": MEDIA + kind, "digest": digest, "size": len(data)}
 
+    def add_image(self, repository, tag, layers, settings):
+        image = {**self.platform, "config": settings,
+                 "rootfs": {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}}
+        config = self.add("config.v1+json", json.dumps(image).encode())
+        manifest = json.dumps({"schemaVersion": 2, "config": config, "layers": layers}).encode()
+        self.add("manifest.v1+json", manifest)
+        self.contents[f"/v2/{repository}/manifests/{tag}"] = manifest
+
     def add_images(self):
         base = self.add("layer.v1.tar", make_layer())
-        platform = {"architecture": output_of("dpkg", "--print-architecture").strip(), "os": "linux"}
         for repository, volumes in ("plain", {}), ("store", {IMAGE_VOLUME: {}}), ("database", {}):
             for tag in TAGS:
                 layers = [base, self.add("layer.v1.tar", make_marker(f"{repository}-{tag}"))]
                 layers += [self.add("layer.v1.tar", make_database_layer())] * (repository == "database")
                 settings = {"Cmd": ["/usr/bin/perl", "/service.pl", "serve"], "ExposedPorts": {"8080/tcp": {}},
                             "Env": ["PATH=/usr/bin", f"IMAGE={repository}:{tag}"], "Volumes": volumes}
-                image = {**platform, "config": settings,
-                         "rootfs": {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}}
-                config = self.add("config.v1+json", json.dumps(image).encode())
-                manifest = json.dumps({"schemaVersion": 2, "config": config, "layers": layers}).encode()
-                self.add("manifest.v1+json", manifest)
-                self.contents[f"/v2/{repository}/manifests/{tag}"] = manifest
+                self.add_image(repository, tag, layers, settings)
