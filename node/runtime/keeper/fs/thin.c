@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -169,27 +170,28 @@ static bool has_pending_io(const struct thin *thin)
     return strpbrk(line, "123456789") != NULL;
 }
 
-/* A probe of a busy or hanging disk would block the keeper, and on a full host it would abort the
- * journal itself. The probe opens a transaction, which is committed here: a standby's next round
- * would do that otherwise, and so cause the next probe. */
-void thin_check_last_sync(struct thin *thin)
+/* On a full host, a probe would abort the journal itself. */
+bool thin_has_unchecked_sync(struct thin *thin)
 {
     const uint64_t before = thin->syncs;
 
     thin->syncs = count_syncs(thin);
-    if (thin->syncs != before || thin->syncs <= thin->checked_syncs || thin->host_full ||
-        has_pending_io(thin)) {
-        return;
-    }
-    thin->checked_syncs = thin->syncs;
+    return thin->syncs == before && thin->syncs > thin->checked_syncs && !thin->host_full &&
+           !has_pending_io(thin);
+}
+
+/* The write opens a transaction, which is committed here: a standby's next round would do that
+ * otherwise, and so cause the next probe. */
+bool thin_commits_write(const struct thin *thin)
+{
     const int fd =
         thin_refuses_writes(thin) ? -1 : open(thin->mount, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+    const bool committed = fd >= 0 && fsync(fd) == 0;
+
     if (fd >= 0) {
-        if (fsync(fd) == 0) {
-            thin->checked_syncs++;
-        }
         (void)close(fd);
     }
+    return committed;
 }
 
 bool thin_has_lost_writes(const struct thin *thin)
@@ -212,18 +214,41 @@ static uint64_t left_by_caches(const char *host_path)
                                         : 0;
 }
 
+/* With a standby, a FUSE mount covers the image, and its daemon may be busy. A copy of the
+ * directory's own mount shows the file below. */
+static bool stat_image(const char *image, struct statx *out)
+{
+    const char *slash = strrchr(image, '/');
+    char directory[PATH_MAX];
+
+    if (statx(AT_FDCWD, image, AT_STATX_DONT_SYNC, STATX_BLOCKS, out) != 0) {
+        return false;
+    }
+    if (slash == NULL || (out->stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0) {
+        return true;
+    }
+    (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - image), image);
+    const int tree = open_tree(AT_FDCWD, directory, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (tree < 0) {
+        return true;
+    }
+    const bool found = statx(tree, slash + 1, 0, STATX_BLOCKS, out) == 0;
+    (void)close(tree);
+    return found;
+}
+
 int64_t thin_limit(struct thin *thin)
 {
     const char *const host_path = "."; /* a volume's image may be a mount point */
     struct host_space host;
     struct statvfs fs;
-    struct stat image;
+    struct statx image;
 
-    if (statvfs(thin->mount, &fs) != 0 || stat(thin->image, &image) != 0) {
+    if (statvfs(thin->mount, &fs) != 0 || !stat_image(thin->image, &image)) {
         return DISK_SPACE_INTERVAL_MAX_MS;
     }
     const uint64_t used = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize;
-    const uint64_t stored = (uint64_t)image.st_blocks * STAT_BLOCK_BYTES;
+    const uint64_t stored = (uint64_t)image.stx_blocks * STAT_BLOCK_BYTES;
     const uint64_t unflushed = used > stored ? used - stored : 0;
     host_space_claim(host_path, thin->loop, unflushed, 0);
     if (!host_space_read(host_path, &host)) {

@@ -41,16 +41,22 @@ bool thin_has_failed(const struct thin *thin);
 /* Whether ext4 has logged a warning since the previous call, or since thin_open_shared. That is its
  * only sign of a failed write of file contents, which leaves the file system writable. */
 bool thin_has_warned(struct thin *thin);
+/* A failed sync aborts the journal, but ext4 counts that only at the next write, and a program such
+ * as Redis never tries one. Call this regularly. True: the syncs have paused, so thin_commits_write
+ * is due. */
+bool thin_has_unchecked_sync(struct thin *thin);
+
+/* These three wait for the file system. For a volume, call them through volume_probe.h. */
+
 /* Tries a write, which also finds a failure from before this mount, and an aborted journal that
  * ext4 has not counted yet. A failed file system stays read-only until its last mount is gone. */
 bool thin_refuses_writes(const struct thin *thin);
-/* A failed sync aborts the journal, but ext4 counts that only at the next write, and a program such
- * as Redis never tries one. Call this regularly: it tries a write whenever the syncs have paused.
- */
-void thin_check_last_sync(struct thin *thin);
+/* Tries a write, and syncs it. After true, the caller adds that sync to `checked_syncs`. */
+bool thin_commits_write(const struct thin *thin);
 /* Whether a write of file contents has failed since any process last synced the whole file system.
- * It waits for such a sync, so call it only after a warning. */
+ * It makes such a sync, so call it only after a warning. */
 bool thin_has_lost_writes(const struct thin *thin);
+
 /* Renews the allowance, and returns the milliseconds until the next call. */
 int64_t thin_limit(struct thin *thin);
 /* Withholds nothing while no program runs, as after thin_open: overlayfs needs a few blocks, and

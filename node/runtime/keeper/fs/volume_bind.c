@@ -57,7 +57,8 @@ int volume_open_in_image(int image_root, const char *path, int flags)
     return open_resolved(image_root, path, flags | O_RDONLY, RESOLVE_IN_ROOT);
 }
 
-/* Each new directory gets its parent's owner. */
+/* Each new directory gets its parent's owner. On a frozen volume, mkdirat would wait even if
+ * the directory exists. */
 static void make_subpath(const char *root, const char *subpath)
 {
     char parent[PATH_MAX];
@@ -69,7 +70,8 @@ static void make_subpath(const char *root, const char *subpath)
         (void)snprintf(parent, sizeof parent, "./%.*s", (int)(at - subpath), subpath);
         (void)snprintf(name, sizeof name, "%.*s", (int)size, at);
         const int directory = volume_open_beneath(root, parent, O_RDONLY | O_DIRECTORY);
-        if (directory >= 0 && fstat(directory, &info) == 0 && mkdirat(directory, name, 0700) == 0) {
+        if (directory >= 0 && fstatat(directory, name, &info, AT_SYMLINK_NOFOLLOW) != 0 &&
+            fstat(directory, &info) == 0 && mkdirat(directory, name, 0700) == 0) {
             const int made = open_resolved(directory, name, O_RDONLY | O_DIRECTORY,
                                            RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
             (void)(made >= 0 && fchown(made, info.st_uid, info.st_gid) == 0 &&
@@ -161,6 +163,14 @@ static bool is_empty(const char *path)
     return count == 2; /* . and .. */
 }
 
+static bool has_owner_and_mode(const char *path, const struct stat *wanted)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && info.st_uid == wanted->st_uid &&
+           info.st_gid == wanted->st_gid && info.st_mode == wanted->st_mode;
+}
+
 void volume_adopt(const struct vm *vm, const json_t *entry, int image_root, const char *target)
 {
     struct stat info;
@@ -173,7 +183,8 @@ void volume_adopt(const struct vm *vm, const json_t *entry, int image_root, cons
     /* beside another VM, it keeps an owner which that VM has set */
     const bool owned = json_is_true(json_object_get(entry, "shared")) && stat(target, &info) == 0 &&
                        info.st_uid != vm->ids;
-    if (!owned && covered >= 0 && fstat(covered, &info) == 0 && is_empty(target)) {
+    if (!owned && covered >= 0 && fstat(covered, &info) == 0 &&
+        !has_owner_and_mode(target, &info) && is_empty(target)) {
         (void)chown(target, info.st_uid, info.st_gid);
         (void)chmod(target, info.st_mode & ALLPERMS);
     }

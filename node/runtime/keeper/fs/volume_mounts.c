@@ -18,7 +18,7 @@
 #include "proto/base/check.h"
 #include "proto/base/disk_space.h"
 
-enum { PATH_SIZE = 64, TEXT_SIZE = 400 };
+enum { PATH_SIZE = 64, TEXT_SIZE = 400, FIRST_PROBE_MS = 250 };
 
 static const char *text_of(const json_t *entry, const char *key)
 {
@@ -72,16 +72,29 @@ static bool has_predecessor(void)
     return lives;
 }
 
-/* An imported image may have a symbolic link there, which would lead to the host's files. */
+/* An imported image may have a symbolic link there, which would lead to the host's files. On a
+ * frozen volume, mkdir would wait even if the directory exists. */
 static bool make_data_directory(const char *path)
 {
     struct stat info;
 
-    if ((mkdir(path, 0755) != 0 && errno != EEXIST) || lstat(path, &info) != 0) {
+    if (lstat(path, &info) != 0 &&
+        ((mkdir(path, 0755) != 0 && errno != EEXIST) || lstat(path, &info) != 0)) {
         return false;
     }
     errno = ENOTDIR;
     return S_ISDIR(info.st_mode);
+}
+
+static bool start_probe(struct mounted_volume *v, volume_probe_check *check,
+                        void (*confirmed)(struct volume_probe *probe))
+{
+    return volume_probe_start(&v->probe, v->mounts->setup.children, &v->thin, check, confirmed);
+}
+
+static void on_read_only(struct volume_probe *probe)
+{
+    FLY_CONTAINER(probe, struct mounted_volume, probe)->was_read_only = true;
 }
 
 /* False: errno. */
@@ -92,7 +105,8 @@ static bool attach(struct volume_mounts *m, const json_t *entry)
     char path[PATH_SIZE];
     char data[PATH_SIZE + 8];
 
-    *v = (struct mounted_volume){.image = text_of(entry, "source"), .path = text_of(entry, "path")};
+    *v = (struct mounted_volume){
+        .mounts = m, .image = text_of(entry, "source"), .path = text_of(entry, "path")};
     disk_path(m, v, path);
     v->lock = mkdir(path, 0755) == 0
                   ? volume_mount(v->image, path, json_is_true(json_object_get(entry, "shared")))
@@ -109,7 +123,11 @@ static bool attach(struct volume_mounts *m, const json_t *entry)
     if (!thin_open_shared(&v->thin, v->image, path) && image.thin) {
         return false;
     }
-    if (thin_refuses_writes(&v->thin)) {
+    if (!start_probe(v, thin_refuses_writes, on_read_only)) {
+        return false;
+    }
+    volume_probe_await(&v->probe, FIRST_PROBE_MS); /* a later refusal causes a remount */
+    if (v->was_read_only) {
         errno = EROFS;
         return false;
     }
@@ -181,7 +199,49 @@ enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *v
 
 static bool has_failed(const struct mounted_volume *v)
 {
-    return v->thin.open && thin_has_failed(&v->thin);
+    return v->was_read_only || (v->thin.open && thin_has_failed(&v->thin));
+}
+
+static void report_lost_writes(struct mounted_volume *v, const char *cause)
+{
+    char text[TEXT_SIZE];
+
+    v->lost_writes = true;
+    (void)snprintf(text, sizeof text, "writes to the volume at %s have failed%s", v->path, cause);
+    output_say(v->mounts->setup.output, text);
+}
+
+static void on_lost_writes(struct volume_probe *probe)
+{
+    struct mounted_volume *v = FLY_CONTAINER(probe, struct mounted_volume, probe);
+
+    report_lost_writes(v, " on the host");
+    loop_set(v->mounts->loop, &v->mounts->check, 0);
+}
+
+static void on_committed(struct volume_probe *probe)
+{
+    FLY_CONTAINER(probe, struct mounted_volume, probe)->thin.checked_syncs++;
+}
+
+static void check_writes(struct mounted_volume *v)
+{
+    if (v->is_thin && thin_has_warned(&v->thin) && !v->lost_writes) {
+        if (v->thin.host_full || v->told_full) {
+            report_lost_writes(v, ": the host is out of disk space");
+        } else {
+            v->has_unchecked_warning = true;
+        }
+    }
+    if (!v->thin.open || volume_probe_is_running(&v->probe)) {
+        return;
+    }
+    if (v->has_unchecked_warning) {
+        v->has_unchecked_warning = !start_probe(v, thin_has_lost_writes, on_lost_writes);
+    } else if (thin_has_unchecked_sync(&v->thin) &&
+               start_probe(v, thin_commits_write, on_committed)) {
+        v->thin.checked_syncs = v->thin.syncs;
+    }
 }
 
 /* Returns the milliseconds until the next check. */
@@ -196,23 +256,13 @@ static int64_t check_volume(struct volume_mounts *m, struct mounted_volume *v)
         volume_write_usage(v->lock, (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize);
     }
     const int64_t interval_ms = v->is_thin ? thin_limit(&v->thin) : DISK_SPACE_INTERVAL_MAX_MS;
-    if (v->thin.open) {
-        thin_check_last_sync(&v->thin);
-    }
     if (!v->told_failed && has_failed(v)) {
         v->told_failed = true;
         (void)snprintf(text, sizeof text,
                        "the volume at %s is read-only after a write error on the host", v->path);
         output_say(m->setup.output, text);
     }
-    const bool is_full = v->thin.host_full || v->told_full;
-    if (v->is_thin && thin_has_warned(&v->thin) && !v->lost_writes &&
-        (is_full || thin_has_lost_writes(&v->thin))) {
-        v->lost_writes = true;
-        (void)snprintf(text, sizeof text, "writes to the volume at %s have failed%s", v->path,
-                       is_full ? ": the host is out of disk space" : " on the host");
-        output_say(m->setup.output, text);
-    }
+    check_writes(v);
     if (v->thin.host_full && !v->told_full) {
         (void)snprintf(text, sizeof text,
                        "the volume at %s cannot grow: the host is out of disk space", v->path);
@@ -330,6 +380,7 @@ void volume_mounts_flush(struct volume_mounts *m)
     loop_unset(&m->check);
     volume_setup_cancel(&m->setup);
     for (size_t i = 0; i < m->count; i++) {
+        volume_probe_cancel(&m->list[i].probe, m->loop->ended);
         disk_path(m, &m->list[i], path);
         const int fd = open(path, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
         if (fd >= 0) {

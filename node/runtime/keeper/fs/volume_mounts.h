@@ -14,6 +14,7 @@
 #include "node/runtime/keeper/base/life.h"
 #include "node/runtime/keeper/base/loop.h"
 #include "node/runtime/keeper/fs/thin.h"
+#include "node/runtime/keeper/fs/volume_probe.h"
 #include "node/runtime/keeper/fs/volume_setup.h"
 
 /* Below `bundle`, by the entry's index. */
@@ -22,6 +23,7 @@
 #define VOLUME_DISK "bundle/mounts/disk-%zu"
 
 struct mounted_volume {
+    struct volume_mounts *mounts;
     const char *image;
     const char *path; /* of its first entry, for messages */
     int lock;         /* from volume_mount */
@@ -29,8 +31,11 @@ struct mounted_volume {
     bool is_thin;
     bool told_full;
     bool told_failed;
-    bool lost_writes; /* the volume is still writable */
-    struct thin thin; /* of any volume, since it also counts errors */
+    bool lost_writes;   /* the volume is still writable */
+    struct thin thin;   /* of any volume, since it also counts errors */
+    bool was_read_only; /* already when this keeper mounted it */
+    bool has_unchecked_warning;
+    struct volume_probe probe;
 };
 
 struct volume_mounts {
