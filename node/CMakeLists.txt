@@ -71,6 +71,7 @@ target_link_options(flyinit PRIVATE -static-pie)
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto)
 fly_library(fly_volume_tool GLOB runtime/layer/volume/*.c runtime/layer/confine/confine.c
+    runtime/keeper/fs/image_blocks.c runtime/keeper/fs/volume_image.c
     LINK fly_wire fly_log fly_trash PkgConfig::ARCHIVE Threads::Threads)
 add_executable(flylayer runtime/layer/layer.c)
 target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_sanitize PkgConfig::ARCHIVE

@@ -10,7 +10,7 @@
 
 #define SPACE(name) FLY__V1__HOST_DISK_SPACE__HOST_DISK_SPACE_##name
 
-enum { MB = 1000000, SLICE_DIGITS = 6 };
+enum { MB = 1000000, SLICE_DIGITS = 6, OUTGROWN_PERCENT_MAX = 10 };
 /* A small file system cannot use about 15% of its volume. */
 enum { VOLUME_PERCENT_MAX = 90, SMALL_VOLUME_PERCENT_MAX = 75, SMALL_VOLUME_BYTES = 1000000000 };
 
@@ -277,6 +277,29 @@ static void check_volume(struct doctor *d, const Fly__V1__HostVolume *v)
     }
 }
 
+/* An import writes a new image, which btrfs overwrites in place. */
+static void check_reservation(struct doctor *d, const Fly__V1__HostVolume *v)
+{
+    char fix[DOCTOR_TEXT_SIZE];
+
+    if (v->outgrown_bytes <= v->size_bytes / 100 * OUTGROWN_PERCENT_MAX) {
+        return;
+    }
+    (void)snprintf(fix, sizeof fix,
+                   "stop its app, and run flyrpc volume export %s copy --image --subject %s && "
+                   "flyrpc volume import %s copy --image --subject %s",
+                   v->name, v->subject, v->name, v->subject);
+    doctor_put(d, "volumes",
+               doctor_text(d,
+                           "volume %s of %s has outgrown its size of %llu MB: it takes %llu MB on "
+                           "%s, where btrfs keeps its overwritten data",
+                           v->name, v->subject, (unsigned long long)v->size_bytes / MB,
+                           (unsigned long long)(v->size_bytes + v->outgrown_bytes) / MB,
+                           v->machine),
+               fix);
+    doctor_alert(d, "disk:volume/%s/%s/outgrown", v->subject, v->name);
+}
+
 void doctor_check_volumes(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
@@ -289,6 +312,7 @@ void doctor_check_volumes(struct doctor *d, const Fly__V1__MembersReply *all)
 
     for (size_t i = 0; found != NULL && i < found->n_volumes; i++) {
         check_volume(d, found->volumes[i]);
+        check_reservation(d, found->volumes[i]);
     }
     /* The edge does not ask a host that was shut down, and does not call it unreachable. */
     for (size_t i = 0; i < count_nodes(all); i++) {

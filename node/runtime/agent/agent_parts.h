@@ -147,6 +147,7 @@ struct volumes {
     struct fly_list transfers;
     struct fly_list upgrades;
     struct child_run cleans;
+    struct volume_usage *usage; /* NULL: `dir` is not on btrfs */
     bool knows_reflinks;
     bool reflinks; /* of the file system of `dir` */
 };

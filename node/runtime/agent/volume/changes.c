@@ -246,6 +246,7 @@ void volumes_close(struct agent *a)
     }
     volume_transfers_close(a);
     volume_upgrades_close(a);
+    volume_usage_close(a);
     loop_close(&a->loop, &a->volumes.cleans.watch);
     folder_close(&a->volumes.dir);
 }

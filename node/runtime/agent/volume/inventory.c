@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/volume/volume.h"
+#include "node/runtime/keeper/fs/image_blocks.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_image.h"
 #include "proto/base/check.h"
@@ -72,7 +73,7 @@ static uint64_t stated_size(uint64_t bytes)
     return excess < STAT_BLOCK_BYTES ? bytes - excess : bytes;
 }
 
-static void read_files(struct volume *v, DIR *list)
+static void read_files(const struct agent *a, struct volume *v, DIR *list)
 {
     const struct dirent *entry = NULL;
     struct stat info;
@@ -86,6 +87,8 @@ static void read_files(struct volume *v, DIR *list)
         if (strcmp(entry->d_name, "disk") == 0) {
             v->pb.size_bytes = stated_size((uint64_t)info.st_size);
             v->stored_bytes = stored < v->pb.size_bytes ? stored : v->pb.size_bytes;
+            const uint64_t taken = volume_usage_of(a, entry->d_ino);
+            v->pb.outgrown_bytes = taken > v->pb.size_bytes ? taken - v->pb.size_bytes : 0;
         } else if (strcmp(entry->d_name, "new") == 0) {
             done = stored;
         } else if (strncmp(entry->d_name, SNAPSHOT, strlen(SNAPSHOT)) == 0 &&
@@ -172,10 +175,11 @@ bool volume_read(struct agent *a, const char *owner, const char *name, struct vo
     out->pb.failed = out->failed;
     out->pb.snapshots = out->snapshot_pointers;
     out->pb.busy = is_busy(a, out, dirfd(list)); /* first: if not, the files show the result */
-    read_files(out, list);
+    read_files(a, out, list);
     read_image(out, dirfd(list));
     /* With a standby, `disk` is a FUSE mount. */
-    out->pb.reflinks = has_reflinks(a) && faccessat(dirfd(list), "standby", F_OK, 0) != 0;
+    out->pb.reflinks = has_reflinks(a) && faccessat(dirfd(list), "standby", F_OK, 0) != 0 &&
+                       image_may_be_cloned(dirfd(list), "disk");
     if (out->pb.busy == 0 && read_text(dirfd(list), "words", words)) {
         volume_script_error(words, out->failed);
     }

@@ -60,6 +60,7 @@ void volumes_begin(struct agent *a)
 {
     const char *const none[] = {NULL};
 
+    volume_usage_watch(a);
     if (a->volumes.cleans.watch.fd < 0) {
         a->volumes.cleans.ended = on_cleaned;
         (void)volume_script_run(a, &a->volumes.cleans, "clean", "", none, "/dev/null", -1);

@@ -69,7 +69,7 @@ pause_writes() {
 }
 
 copy_disk() {
-    if can_reflink; then cp --reflink=always disk new; else "$tool" volume mirror disk new sums; fi || exit 1
+    if can_reflink; then "$tool" volume clone disk new; else "$tool" volume mirror disk new sums; fi || exit 1
 }
 
 copy_all() { each copy_disk; }

@@ -125,6 +125,14 @@ void volume_tell(struct agent *a, struct volume *v, uint64_t ticket);
  * an answer with `comes` has the next one in `have`. */
 void volume_tell_page(struct agent *a, const char *owner, uint64_t cursor, uint64_t ticket);
 
+/* --- usage.c --- */
+
+/* Measures the volumes regularly from now on, if they are on btrfs. */
+void volume_usage_watch(struct agent *a);
+/* The bytes that the image with this inode took at the last measurement; 0: unknown. */
+uint64_t volume_usage_of(const struct agent *a, uint64_t inode);
+void volume_usage_close(struct agent *a);
+
 /* --- ../trash/volumes.c --- */
 
 /* Creates the pending entry into which volumes.sh moves the volume. `id` stays "" on failure. */

@@ -22,6 +22,7 @@ enter() {
     flock -w "${2:-20}" 9 || fail "another operation is in progress: try again"
     [ -e lock ] || fail "the volume has been removed"
     rm -f new sums
+    [ "$(stat -f -c %T .)" != btrfs ] || "$tool" volume in-place .
     [ ! -e restoring.new ] || rm -rf restoring.new
     [ ! -e restoring ] || finish_restore || exit 3
 }
@@ -120,7 +121,9 @@ create() {
 }
 
 copy() {
-    cp --reflink=auto --sparse=always "$1" new || fail "not enough disk space on the host for a copy"
+    "$tool" volume clone "$1" new 2>/dev/null && return
+    rm -f new
+    cp --reflink=never --sparse=always "$1" new || fail "not enough disk space on the host for a copy"
 }
 
 # mounted COMMAND... - runs it with the file system at `mount`, whichever VMs have that mounted. It
@@ -150,7 +153,7 @@ clean_after() {
 
 can_reflink() {
     [ ! -e standby ] || return 1 # `disk` is a FUSE mount
-    echo >sums && cp --reflink=always sums new 2>/dev/null
+    echo >sums && cp --reflink=always sums new 2>/dev/null && "$tool" volume may-clone disk 2>/dev/null
     set -- $?
     rm -f sums new
     return "$1"

@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/fs/image_blocks.h"
 #include "proto/base/check.h"
 
 #define MOUNT_OPTIONS "noinit_itable,errors=remount-ro"
@@ -99,6 +100,7 @@ static bool set_size(int file, uint64_t size)
     const bool sparse =
         thin_is_supported() || (fstatfs(file, &fs) == 0 && fs.f_type == TMPFS_MAGIC);
 
+    image_overwrite_in_place(file);
     if (!sparse && fallocate(file, 0, 0, (off_t)size) == 0) {
         return true;
     }

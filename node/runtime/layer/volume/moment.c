@@ -6,18 +6,17 @@
  * shows the volume. Otherwise it becomes a busy volume, and the attempt is repeated.
  */
 #include <fcntl.h>
-#include <linux/fs.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/fs/image_blocks.h"
 #include "node/runtime/layer/volume/source.h"
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/trackers.h"
@@ -73,7 +72,7 @@ static bool reflink(const struct member *v, const char *name)
 {
     const int from = open_file(v, name, O_RDONLY);
     const int to = open_file(v, "new", O_WRONLY | O_CREAT | O_TRUNC);
-    const bool ok = ioctl(to, FICLONE, from) == 0;
+    const bool ok = image_clone(from, to);
 
     (void)close(from);
     (void)close(to);
@@ -90,7 +89,7 @@ static enum method choose_method(const struct member *v)
     (void)close(probe);
     (void)unlinkat(v->source.directory, "sums", 0);
     (void)unlinkat(v->source.directory, "new", 0);
-    return links ? BY_REFLINK : BY_MIRROR;
+    return links && image_may_be_cloned(v->source.directory, "disk") ? BY_REFLINK : BY_MIRROR;
 }
 
 /* One pass, in a process that can be killed. False: the deadline has passed. */

@@ -55,6 +55,14 @@ void volume_mirror(char **arguments);
 /* Prints how many bytes that reads. */
 void volume_data_bytes(char **arguments);
 
+/* --- blocks.c: in-place DIRECTORY, may-clone IMAGE, clone IMAGE COPY, measure STATE --- */
+
+void volume_in_place(char **arguments);
+void volume_may_clone(char **arguments);
+void volume_clone(char **arguments);
+/* Writes a struct image_usage for each volume in a state directory on btrfs. */
+void volume_measure(char **arguments);
+
 /* --- snapshot.c: make-room BYTES, trash FILE KIND DETAIL ID --- */
 
 /* Both run in a volume's directory. */

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/fs/image_blocks.h"
 #include "node/runtime/standby/round_file.h"
 
 enum { STAT_BLOCK = 512, SMALL_ROUND_BYTES = 32 << 20 };
@@ -88,6 +89,9 @@ static void open_images(const struct group *g, struct images *images)
         const uint64_t allocated = (uint64_t)info.st_blocks * STAT_BLOCK;
         if (size <= (uint64_t)info.st_size) {
             continue;
+        }
+        if (info.st_size == 0) {
+            image_overwrite_in_place(fd);
         }
         if (round->reserved[i]) {
             require_space(size > allocated ? size - allocated : 0);
