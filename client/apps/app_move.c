@@ -185,7 +185,7 @@ static int wait_for_removal(struct command *command, struct move *move, struct a
 }
 
 int app_move(struct command *command, const Fly__V1__Vm *vm, volume_mover *move_volume,
-             char why[static RPC_TEXT_SIZE])
+             bool keeps_trash, char why[static RPC_TEXT_SIZE])
 {
     struct move move = {
         .vm = vm, .slice = (uint32_t)strtoul(vm->slice, NULL, 16), .progress.command = command};
@@ -201,7 +201,7 @@ int app_move(struct command *command, const Fly__V1__Vm *vm, volume_mover *move_
         app_view_fini(&view);
         return EXIT_DONE;
     }
-    written_find(command, code == EXIT_DONE ? view.status : NULL, &written);
+    written_find(command, code == EXIT_DONE && keeps_trash ? view.status : NULL, &written);
     if (volume != NULL) {
         code = move_volume(command, vm->subject, volume, move.slice, why);
         code = code == EXIT_DONE && why[0] == '\0' ? wait_for_removal(command, &move, &view) : code;

@@ -181,6 +181,34 @@ static bool has_twin(const Fly__V1__TrashReply *trash, const Fly__V1__TrashEntry
     return false;
 }
 
+/* The drain would put these files into the trash of the node that leaves. */
+static enum fly_status audit_replica_files(const struct audit *a, struct fly_error *error)
+{
+    for (size_t i = 0; a->data->predictions != NULL && i < a->data->app_count; i++) {
+        const Fly__V1__TrashReply *predicted = a->data->predictions[i];
+        const Fly__V1__App *app = a->data->apps[i]->app;
+        bool is_unknown = lists(predicted->unreachable, predicted->n_unreachable, a->node->name);
+        for (size_t k = 0; k < predicted->n_entries; k++) {
+            const Fly__V1__TrashEntry *entry = predicted->entries[k];
+            if (entry->slice == a->slice && entry->busy) {
+                is_unknown = true; /* the replica is stopping */
+            } else if (entry->slice == a->slice) {
+                losses_add(a->losses, "files", app->owner, app->name,
+                           "files that the app %s has written outside its volumes: its owner can "
+                           "keep them with 'flyrpc apps keep %s'",
+                           app->name, app->name);
+            }
+        }
+        if (is_unknown) {
+            return fly_error_set(error, FLY_UNAVAILABLE,
+                                 "%s has not reported the files of %s/%s yet: try again, or stop "
+                                 "the node and remove it as a dead one",
+                                 a->node->name, app->owner, app->name);
+        }
+    }
+    return FLY_OK;
+}
+
 /* The drain itself puts the files of replicas there, so an accepted `trash` must not cover them. */
 static void audit_trash(const struct audit *a)
 {
@@ -194,7 +222,8 @@ static void audit_trash(const struct audit *a)
         if (entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE ||
             entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_WRITTEN) {
             losses_add(a->losses, "files", entry->subject, entry->name,
-                       "files that the app %s wrote outside its volumes: see 'flyrpc trash list'",
+                       "files that an earlier replica of the app %s wrote outside its volumes: see "
+                       "'flyrpc trash list'",
                        entry->name);
         } else {
             losses_add(a->losses, "trash", NULL, NULL,
@@ -379,6 +408,9 @@ enum fly_status removal_losses(const struct removal_cluster *cluster,
                              "%s has not reported its data; if it cannot, stop the node, and "
                              "remove it as a dead one",
                              node->name);
+    }
+    if (audit_replica_files(&a, error) != FLY_OK) {
+        return error->status;
     }
     audit_slice(&a);
     if (node->state == REMOVAL_STOPPED || node->state == REMOVAL_REVOKED) {

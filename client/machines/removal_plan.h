@@ -29,6 +29,8 @@ struct removal_data {
     const Fly__V1__VolumesReply *volumes;
     const Fly__V1__ListStandbysReply *standbys;
     const Fly__V1__TrashReply *trash;
+    /* For each app, the entries that removing its replicas would add. NULL: the node is not up. */
+    const Fly__V1__TrashReply *const *predictions;
     const Fly__V1__WorkReply *queues;
     const Fly__V1__BackupStatus *backups;
     const Fly__V1__AppStatus *const *apps;
@@ -89,7 +91,7 @@ __attribute__((format(printf, 5, 6))) void losses_add(struct losses *losses, con
                                                       const char *owner, const char *name,
                                                       const char *format, ...);
 /* Replaces the losses. Before the drain, they omit what the drain can move. UNAVAILABLE: a live
- * node has not reported its data. */
+ * node has not reported its data, or is still saving the files of a removed replica. */
 enum fly_status removal_losses(const struct removal_cluster *cluster,
                                const struct removal_data *data, const struct removal_node *node,
                                struct losses *out, struct fly_error *error);

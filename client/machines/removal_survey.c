@@ -129,8 +129,23 @@ static void list_apps(struct survey *survey, struct calls *calls)
     failure_fini(&failure);
 }
 
-enum fly_status survey_data(struct survey *survey, struct command *command, const char *slice,
-                            struct fly_error *error)
+/* Asks about all apps, because a replica that is still stopping is no longer among the VMs. */
+static void predict_trash(struct survey *survey, struct calls *calls)
+{
+    Fly__V1__ListTrashRequest request = FLY__V1__LIST_TRASH_REQUEST__INIT;
+
+    request.with_written = true;
+    survey->predictions = grow(survey->predictions, survey->apps.count);
+    for (size_t i = 0; i < survey->apps.count; i++) {
+        request.subject = survey->apps.apps[i]->app->owner;
+        request.predict_app = survey->apps.apps[i]->app->name;
+        survey->predictions[i] = ask(calls, &rpc_trash_list, &request.base);
+    }
+    survey->data.predictions = survey->predictions;
+}
+
+enum fly_status survey_data(struct survey *survey, struct command *command,
+                            const struct removal_node *node, struct fly_error *error)
 {
     const Fly__V1__VolumesRequest volumes = FLY__V1__VOLUMES_REQUEST__INIT;
     const Fly__V1__ListStandbysRequest standbys = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
@@ -145,13 +160,17 @@ enum fly_status survey_data(struct survey *survey, struct command *command, cons
     survey->data = (struct removal_data){.vm_count = 0};
     trash.with_written = true;
     queues.kind = FLY__V1__WORK_KIND__WORK_KIND_QUEUES;
-    list_vms(survey, &calls, slice);
+    list_vms(survey, &calls, node->slice);
+    list_apps(survey, &calls);
+    /* Files go from a replica to the trash, so in this order one of the two lists has them. */
+    if (node->state == REMOVAL_LIVE || node->state == REMOVAL_DRAINED) {
+        predict_trash(survey, &calls);
+    }
     survey->data.volumes = ask(&calls, &rpc_edge_volumes, &volumes.base);
     survey->data.standbys = ask(&calls, &rpc_standby_list, &standbys.base);
     survey->data.trash = ask(&calls, &rpc_trash_list, &trash.base);
     survey->data.queues = ask(&calls, &rpc_work_read, &queues.base);
     survey->data.backups = ask(&calls, &rpc_backups_status, &backups.base);
-    list_apps(survey, &calls);
     return calls.status;
 }
 
@@ -162,4 +181,5 @@ void survey_fini(struct survey *survey)
     app_list_fini(&survey->apps);
     free((void *)survey->machines);
     free((void *)survey->vms);
+    free((void *)survey->predictions);
 }

@@ -19,13 +19,14 @@ struct survey {
     struct survey_replies data_replies;
     const Fly__V1__Machine **machines;
     const Fly__V1__Vm **vms;
+    const Fly__V1__TrashReply **predictions;
     struct app_list apps;
 };
 
 enum fly_status survey_cluster(struct survey *survey, struct command *command,
                                struct fly_error *error);
-enum fly_status survey_data(struct survey *survey, struct command *command, const char *slice,
-                            struct fly_error *error);
+enum fly_status survey_data(struct survey *survey, struct command *command,
+                            const struct removal_node *node, struct fly_error *error);
 void survey_fini(struct survey *survey);
 
 #endif

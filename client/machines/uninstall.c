@@ -42,8 +42,10 @@ static enum fly_status check_identity(struct target *target, const struct remova
 enum fly_status uninstall_open(struct target *target, const struct removal_node *node,
                                enum uninstall_state *state, struct fly_error *error)
 {
+    /* A purge leaves an empty directory where a disk is mounted. */
     static const char script[] =
-        "if [ ! -x /usr/bin/flyrpc ]; then [ -e " STATE " ] && echo state || echo nothing; "
+        "if [ ! -x /usr/bin/flyrpc ]; then "
+        "ls -A " STATE " 2>/dev/null | grep -qvxF lost+found && echo state || echo nothing; "
         "elif [ -e " MARK_FILE " ]; then echo checked; else echo found; fi";
     char line[SSH_LINE_SIZE];
 

@@ -38,6 +38,7 @@ enum {
 static const char no_token[] = "cannot create a token for the VM's owner";
 
 struct drain {
+    bool host_leaves; /* the cluster, with its trash */
     struct command *command;
     char slice[SLICE_SIZE]; /* of the node; "": `machine` is one */
     const char *machine;
@@ -194,7 +195,7 @@ static int move(struct drain *d, const Fly__V1__Vm *vm)
     if (vm->workload.len == 0) {
         move_allocation(d, vm);
     } else if (app_groups_release(vm) != 0) {
-        code = app_move(d->command, vm, vacate_volume, why);
+        code = app_move(d->command, vm, vacate_volume, !d->host_leaves, why);
         put(d, vm, NULL, why[0] != '\0' ? why : NULL);
     } else {
         put(d, vm, NULL,
@@ -246,6 +247,7 @@ static int drain_vms(struct drain *d, struct command *command, const char *name)
     json_t *machines = json_array();
 
     *d = (struct drain){.command = command,
+                        .host_leaves = d->host_leaves,
                         .machine = name,
                         .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
                         .array = json_array()};
@@ -269,6 +271,8 @@ static void drain_fini(struct drain *d)
 int drain_node(struct command *command, const char *name)
 {
     static struct drain d;
+
+    d.host_leaves = true;
     int code = drain_vms(&d, command, name);
 
     if (json_array_size(d.array) > 0) {

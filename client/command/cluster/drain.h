@@ -1,4 +1,4 @@
-/* drain - the work of `flyrpc drain`, as a step of another command. */
+/* drain - the work of `flyrpc drain`, as a step of `flyrpc machines remove`. */
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DRAIN_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DRAIN_H
 

@@ -158,7 +158,7 @@ static enum fly_status find_losses(struct removal *r, struct fly_error *error)
 
     if (survey_with_host(r, error) != FLY_OK ||
         removal_check(&survey->cluster, &r->node, error) != FLY_OK ||
-        survey_data(survey, r->command, r->node.slice, error) != FLY_OK) {
+        survey_data(survey, r->command, &r->node, error) != FLY_OK) {
         return error->status;
     }
     return removal_losses(&survey->cluster, &survey->data, &r->node, &r->losses, error);
@@ -354,7 +354,7 @@ static enum fly_status revoke_node(struct removal *r, struct fly_error *error)
 }
 
 /* The previous key stays accepted, so nobody is signed out. */
-static enum fly_status rotate_token_key(struct removal *r, struct fly_error *error)
+static enum fly_status rotate_token_key(struct removal *r, bool *rotated, struct fly_error *error)
 {
     if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
         return error->status;
@@ -369,12 +369,7 @@ static enum fly_status rotate_token_key(struct removal *r, struct fly_error *err
         return error->status;
     }
     key_warn_of_webhooks(r->command);
-    if (!r->has_uninstalled) {
-        command_say(r->command,
-                    "%s has the previous token key, which stays valid: if someone else may have "
-                    "its disk, run 'flyrpc keys retire', which signs other users out",
-                    r->node.name);
-    }
+    *rotated = true;
     return FLY_OK;
 }
 
@@ -397,20 +392,28 @@ static enum fly_status dismiss(struct removal *r, struct fly_error *error)
 
 enum fly_status removal_run(struct removal *r, struct fly_error *error)
 {
+    enum fly_status status = FLY_OK;
+    bool rotated = false;
+
     if (r->node.state == REMOVAL_LIVE && (drain(r, error) != FLY_OK || stop(r, error) != FLY_OK)) {
         return error->status;
     }
     /* A queue may have arrived, and a person may have taken long to confirm. */
-    if (check_losses(r, error) != FLY_OK || dismiss(r, error) != FLY_OK) {
+    if (check_losses(r, error) != FLY_OK || dismiss(r, error) != FLY_OK ||
+        rotate_token_key(r, &rotated, error) != FLY_OK) {
         return error->status;
     }
     if (r->installed != UNINSTALL_NOTHING) {
-        if (uninstall_run(&r->target, error) != FLY_OK) {
-            return error->status;
-        }
-        r->has_uninstalled = true;
+        status = uninstall_run(&r->target, error);
+        r->has_uninstalled = status == FLY_OK;
     }
-    return rotate_token_key(r, error);
+    if (rotated && !r->has_uninstalled) {
+        command_say(r->command,
+                    "%s has the previous token key, which stays valid: if someone else may have "
+                    "its disk, run 'flyrpc keys retire', which signs other users out",
+                    r->node.name);
+    }
+    return status;
 }
 
 void removal_fini(struct removal *r)

@@ -1,7 +1,8 @@
 /*
  * removal - the steps of `flyrpc machines remove`.
  *
- *   check ─▶ drain ─▶ check ─▶ stop the node ─▶ check ─▶ forget its slice ─▶ revoke ─▶ uninstall
+ *   check ─▶ drain ─▶ check ─▶ stop the node ─▶ check ─▶ forget its slice ─▶ revoke
+ *         ─▶ rotate the token key ─▶ uninstall
  *
  * The cluster's state says which steps are done, so the command can be repeated.
  */

@@ -228,11 +228,21 @@ expect_exit 0 laptop flyrpc machines remove pi-2 ada@10.74.0.3 --accept-loss unc
 expect_json '.uninstalled'
 expect_exit 1 on 3 test -e /var/lib/flylight
 
-step "a live machine is removed and uninstalled, but not the last one"
+step "a failed uninstall does not skip the rotation of the token key"
+on 2 sh -c 'echo "DPkg::Pre-Invoke { false; };" >/etc/apt/apt.conf.d/broken'
+expect_exit 1 laptop flyrpc machines remove pi ada@10.74.0.2
+expect_text "$err" "the uninstallation failed"
+expect_text "$err" "pi has the previous token key"
+expect_exit 0 laptop flyrpc keys --json
+expect_json '.token_keys[0].exposed == false'
+on 2 rm /etc/apt/apt.conf.d/broken
+
+step "the repeated removal uninstalls, and empties a mount point; the last machine is not removed"
+expect_exit 0 on 2 sh -c 'mkdir /var/lib/flylight/lost+found && mount --bind /var/lib/flylight /var/lib/flylight'
 expect_exit 0 laptop flyrpc machines remove pi ada@10.74.0.2 --json
 expect_json '.uninstalled'
 expect_exit 0 laptop flyrpc machines remove pi ada@10.74.0.2
-expect_exit 1 on 2 test -e /var/lib/flylight
+expect_equal "$(on 2 ls -A /var/lib/flylight)" lost+found "what is left of the state"
 expect_exit 0 laptop flyrpc machines --json
 expect_json 'map(.name) == ["alpha"]'
 expect_exit 1 laptop flyrpc machines remove alpha root@10.74.0.1

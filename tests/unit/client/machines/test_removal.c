@@ -306,6 +306,39 @@ static void test_trash_backups_and_failover(void **state)
     expect_losses(REMOVAL_LIVE, "");
 }
 
+static void test_files_of_replicas(void **state)
+{
+    static Fly__V1__App app = {.owner = "bob", .name = "shop"};
+    static const Fly__V1__AppStatus status = {.app = &app};
+    static const Fly__V1__AppStatus *const apps[] = {&status};
+    static Fly__V1__TrashEntry entry = {.slice = 0xb, .busy = true};
+    static Fly__V1__TrashReply predicted;
+    static const Fly__V1__TrashReply *const predictions[] = {&predicted};
+    static char *silent[] = {"beta", "gamma"};
+    struct losses losses = {.count = 0};
+    struct fly_error error;
+
+    (void)state;
+    w.data.apps = apps;
+    w.data.app_count = 1;
+    w.data.predictions = predictions;
+    ONLY(predicted, entries, entry);
+    predicted.unreachable = silent;
+    predicted.n_unreachable = 1;
+    expect_node("gamma", REMOVAL_LIVE, "00000c");
+    expect_losses(REMOVAL_DRAINED, "");
+    entry.slice = GAMMA_TAG;
+    assert_int_equal(removal_losses(&w.cluster, &w.data, &w.node, &losses, &error),
+                     FLY_UNAVAILABLE);
+    entry.busy = false;
+    expect_losses(REMOVAL_LIVE, "files:bob/shop");
+    predicted.n_entries = 0;
+    predicted.n_unreachable = 2;
+    assert_int_equal(removal_losses(&w.cluster, &w.data, &w.node, &losses, &error),
+                     FLY_UNAVAILABLE);
+    free(losses.items);
+}
+
 static void test_releases(void **state)
 {
     static uint32_t keepers[] = {0xb, GAMMA_TAG};
@@ -375,6 +408,7 @@ int main(void)
         cmocka_unit_test_setup(test_refusals, set_up),
         cmocka_unit_test_setup(test_volumes, set_up),
         cmocka_unit_test_setup(test_copies, set_up),
+        cmocka_unit_test_setup(test_files_of_replicas, set_up),
         cmocka_unit_test_setup(test_trash_backups_and_failover, set_up),
         cmocka_unit_test_setup(test_releases, set_up),
         cmocka_unit_test_setup(test_pinned_app_without_replicas, set_up),
