@@ -10,7 +10,6 @@
 #define FLY_NODE_NODE_H
 
 #include "node/config/config.h"
-#include "proto/model/runtime_obstacle.h"
 
 /* Runs `flynode dev` until SIGTERM or SIGINT. The process's exit code. */
 int node_run_dev(const struct node_config *config, const struct config_http *http);
@@ -22,8 +21,5 @@ enum fly_status node_check_run(struct node_config *config, struct config_run *ru
 /* Runs `flynode run`: a node among others. `run` is node_check_run's; addresses that were not
  * told are filled in from the state folder. */
 int node_run(const struct node_config *config, struct config_run *run);
-
-/* Probes whether a node with these settings can run containers on this machine. */
-enum runtime_obstacle node_runtime_obstacle(const struct config_agent *config);
 
 #endif

@@ -14,7 +14,7 @@
 #include "node/apps/reconcile.h"
 #include "node/domains/domains.h"
 #include "node/loop/node_parts.h"
-#include "node/node.h"
+#include "node/loop/node_probe.h"
 #include "node/slice/ticket.h"
 #include "node/storage/storage.h"
 #include "proto/base/check.h"

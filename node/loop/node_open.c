@@ -16,7 +16,7 @@
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
-#include "node/node.h"
+#include "node/loop/node_probe.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"

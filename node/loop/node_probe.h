@@ -1,0 +1,10 @@
+/* node_probe - whether a node with certain settings can run containers on this machine. */
+#ifndef FLY_NODE_LOOP_NODE_PROBE_H
+#define FLY_NODE_LOOP_NODE_PROBE_H
+
+#include "node/config/config.h"
+#include "proto/model/runtime_obstacle.h"
+
+enum runtime_obstacle node_runtime_obstacle(const struct config_agent *config);
+
+#endif
