@@ -42,6 +42,7 @@ expect_exit 64 flynode init
 expect_text "$err" "unknown setting 'stat'"
 expect_exit 0 flynode init --state "$tmp/told-one"
 
+rm "$settings"
 can_run_containers || { skip_part "the service's folder: $no_containers"; exit 0; }
 
 step "root makes a node in the service's folder as its owner, and starts the service"

@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -18,6 +19,14 @@ struct place {
     char dir[80];
 };
 
+/* A container's /dev/shm has 64 MB, which is less than a host keeps in reserve. */
+static int place_memory_has_room(void)
+{
+    struct statvfs memory;
+
+    return statvfs("/dev/shm", &memory) == 0 && memory.f_bavail * memory.f_frsize >= 1UL << 30;
+}
+
 static int place_make(void **state)
 {
     struct place *place = calloc(1, sizeof *place);
@@ -25,7 +34,7 @@ static int place_make(void **state)
     assert_non_null(place);
     /* in memory where that is possible: these tests sync hundreds of files */
     (void)snprintf(place->parent, sizeof place->parent, "/dev/shm/test_state.XXXXXX");
-    if (mkdtemp(place->parent) == NULL) {
+    if (!place_memory_has_room() || mkdtemp(place->parent) == NULL) {
         (void)snprintf(place->parent, sizeof place->parent, "/tmp/test_state.XXXXXX");
         assert_non_null(mkdtemp(place->parent));
     }

@@ -8,6 +8,12 @@ import { browser, check, page, token, url } from './lib.mjs'
 const chrome = await browser([], { handleSIGTERM: false }) // or it would be gone before the last look
 try {
   const one = await page(chrome)
+  one.on('response', async (response) => {
+    if (!response.ok()) {
+      console.error(response.status(), response.url(), await response.text().catch(() => ''))
+    }
+  })
+  one.on('requestfailed', (request) => console.error(request.url(), request.failure()?.errorText))
   await one.goto(`${url}/licenses.txt`)
   await one.evaluate(async (with_) => {
     await fetch('/v1/session', { method: 'POST', body: JSON.stringify({ token: with_ }) })
