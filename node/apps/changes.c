@@ -123,6 +123,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
             front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
            (!deploys_project_choices(q) ||
             front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
+           ((q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PRESET && !q->stays_stopped) ||
+            front_hosts_agree(f, in->call, SOFTWARE_PRESETS)) &&
            (!deploys_sticky(q) || front_hosts_agree(f, in->call, SOFTWARE_PROXY_OPTIONS)) &&
            (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||

@@ -6,6 +6,7 @@
 #include "node/apps/app_ports.h"
 #include "node/apps/core/adopt.h"
 #include "node/apps/core/decide/status.h"
+#include "node/apps/core/health/database_health.h"
 #include "node/apps/core/standby/links.h"
 #include "node/apps/core/survival/survival.h"
 #include "node/apps/core/unit.h"
@@ -276,6 +277,20 @@ static char **names_of(const struct database_list *list, struct pool *pool)
     return names;
 }
 
+/* An app that awaits its first release owns no database yet, but has the URL. */
+static void add_preset_users(const struct app_table *t, const Fly__V1__App *database,
+                             struct database_list *users)
+{
+    for (size_t i = 0; i < t->count && users->count < DATABASES_MAX; i++) {
+        const Fly__V1__App *app = t->entries[i]->app;
+        if (app->preset != NULL && strcmp(app->owner, database->owner) == 0 &&
+            app_names_include(app->preset->links, app->preset->n_links, database->name) &&
+            !database_list_has(users, app->name)) {
+            users->apps[users->count++] = app;
+        }
+    }
+}
+
 static void add_databases(const struct reconciler *r, Fly__V1__AppStatus *status, struct pool *pool)
 {
     const struct app_catalog catalog = table_catalog(&r->table);
@@ -290,6 +305,9 @@ static void add_databases(const struct reconciler *r, Fly__V1__AppStatus *status
     status->shared_databases = names_of(&databases.shared, pool);
     status->n_shared_databases = databases.shared.count;
     databases_users(&catalog, status->app, &users);
+    if (databases_kind(status->app) != NULL) {
+        add_preset_users(&r->table, status->app, &users);
+    }
     status->database_users = names_of(&users, pool);
     status->n_database_users = users.count;
     status->database_of = pool_text(pool, owner != NULL ? owner->name : "");
@@ -315,6 +333,29 @@ static void add_other_database_users(Fly__V1__AppStatus *status, struct pool *po
             char name[2 * FLY_NAME_SIZE];
             (void)snprintf(name, sizeof name, "%s/%s", other->owner, other->name);
             users[status->n_database_users++] = pool_text(pool, name);
+        }
+    }
+}
+
+/* app_status_fill lends each replica the name of its process, which the replies must not free. */
+static void forget_processes(const struct app_view *view)
+{
+    for (size_t i = 0; i < view->replica_count; i++) {
+        view->replicas[i]->process = (char *)(uintptr_t)protobuf_c_empty_string;
+    }
+}
+
+static void judge_databases(struct reconciler *r, struct gather *g,
+                            const struct database_list *list, struct app_status *status)
+{
+    static struct app_status database; /* the loop's thread only */
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (gather_has(g, list->apps[i])) {
+            const struct app_view view = gather_view(r, g, list->apps[i]);
+            app_status_fill(&database, list->apps[i], &view);
+            database_health_add(&status->health, &status->pb, &database.pb);
+            forget_processes(&view);
         }
     }
 }
@@ -352,12 +393,14 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
         d->app.n_history = events;
     }
     app_status_fill(&status, &d->app, &view);
+    struct app_databases databases;
+    databases_of_app(&view.catalog, &d->app, &databases);
+    judge_databases(r, g, &databases.own, &status);
+    judge_databases(r, g, &databases.shared, &status);
     status.pb.survival = judge_survival(r, g, &d->app, &view);
     uint8_t *packed = pool_take(&g->pool, 1, fly__v1__app_status__get_packed_size(&status.pb));
     const size_t size = fly__v1__app_status__pack(&status.pb, packed);
-    for (size_t i = 0; i < view.replica_count; i++) { /* the replies must not free this */
-        view.replicas[i]->process = (char *)(uintptr_t)protobuf_c_empty_string;
-    }
+    forget_processes(&view);
     Fly__V1__AppStatus *copy = fly__v1__app_status__unpack(&allocator, size, packed);
     FLY_CHECK(copy != NULL);
     for (size_t i = 0; i < copy->n_replicas; i++) {

@@ -274,7 +274,7 @@ static json_t *problems_of(const Fly__V1__AppHealth *health)
 {
     static const char *const kinds[] = {"unknown",  "replicas", "path",     "restarts",
                                         "disk",     "memory",   "schedule", "stopped",
-                                        "flapping", "requests", "machine"};
+                                        "flapping", "requests", "machine",  "database"};
     json_t *array = json_array();
 
     for (size_t i = 0; health != NULL && i < health->n_problems; i++) {

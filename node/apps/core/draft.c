@@ -54,6 +54,23 @@ void draft_set_rollout(struct app_draft *d, const Fly__V1__AppRollout *rollout)
     d->app.rollout = &d->rollout;
 }
 
+void draft_discard(struct app_draft *d, uint32_t number)
+{
+    if (d->app.n_discarded < APP_DISCARDED_MAX) {
+        d->app.n_discarded++;
+    }
+    memmove(d->discarded + 1, d->discarded, (d->app.n_discarded - 1) * sizeof d->discarded[0]);
+    d->discarded[0] = number;
+}
+
+void draft_set_preset(struct app_draft *d, Fly__V1__AppPreset *preset)
+{
+    if (d->app.preset != NULL) {
+        draft_discard(d, d->app.preset->number);
+    }
+    d->app.preset = preset;
+}
+
 void draft_begin(struct app_draft *d, const Fly__V1__App *source)
 {
     Fly__V1__App *app = &d->app;

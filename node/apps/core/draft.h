@@ -98,6 +98,10 @@ void draft_sign_step(struct app_draft *d, uint64_t step_id);
 /* NULL removes the release or rollout. Slots are left as they are. */
 void draft_set_current(struct app_draft *d, const Fly__V1__AppRelease *release);
 void draft_set_rollout(struct app_draft *d, const Fly__V1__AppRollout *rollout);
+/* Borrows the preset, which may be NULL. Hosts drop the previous one. */
+void draft_set_preset(struct app_draft *d, Fly__V1__AppPreset *preset);
+/* Makes hosts drop the stored release. */
+void draft_discard(struct app_draft *d, uint32_t number);
 
 /* NULL: the record has no room for another slot. */
 Fly__V1__AppSlot *draft_add_slot(struct app_draft *d, const Fly__V1__AppProcess *p, uint32_t slice);

@@ -25,7 +25,7 @@ _Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MA
 #define SETTINGS                                                                                   \
     " archive_size image git_url branch env secrets volumes count cores memory_bytes port health"  \
     " region failover command worker millicores allow_downtime compose_files profiles"             \
-    " public_ports pull source_version edits options "
+    " public_ports pull source_version edits options keep_env "
 
 static const struct action {
     const char *fields; /* that it accepts, besides `action` and `app` */
@@ -50,7 +50,7 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {" trash_id trash_name ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CHECK_IMAGES] = {"", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ADD_DATABASE] =
-        {" database image process allow_downtime ", NULL},
+        {" database image process allow_downtime new_app ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_FETCH_IMAGE] = {" image fetch ", NULL},
 };
 
@@ -198,7 +198,7 @@ static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct
     if (q->follow && q->branch[0] == '\0') {
         return INVALID("follow needs a git URL and a branch");
     }
-    if (q->follow && q->n_env > 0) {
+    if (q->follow && q->n_env > 0 && !q->keep_env) {
         return INVALID("follow cannot be combined with env, which applies to one release only: set "
                        "the variables after the deploy, or in flylight.toml");
     }

@@ -52,6 +52,7 @@ static bool destroy(const struct change *c)
     app->last_number = 0;
     app->stopped = app->unmanaged = app->public_ports = false;
     app->follow = NULL;
+    app->preset = NULL;
     app->n_restarts = app->n_snapshots = 0;
     app->n_slots = app->n_keepers = app->n_discarded = app->n_collaborators = 0;
     (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED, "destroyed the app");
@@ -236,6 +237,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC] = {change_public, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_ROTATE_HOOK] = {rotate_hook, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME] = {free_name, true, false, true},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_PRESET] = {change_preset, true, true, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE] = {report_failure, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_CONFIRM_FAILURE] = {confirm_failure, false, false, true},
 };

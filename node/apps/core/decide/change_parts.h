@@ -18,8 +18,11 @@ struct change {
 /* These return false after a refusal. */
 bool change_deploy(const struct change *c);
 bool change_restore(const struct change *c); /* continues a deploy that has taken its rollout */
-bool change_plan_snapshots(const struct change *c); /* likewise, after services_keep */
-bool change_rehome(const struct change *c);         /* a move that names processes */
+bool change_plan_snapshots(const struct change *c);              /* likewise, after services_keep */
+bool change_rehome(const struct change *c);                      /* a move that names processes */
+bool change_may_number(const struct change *c, uint32_t number); /* the name and number are free */
+bool change_preset(const struct change *c);
+bool change_includes_preset(const struct change *c); /* of a deploy */
 bool change_scale(const struct change *c);
 bool change_start(const struct change *c);
 bool change_move(const struct change *c);

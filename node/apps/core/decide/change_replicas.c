@@ -229,11 +229,9 @@ static void take_rollout(const struct change *c)
     take_staged(c);
 }
 
-bool change_deploy(const struct change *c)
+bool change_may_number(const struct change *c, uint32_t number)
 {
-    struct app_draft *d = c->d;
-    const uint32_t number = c->q->rollout->release->number;
-    bool selected[APP_PROCESSES_MAX];
+    const struct app_draft *d = c->d;
 
     if (!app_exists(&d->app) && c->caller->name_taken[0] != '\0') {
         return app_refuse(c->refusal, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN,
@@ -243,6 +241,18 @@ bool change_deploy(const struct change *c)
     if (number <= d->app.last_number) {
         return app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
                           "read the app again", "release number %u has already been used", number);
+    }
+    return true;
+}
+
+bool change_deploy(const struct change *c)
+{
+    struct app_draft *d = c->d;
+    const uint32_t number = c->q->rollout->release->number;
+    bool selected[APP_PROCESSES_MAX];
+
+    if (!change_may_number(c, number) || !change_includes_preset(c)) {
+        return false;
     }
     take_rollout(c);
     if (c->q->restore != NULL) {
@@ -260,6 +270,9 @@ bool change_deploy(const struct change *c)
         return false;
     }
     services_keep(d, c->v, selected, c->q->recreate);
+    if (c->q->stays_stopped) {
+        services_leave_stopped(d);
+    }
     if (!change_plan_snapshots(c) || !try_placement(c)) {
         return false;
     }

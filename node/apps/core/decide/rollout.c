@@ -49,9 +49,7 @@ void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFa
         app->last_number = 0;
         app->destroyed_ms = app_end_time_ms(app, v->wall_ms);
     } else {
-        app->n_discarded += app->n_discarded < APP_DISCARDED_MAX;
-        memmove(d->discarded + 1, d->discarded, (app->n_discarded - 1) * sizeof d->discarded[0]);
-        d->discarded[0] = number;
+        draft_discard(d, number);
     }
     for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
         Fly__V1__AppProcess *p = &d->current.processes[i];
@@ -112,7 +110,7 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
     draft_set_current(d, &d->next.pb);
     draft_set_rollout(d, NULL);
     draft_drop_orphans(d);
-    d->app.stopped = false;
+    draft_set_preset(d, NULL);
     /* Outranks every version in which a partitioned node has failed this rollout. */
     d->app.step |= UINT32_MAX;
 }

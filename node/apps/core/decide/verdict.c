@@ -158,7 +158,7 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v, boo
         const uint32_t before = t.good;
         const uint32_t desired = d->rollout.in_place ? in_place_slots(&d->app, p) : p->count;
         t.held = p->waiting ? p : t.held;
-        if (p->waiting || p->completed || app_is_kept(&d->app, p)) {
+        if (p->waiting || p->completed || p->stopped || app_is_kept(&d->app, p)) {
             continue;
         }
         t.desired += desired;

@@ -71,7 +71,7 @@ void services_hold_rollout(struct app_draft *d, const struct app_view *v)
 {
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         Fly__V1__AppProcess *p = &d->next.processes[i];
-        p->waiting = has_dependencies(p) && !app_is_kept(&d->app, p);
+        p->waiting = has_dependencies(p) && !p->stopped && !app_is_kept(&d->app, p);
     }
     for (size_t i = 0; i < d->next.pb.n_processes && d->rollout.command == NULL; i++) {
         Fly__V1__AppProcess *p = &d->next.processes[i];
@@ -79,8 +79,32 @@ void services_hold_rollout(struct app_draft *d, const struct app_view *v)
     }
 }
 
+void services_leave_stopped(struct app_draft *d)
+{
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
+        Fly__V1__AppProcess *p = &d->next.processes[i];
+        const Fly__V1__AppProcess *old = app_process_named(d->app.current, p->name);
+        p->stopped = d->app.stopped || (old != NULL && old->stopped && p->service != NULL);
+    }
+}
+
+/* Only services have a mark of their own outside a rollout. */
+static bool hand_over_stop(struct app_draft *d)
+{
+    bool stays_stopped = d->app.stopped;
+
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
+        Fly__V1__AppProcess *p = &d->next.processes[i];
+        stays_stopped = stays_stopped && p->stopped;
+        p->stopped = p->stopped && p->service != NULL;
+    }
+    return stays_stopped;
+}
+
 void services_hand_over(struct app_draft *d)
 {
+    const bool stays_stopped = hand_over_stop(d);
+
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         Fly__V1__AppProcess *p = &d->next.processes[i];
         const Fly__V1__AppProcess *old = app_process_of(&d->app, p->release, p->digest);
@@ -92,6 +116,7 @@ void services_hand_over(struct app_draft *d)
             p->stopped = old->stopped || d->app.stopped;
         }
     }
+    d->app.stopped = stays_stopped;
 }
 
 /* --- restarts --- */

@@ -17,9 +17,12 @@
  * that must run afterwards, and `recreate` replaces these in any case. */
 void services_keep(struct app_draft *d, const struct app_view *v, const bool *selected,
                    bool recreate);
+/* After services_keep: whatever is stopped now gets the new release, but no replica. */
+void services_leave_stopped(struct app_draft *d);
 /* Makes the rollout's new services wait for their dependencies. */
 void services_hold_rollout(struct app_draft *d, const struct app_view *v);
-/* The rollout is about to become the current release. */
+/* The rollout is about to become the current release. Also decides whether the app stays stopped.
+ */
 void services_hand_over(struct app_draft *d);
 /* Makes a service of the current release wait for its dependencies, if it has any. */
 void services_hold(struct app_draft *d, Fly__V1__AppProcess *p);
