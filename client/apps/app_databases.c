@@ -52,6 +52,19 @@ void app_databases_say_outside_snapshot(const struct command *command,
     app_databases_say_shared(command, status, "keeps its newer data in a rollback");
 }
 
+void app_databases_warn_of_stop(const struct command *command, const Fly__V1__AppStatus *status)
+{
+    char users[RPC_TEXT_SIZE];
+
+    if (status->n_database_users > 0) {
+        command_say(
+            command,
+            "warning: the database %s is used by %s, which cannot reach it until it starts again",
+            status->app->name,
+            app_databases_join(status->database_users, status->n_database_users, users));
+    }
+}
+
 void app_databases_put(const Fly__V1__AppStatus *status)
 {
     char line[2 * RPC_TEXT_SIZE];

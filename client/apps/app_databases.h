@@ -25,4 +25,7 @@ void app_databases_say_outside_snapshot(const struct command *command,
 /* The lines of `apps show`. */
 void app_databases_put(const Fly__V1__AppStatus *status);
 
+/* For a database that stops. Says nothing unless apps use it. */
+void app_databases_warn_of_stop(const struct command *command, const Fly__V1__AppStatus *status);
+
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/app_databases.h"
 #include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
 #include "client/apps/app_service.h"
@@ -138,6 +139,9 @@ static int report(struct command *command, const Fly__V1__App *app, const char *
     if (view.status != NULL && (code == EXIT_DONE || code == EXIT_DEADLINE)) {
         const Fly__V1__AppStatus own = app_service_status(view.status, service);
         put_result(command, &own, service);
+        if (!runs) {
+            app_databases_warn_of_stop(command, view.status);
+        }
         for (size_t i = 0; !runs && i < view.status->n_unreachable; i++) {
             command_say(command,
                         "host %s is unreachable: its replicas may run until the host is back",

@@ -46,6 +46,34 @@ bool database_secrets_are_in_data(const Fly__V1__App *app)
     return password != NULL && password->is_in_data;
 }
 
+/* NULL: the list has no such app with a live release. */
+static const Fly__V1__AppStatus *find_live(const struct app_list *list, const char *owner,
+                                           const char *name)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const Fly__V1__App *app = list->apps[i]->app;
+        if (app->current != NULL && strcmp(app->owner, owner) == 0 &&
+            strcmp(app->name, name) == 0) {
+            return list->apps[i];
+        }
+    }
+    return NULL;
+}
+
+/* Those that await their first release. VMs and other users' apps are named OWNER/NAME. */
+static void add_future_users(const struct app_list *list, const Fly__V1__App *database,
+                             json_t *names)
+{
+    const Fly__V1__AppStatus *status = find_live(list, database->owner, database->name);
+
+    for (size_t i = 0; status != NULL && i < status->n_database_users; i++) {
+        const char *name = status->database_users[i];
+        if (strchr(name, '/') == NULL && find_live(list, database->owner, name) == NULL) {
+            (void)json_array_append_new(names, json_string(name));
+        }
+    }
+}
+
 enum fly_status database_secrets_list_users(struct command *command, const Fly__V1__App *database,
                                             json_t *names, struct failure *failure)
 {
@@ -58,6 +86,7 @@ enum fly_status database_secrets_list_users(struct command *command, const Fly__
             (void)json_array_append_new(names, json_string(app->name));
         }
     }
+    add_future_users(&list, database, names);
     app_list_fini(&list);
     return status;
 }

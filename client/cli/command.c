@@ -7,6 +7,7 @@
 
 #include "client/cli/advice.h"
 #include "client/cli/arguments.h"
+#include "client/cli/end_hook.h"
 #include "client/cli/hint.h"
 #include "client/cli/near_app.h"
 #include "client/cli/print.h"
@@ -53,6 +54,7 @@ void command_did(struct command *command, const char *format, ...)
 
 int command_end(struct command *command, int code)
 {
+    end_hook_run(code);
     free(command->copies);
     /* first what the person waits for, then what only we care about */
     code = fly_program_end(code);

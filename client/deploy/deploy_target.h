@@ -51,6 +51,9 @@ struct deploy_process {
 
 enum deploy_network { DEPLOY_NETWORK_KEEP, DEPLOY_NETWORK_ROUTED, DEPLOY_NETWORK_RELAYED };
 
+/* When a command works on the preset of an app without a release (rollout/preset.h). */
+enum deploy_preset_use { DEPLOY_PRESET_NEVER, DEPLOY_PRESET_AFTER_FAILURE, DEPLOY_PRESET_ANY_NAME };
+
 struct deploy_target {
     struct command *command;
     const char *name;
@@ -63,6 +66,8 @@ struct deploy_target {
     bool requires_snapshot; /* before a new image, whatever the data's size */
     bool only_new;          /* the command refuses an app that exists */
     bool hides_result;      /* a success prints nothing on stdout */
+    bool stays_stopped;     /* the change starts no stopped app or service */
+    enum deploy_preset_use preset_use;
 
     enum deploy_network network; /* --network */
     const char *beside;          /* as in deploy_request */
@@ -77,7 +82,9 @@ struct deploy_target {
     struct deploy_fetched *fetched;
     uint64_t fetched_revision;            /* of the record; another revision empties `fetched` */
     const struct deploy_release *current; /* the release to replace; NULL: no host stores one */
-    struct program *previous;             /* its main process; empty without `current` */
+    struct program *previous;             /* its main process, or the preset, or empty */
+    bool has_preset;                      /* `previous` is the preset */
+    bool edits_preset;                    /* the only wanted process is the next preset */
 
     /* What the app should be. */
     struct deploy_process processes[DEPLOY_PROCESSES_MAX]; /* the first is the main process */
@@ -153,6 +160,8 @@ struct deploy_process *deploy_target_chosen(struct deploy_target *t);
 int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose);
 /* Reads `previous`. */
 int deploy_target_read_previous(struct deploy_target *t);
+/* Whether `previous` has variables and links for the next release. */
+bool deploy_target_inherits(const struct deploy_target *t);
 /* Whether the name is not the caller's to deploy; `why` then says whose it is. */
 bool deploy_target_name_taken(const struct deploy_target *t, char why[static RPC_TEXT_SIZE]);
 /* Refuses an app that does not exist, that the caller may not change, or that lacks `service`. */

@@ -16,6 +16,7 @@
 #include "client/lib/app_snapshot.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/databases.h"
 #include "proto/model/software.h"
 
 enum { KEY_PURGE = 0x200, KEY_YES, KEY_WITH_DATABASES };
@@ -141,7 +142,7 @@ static int destroy_database(struct command *command, const char *owner, const ch
     if (code == EXIT_DONE && view.status->n_database_users > 0) {
         command_say(command, "the database %s stays, because %s uses it now", name,
                     view.status->database_users[0]);
-    } else if (code == EXIT_DONE && app_has_release(view.app)) {
+    } else if (code == EXIT_DONE && databases_kind(view.app) != NULL) {
         command_say(command, "destroying the database %s", name);
         code = destroy_record(command, view.status, &deletion, &summary);
         FLY_CHECK(json_array_append_new(
@@ -186,6 +187,34 @@ static int destroy_unit(struct command *command, const Fly__V1__AppStatus *statu
     code = destroy_record(command, status, deletion, summary);
     deletion->databases = NULL;
     return deletion->is_done ? settle_databases(command, status, deletion, code, databases) : code;
+}
+
+/* The links of a preset all come from `flyrpc add`. */
+static int destroy_preset(struct command *command, const Fly__V1__AppStatus *status,
+                          const struct deletion *deletion, json_t *databases)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    Fly__V1__AppStatus unit = *status;
+    struct rpc_reply reply = {0};
+    char names[RPC_TEXT_SIZE];
+
+    unit.databases = status->app->preset->links;
+    unit.n_databases = status->app->preset->n_links;
+    (void)app_databases_join(unit.databases, deletion->with_databases ? unit.n_databases : 0,
+                             names);
+    command_say(command, "%s has no release, so the trash cannot keep its variables and secrets",
+                status->app->name);
+    if (!deletion->yes && !command_confirm(command, "Destroy %s%s%s?", status->app->name,
+                                           names[0] != '\0' ? " and " : "", names)) {
+        return EXIT_ERROR;
+    }
+    request.name = status->app->name;
+    request.owner = status->app->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
+    request.revision = status->app->revision;
+    const int code = app_send_change(command, &request, &reply);
+    rpc_reply_fini(&reply);
+    return code == EXIT_DONE ? settle_databases(command, &unit, deletion, code, databases) : code;
 }
 
 /* Hosts may still store the settings and secrets of an app that lost its replicas before 0.13.0. */
@@ -262,6 +291,8 @@ int apps_destroy_main(int argc, char **argv)
     int code = app_get(&command, "", name, &view);
     if (code == EXIT_DONE && app_has_release(view.app)) {
         code = destroy_unit(&command, view.status, &deletion, &summary, databases);
+    } else if (code == EXIT_DONE && view.app->preset != NULL) {
+        code = destroy_preset(&command, view.status, &deletion, databases);
     } else if (code == EXIT_DONE) {
         code = view.app->revision == 0 ? destroy_releases(&command, name, &deletion)
                                        : app_fail_missing(&command, name);

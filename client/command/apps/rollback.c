@@ -13,6 +13,7 @@
 #include "client/command/apps/release_change.h"
 #include "client/command/apps/rollback_data.h"
 #include "client/command/apps/rollback_keeps.h"
+#include "client/command/database/upgrade_undo.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
@@ -48,17 +49,18 @@ static int wait_for_hosts(struct deploy_target *t)
 
 /* Releases that `secrets`, `env` or `scale` made of the current deploy are skipped: a rollback
  * keeps those settings, so it would change nothing. */
-static bool is_default_target(const struct deploy_target *t, const struct deploy_release *release)
+static bool is_default_target(struct deploy_target *t, const struct deploy_release *release)
 {
     if (t->live == NULL || has_lost_its_hosts(t)) {
         return release == t->current;
     }
     return release->number < t->live->number &&
-           memcmp(release->made_of, t->of.made_of, sizeof release->made_of) != 0;
+           memcmp(release->made_of, t->of.made_of, sizeof release->made_of) != 0 &&
+           !upgrade_undo_is_temporary(t, release);
 }
 
 /* The release that `word` names, or the default. Ends the process without one. */
-static const struct deploy_release *choose(const struct deploy_target *t, const char *word)
+static const struct deploy_release *choose(struct deploy_target *t, const char *word)
 {
     const struct deploy_releases *of = &t->releases;
     char kept[DEPLOY_RELEASES_MAX * 4] = "";
@@ -70,8 +72,8 @@ static const struct deploy_release *choose(const struct deploy_target *t, const 
         const bool meant =
             word != NULL ? command_number(word, 9) == number : is_default_target(t, &of->list[i]);
         found = meant ? &of->list[i] : NULL;
-        if (size < sizeof kept) {
-            size += (size_t)snprintf(kept + size, sizeof kept - size, "%s%u", i > 0 ? ", " : "",
+        if (size < sizeof kept && !upgrade_undo_is_temporary(t, &of->list[i])) {
+            size += (size_t)snprintf(kept + size, sizeof kept - size, "%s%u", size > 0 ? ", " : "",
                                      number);
         }
     }
@@ -79,6 +81,11 @@ static const struct deploy_release *choose(const struct deploy_target *t, const 
         command_usage("there is no %s%.20s to roll back to; available releases: %s",
                       word != NULL ? "release " : "earlier release of another deploy",
                       word != NULL ? word : "", kept);
+    }
+    if (found != t->current && upgrade_undo_is_temporary(t, found)) {
+        command_usage("release %u was only a temporary step of a major upgrade: choose an earlier "
+                      "or a later one from `flyrpc releases %s`",
+                      found->number, t->name);
     }
     return found;
 }
@@ -220,7 +227,9 @@ static int restore_service(struct deploy_target *t, const char *word)
 
     for (size_t i = 0; i < t->releases.count && code == EXIT_DONE; i++) {
         const struct deploy_release *release = &t->releases.list[i];
-        const bool meant = named != NULL ? release == named : release->number < t->live->number;
+        const bool meant = named != NULL ? release == named
+                                         : release->number < t->live->number &&
+                                               !upgrade_undo_is_temporary(t, release);
         const struct deploy_release *stored = meant ? find_service(t, release) : NULL;
         code = stored != NULL ? deploy_target_load_process(t, p, stored->number, stored->digest)
                               : code;
@@ -364,6 +373,9 @@ static int run(struct deploy_target *t)
     }
     if (code == EXIT_DONE && !done) {
         code = deploy_rollout_change(t, restore, t->command);
+    }
+    if (code == EXIT_DONE && !done) {
+        upgrade_undo_finish(t);
     }
     return command_end(t->command, code);
 }

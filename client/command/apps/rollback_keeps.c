@@ -128,6 +128,45 @@ static void replace_persistent(struct variables *earlier, json_t *current, bool 
     persistent_from_json(earlier, wanted);
 }
 
+/* The processes of an app usually share their variables, so each note appears once. */
+static void note_names(json_t *notes, const char *what, json_t *names, const char *advice)
+{
+    json_t *note = persistent_hold(json_sprintf("keeping the later changes of these %s: %s%s", what,
+                                                service_secrets_list(names), advice));
+
+    for (size_t i = 0; i < json_array_size(notes); i++) {
+        if (json_equal(note, json_array_get(notes, i))) {
+            return;
+        }
+    }
+    if (json_object_size(names) > 0) {
+        (void)json_array_append(notes, note);
+    }
+}
+
+/* Names what was set, changed or removed. Both objects have the form of persistent_to_json. */
+static void note_newer(json_t *before, json_t *after, json_t *notes)
+{
+    json_t *all = persistent_hold(json_copy(before));
+    json_t *variables = persistent_hold(json_object());
+    json_t *secrets = persistent_hold(json_object());
+    const char *name = NULL;
+    const json_t *pair = NULL;
+
+    (void)json_object_update(all, after);
+    json_object_foreach(all, name, pair)
+    {
+        if (!persistent_is_internal(name) &&
+            !json_equal(json_object_get(before, name), json_object_get(after, name))) {
+            (void)json_object_set_new(json_is_true(json_array_get(pair, 1)) ? secrets : variables,
+                                      name, json_true());
+        }
+    }
+    note_names(notes, "variables", variables,
+               "; `flyrpc env` changes them, and --restore-env rolls them back too");
+    note_names(notes, "secrets", secrets, "");
+}
+
 /* `current` has the form of persistent_to_json. */
 static void keep_variables(struct command *command, struct program *earlier, json_t *current,
                            bool restores_env, json_t *notes)
@@ -137,7 +176,9 @@ static void keep_variables(struct command *command, struct program *earlier, jso
     const json_t *kind = NULL;
 
     filled_clear(earlier);
+    json_t *before = persistent_to_json(&earlier->variables);
     replace_persistent(&earlier->variables, current, restores_env);
+    note_newer(before, persistent_to_json(&earlier->variables), notes);
     (void)filled_apply(earlier, command);
     const json_t *now = filled_secrets(&earlier->variables);
     json_t *files = json_object_get(filled_read(&earlier->variables), "files");

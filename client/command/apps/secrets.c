@@ -288,6 +288,7 @@ static bool is_variable(const char *word)
 static int run(bool secrets, bool sets)
 {
     target.secrets_change = secrets;
+    target.preset_use = DEPLOY_PRESET_AFTER_FAILURE;
     (void)snprintf(target.what, sizeof target.what, "%s changed",
                    secrets ? "secrets" : "environment variables");
     for (size_t i = 0; i < given.count; i++) {
@@ -299,7 +300,8 @@ static int run(bool secrets, bool sets)
         target.service = NULL;
     }
     const int code = deploy_rollout_change(&target, sets ? apply_set : apply_unset, NULL);
-    if (code == EXIT_ERROR && secrets && sets && target.view.app != NULL && target.live == NULL) {
+    if (code == EXIT_ERROR && secrets && sets && target.view.app != NULL &&
+        target.process_count == 0) {
         command_say(&command,
                     "hint: give the secrets of a first release with `flyrpc deploy --secret NAME`");
     }

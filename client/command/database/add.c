@@ -4,12 +4,14 @@
 
 #include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
 #include "client/cli/print.h"
 #include "client/command/apps/orders.h"
 #include "client/command/apps/secret_references.h"
 #include "client/command/database/project_files.h"
+#include "client/command/database/server_care.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/filled.h"
@@ -17,6 +19,7 @@
 #include "client/deploy/rollout/rollout.h"
 #include "proto/base/id.h"
 #include "proto/model/mounts.h"
+#include "proto/model/software.h"
 
 enum {
     KEY_TO = 0x200,
@@ -142,17 +145,25 @@ static int check_app(struct addition *a)
     struct deploy_target *t = &a->app;
     int code = deploy_target_read(t, DEPLOY_TO_CHANGE);
 
-    if (code == EXIT_DONE && !app_has_release(t->view.app)) {
+    if (code == EXIT_DONE && !app_has_release(t->view.app) && !t->edits_preset) {
         code = app_fail_missing(t->command, t->name);
-        command_say(t->command,
-                    "hint: if its first deploy needs the database, run: %s=$(flyrpc add %s --name "
-                    "%s --print-url) flyrpc deploy --secret %s --link %s",
-                    a->variable, a->database.kind->name, a->name, a->variable, a->name);
+        command_say(
+            t->command, "hint: %s",
+            cluster_version_below(t->command, SOFTWARE_PRESETS)
+                ? "until every node runs 0.16.0, a first deploy needs --secret and --link with the "
+                  "result of --print-url"
+                : "deploy a new app first; it can get a database even if that deploy fails");
     } else if (code == EXIT_DONE && !t->view.got->may_change) {
         code = app_fail_not_shared(t->command, t->view.app);
     }
     code = code == EXIT_DONE ? deploy_target_require(t) : code;
     return code == EXIT_DONE ? load_app(a) : code;
+}
+
+/* A script may repeat the command, and must get the same URL. */
+static char *whole_url(const struct database *d)
+{
+    return stack_format("%s%s", d->url, d->has_query ? d->kind->query : "");
 }
 
 /* A URL that the app has already stays as it is. */
@@ -165,7 +176,7 @@ static char *choose_url(const struct addition *a)
             return stack_format("%s", old->value);
         }
     }
-    return stack_format("%s%s", a->database.url, a->database.kind->query);
+    return whole_url(&a->database);
 }
 
 static void give_secret(struct addition *a)
@@ -237,7 +248,8 @@ static int add_to_app(struct addition *a)
     if (code != EXIT_DONE) {
         return code;
     }
-    t->secrets_change = true;
+    server_care_offer_tls(&a->database);
+    t->secrets_change = t->stays_stopped = true;
     t->result =
         persistent_hold(json_pack("{s:s,s:s}", "database", a->name, "variable", a->variable));
     (void)snprintf(t->what, sizeof t->what, "%s added", a->database.kind->name);
@@ -259,9 +271,8 @@ static int print_url(struct addition *a)
     if (code != EXIT_DONE) {
         return code;
     }
-    /* A script may repeat the command, and must get the same URL. */
-    const char *url =
-        stack_format("%s%s", a->database.url, a->database.has_query ? a->database.kind->query : "");
+    server_care_offer_tls(&a->database);
+    const char *url = whole_url(&a->database);
     if (a->command.json) {
         command_put_json(json_pack("{s:s,s:s}", "database", a->name, "url", url));
     } else {
@@ -400,6 +411,7 @@ COMMAND_MAIN(command_add)
     }
     a.to = a.command.words[0][0] != '\0' ? a.command.words[0] : NULL;
     a.database.kind = database_kind_find(a.command.words[1]);
+    a.app.preset_use = DEPLOY_PRESET_AFTER_FAILURE;
     if (a.prints_compose) {
         return command_end(&a.command, print_compose(&a));
     }
@@ -421,6 +433,7 @@ int add_order_main(const Fly__V1__StartDeployRequest *order)
     a.name = given(order->database->name);
     a.variable = given(order->database->variable);
     a.app.allow_downtime = order->allow_downtime;
+    a.app.preset_use = order->new_app ? DEPLOY_PRESET_ANY_NAME : DEPLOY_PRESET_AFTER_FAILURE;
     a.database.image = given(order->image);
     a.database.kind = database_kind_find(order->database->kind);
     return run(&a);

@@ -197,6 +197,11 @@ int database_require_owner(const struct database *d)
         "only %s, who owns %s, or an admin can do this", d->app.owner, d->app.name);
 }
 
+bool database_is_stopped(const struct deploy_target *database)
+{
+    return database->view.app->stopped || database->live->processes[0]->stopped;
+}
+
 int database_require_running(const struct database *d)
 {
     const Fly__V1__AppStatus *status = d->app.view.status;
@@ -227,6 +232,13 @@ const char *database_new_password(void)
     randombytes_buf(random, sizeof random);
     fly_hex_encode(random, sizeof random, password);
     return password;
+}
+
+bool database_password_is_generated(const char *password)
+{
+    uint8_t bytes[PASSWORD_BYTES];
+
+    return fly_hex_decode(password, strlen(password), bytes, sizeof bytes);
 }
 
 /* --- other commands as steps --- */
@@ -272,6 +284,37 @@ int database_run_quietly(const struct command *command, const char *const *argv)
         (void)close(output);
     }
     return child > 0 ? wait_for_child(child) : EXIT_ERROR;
+}
+
+/* The script travels on stdin, so no command line has its secrets. With the braces, the shell reads
+ * all of it before any of its commands can. */
+int database_ask(const struct deploy_target *database, const char *script, int output)
+{
+    const char *server = stack_format("%s/%s", database->name, database->live->processes[0]->name);
+    const char *const argv[] = {"flyrpc", "exec", server, "--", "sh", NULL};
+    const int input = scratch_file();
+    pid_t child = -1;
+
+    if (input < 0) {
+        return EXIT_ERROR;
+    }
+    if (dprintf(input, "{\n%s\n}\n", script) > 0 && lseek(input, 0, SEEK_SET) == 0) {
+        child = command_again_with(database->command, argv, input, output);
+    }
+    (void)close(input);
+    return child > 0 ? wait_for_child(child) : EXIT_ERROR;
+}
+
+int database_run_script(const struct deploy_target *database, const char *script)
+{
+    const int output = scratch_file();
+
+    if (output < 0) {
+        return EXIT_ERROR;
+    }
+    const int code = database_ask(database, script, output);
+    (void)close(output);
+    return code;
 }
 
 int database_run_instead(const struct command *command,
@@ -359,6 +402,11 @@ static int start(const struct database *d)
     const Fly__V1__AppStatus *status = d->app.view.status;
 
     if (status->healthy > 0 && strcmp(status->state, "running") == 0) {
+        return EXIT_DONE;
+    }
+    if (database_is_stopped(&d->app)) {
+        command_say(d->app.command, "warning: %s stays stopped: `flyrpc start %s` starts it",
+                    d->app.name, d->app.name);
         return EXIT_DONE;
     }
     command_say(d->app.command, "starting %s", d->app.name);

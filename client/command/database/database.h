@@ -15,6 +15,7 @@
 
 #define DATABASE_REFUSED FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE
 #define DATABASE_UPGRADE_SERVICE "upgrade" /* only in the first release of a major upgrade */
+#define DATABASE_EARLIER_SECRET "EARLIER_PASSWORDS" /* a JSON array, the newest first */
 
 enum { DATABASE_ARGUMENTS_MAX = 16 };
 
@@ -32,7 +33,8 @@ struct database {
 
 /* Refuses a name that is in other use, and data whose password is unknown. Changes nothing. */
 int database_read(struct database *d);
-/* After database_read: creates the app unless it exists, and waits until the server is healthy. */
+/* After database_read: creates the app unless it exists, and waits until the server is healthy.
+ * A stopped server stays stopped. */
 int database_provide(struct database *d);
 
 /* Reads an existing database of any kind, with its programs. */
@@ -50,6 +52,13 @@ bool database_release_is_upgrade(const Fly__V1__AppRelease *release);
 void database_check_image(const char *image);
 /* The text lasts until the process ends. */
 const char *database_new_password(void);
+bool database_password_is_generated(const char *password);
+/* Runs a shell script in the server's container, and shows only its stderr. */
+int database_run_script(const struct deploy_target *database, const char *script);
+/* The same, and writes its stdout to the descriptor `output`. */
+int database_ask(const struct deploy_target *database, const char *script, int output);
+/* By a user, as of the last read. */
+bool database_is_stopped(const struct deploy_target *database);
 
 /* Both run flyrpc and return its exit code. The first drops its output. The second adds the shared
  * options to `argv`, and leaves the result to it. */

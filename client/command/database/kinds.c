@@ -15,6 +15,8 @@ TEMPLATE(postgres, ".yaml");
 TEMPLATE(mariadb, ".yaml");
 TEMPLATE(redis, ".yaml");
 TEMPLATE(upgrade, ".sh");
+TEMPLATE(tls, ".sh");
+TEMPLATE(collations, ".sh");
 
 #define IMAGE_LINE "\n    image: "
 
@@ -31,10 +33,12 @@ static const struct database_kind kinds[] = {
      .user = "app",
      .port = 5432,
      .path = "/app",
-     .query = "?sslmode=disable", /* Go's lib/pq would demand TLS, which the image lacks */
+     .query = "?sslmode=disable",
      .query_variable = "PGSSLMODE",
      .version_variable = "PG_VERSION",
      .needs_dump = true,
+     .tls_script = fly_template_tls,
+     .collation_script = fly_template_collations,
      .login_script = "echo 'select 1' | " PSQL,
      .password_script = "echo \"set log_statement = none; set log_min_duration_statement = -1;"
                         "alter role current_user password '$POSTGRES_PASSWORD';"

@@ -20,7 +20,7 @@ struct database_kind {
     const char *user;
     uint32_t port;
     const char *path;
-    const char *query;            /* of a new URL, with its "?"; may be "" */
+    const char *query;            /* of the databases of 0.15.0, with its "?"; may be "" */
     const char *query_variable;   /* a database that has it was created with `query`; or NULL */
     const char *version_variable; /* in which the official image states its version */
     bool needs_dump;              /* another major version cannot read its files */
@@ -28,6 +28,8 @@ struct database_kind {
      * the server the password of its secret. NULL: the server reads the secret at each start. */
     const char *login_script;
     const char *password_script;
+    const char *tls_script; /* these two are in templates/, and may be NULL */
+    const char *collation_script;
 };
 
 /* NULL: there is no such kind. */

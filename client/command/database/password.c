@@ -18,8 +18,6 @@
 #include "client/deploy/rollout/rollout.h"
 #include "proto/base/check.h"
 
-#define EARLIER_SECRET "EARLIER_PASSWORDS" /* a JSON array, the newest first */
-
 enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, EARLIER_MAX = 16, UNCHANGED = -2 };
 
 struct rotation {
@@ -76,7 +74,8 @@ static int roll_out(struct rotation *r, const char *name,
     struct deploy_target *t = deploy_allocate(sizeof *t);
 
     deploy_target_init(t, &r->command, name);
-    t->secrets_change = t->hides_result = true;
+    t->secrets_change = t->hides_result = t->stays_stopped = true;
+    t->preset_use = DEPLOY_PRESET_AFTER_FAILURE;
     t->allow_single_host = r->allow_single_host;
     t->allow_downtime = r->allow_downtime;
     (void)snprintf(t->what, sizeof t->what, DATABASE_PASSWORD_EVENT);
@@ -85,11 +84,11 @@ static int roll_out(struct rotation *r, const char *name,
 
 /* --- the database --- */
 
-/* Returns the value of EARLIER_SECRET. */
+/* Returns the value of DATABASE_EARLIER_SECRET. */
 static const char *remember_password(struct rotation *r, const struct variables *v)
 {
     const Fly__V1__Variable *live = variables_get(v, r->database.kind->secrets[0]);
-    const Fly__V1__Variable *stored = variables_get(v, EARLIER_SECRET);
+    const Fly__V1__Variable *stored = variables_get(v, DATABASE_EARLIER_SECRET);
     json_t *list = persistent_hold(json_array());
     json_t *before = stored != NULL ? json_loads(stored->value, 0, NULL) : NULL;
 
@@ -122,7 +121,7 @@ static int change_database(struct deploy_target *t, void *user)
     for (size_t i = 0; i < t->process_count; i++) {
         if (variables_get(&t->processes[i].program->variables, secret) != NULL) {
             set_secret(t->processes[i].program, secret, r->change.password);
-            set_secret(t->processes[i].program, EARLIER_SECRET, earlier);
+            set_secret(t->processes[i].program, DATABASE_EARLIER_SECRET, earlier);
         }
     }
     end_edit(r, t);
@@ -132,12 +131,7 @@ static int change_database(struct deploy_target *t, void *user)
 /* The script gets the password from its container, so no command line has it. */
 static int run_in_server(const struct rotation *r, const char *script)
 {
-    const struct database *d = &r->database;
-    const char *argv[DATABASE_ARGUMENTS_MAX] = {
-        "flyrpc", "exec", stack_format("%s/%s", d->app.name, d->kind->name), "--", "sh",
-        "-c",     script};
-
-    return script != NULL ? database_run_quietly(&r->command, argv) : EXIT_DONE;
+    return script != NULL ? database_run_script(&r->database.app, script) : EXIT_DONE;
 }
 
 /* --- the apps --- */
@@ -367,7 +361,7 @@ int database_password_command(int argc, char **argv)
         .args_doc = "DATABASE",
         .doc = "Gives a database a new generated password, and updates every app that uses it.\v"
                "The database and those apps restart, and connections with the old password end. "
-               "After an interruption, repeat the command.",
+               "A stopped app stays stopped. After an interruption, repeat the command.",
         .words_min = 1,
         .words_max = 1,
         .options = options,

@@ -4,6 +4,7 @@
 #include "client/command/database/commands.h"
 #include "client/command/database/next_image.h"
 #include "client/command/database/project_files.h"
+#include "client/command/database/server_care.h"
 #include "client/deploy/compose/stack.h"
 
 enum { KEY_TO = 0x200, KEY_IMAGE, KEY_SNAPSHOT, KEY_DOWNTIME };
@@ -78,8 +79,13 @@ static int update(struct update *u)
     }
     u->request.approve = approve;
     u->request.approver = u;
+    u->request.stays_stopped = true;
     request_add(&u->request, app_setting_named("pull"), stack_format("always"));
-    return database_redeploy(d, text, &u->request);
+    code = database_redeploy(d, text, &u->request);
+    if (code == EXIT_DONE) {
+        server_care_repair_collations(&d->app, d->kind, !database_is_stopped(&d->app));
+    }
+    return code;
 }
 
 static void take(int key, const char *value, void *user)
@@ -109,9 +115,11 @@ int database_update_command(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc database update",
         .args_doc = "DATABASE",
-        .doc = "Updates a database to the newest image of its tag, or to another version.\v"
-               "The database keeps its variant and its settings. The command refuses an older "
-               "version. For a new major version of PostgreSQL, use 'flyrpc database upgrade'.",
+        .doc =
+            "Updates a database to the newest image of its tag, or to another version.\v"
+            "The database keeps its variant and its settings. The command refuses an older "
+            "version. If the new image sorts text differently, the command rebuilds PostgreSQL's "
+            "indexes. For a new major version of PostgreSQL, use 'flyrpc database upgrade'.",
         .words_min = 1,
         .words_max = 1,
         .options = options,

@@ -14,6 +14,7 @@
 #include "client/command/database/next_image.h"
 #include "client/command/database/project_files.h"
 #include "client/command/database/upgrade_files.h"
+#include "client/command/database/upgrade_trial.h"
 #include "client/command/database/upgrade_volumes.h"
 #include "client/deploy/compose/stack.h"
 
@@ -42,6 +43,35 @@ static bool mounts(const Fly__V1__Workload *w, const char *volume)
     return false;
 }
 
+/* A trial takes long enough for another upgrade to begin, whose volumes must stay. */
+static int require_unchanged(struct upgrade *u, const struct deploy_target *next)
+{
+    struct app_view view = {0};
+    int code = app_get(&u->command, next->owner, next->name, &view);
+
+    if (code == EXIT_DONE && view.app->revision != next->view.app->revision) {
+        code =
+            deploy_refuse(&u->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                          "another command has changed %s during the trial: try again", next->name);
+    }
+    app_view_fini(&view);
+    return code;
+}
+
+/* The trial needs the new image, so it runs once the deploy has pulled that. */
+static int prepare_copy(struct upgrade *u, const struct deploy_target *next)
+{
+    int code = upgrade_trial_run(&u->database, &u->plan, next);
+
+    code = code == EXIT_DONE ? require_unchanged(u, next) : code;
+    code = code == EXIT_DONE ? upgrade_volumes_discard(&u->database, &u->plan, false) : code;
+    if (code == EXIT_DONE) {
+        command_say(&u->command, "%s is down while its data is copied to %s", next->name,
+                    u->plan.image);
+    }
+    return code;
+}
+
 /* The file was edited as text, so what counts is how the deploy has understood it. */
 static int approve(const struct deploy_target *t, void *user)
 {
@@ -64,7 +94,7 @@ static int approve(const struct deploy_target *t, void *user)
                              t->name);
     }
     u->deployed = t;
-    return EXIT_DONE;
+    return copies ? prepare_copy(u, t) : EXIT_DONE;
 }
 
 static int redeploy(struct upgrade *u, const char *text)
@@ -201,12 +231,10 @@ static int copy(struct upgrade *u)
                              "an upgrade needs a token with the scope exec");
     }
     code = code == EXIT_DONE ? upgrade_files_make(d, &u->plan, &text, &u->request.edits) : code;
-    code = code == EXIT_DONE ? upgrade_volumes_discard(d, &u->plan, false) : code;
     if (code != EXIT_DONE) {
         return code;
     }
-    command_say(&u->command, "%s is down while its data is copied to %s", d->app.name,
-                u->plan.image);
+    u->request.what = "temporary step of a major upgrade";
     request_add(&u->request, app_setting_named("detach"), NULL);
     code = redeploy(u, text);
     if (code != EXIT_DONE) {
@@ -258,6 +286,8 @@ static int serve(struct upgrade *u)
 
     command_say(&u->command, "starting PostgreSQL %u", u->plan.major);
     u->request.edits = upgrade_files_remove();
+    u->request.what = stack_format("upgrade to PostgreSQL %u", u->plan.major);
+    u->request.stays_stopped = true;
     code = code == EXIT_DONE ? redeploy(u, text) : code;
     if (code != EXIT_DONE) {
         command_say(&u->command,
@@ -349,8 +379,10 @@ int database_upgrade_command(int argc, char **argv)
         .args_doc = "DATABASE --to VERSION",
         .doc = "Upgrades PostgreSQL to a new major version, by dump and restore into a new "
                "volume.\v"
-               "The database is down meanwhile, and its host needs space for two more copies of "
-               "the data. After a failure, the old version runs again. After a success, the old "
+               "The command first checks the host's space, and restores the schema as a trial. The "
+               "database is "
+               "then down for the copy. After a failure, the old version runs again. After a "
+               "success, the old "
                "volume goes to the trash. After an interruption, repeat the command.",
         .words_min = 1,
         .words_max = 1,

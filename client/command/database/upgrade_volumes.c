@@ -131,6 +131,17 @@ int upgrade_volumes_discard(const struct database *d, const struct upgrade_plan 
                : code;
 }
 
+uint64_t upgrade_volumes_leftover_bytes(const struct database *d, const struct upgrade_plan *plan)
+{
+    struct rpc_reply reply = {0};
+    int ignored = EXIT_DONE;
+    const Fly__V1__HostVolume *work = find(list(d, &reply, &ignored), plan->work_volume);
+    const uint64_t bytes = work != NULL ? work->used_bytes : 0;
+
+    rpc_reply_fini(&reply);
+    return bytes;
+}
+
 /* The volume of the version before the live one; NULL: it is gone. */
 static const char *find_old(const Fly__V1__VolumesReply *all, const char *live)
 {

@@ -23,6 +23,8 @@ int upgrade_volumes_name(const struct database *d, struct upgrade_plan *plan);
 /* While the old version is live: removes what an attempt has left. Unless the attempt `is_own`, its
  * new volume goes to the trash, because it may have served before a user went back. */
 int upgrade_volumes_discard(const struct database *d, const struct upgrade_plan *plan, bool is_own);
+/* The space that upgrade_volumes_discard makes available. */
+uint64_t upgrade_volumes_leftover_bytes(const struct database *d, const struct upgrade_plan *plan);
 /* While the new version is live: moves the old volume to the trash, and adds "trash_id". */
 int upgrade_volumes_retire(const struct database *d, const struct upgrade_plan *plan,
                            json_t *result);

@@ -77,7 +77,7 @@ void release_keep_links(struct stack *stack, struct deploy *d, json_t *kept)
         links->list[links->count] = given->list[links->count];
     }
     attached_keep_links(&attached, links,
-                        d->target.current != NULL ? &d->target.previous->workload : &none);
+                        deploy_target_inherits(&d->target) ? &d->target.previous->workload : &none);
     for (size_t i = 0; i < stack->count; i++) {
         stack_workload(&stack->services[i])->links = links->list;
         stack_workload(&stack->services[i])->n_links = links->count;

@@ -52,7 +52,7 @@ int service_arguments_take(struct stack_service *service, struct deploy *d, cons
         d->target.current != NULL ? deploy_target_live(&d->target, service->name) : NULL;
     const bool needs_values =
         json_object_get(service->stack->project.open_arguments, service->name) != NULL;
-    struct deploy_process process = {.count = 0};
+    struct deploy_process process = {.program = d->target.has_preset ? d->target.previous : NULL};
     const char *name = NULL;
     json_t *value = NULL;
 

@@ -16,6 +16,7 @@
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/deploy/program/program_translator.h"
+#include "client/deploy/rollout/preset.h"
 #include "client/deploy/rollout/rollout.h"
 #include "client/source/compose/compose.h"
 
@@ -167,6 +168,9 @@ int deploy_run(struct command *command, const struct deploy_request *request)
     command->program_count = request->command_count;
     if (getenv(BRANCH_DEPLOY_VARIABLE) != NULL) {
         advice_set_entrance(ADVICE_FILES);
+    }
+    if (!d->inherit.only_plan && !request->only_new) {
+        preset_watch_first_deploy(&d->target);
     }
     int code = open_source(d);
     code = code == EXIT_DONE ? expected_check_commit(d) : code;

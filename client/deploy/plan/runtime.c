@@ -264,8 +264,7 @@ static void add_variables(const struct runtime_choice *choice, const struct runt
                           json_t *arguments)
 {
     json_t *variables =
-        built_with_variables(in->app->env, &in->input->program.variables,
-                             choice->previous != NULL ? &choice->previous->variables : NULL);
+        built_with_variables(in->app->env, &in->input->program.variables, choice->kept);
     const char *name = NULL;
     json_t *value = NULL;
 

@@ -14,6 +14,7 @@
 struct runtime_choice {
     /* The caller sets these. */
     const struct program *previous; /* of the release to replace; NULL: the app is new */
+    const struct variables *kept;   /* of that release, or of a preset; may be NULL */
     const json_t *earlier;          /* the result of runtime_record for that release, or NULL */
     bool writes;                    /* --write-dockerfile */
 

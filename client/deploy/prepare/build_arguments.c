@@ -67,9 +67,9 @@ void build_arguments_note_dropped(const struct deploy *d, const json_t *passed, 
 
 json_t *build_arguments_list_variables(const struct deploy *d)
 {
-    json_t *variables =
-        built_with_variables(d->plan.app.env, &d->plan.input.program.variables,
-                             d->target.current != NULL ? &d->target.previous->variables : NULL);
+    json_t *variables = built_with_variables(
+        d->plan.app.env, &d->plan.input.program.variables,
+        deploy_target_inherits(&d->target) ? &d->target.previous->variables : NULL);
 
     for (size_t i = 0; i < d->secret_count; i++) { /* a plan has not taken them */
         (void)json_object_setn_new(variables, d->secrets[i], strcspn(d->secrets[i], "="),

@@ -248,7 +248,7 @@ void deploy_inherit_settings(struct deploy_inherit *in)
     }
     deploy_plan_mount(plan);
     attached_keep(&attached, &plan->input.program,
-                  r->current != NULL ? &r->previous->workload : &none);
+                  deploy_target_inherits(r) ? &r->previous->workload : &none);
     FLY_CHECK(json_array_extend(plan->app.notes, in->notes) == 0);
 }
 
@@ -304,7 +304,7 @@ static void note_overridden(const struct deploy_inherit *in)
     const char *name = NULL;
     const json_t *value = NULL;
 
-    json_object_foreach(t->current != NULL ? in->plan->app.env : NULL, name, value)
+    json_object_foreach(deploy_target_inherits(t) ? in->plan->app.env : NULL, name, value)
     {
         const Fly__V1__Variable *set = variables_get(before, name);
         if (set != NULL && !set->secret && persistent_has(before, name) &&
@@ -339,7 +339,7 @@ int deploy_inherit_secrets(struct deploy_inherit *in)
             (void)service_secrets_share(&in->secrets, given->list[i]->name);
         }
     }
-    json_t *secrets = t->current != NULL ? filled_secrets(&t->previous->variables) : NULL;
+    json_t *secrets = deploy_target_inherits(t) ? filled_secrets(&t->previous->variables) : NULL;
     json_object_foreach(secrets, name, value)
     {
         const bool is_given = variables_is_given(given, name);
@@ -365,12 +365,37 @@ int deploy_inherit_secrets(struct deploy_inherit *in)
     return EXIT_DONE;
 }
 
+/* Gives every process the variables of --env as `flyrpc env set` would. */
+static void make_persistent(struct deploy_target *t, json_t *given)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (t->processes[i].program != NULL) {
+            persistent_from_json(&t->processes[i].program->variables, given);
+        }
+    }
+}
+
+static json_t *find_given(const struct variables *v)
+{
+    json_t *given = persistent_hold(json_object());
+
+    for (size_t i = 0; i < v->count; i++) {
+        const Fly__V1__Variable *one = v->list[i];
+        if (!one->secret && !persistent_is_internal(one->name) &&
+            variables_is_given(v, one->name)) {
+            (void)json_object_set_new(given, one->name, json_pack("[s,b]", one->value, false));
+        }
+    }
+    return given;
+}
+
 void deploy_inherit_variables(struct deploy_inherit *in)
 {
     struct deploy_plan *plan = in->plan;
     struct deploy_target *r = in->target;
     struct variables *now = &plan->input.program.variables;
     const struct variables *before = &r->previous->variables;
+    json_t *given = in->keeps_env ? find_given(now) : NULL;
 
     for (size_t i = 0; i < now->count; i++) {
         const Fly__V1__Variable *old = variables_get(before, now->list[i]->name);
@@ -379,11 +404,12 @@ void deploy_inherit_variables(struct deploy_inherit *in)
             r->secrets_change = true;
         }
     }
-    for (size_t i = 0; r->current != NULL && i < r->process_count; i++) {
+    for (size_t i = 0; deploy_target_inherits(r) && i < r->process_count; i++) {
         if (r->processes[i].program != NULL) {
             persistent_keep(&r->processes[i].program->variables, before);
         }
     }
+    make_persistent(r, given);
     const struct secrets_process first = {.name = "", .program = &plan->input.program};
     (void)service_secrets_write(&in->secrets, &first, 1);
 }

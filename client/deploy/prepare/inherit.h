@@ -11,6 +11,7 @@ struct deploy_inherit {
     struct deploy_plan *plan;
     struct deploy_target *target; /* after deploy_target_read_previous */
     bool only_plan;               /* starts no VM, and reports a name conflict as a note */
+    bool keeps_env;               /* as in deploy_request */
     json_t *unset;                /* object: its keys are the values of --unset */
     json_t *unmount;              /* arrays: the values of --unmount and --unlink */
     json_t *unlink;

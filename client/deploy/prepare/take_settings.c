@@ -360,6 +360,10 @@ struct deploy *deploy_create(struct command *command, const struct deploy_reques
     d->target.beside = request->beside;
     d->target.only_new = request->only_new;
     d->target.hides_result = request->hides_result;
+    d->target.stays_stopped = request->stays_stopped;
+    (void)fly_copy_string(d->target.what, sizeof d->target.what,
+                          request->what != NULL ? request->what : "");
+    d->inherit.keeps_env = request->keeps_env;
     d->target.approve = request->approve;
     d->target.approver = request->approver;
     d->target.since_ms = fly_clock_boot_ms();

@@ -113,6 +113,7 @@ static int inherit(struct deploy *d)
                                      d->plan.app.public_ports};
     const bool first = t->current == NULL && t->live == NULL;
     d->plan.runtime.previous = first ? NULL : t->previous;
+    d->plan.runtime.kept = deploy_target_inherits(t) ? &t->previous->variables : NULL;
     d->plan.runtime.earlier = first ? NULL : json_object_get(d->inherit.record, "runtime");
     refuse_guessed_site(d);
     beside_note_left_out(d);

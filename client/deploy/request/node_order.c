@@ -148,6 +148,7 @@ void deploy_order_read(const Fly__V1__StartDeployRequest *order, struct deploy_r
                                                   : ADVICE_FILES);
     read_source(order, request);
     read_fields(order, request);
+    request->keeps_env = order->keep_env;
     read_shared(order, request);
     for (size_t i = 0; i < json_array_size(push_settings()); i++) {
         const json_t *option = json_array_get(push_settings(), i);

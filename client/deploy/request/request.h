@@ -36,12 +36,16 @@ struct deploy_request {
     const char *source_version; /* makes it a redeploy: client/deploy/prepare/redeploy.h */
     json_t *edits;              /* in a redeploy: texts by path, or null to remove; may be NULL */
 
+    bool keeps_env; /* later releases keep the variables of --env */
+
     /* For a deploy that is one step of another command. */
     const char *beside;    /* a new database prefers the host of this app; may be NULL */
     bool only_new;         /* an app that exists is refused */
     bool without_replicas; /* the services of a project get none */
     bool hides_result;     /* a success prints nothing on stdout */
     /* As in struct deploy_target. */
+    bool stays_stopped;
+    const char *what; /* may be NULL */
     int (*approve)(const struct deploy_target *t, void *approver);
     void *approver;
 };

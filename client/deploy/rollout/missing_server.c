@@ -52,11 +52,12 @@ void missing_server_explain(const struct deploy_target *t, const struct log_sign
                 server->name, server->port);
     if (server->kind != NULL && advice_has_command_line()) {
         command_say(t->command,
-                    "hint: if the app reads %s, run `%s=$(flyrpc add %s --name %s-%s --print-url) "
-                    "flyrpc deploy --name %s%s --secret %s --link %s-%s`, and repeat this deploy's "
-                    "other arguments",
-                    server->variable, server->variable, server->kind, t->name, server->kind,
-                    t->name, t->processes[0].program->workload.unpublished ? " --private" : "",
-                    server->variable, t->name, server->kind);
+                    "hint: if the app reads %s, run `flyrpc add %s --to %s`, and repeat this "
+                    "deploy with the same options",
+                    server->variable, server->kind, t->name);
+    } else if (server->kind != NULL) {
+        command_say(t->command,
+                    "hint: if the app reads %s, choose a database in the dashboard's deploy form",
+                    server->variable);
     }
 }

@@ -172,10 +172,10 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
     if (upgraded != NULL) {
         return deploy_refuse(t->command, INVALID,
                              "%s would start empty, because a major upgrade has moved its data "
-                             "from volume '%s' to '%s': deploy the file of `flyrpc add postgres "
-                             "--print-compose --name %s`, or first restore the old volume from the "
-                             "trash",
-                             t->name, wanted->name, upgraded, t->name);
+                             "to volume '%s': to return to the old data, first run `flyrpc trash "
+                             "restore %s`; otherwise deploy the file of `flyrpc add postgres "
+                             "--print-compose --name %s`",
+                             t->name, upgraded, wanted->name, t->name);
     }
     /* A collaborator sees only the live volumes, and the cluster refuses any other. */
     if (t->current != NULL && !deploy_target_is_shared(t)) {

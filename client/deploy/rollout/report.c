@@ -292,9 +292,13 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                     "host %s is unreachable: its old replicas may run until the host is back",
                     t->view.status->unreachable[i]);
     }
-    if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL && !t->only_new) {
+    if (now->app->stopped) {
+        command_say(t->command, "%s stays stopped: `flyrpc start %s` starts it", t->name, t->name);
+    } else if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL &&
+               !t->only_new) {
         command_say(t->command, "%s has no replicas: `flyrpc scale %s 1` starts one", t->name,
                     t->name);
+        app_databases_warn_of_stop(t->command, now);
     }
     t->detaches = false; /* the change has ended */
     const bool rolled_out = t->merges != NULL;

@@ -12,6 +12,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/kept_volumes.h"
 #include "client/deploy/rollout/network.h"
+#include "client/deploy/rollout/preset.h"
 #include "client/deploy/rollout/report.h"
 #include "client/deploy/rollout/snapshots.h"
 #include "client/deploy/rollout/spec.h"
@@ -131,6 +132,17 @@ static int watch_merges(struct deploy_target *t)
     return code;
 }
 
+/* Whether the change must take care to start nothing that a user has stopped. */
+static bool spares_stopped(const struct deploy_target *t)
+{
+    for (size_t i = 0; t->stays_stopped && t->live != NULL && i < t->live->n_processes; i++) {
+        if (t->view.app->stopped || t->live->processes[i]->stopped) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int scale(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_START);
@@ -165,8 +177,8 @@ static int scale(struct deploy_target *t)
                                 t->view.status->settled && t->view.status->n_unreachable == 0 &&
                                 (strcmp(t->view.status->state, "running") == 0 ||
                                  strcmp(t->view.status->state, "sleeping") == 0);
-    request.dry_run =
-        runs_as_wanted && request.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+    request.dry_run = (runs_as_wanted || spares_stopped(t)) &&
+                      request.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
     if (runs_as_wanted && !request.dry_run) {
         request.change = FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC;
         request.n_services = 0;
@@ -288,6 +300,8 @@ static int deploy(struct deploy_target *t)
         request.rollout = deploy_spec_rollout(t);
         deploy_snapshots_decide(t, request.rollout);
         request.recreate = t->recreates;
+        request.stays_stopped = spares_stopped(t);
+        request.preset = t->view.app->preset;
         leave_out_resting(t, &request);
         summarise(t, &request);
         t->merges = persistent_hold(merges_before(&merges));
@@ -383,6 +397,15 @@ int deploy_rollout_run(struct deploy_target *t)
     if (t->only_new && t->live != NULL) {
         return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
                              "another command has just created %s: try again", t->name);
+    }
+    if (t->view.app->preset != NULL && !t->has_preset) {
+        command_say(t->command,
+                    "warning: the variables, secrets and links that were saved for the first "
+                    "release of %s are not kept",
+                    t->name);
+    }
+    if (t->edits_preset) {
+        return preset_store(t);
     }
     json_t *kept = persistent_hold(json_array());
     if (!additions_keep(t, kept)) {

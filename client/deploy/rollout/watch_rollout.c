@@ -296,7 +296,7 @@ static bool has_settled(void *user, const Fly__V1__AppStatus *status)
     if (is_stale(w, status->app)) {
         return now_ms >= w->until_ms;
     }
-    if (status->app->rollout != NULL || status->app->stopped) {
+    if (status->app->rollout != NULL || (status->app->stopped && !w->t->stays_stopped)) {
         return true; /* a later change has taken over */
     }
     if (status->settled && (status->healthy >= w->healthy || status->healthy >= status->desired ||

@@ -92,7 +92,7 @@ stack_is api-postgres '.app.current.processes[0] | .unpublished and .checked and
     fail "the database is not private"
 expect_exit 0 fly add postgres --name api-postgres --print-url
 url=$(cat "$out")
-password=$(sed -E 's,^postgresql://app:([0-9a-f]{40})@api-postgres.internal:5432/app\?sslmode=disable$,\1,' "$out")
+password=$(sed -E 's,^postgresql://app:([0-9a-f]{40})@api-postgres.internal:5432/app$,\1,' "$out")
 expect_equal "${#password}" 40 "the length of the password"
 refuse_text "$tmp/first" "$password"
 
@@ -114,7 +114,7 @@ has_no_app api-mariadb
 refuses "is not a database" redis --to api --name shop
 refuses "is not a database" redis --to api --name api-postgres
 refuses "already runs" postgres --to api --image postgres:16
-refuses "--print-url" redis --to missing
+refuses "no app with this name" redis --to missing
 has_no_app missing-redis
 
 step "a program keeps its database through a deploy and a rollback"

@@ -44,7 +44,7 @@ echo 'worker: exec sleep 1000' >"$tmp/api/Procfile"
 expect_exit 0 flyrpc deploy "$tmp/api" --stop-timeout 1s
 expect_exit 0 flyrpc add postgres --to api --name db --image "$registry/vector:pg17"
 first=$(url_of_db)
-[[ $first == *"?sslmode=disable" ]] || fail "the URL asks for TLS"
+[[ $first == */app ]] || fail "the URL has a query"
 expect_output "$first" api 'echo $DATABASE_URL'
 expect_exit 0 flyrpc add postgres --print-compose --name db
 expect_text "$out" "image: $registry/vector:pg17"
@@ -63,8 +63,8 @@ push pg17.4 17.4
 expect_exit 0 flyrpc database update db --to 17.4
 expect_output 17.4 db 'cat /version'
 
-step "a URL without the query stays"
-expect_exit 0 flyrpc secrets set api "DATABASE_URL=${first%\?*}" "DB_PASSWORD=$(sed -E 's,.*:(\w+)@.*,\1,' <<<"$first")"
+step "a URL with the user's own query stays"
+expect_exit 0 flyrpc secrets set api "DATABASE_URL=$first?connect_timeout=9" "DB_PASSWORD=$(sed -E 's,.*:(\w+)@.*,\1,' <<<"$first")"
 expect_exit 0 flyrpc add postgres --to api --name db --json
 expect_json '.started == 0'
 
@@ -93,7 +93,7 @@ expect_json '. == {"database": "db", "apps": ["api"]}'
 url=$(url_of_db)
 password=$(sed -E 's,.*:(\w+)@.*,\1,' <<<"$url")
 refuse_text "$err" "$password"
-expect_output "${url%\?*} $password" api 'echo $DATABASE_URL $DB_PASSWORD'
+expect_output "$url?connect_timeout=9 $password" api 'echo $DATABASE_URL $DB_PASSWORD'
 expect_exit 0 flyrpc exec db -- sh -c 'cat $PGDATA/statements'
 expect_text "$out" "password '$password'"
 
@@ -114,6 +114,10 @@ expect_text "$err" "the snapshot does not include the database site-postgres"
 expect_exit 0 flyrpc rollback site 2 --with-data --yes
 expect_text "$err" "the snapshot does not include the database site-postgres"
 expect_exit 0 flyrpc apps destroy site --with-databases
+
+step "a database of 0.15.0, which has PGSSLMODE, keeps the query of its URL"
+expect_exit 0 flyrpc env set db PGSSLMODE=disable
+expect_equal "$(url_of_db)" "$url?sslmode=disable" "the URL"
 
 step "a database stays while a launched VM links to it"
 expect_exit 0 flyrpc launch --region SIN --name reader --link db --cores 1 --memory 64MB -- sleep 1000

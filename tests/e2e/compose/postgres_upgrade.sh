@@ -15,11 +15,11 @@ old=$postgres_version
 new=$("$conda/bin/postgres" -V | grep -oP ' \K\d+')
 [ "$new" -gt "$old" ] || skip "conda-forge has no newer PostgreSQL than Debian"
 
-# add_hold PROGRAM PATH - the program waits while the old volume's file `hold` names it
+# add_hold PROGRAM PATH - the program waits while the old volume's file `hold` names it, except in the trial
 add_hold() {
     cat >"$tree/usr/local/bin/$1" <<SH
 #!/bin/sh
-if [ "\$(cat /old/hold 2>/dev/null)" = $1 ]; then
+if [ "\$(cat /old/hold 2>/dev/null)" = $1 ] && [ -e /upgrade/started ]; then
     echo "holding $1" >/tmp/holds
     until [ -e /upgrade/go ]; do sleep 1; done
     [ ! -s /upgrade/go ] || exit 1

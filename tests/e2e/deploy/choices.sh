@@ -114,7 +114,7 @@ step "the advice for a missing database keeps the app's audience"
 write Procfile 'web: ./run'
 write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexit 1'
 expect_exit 1 flyrpc deploy --private
-expect_text "$err" "flyrpc deploy --name board --private"
+expect_text "$err" "flyrpc add redis --to board\`, and repeat this deploy with the same options"
 
 step "a Dockerfile's plan names what it leaves out, and which variables its build gets"
 enter both

@@ -31,7 +31,6 @@ def update_database(t):
 def change_database_password(t):
     name = pick_database(t)
     before = describe(t, name, "--print-url")
-    t.start_app()
     result = t.send(["database", "password", name])
     if describe(t, name, "--print-url") == before or f'"{t.app.name}"' not in result.text:
         raise Violation("a new password does not reach the database and its app", result.text)

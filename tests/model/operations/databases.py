@@ -10,7 +10,6 @@ def add_database(t):
     if not app.has_database:
         app.previous_deploy = app.previous_deploy if app.is_project else app.number
     app.has_database = app.reaches_database = True
-    t.start_app()
     image = f"{ADDRESS}/database:1"
     t.send(["add", "postgres", "--to", app.name, "--image", image],
            Request("POST", f"apps/{app.name}/databases", {"kind": "postgres", "image": image}), t.user == app.owner)

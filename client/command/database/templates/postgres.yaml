@@ -8,7 +8,6 @@ services:
       POSTGRES_USER: app
       POSTGRES_DB: app
       PGUSER: app
-      PGSSLMODE: disable
       PGDATA: /var/lib/postgresql/data
     volumes:
       - data:/var/lib/postgresql/data

@@ -1,5 +1,7 @@
 # upgrade.sh - copies a database to a new major version of PostgreSQL, for `flyrpc database upgrade`.
 #
+#   survey               in the running server: prints the bytes that the upgrade needs, the locale and the schema
+#   trial COMMAND...     in a temporary VM with the new image: restores the survey on stdin. Exits 3 if that fails.
 #   source               in the old image: dumps a copy of the old data
 #   target COMMAND...    in the new image: restores the dump. COMMAND starts the server.
 #   follow               for flyrpc: shows the progress, and proves that flyrpc is still there. It
@@ -24,11 +26,21 @@ fail() {
 
 # The containers end with the rollout, so flyrpc gets some time to show the cause.
 give_up() {
+    if [ "$part" = trial ]; then
+        ! grep -qs 'No space left' /upgrade/log || exit 1 # that says nothing about the new volume
+        exit 3
+    fi
     for _ in 1 2 3 4 5 6 7 8 9 10; do
         [ -e /upgrade/shown-failure ] || sleep 1
     done
     sleep 1
     exit 1
+}
+
+# errors FILE... - from the first error on, or else the last lines
+errors() {
+    cat "$@" | sed -nE '/(ERROR|FATAL|PANIC|error):/,$p' | sed -nE '1,20{s/^(.{250}.{250}).+/\1.../;p;}' | grep . ||
+        cat "$@" | tail -n 5
 }
 
 # as_owner COMMAND... - PostgreSQL refuses to run as root
@@ -76,7 +88,7 @@ sql() { psql -XqAt -v ON_ERROR_STOP=1 "$@"; }
 
 # is_up PID LOG
 is_up() {
-    kill -0 "$1" 2>/dev/null || fail "the server does not start: $(tail -n 5 "$2")"
+    kill -0 "$1" 2>/dev/null || fail "the server does not start: $(tail -n 20 "$2")"
     pg_isready -q -d postgres
 }
 
@@ -103,6 +115,22 @@ stop_server() {
 }
 
 # --- the old version ---
+
+print_locale() {
+    sql -d postgres -c "select '--encoding=' || pg_encoding_to_char(encoding) || ' --lc-collate=' || datcollate ||
+        ' --lc-ctype=' || datctype from pg_database where datname = 'template1'"
+}
+
+# A dump may be many times as large as its tables, so it is measured. It lies beside a copy of the old files, and later
+# beside the new files and the WAL of the restore. Users' locks may fail these dumps, but not the real one.
+run_survey() {
+    files=$(sql -d postgres -c "select (bytes + greatest((select sum(size) from pg_ls_waldir()),
+        least(bytes, pg_size_bytes(current_setting('max_wal_size')))))::bigint
+        from (select sum(pg_database_size(oid)) as bytes from pg_database) as total") || exit 1
+    dump=$(pg_dumpall -w --lock-wait-timeout 60000 | cksum) || exit 1
+    echo $((files + ${dump#* }))
+    print_locale && pg_dumpall -w --lock-wait-timeout 60000 --schema-only --no-role-passwords || exit 1
+}
 
 old_has_stopped() {
     [ -e /old/postmaster.pid ] || return 0
@@ -135,11 +163,9 @@ dump_data() {
     await is_up "$server" /upgrade/source.log
     say "dumping the databases"
     open_databases >/upgrade/close.sql 2>/upgrade/dump.log || fail "cannot open the databases: $(cat /upgrade/dump.log)"
-    pg_dumpall >/upgrade/dump.sql 2>/upgrade/dump.log || fail "the dump has failed: $(tail -n 3 /upgrade/dump.log)"
-    (count_rows) >/upgrade/rows 2>&1 || fail "cannot count the old rows: $(tail -n 1 /upgrade/rows)"
-    sql -d postgres -c "select '--encoding=' || pg_encoding_to_char(encoding) || ' --lc-collate=' || datcollate ||
-        ' --lc-ctype=' || datctype from pg_database where datname = 'template1'" >/upgrade/locale ||
-        fail "cannot read the locale"
+    pg_dumpall >/upgrade/dump.sql 2>/upgrade/dump.log || fail "the dump has failed: $(errors /upgrade/dump.log)"
+    (count_rows) >/upgrade/rows 2>&1 || fail "cannot count the old rows: $(errors /upgrade/rows)"
+    print_locale >/upgrade/locale || fail "cannot read the locale"
     stop_server /upgrade/data "$server"
     rm -rf /upgrade/data
     : >/upgrade/dumped
@@ -160,18 +186,39 @@ create_target() {
     chown "$owner" "$PGDATA" && as_owner chmod 700 "$PGDATA" || fail "cannot write to the new volume"
     # shellcheck disable=SC2046,SC2086
     as_owner initdb -U "$PGUSER" ${POSTGRES_INITDB_ARGS:-} --auth trust $(cat /upgrade/locale) \
-        >/upgrade/target.log 2>&1 || fail "initdb has failed: $(tail -n 3 /upgrade/target.log)"
+        >/upgrade/target.log 2>&1 || fail "initdb has failed: $(errors /upgrade/target.log)"
     read -r version <"$PGDATA/PG_VERSION"
     [ "$version" = "$NEW_VERSION" ] || fail "the image has PostgreSQL $version, not $NEW_VERSION"
     as_owner cp /old/postgresql.conf /old/postgresql.auto.conf /old/pg_ident.conf "$PGDATA" ||
         fail "cannot copy the settings"
+    for file in /old/flylight-tls.pem /old/server.crt /old/server.key; do
+        [ ! -e "$file" ] || as_owner cp "$file" "$PGDATA" || fail "cannot copy $file"
+    done
 }
 
 # The superuser exists already. Its statement comes before the first database.
 restore_dump() {
     LC_ALL=C sed "1,/^\\\\connect /{/^CREATE ROLE \"\\{0,1\\}$PGUSER\"\\{0,1\\};\$/d;}" /upgrade/dump.sql \
         2>/upgrade/read.log | sql -d postgres >/dev/null 2>/upgrade/restore.log && [ ! -s /upgrade/read.log ] ||
-        fail "the restore has failed: $(cat /upgrade/read.log /upgrade/restore.log | tail -n 3)"
+        fail "the restore has failed: $(errors /upgrade/read.log /upgrade/restore.log)"
+}
+
+# The trial's server must not write to the WAL archive of the real one.
+run_trial() {
+    export PGHOST=127.0.0.1 PGDATA=/upgrade/data
+    mkdir -p "$PGDATA" && read -r _ && read -r locale && echo "$locale" >/upgrade/locale &&
+        cat >/upgrade/dump.sql || exit 1
+    POSTGRES_INITDB_ARGS="${POSTGRES_INITDB_ARGS:-} --no-sync"
+    create_target
+    printf 'archive_mode = off\nfsync = off\n' >>"$PGDATA/postgresql.auto.conf"
+    "$@" -c archive_mode=off >/upgrade/target.log 2>&1 &
+    server=$! waited=0
+    until is_up "$server" /upgrade/target.log; do
+        [ $((waited += 1)) -lt $((2 * patience_s)) ] || exit 1
+        sleep 1
+    done
+    restore_dump
+    stop_server "$PGDATA" "$server" || true
 }
 
 restore_data() {
@@ -183,7 +230,7 @@ restore_data() {
     say "restoring the dump in PostgreSQL $version"
     restore_dump
     say "comparing the numbers of rows"
-    rows=$(count_rows 2>&1) || fail "cannot count the new rows: $rows"
+    rows=$(count_rows 2>&1) || fail "cannot count the new rows: $(echo "$rows" | tail -n 5)"
     [ "$rows" = "$(cat /upgrade/rows)" ] || fail "the new database has other numbers of rows than the old one"
     vacuumdb -q --all --analyze-only || say "warning: cannot collect the planner's statistics"
     errors=$(sql -d postgres -f /upgrade/close.sql 2>&1) || fail "cannot close a database again: $errors"
@@ -207,7 +254,7 @@ run_target() {
     : >/upgrade/ready
     await_live
     echo "the upgrade is unfinished, and keeps the old volume: repeat flyrpc database upgrade"
-    unset PGHOST
+    unset PGHOST PGOPTIONS
     exec "$@"
 }
 
@@ -254,10 +301,14 @@ follow() {
 
 part=$1
 shift
-owner=$(stat -c %u:%g /old/PG_VERSION) || fail "the old volume has no database"
+[ "$part" = survey ] || owner=$(stat -c %u:%g /old/PG_VERSION) || fail "the old volume has no database"
 export PGUSER="${POSTGRES_USER:-postgres}" PGPORT=5432
-trap 'exit 1' INT TERM
+export PGOPTIONS='-c statement_timeout=0' # a database's own limit is not meant for counting all its rows
+trap 'exit 130' INT
+trap 'exit 1' TERM
 case $part in
+survey) run_survey ;;
+trial) run_trial "$@" ;;
 source) run_source ;;
 target) run_target "$@" ;;
 follow) follow ;;

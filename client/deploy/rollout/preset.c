@@ -1,0 +1,129 @@
+#include "client/deploy/rollout/preset.h"
+
+#include <sodium.h>
+
+#include "client/cli/cluster_version.h"
+#include "client/cli/end_hook.h"
+#include "client/cli/print.h"
+#include "client/deploy/rollout/rollout.h"
+#include "client/deploy/rollout/stage.h"
+#include "proto/base/id.h"
+#include "proto/model/software.h"
+
+static Fly__V1__ChangeAppRequest new_request(struct deploy_target *t)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    request.name = t->view.app->name;
+    request.owner = t->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_PRESET;
+    request.revision = t->view.app->revision;
+    return request;
+}
+
+/* The workload is not a main process, so no list of releases shows it. */
+static Fly__V1__AppPreset describe(struct deploy_target *t)
+{
+    static char *never_runs[] = {"false"};
+    const Fly__V1__App *app = t->view.app;
+    const int64_t now_ms = session_wall_ms(&t->command->session);
+    struct deploy_process *p = &t->processes[0];
+    Fly__V1__Workload *w = &p->program->workload;
+    Fly__V1__AppPreset preset = FLY__V1__APP_PRESET__INIT;
+    uint8_t random[DEPLOY_DIGEST_SIZE / 2];
+
+    randombytes_buf(random, sizeof random);
+    fly_hex_encode(random, sizeof random, p->digest);
+    t->of.number = app->last_number + 1;
+    (void)fly_copy_string(t->of.region, sizeof t->of.region, "any");
+    w->command = never_runs;
+    w->n_command = 1;
+    w->release = deploy_allocate(sizeof *w->release);
+    fly__v1__release__init(w->release);
+    w->release->app = app->name;
+    w->release->process = p->name;
+    w->release->number = preset.number = t->of.number;
+    w->release->digest = preset.digest = p->digest;
+    w->release->time_ms = now_ms > app->destroyed_ms ? now_ms : app->destroyed_ms + 1;
+    preset.links = (char **)deploy_allocate(w->n_links * sizeof(char *));
+    for (; preset.n_links < w->n_links; preset.n_links++) {
+        preset.links[preset.n_links] = w->links[preset.n_links]->name;
+    }
+    return preset;
+}
+
+static int submit(struct deploy_target *t, Fly__V1__AppPreset *preset, bool dry_run,
+                  struct rpc_reply *reply)
+{
+    Fly__V1__ChangeAppRequest request = new_request(t);
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    request.preset = preset;
+    request.dry_run = dry_run;
+    if (app_try_change(t->command, &request, reply, &failure) != FLY_OK) {
+        code = app_is_busy(&failure) ? DEPLOY_CONFLICT : deploy_fail(t->command, &failure);
+    }
+    failure_fini(&failure);
+    return code;
+}
+
+static void report(const struct deploy_target *t)
+{
+    if (t->command->json) {
+        json_t *result = json_pack("{s:s,s:b}", "name", t->name, "awaits_deploy", true);
+        (void)json_object_update(result, t->result);
+        command_put_json(result);
+    } else {
+        command_put_line("name", t->name);
+        command_put_line("release", "none yet: the next deploy uses this change");
+    }
+}
+
+int preset_store(struct deploy_target *t)
+{
+    Fly__V1__AppPreset preset = describe(t);
+    struct deploy_staged staged = {.count = 0};
+    struct rpc_reply plan = {0};
+    struct rpc_reply reply = {0};
+    int code = submit(t, &preset, true, &plan);
+
+    if (code == EXIT_DONE) {
+        code = deploy_stage(t, (const Fly__V1__ChangeAppReply *)plan.message, &staged);
+        const bool is_staged = code == EXIT_DONE;
+        code = is_staged ? submit(t, &preset, false, &reply) : code;
+        if (!is_staged || code == DEPLOY_CONFLICT) { /* after other failures it may be in use */
+            deploy_stage_undo(t);
+        }
+    }
+    if (code == EXIT_DONE && !t->hides_result) {
+        report(t);
+    }
+    rpc_reply_fini(&plan);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+/* The release has a number once it is complete. Any later failure is a refusal or a rollout's. */
+static void record_failure(void *user, int code)
+{
+    struct deploy_target *t = user;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    if (code != EXIT_ERROR || t->view.app == NULL || app_has_release(t->view.app) ||
+        t->current != NULL || t->of.number != 0 ||
+        !cluster_version_reaches(t->command, SOFTWARE_PRESETS)) {
+        return;
+    }
+    Fly__V1__ChangeAppRequest request = new_request(t);
+    request.failure = (char *)(uintptr_t) "its release could not be built";
+    (void)app_try_change(t->command, &request, &reply, &failure);
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+}
+
+void preset_watch_first_deploy(struct deploy_target *t)
+{
+    end_hook_set(record_failure, t);
+}

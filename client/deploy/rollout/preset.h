@@ -1,0 +1,17 @@
+/*
+ * preset - the variables, secrets and links that an app gets before its first good release.
+ *
+ * Hosts store them like a release that never runs, and App.preset names it. deploy_target reads it
+ * as `previous`, so the next deploy keeps them by the usual rules.
+ */
+#ifndef FLY_CLIENT_DEPLOY_ROLLOUT_PRESET_H
+#define FLY_CLIENT_DEPLOY_ROLLOUT_PRESET_H
+
+#include "client/deploy/deploy_target.h"
+
+/* Makes the target's only process the app's preset. Returns like deploy_rollout_run. */
+int preset_store(struct deploy_target *t);
+/* If the command fails before a new app's first rollout, the app's record will say so. */
+void preset_watch_first_deploy(struct deploy_target *t);
+
+#endif
