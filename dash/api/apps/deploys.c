@@ -126,6 +126,7 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     request.follow = json_is_true(json_object_get(body, "follow"));
     request.n_env = take_variables(body, "env", &env);
     request.env = env.list;
+    request.keep_env = json_is_true(json_object_get(body, "keep_env"));
     request.n_secrets = take_variables(body, "secrets", &secrets);
     request.secrets = secrets.list;
     request.n_volumes = input_texts(body, "volumes", volumes);
@@ -158,7 +159,7 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
 
 static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployAction action)
 {
-    enum { SOURCE_FIELDS = 6 };
+    enum { SOURCE_FIELDS = 7 };
     /* The first field of a name counts: here `follow` is a flag beside `branch`. */
     struct input_field fields[SOURCE_FIELDS + APP_SETTINGS_MAX] = {
         {"source", .type = INPUT_TEXT},
@@ -167,6 +168,7 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         {"source_version", .type = INPUT_TEXT},
         {"edits", .type = INPUT_VARIABLES},
         {"follow", .type = INPUT_BOOLEAN},
+        {"keep_env", .type = INPUT_BOOLEAN},
     };
     struct named_settings settings = {.changes_app = false};
     const size_t count = SOURCE_FIELDS + named_settings_fields(&settings, fields + SOURCE_FIELDS);

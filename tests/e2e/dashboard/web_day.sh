@@ -21,7 +21,7 @@ ip addr add 10.9.0.1/32 dev lo
 mirror_registries vfs
 mount --bind "$HOME/.config/containers/registries.conf" /etc/containers/registries.conf # an edge reads only this one
 tree=$tmp/image
-shell_tree "$tree" chown chmod id setpriv
+shell_tree "$tree" chown chmod id setpriv sleep sync
 unpack_into "$tree" postgresql-15 busybox-static
 rm -rf "$tree/usr/lib/postgresql/$postgres_version"/lib/{bitcode,llvmjit*}
 cp -L -t "$tree$postgres_bin" "$postgres_bin"/{pg_isready,psql}
@@ -48,6 +48,9 @@ search=(--config.env "PATH=/usr/local/bin:/usr/bin:$postgres_bin" --config.env P
 push_tree "$tree" "library/$(flyrpc add postgres --print-compose | sed -n 's/^ *image: //p')" "${search[@]}" \
     --config.entrypoint entrypoint --config.cmd postgres --config.exposedports 5432/tcp --config.stopsignal SIGINT
 push_tree "$tree" library/tools:1 "${search[@]}"
+# shellcheck disable=SC2016
+push_tree "$tree" library/notes:1 "${search[@]}" --config.exposedports 80/tcp --config.cmd sh --config.cmd -ec \
+    --config.cmd 'psql "${DATABASE_URL:?}?sslmode=require" -tAc "select $SUM" >/tmp/index.html; busybox httpd -f -h /tmp'
 
 step "a project on the user's computer"
 export DASH_DIRECTORY=$tmp/shop
@@ -84,4 +87,4 @@ wait_for 30 "the host" has_host
 
 step "in the browser"
 browse day 1200
-for app in shop shop-postgres shop-postgres-copy; do expect_exit 0 flyrpc apps destroy "$app"; done
+for app in shop shop-postgres shop-postgres-copy notes notes-postgres; do expect_exit 0 flyrpc apps destroy "$app"; done

@@ -10,16 +10,12 @@
   import Shape from '../parts/Shape.svelte'
   import Steps from '../parts/Steps.svelte'
   import VolumeFacts from '../parts/VolumeFacts.svelte'
+  import { DATABASE_KINDS as KINDS } from './databases'
   import type { Page } from './page.svelte'
   import ProcessSelect from './ProcessSelect.svelte'
 
   let { page }: { page: Page } = $props()
 
-  const KINDS = {
-    postgres: { title: 'PostgreSQL', variable: 'DATABASE_URL' },
-    mariadb: { title: 'MariaDB', variable: 'DATABASE_URL' },
-    redis: { title: 'Redis', variable: 'REDIS_URL' },
-  } as const
   let question: Question
   let kind = $state<keyof typeof KINDS>('postgres')
   let name = $state('')
@@ -86,7 +82,7 @@
   <label>Name of the database's app <input class="field" pattern="[a-z0-9]([a-z0-9\-]*[a-z0-9])?" placeholder="{page.name}-{kind}" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-name /></label>
   <label>Secret for its URL <input class="field mono" pattern="[A-Za-z_]\w*" placeholder={KINDS[kind].variable} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={variable} /></label>
   {#if page.config.value?.compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
-  <p class="muted small">The database is a private app with a volume and a generated password. {page.name} then restarts with the secret.</p>
+  <p class="muted small">The database is a private app with a volume and a generated password. {page.name} then {page.app?.stopped ? 'has the secret at its next start' : 'restarts with the secret'}.</p>
   {#if page.doing !== ''}<Steps said={page.progress?.said ?? []} state="running" />{/if}
 </Question>
 

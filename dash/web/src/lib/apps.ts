@@ -42,6 +42,8 @@ export interface App {
   readonly exposed: boolean
   /** Of a database: the app that it belongs to. Otherwise empty. */
   readonly databaseOf: string
+  /** Of a database: the apps that use it. */
+  readonly databaseUsers: readonly string[]
   /** Its own databases, and those that other apps use too. */
   readonly databases: readonly string[]
   readonly sharedDatabases: readonly string[]
@@ -141,6 +143,7 @@ export function appOf(from: Json): App {
     replicaNames: replicaNamesOf(from),
     hostLoss: hostLossOf(from),
     databaseOf: text(from, 'database_of'),
+    databaseUsers: listOf(from, 'database_users').map(String),
     databases: listOf(from, 'databases').map(String),
     sharedDatabases: listOf(from, 'shared_databases').map(String),
     exposed: isObject(from['protection']) && isObject(from['host_loss']) && from['host_loss']['survives'] !== true,

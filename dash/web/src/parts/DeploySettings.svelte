@@ -2,6 +2,7 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import { entrancesAfter, reachOf, reachSettings, type Reach } from '../app/audience'
+  import { DATABASE_KINDS, type DatabaseKind } from '../app/databases'
   import { deploySettings, fieldsOf, type Setting } from '../app/settings'
   import type { Entrance } from '../app/types'
   import { reasonOf, type Json } from '../lib/api'
@@ -22,7 +23,8 @@
     git: boolean
     /** Of the last attempt. */
     failed: string
-    ondeploy: (settings: Json) => void
+    /** A new app gets the database before its deploy. */
+    ondeploy: (settings: Json, database: DatabaseKind | '') => void
     /** The plan must be made for the name, because an app has it. */
     onrename: () => void
   }
@@ -35,6 +37,7 @@
   let env = $state('')
   let secrets = $state('')
   let volumes = $state('')
+  let database = $state<DatabaseKind | ''>('')
   let typed = $state<Record<string, string>>({})
   let downtime = $state(false)
   let chosen = $state<Reach | null>(null)
@@ -64,7 +67,7 @@
     const access = planned === undefined || reach === undefined || cluster === undefined ? {} : reachSettings(planned, reach, cluster)
     const common = { ...fieldsOf(more.filter((one) => existing !== undefined || !['cores', 'memory'].includes(one.name) || typed[one.name]?.trim() !== 'shared'), typed), name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}), ...access }
     const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
-    return compose ? common : { ...common, env: variablesOf('Variables', env), volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) }
+    return compose ? common : { ...common, env: variablesOf('Variables', env), keep_env: true, volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) }
   }
   function onsubmit(event: SubmitEvent): void {
     event.preventDefault()
@@ -73,7 +76,12 @@
       if (stale) {
         onrename()
       } else {
-        ondeploy(settingsOf())
+        const wanted = existing === undefined ? database : ''
+        const variable = wanted === '' ? '' : DATABASE_KINDS[wanted].variable
+        if (variable in variablesOf('Secrets', secrets) || (!compose && variable in variablesOf('Variables', env))) {
+          throw new Error(`The database sets ${variable}. Remove your own value, or choose no database.`)
+        }
+        ondeploy(settingsOf(), wanted)
       }
     } catch (thrown) {
       invalid = reasonOf(thrown)
@@ -100,7 +108,17 @@
     {#if !compose}
       <label>
         Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea>
-        <span class="muted small">Later deploys keep the secrets and volumes. Only a redeploy keeps these variables.</span>
+        <span class="muted small">Later deploys keep the variables, secrets and volumes.</span>
+      </label>
+    {/if}
+    {#if existing === undefined}
+      <label>
+        Database
+        <select class="field" bind:value={database} data-database>
+          <option value="">None</option>
+          {#each Object.entries(DATABASE_KINDS) as [value, { title }] (value)}<option {value}>{title}</option>{/each}
+        </select>
+        {#if database !== ''}<span class="muted small">The private app {name}-{database} starts first. Its URL is in the secret {DATABASE_KINDS[database].variable}.</span>{/if}
       </label>
     {/if}
     <div class="reach">

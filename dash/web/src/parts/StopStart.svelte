@@ -27,4 +27,5 @@
 </Act>
 <Question bind:this={question} title="Stop {app.name}?" verb="Stop {app.name}" danger submit={stop}>
   <p>All replicas stop until you start the app again. Releases, settings and volumes are kept.</p>
+  {#if app.databaseUsers.length > 0}<p class="note warn" data-users>This database is used by {app.databaseUsers.join(', ')}, which cannot reach it meanwhile.</p>{/if}
 </Question>

@@ -99,7 +99,7 @@
 <Rollout {page} />
 {#if app === null}
   <p class="muted gap">
-    {#if page.status.status === 404}App not found. <a href="/apps">All apps</a>{:else}{page.status.error || 'Loading the app…'}{/if}
+    {#if page.status.status === 404}App not found. If its first deploy has failed, <a href="/deploy?app={name}">deploy it again</a>, with a database if it needs one. <a href="/apps">All apps</a>{:else}{page.status.error || 'Loading the app…'}{/if}
   </p>
 {:else}
   {#if page.status.error !== ''}<p class="note warn gap" role="status">The app's status could not be updated: {page.status.error}</p>{/if}

@@ -49,6 +49,8 @@
   let plan = $state.raw<Readonly<Record<string, unknown>> | null>(null)
   let failed = $state('')
   let busy = $state(false)
+  /** The last deploy was not the app's first. */
+  let replaces = $state(false)
   let steps: HTMLElement | undefined = $state()
 
   const text = (value: unknown): string => (typeof value === 'string' ? value : '')
@@ -75,13 +77,20 @@
     }
   })
 
-  async function work(path: string, settings: Record<string, unknown>): Promise<AppChange | null> {
+  async function work(path: string, settings: Record<string, unknown>, database = ''): Promise<AppChange | null> {
     const where = { git: { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) }, image: { image: source.trim() }, upload: again !== '' && settings['name'] === target ? { source_version: again } : {}, compose: {} }[kind]
     const directory = (kind === 'git' || kind === 'upload') && subdirectory.trim() !== '' ? { subdirectory: subdirectory.trim() } : {}
     busy = true
     failed = ''
     now = null
     try {
+      if (database !== '') {
+        failed = failureOf(await changeApp('POST', `/v1/apps/${name}/databases`, { kind: database, new_app: true }, (told) => (now = told)))
+        if (failed !== '') {
+          return null
+        }
+        now = null
+      }
       const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: pasted.compose }, ...pasted.files]) : kind === 'upload' ? upload?.archive : undefined
       sent = kind === 'upload' ? 0 : 1
       const end = await changeApp('POST', path, { ...where, ...directory, ...chosenKind, ...settings }, (told) => (now = told), archive, (fraction) => (sent = fraction))
@@ -112,10 +121,11 @@
     await tick()
     steps?.focus()
   }
-  async function deploy(settings: Record<string, unknown>): Promise<void> {
+  async function deploy(settings: Record<string, unknown>, database: string): Promise<void> {
+    replaces = existing !== undefined
     part = 'deploy'
     steps?.focus() // the button is about to disappear
-    if ((await work('/v1/apps', settings['follow'] ? settings : { ...settings, ...expected.fields })) !== null) {
+    if ((await work('/v1/apps', settings['follow'] ? settings : { ...settings, ...expected.fields }, database)) !== null) {
       form?.forgetSecrets()
       pasted.deployed ||= kind === 'compose'
     }
@@ -243,7 +253,7 @@
     {/if}
     <li hidden={!ready}>
       {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
-      <DeploySettings bind:this={form} bind:name plan={ready && editing ? plan : null} git={kind === 'git'} {failed} ondeploy={(settings) => void deploy(settings)} onrename={() => void look(undefined, name)} />
+      <DeploySettings bind:this={form} bind:name plan={ready && editing ? plan : null} git={kind === 'git'} {failed} ondeploy={(settings, database) => void deploy(settings, database)} onrename={() => void look(undefined, name)} />
     </li>
     {#if part === 'deploy'}
       <li>
@@ -254,7 +264,7 @@
       {#if done}
         <li data-live>
           {@render step('The app is live', 'done', '')}
-          {#if now?.result['release'] !== 1}<div class="say"><Summary source={now?.result} /></div>{/if}
+          {#if replaces}<div class="say"><Summary source={now?.result} /></div>{/if}
           {#if existing !== undefined}<div class="say plain"><Audiences entrances={existing.entrances} /></div>{/if}
           <p class="say fields">
             {#if url !== ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}

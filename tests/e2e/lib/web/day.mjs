@@ -186,6 +186,27 @@ try {
   check((await one.locator('[data-plan] [data-action="removed"]').count()) === 0, 'a redeploy of the copy would remove something')
   await look('copy-source')
 
+  step('the form gives a new app the database that it needs to start, and its variables outlast the next deploy')
+  for (const first of [true, false]) {
+    await one.goto(new URL('/deploy', one.url()).href)
+    await tabTo(one, '[value="git"]')
+    await one.keyboard.press('ArrowRight')
+    await fill('#source', 'notes:1')
+    await press('[data-check]')
+    await fill('[data-env]', first ? 'SUM=40+2' : 'OTHER=1')
+    if (first) {
+      await tabTo(one, '[data-database]')
+      await one.keyboard.press('ArrowDown')
+      await look('deploy-database')
+    }
+    await press('ol .button.main')
+    await shows('[data-live] a[target]', 'Open notes')
+    await serves('notes.localhost', '42')
+  }
+  await one.goto(new URL('/app/notes-postgres', one.url()).href)
+  await press('[data-action="stop"]')
+  await shows('dialog[open] [data-users]', 'used by notes')
+
   check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
   check(one.outside.length === 0, `requests to others: ${one.outside.join(' ')}`)
   step('done')
