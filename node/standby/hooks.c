@@ -7,6 +7,7 @@
 #include "node/apps/core/unit.h"
 #include "node/apps/extensions.h"
 #include "node/standby/parts.h"
+#include "node/standby/sync_reports.h"
 #include "node/standby/table.h"
 
 bool hooks_need_decision(struct group *g)
@@ -26,7 +27,7 @@ static bool needs_attention(struct front *f, const Fly__V1__App *app)
             return true;
         }
     }
-    return false;
+    return sync_reports_are_due(standby_of(f), app);
 }
 
 static void describe_copy(const struct duty_facts *facts, struct pool *pool,
@@ -49,6 +50,7 @@ static void describe_copy(const struct duty_facts *facts, struct pool *pool,
 static void add_reports(struct front *f, const Fly__V1__App *app, struct pool *pool,
                         Fly__V1__AppReport *out)
 {
+    sync_reports_add(standby_of(f), app, pool, out);
     out->standbys = (Fly__V1__StandbyReport **)pool_take(pool, app->n_standbys, sizeof(void *));
     for (size_t i = 0; i < app->n_standbys; i++) {
         struct group *g = group_find(standby_of(f), app->standbys[i]->id);

@@ -253,8 +253,8 @@ static void standby_turn(struct front *f, struct owner_now now)
     s->due_ms = earlier_ms(expiry_ms, s->due_ms);
     if (!fly_list_empty(&s->groups)) {
         s->due_ms = earlier_ms(s->due_ms, now_ms + TICK_MS);
-    } else if (s->list == NULL && !s->listing) {
-        s->due_ms = earlier_ms(s->due_ms, s->list_ms);
+    } else if (!s->listing) {
+        s->due_ms = earlier_ms(s->due_ms, groups_list_due_ms(s));
     }
 }
 

@@ -7,8 +7,10 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/unit.h"
 #include "node/apps/extensions.h"
+#include "node/apps/reconcile.h"
 #include "node/runtime/standby/layout.h"
 #include "node/standby/calls.h"
+#include "node/standby/sync_reports.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
@@ -16,6 +18,7 @@
 #include "proto/model/software.h"
 
 enum { LIST_MS = 1000, FIRST_LIST_MS = 200, PATIENT_LISTS = 100 };
+enum { IDLE_LIST_MS = 10000 }; /* without a group, a list only brings failed syncs */
 
 struct group *group_find(const struct standby *s, uint64_t id)
 {
@@ -130,6 +133,9 @@ static void take_list(struct standby *s)
     s->list = s->partial;
     s->partial = NULL;
     s->lists_done = s->lists_begun;
+    if (s->list->n_failed_syncs > 0) {
+        reconciler_wake(s->front);
+    }
     for (struct fly_list *at = s->groups.next; at != &s->groups; at = at->next) {
         FLY_CONTAINER(at, struct group, link)->copy = NULL;
     }
@@ -183,23 +189,33 @@ static void on_page(void *user, uint64_t context, const Fly__V1__StandbyAnswer *
     }
 }
 
+int64_t groups_list_due_ms(const struct standby *s)
+{
+    if (s->list == NULL || !fly_list_empty(&s->groups)) {
+        return s->list_ms;
+    }
+    return apps_count(s->front) > 0 ? s->list_ms + IDLE_LIST_MS : INT64_MAX;
+}
+
 static void list_turn(struct standby *s, int64_t now_ms)
 {
     Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
-    const bool polls = s->list == NULL || !fly_list_empty(&s->groups);
+    struct pool pool = {0};
 
     if (s->listing || (s->partial == NULL && s->lists_wanted <= s->lists_begun &&
-                       !(polls && now_ms >= s->list_ms))) {
+                       now_ms < groups_list_due_ms(s))) {
         return;
     }
     if (s->partial != NULL) {
         order.name = (char *)(uintptr_t)copy_name(s->partial->copies[s->partial->n_copies - 1]);
     } else {
         s->lists_begun++;
+        sync_reports_confirm(s, &pool, &order);
     }
     s->listing = true;
     order.verb = STANDBY_VERB(LIST);
     calls_order(s, &order, on_page, s, 0);
+    pool_free(&pool);
 }
 
 /* --- the records --- */

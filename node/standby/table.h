@@ -22,5 +22,7 @@ void groups_turn(struct standby *s, int64_t now_ms);
 void groups_want_list(struct standby *s);
 /* The last part of the copy's directory. */
 const char *copy_name(const Fly__V1__StandbyCopy *copy);
+/* When the agent's next list is due; INT64_MAX: only on request. */
+int64_t groups_list_due_ms(const struct standby *s);
 
 #endif

@@ -236,7 +236,8 @@ static void act(struct notify *n, struct owner_now now)
         n->announce_ms = now.boot_ms + ANNOUNCE_MS;
         const bool promoted = promotions_announce(n);
         const bool failed = failed_deploys_announce(n);
-        if (entrances_announce(n) || promoted || failed) {
+        const bool unsynced = failed_syncs_announce(n);
+        if (entrances_announce(n) || promoted || failed || unsynced) {
             notify_record_changed(n);
         }
     }

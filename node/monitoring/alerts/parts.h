@@ -111,6 +111,8 @@ void heartbeat_reset(struct notify *n);
 bool promotions_announce(struct notify *n);
 bool entrances_announce(struct notify *n);
 bool failed_deploys_announce(struct notify *n);
+/* The same for failed syncs of volumes. */
+bool failed_syncs_announce(struct notify *n);
 /* Whether something that happened at `time_ms` is recent enough for a notice. */
 bool notify_is_news(const struct notify *n, int64_t time_ms);
 

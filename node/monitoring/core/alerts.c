@@ -34,6 +34,7 @@ static bool is_notice(const char *key)
 {
     return strncmp(key, ALERT_PROMOTION_PREFIX, strlen(ALERT_PROMOTION_PREFIX)) == 0 ||
            strncmp(key, ALERT_ENTRANCE_PREFIX, strlen(ALERT_ENTRANCE_PREFIX)) == 0 ||
+           strncmp(key, ALERT_SYNC_PREFIX, strlen(ALERT_SYNC_PREFIX)) == 0 ||
            strncmp(key, ALERT_DEPLOY_PREFIX, strlen(ALERT_DEPLOY_PREFIX)) == 0;
 }
 
@@ -263,6 +264,8 @@ const char *alert_event(const char *key)
                                             {"memory:", "memory_kill"},
                                             {"schedule:", "schedule_failed"},
                                             {"standby:", "standby_missing"},
+                                            {"behind:", "standby_behind"},
+                                            {ALERT_SYNC_PREFIX, "sync_failed"},
                                             {ALERT_PROMOTION_PREFIX, "standby_promoted"},
                                             {ALERT_ENTRANCE_PREFIX, "entrance_added"},
                                             {ALERT_DEPLOY_PREFIX, "deploy_failed"},

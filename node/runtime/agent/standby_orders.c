@@ -12,6 +12,7 @@
 
 #include "node/runtime/agent/standby_parts.h"
 #include "node/runtime/agent/standbys.h"
+#include "node/runtime/agent/volume/failed_syncs.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/standby/ballast.h"
 #include "proto/base/check.h"
@@ -284,6 +285,7 @@ static void list(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t t
     Fly__V1__StandbyAnswer answer = FLY__V1__STANDBY_ANSWER__INIT;
     Fly__V1__StandbyCopy *copies[PAGE_COPIES];
     struct dirent **entries = NULL;
+    struct failed_syncs syncs;
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/" VOLUME_WITNESSES, a->dir);
@@ -295,6 +297,9 @@ static void list(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t t
     if (count < 0 && errno != ENOENT) {
         tell_error(a, ticket, path, strerror(errno));
         return;
+    }
+    if (order->name[0] == '\0') {
+        failed_syncs_list(a->dir, order, &syncs, &answer);
     }
     answer.copies = copies;
     for (int i = 0; i < count; i++) {

@@ -11,6 +11,7 @@
 #include "node/apps/core/standby/pause.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/core/standby/sync_events.h"
 
 static bool slot_is_steady(const Fly__V1__App *app, const struct app_view *v,
                            const Fly__V1__AppSlot *slot)
@@ -89,6 +90,7 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
 {
     Fly__V1__App *app = &d->app;
 
+    sync_events_plan(d, v);
     mirror_plan(d, v);
     standbys_plan(d, v);
     members_plan(d, v);

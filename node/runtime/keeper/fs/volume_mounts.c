@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/base/state.h"
+#include "node/runtime/keeper/fs/sync_note.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_bind.h"
 #include "node/runtime/keeper/fs/volume_image.h"
@@ -384,7 +385,9 @@ void volume_mounts_flush(struct volume_mounts *m)
         disk_path(m, &m->list[i], path);
         const int fd = open(path, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
         if (fd >= 0) {
-            (void)syncfs(fd);
+            struct sync_note note;
+            sync_note_begin(&note, m->list[i].image);
+            sync_note_end(&note, syncfs(fd) == 0);
             thin_trim(&m->list[i].thin, fd);
             (void)close(fd);
         }

@@ -263,6 +263,17 @@ enum place group_place(const struct group *g, size_t volume)
                                                                             : PLACE_LIVE;
 }
 
+bool group_is_exported(const struct group *g, size_t volume)
+{
+    char path[PATH_MAX];
+    struct stat dir;
+    struct stat image;
+
+    return stat(group_path(g, volume, PLACE_LIVE, "", path), &dir) == 0 &&
+           stat(group_path(g, volume, PLACE_LIVE, "disk", path), &image) == 0 &&
+           dir.st_dev != image.st_dev;
+}
+
 void group_delete_parked(const char *volume)
 {
     char path[PATH_MAX];

@@ -50,6 +50,8 @@ enum place { PLACE_LIVE, PLACE_PARKED };
 const char *group_path(const struct group *g, size_t volume, enum place place, const char *file,
                        char out[static PATH_MAX]);
 enum place group_place(const struct group *g, size_t volume);
+/* Whether the daemon's export covers the volume's image. */
+bool group_is_exported(const struct group *g, size_t volume);
 /* Deletes a parked volume's directory with all that is in it. */
 void group_delete_parked(const char *volume);
 /* Excludes snapshots and the like, until the program exits. */

@@ -15,6 +15,8 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/base/vm.h"
+#include "node/runtime/keeper/fs/sync_note.h"
+#include "node/runtime/standby/tool/containers.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -24,9 +26,11 @@
 enum {
     DRAIN_MS = 400, /* for requests that are in progress; the app is unavailable meanwhile */
     UNMOUNT_MS = 60000,
+    KILL_MS = 500, /* for a keeper to kill its program; a lease has a margin of at least 2.5 s */
 };
 
 struct keeper {
+    char vm[NAME_MAX + 1];
     pid_t pid;
     int pidfd;
     int dir;
@@ -84,6 +88,7 @@ static bool find(const struct group *g, const char *file, struct keeper *out)
 
     json_decref(vm);
     (void)snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(file, '/') - file), file);
+    (void)snprintf(out->vm, sizeof out->vm, "%s", strrchr(dir, '/') + 1);
     out->dir = uses ? open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     out->pidfd = out->dir >= 0 ? open_keeper(out->dir, &out->pid) : -1;
     out->stop_timeout_ms = timeout_ms > 0 ? timeout_ms : VM_STOP_TIMEOUT_MS;
@@ -118,6 +123,18 @@ static bool exits_by(const struct keeper *k, int64_t until_ms)
     return poll(&exit, 1, left_ms > 0 ? (int)left_ms : 0) > 0;
 }
 
+static void await_all(const struct keeper *all, size_t count, int64_t began_ms, bool gracefully)
+{
+    for (size_t i = 0; i < count; i++) {
+        const int64_t stop_ms = gracefully ? 2 * all[i].stop_timeout_ms : 0;
+        if (!exits_by(&all[i], began_ms + stop_ms + UNMOUNT_MS)) {
+            (void)pidfd_send_signal(all[i].pidfd, SIGKILL, NULL, 0);
+        }
+        (void)close(all[i].pidfd);
+        (void)close(all[i].dir);
+    }
+}
+
 static void end_all(const struct keeper *all, size_t count, bool gracefully)
 {
     const int64_t began_ms = fly_clock_boot_ms();
@@ -134,14 +151,7 @@ static void end_all(const struct keeper *all, size_t count, bool gracefully)
             (void)pidfd_send_signal(all[i].pidfd, SIGURG, NULL, 0);
         }
     }
-    for (size_t i = 0; i < count; i++) {
-        const int64_t stop_ms = gracefully ? 2 * all[i].stop_timeout_ms : 0;
-        if (!exits_by(&all[i], began_ms + stop_ms + UNMOUNT_MS)) {
-            (void)pidfd_send_signal(all[i].pidfd, SIGKILL, NULL, 0);
-        }
-        (void)close(all[i].pidfd);
-        (void)close(all[i].dir);
-    }
+    await_all(all, count, began_ms, gracefully);
 }
 
 /* Returns how many there are. The caller frees *out. */
@@ -209,6 +219,72 @@ static void sync_mount(void *user, int fd)
 void keepers_sync(const struct group *g)
 {
     each_mount(g, sync_mount, NULL);
+}
+
+struct open_mounts {
+    int *fds;
+    size_t count;
+};
+
+static void keep_mount(void *user, int fd)
+{
+    struct open_mounts *mounts = user;
+
+    mounts->fds = reallocarray(mounts->fds, mounts->count + 1, sizeof fd);
+    FLY_CHECK(mounts->fds != NULL);
+    mounts->fds[mounts->count++] = fd;
+}
+
+/* A keeper that kills its program itself does not count that as a crash, so it gets a moment. */
+static void kill_programs(const struct keeper *all, size_t count)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + KILL_MS;
+
+    for (size_t i = 0; i < count; i++) {
+        ask_to_end(&all[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!exits_by(&all[i], until_ms)) {
+            containers_kill(all[i].vm);
+        }
+    }
+}
+
+static void sync_and_close(const struct group *g, const struct open_mounts *mounts, bool exported)
+{
+    static struct sync_note notes[STANDBY_VOLUMES_MAX];
+    char path[PATH_MAX];
+    bool synced = exported;
+
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        sync_note_begin(&notes[i], group_path(g, i, PLACE_LIVE, "disk", path));
+    }
+    for (size_t i = 0; i < mounts->count; i++) {
+        synced = syncfs(mounts->fds[i]) == 0 && synced;
+    }
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        sync_note_end(&notes[i], synced);
+    }
+    for (size_t i = 0; i < mounts->count; i++) {
+        (void)close(mounts->fds[i]);
+    }
+}
+
+/* The mounts are opened first, because syncfs reports only the errors since then. */
+void keepers_kill_and_sync(const struct group *g, bool exported)
+{
+    struct open_mounts mounts = {.count = 0};
+    struct keeper *all = NULL;
+
+    each_mount(g, keep_mount, &mounts);
+    const size_t count = find_all(g, &all);
+    kill_programs(all, count);
+    if (mounts.count > 0) {
+        sync_and_close(g, &mounts, exported);
+    }
+    await_all(all, count, fly_clock_boot_ms(), false);
+    free(mounts.fds);
+    free(all);
 }
 
 struct wanted_mount {

@@ -1,6 +1,7 @@
 #include "node/runtime/standby/tool/supervisor.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,18 +13,21 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/base/lease.h"
+#include "node/runtime/keeper/fs/sync_note.h"
 #include "node/runtime/standby/tool/keepers.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+
+enum { RESCAN_MS = 200, DAEMON_EXIT_MS = 20000 };
 
 struct supervisor {
     struct loop loop;
     struct lease lease;
     struct loop_watch renewals;
     struct loop_watch daemon;
+    struct loop_watch signals;
+    bool shuts_down;
 };
-
-static pid_t daemon_pid;
 
 static _Noreturn void give_up(const char *what)
 {
@@ -33,8 +37,6 @@ static _Noreturn void give_up(const char *what)
 
 static void on_over(struct lease *lease)
 {
-    (void)kill(daemon_pid, SIGKILL);
-    (void)fputs("flyvolume: the lease has ended\n", stderr);
     lease->loop->ended = true;
 }
 
@@ -59,10 +61,66 @@ static void on_exited(struct loop_watch *watch, uint32_t events)
     FLY_CONTAINER(watch, struct supervisor, daemon)->loop.ended = true;
 }
 
-/* The host shuts down. The daemon unmounts when it is asked to exit. */
-static void on_terminate(int number)
+static void on_terminate(struct loop_watch *watch, uint32_t events)
 {
-    (void)kill(daemon_pid, number);
+    struct supervisor *s = FLY_CONTAINER(watch, struct supervisor, signals);
+
+    (void)events;
+    s->shuts_down = true;
+    s->loop.ended = true;
+}
+
+static bool exits_within(int pidfd, int patience_ms)
+{
+    struct pollfd exit = {.fd = pidfd, .events = POLLIN};
+
+    return poll(&exit, 1, patience_ms) > 0;
+}
+
+/* A loop device locks its export until the file system is unmounted. The device may belong to a
+ * keeper that was killed, or to one that was just starting. */
+static void unmount_volumes(const struct group *g, bool exported)
+{
+    char path[PATH_MAX];
+
+    keepers_kill_and_sync(g, exported);
+    for (size_t i = 0; exported && i < g->copy->n_volumes; i++) {
+        const int fd = group_is_exported(g, i)
+                           ? open(group_path(g, i, PLACE_LIVE, "disk", path), O_RDONLY | O_CLOEXEC)
+                           : -1;
+        while (fd >= 0 && !lock_within(fd, RESCAN_MS)) {
+            keepers_kill_and_sync(g, true);
+        }
+    }
+}
+
+/* A child does the work, because no signal interrupts a sync that waits for the daemon. */
+static void unmount_within_limit(const struct group *g, bool exported)
+{
+    const pid_t child = fork();
+
+    if (child == 0) {
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        (void)close_range(STDERR_FILENO + 1, ~0U, 0);
+        unmount_volumes(g, exported);
+        _exit(EXIT_SUCCESS);
+    }
+    if (child < 0) {
+        keepers_end(g, false); /* each keeper syncs its own volumes */
+    } else if (exits_within(pidfd_open(child, 0), SYNC_LIMIT_MS)) {
+        (void)waitpid(child, NULL, 0);
+    } else {
+        (void)kill(child, SIGKILL);
+    }
+}
+
+/* The daemon removes its FUSE mounts only if it is asked to exit. */
+static void end_daemon(int pidfd, bool gracefully)
+{
+    if (gracefully && pidfd_send_signal(pidfd, SIGTERM, NULL, 0) == 0) {
+        (void)exits_within(pidfd, DAEMON_EXIT_MS);
+    }
+    (void)pidfd_send_signal(pidfd, SIGKILL, NULL, 0);
 }
 
 /* The daemon waits for its first client before it sets up the monitor. Otherwise it may greet a
@@ -95,7 +153,6 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
 {
     static struct supervisor s;
     const struct group g = {.state_dir = state_dir, .copy = layout_read(AT_FDCWD)};
-    const struct sigaction terminate = {.sa_handler = on_terminate, .sa_flags = SA_RESTART};
     const int lock = open("tracker", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     const pid_t self = getpid();
 
@@ -107,20 +164,28 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
     s.lease = (struct lease){.loop = &s.loop, .over = on_over};
     s.renewals.ready = on_renewal;
     s.daemon.ready = on_exited;
+    s.signals.ready = on_terminate;
     const int renewals = open("lease", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    daemon_pid = fork();
+    const pid_t daemon_pid = fork();
     if (daemon_pid == 0) {
         exec_daemon(self);
     }
     const int pidfd = daemon_pid > 0 ? pidfd_open(daemon_pid, 0) : -1;
-    if (pidfd < 0 || renewals < 0 || !lease_open(&s.lease, until_ms) ||
+    const int signals = loop_open_signals((const int[]){SIGTERM, 0});
+    if (pidfd < 0 || renewals < 0 || signals < 0 ||
+        !loop_watch(&s.loop, &s.signals, signals, EPOLLIN) || !lease_open(&s.lease, until_ms) ||
         !loop_watch(&s.loop, &s.renewals, renewals, EPOLLIN) ||
         !loop_watch(&s.loop, &s.daemon, pidfd, EPOLLIN)) {
         give_up("flyvolume");
     }
-    (void)sigaction(SIGTERM, &terminate, NULL);
     loop_run(&s.loop);
     loop_close(&s.loop, &s.renewals);
+    const bool exported = !exits_within(pidfd, 0);
+    unmount_within_limit(&g, exported);
+    end_daemon(pidfd, s.shuts_down);
+    if (exported && !s.shuts_down) { /* only now, because a write to a slow disk may block */
+        (void)fputs("flyvolume: the lease has ended\n", stderr);
+    }
     keepers_end(&g, false);
     (void)waitpid(daemon_pid, NULL, 0);
     _exit(EXIT_SUCCESS);

@@ -1,9 +1,9 @@
 /*
  * supervisor - the tracker's own process: it runs qemu-storage-daemon and enforces the lease.
  *
- * It outlives node and agent. When the lease ends it kills the daemon, which cuts every VM off from
- * the images. When the daemon has exited it ends those VMs. The dead FUSE mounts stay over the
- * images, so that nothing writes to them until the node has decided.
+ * It outlives node and agent. When the lease ends it kills the programs, lets their volumes be
+ * synced and unmounted for up to SYNC_LIMIT_MS, and then kills the daemon. The dead FUSE mounts
+ * stay over the images, so that nothing writes to them until the node has decided.
  */
 #ifndef FLY_NODE_RUNTIME_STANDBY_TOOL_SUPERVISOR_H
 #define FLY_NODE_RUNTIME_STANDBY_TOOL_SUPERVISOR_H

@@ -92,7 +92,7 @@ static void end_daemon(const struct group *g)
         (void)close(lock);
     }
     if (unmount_all(g)) {
-        keepers_end(g, false); /* their file systems have failed */
+        keepers_kill_and_sync(g, false); /* the tracker may have been killed */
     }
 }
 
@@ -197,16 +197,10 @@ static void end_exports(const struct group *g)
 {
     int locks[STANDBY_VOLUMES_MAX] = {0};
     const size_t count = g->copy->n_volumes;
-    char path[PATH_MAX];
-    struct stat dir;
-    struct stat image;
 
     keepers_end(g, true);
     for (size_t i = 0; i < count; i++) {
-        const bool exported = stat(group_path(g, i, PLACE_LIVE, "", path), &dir) == 0 &&
-                              stat(group_path(g, i, PLACE_LIVE, "disk", path), &image) == 0 &&
-                              dir.st_dev != image.st_dev;
-        locks[i] = exported ? take_image(g, i, true) : -1;
+        locks[i] = group_is_exported(g, i) ? take_image(g, i, true) : -1;
     }
     if (!qmp_unexport("fuse")) {
         fail(SUPERVISOR_DAEMON " does not end its exports");

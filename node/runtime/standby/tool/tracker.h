@@ -17,7 +17,7 @@ void tracker_check(void);
 void tracker_start(const struct group *g, int64_t until_ms, uint64_t round);
 /* Stops the VMs gracefully, and ends the exports. The daemon keeps its bitmaps. */
 void tracker_seal(const struct group *g);
-/* Ends the daemon and the VMs at once, and waits until nothing has the images open for writing. */
+/* Ends the lease at once, and waits until nothing has the images open for writing. */
 void tracker_stop(const struct group *g);
 /* Stops the VMs gracefully, ends the daemon, and returns the volumes to the direct path. */
 void tracker_release(const struct group *g);

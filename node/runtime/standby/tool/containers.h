@@ -1,0 +1,8 @@
+/* containers - finds and kills the processes of a VM without the help of its keeper. */
+#ifndef FLY_NODE_RUNTIME_STANDBY_TOOL_CONTAINERS_H
+#define FLY_NODE_RUNTIME_STANDBY_TOOL_CONTAINERS_H
+
+/* Sends SIGKILL to every process in the cgroup of the VM with this id. */
+void containers_kill(const char *vm);
+
+#endif
