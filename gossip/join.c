@@ -2,6 +2,7 @@
  * Joining: a JOIN to each seed until one answers, who tells of all members it knows; then settled.
  * Who is alone settles after a while, and asks its seeds again as long as it is alone.
  */
+#include "gossip/introduce.h"
 #include "gossip/swim.h"
 
 enum {
@@ -37,6 +38,13 @@ void gossip_join(struct gossip *g, const struct gossip_address *seed)
         g->seed_next = (g->seed_next + 1) % GOSSIP_SEEDS_MAX;
     }
     *place = (struct swim_seed){.used = true, .address = *seed, .next_ms = g->now.ms};
+}
+
+void gossip_introduce(struct gossip *g, const struct gossip_address *to)
+{
+    if (!g->leaving) {
+        (void)swim_outbox_new(g, SWIM_JOB_JOIN, SWIM_NONE, to);
+    }
 }
 
 void swim_join_again(struct gossip *g)

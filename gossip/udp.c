@@ -12,8 +12,10 @@
 #include <sodium.h>
 
 #include "gossip/beacon.h"
+#include "gossip/introduce.h"
 #include "gossip/udp_address.h"
 #include "gossip/udp_socket.h"
+#include "gossip/udp_tap.h"
 #include "gossip/udp_there.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -31,6 +33,7 @@ enum {
 struct gossip_thread {
     struct gossip_thread_config config;
     struct udp_socket socket;
+    struct udp_tap *tap;
     int wake; /* eventfd */
     pthread_t thread;
     struct udp_there there;    /* the thread's own */
@@ -128,6 +131,9 @@ static void send_all(struct gossip_thread *t)
             break;
         }
         unsent += udp_socket_send(&t->socket, &to, packet, size) ? 0 : 1;
+        if (udp_tap_sent(t->tap, &to, packet, size)) {
+            t->config.tapped(t->config.user);
+        }
         count++;
     }
     t->more |= count == SEND_MAX;
@@ -167,6 +173,7 @@ static void receive_all(struct gossip_thread *t)
         if (size < 0) {
             break;
         }
+        udp_tap_received(t->tap, packet, (size_t)size);
         lock(t);
         gossip_receive(t->core, &from, packet, (size_t)size, read_clocks());
         unlock(t);
@@ -179,6 +186,9 @@ static void take_refusals(struct gossip_thread *t)
     struct gossip_address who;
 
     while (udp_socket_refused(&t->socket, &who)) {
+        if (udp_tap_answers(t->tap, &who)) {
+            continue;
+        }
         lock(t);
         t->counters.refused++;
         gossip_hint_refused(t->core, &who, read_clocks());
@@ -425,6 +435,7 @@ static void discard(struct gossip_thread *t)
 {
     beacon_destroy(t->beacon);
     udp_there_fini(&t->there);
+    udp_tap_destroy(t->tap);
     if (t->core != NULL) {
         gossip_fini(t->core);
         free(t->core);
@@ -469,6 +480,7 @@ enum fly_status gossip_thread_create(struct gossip_thread **out,
     }
     t->config = *config;
     udp_there_init(&t->there);
+    t->tap = udp_tap_create();
     FLY_CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
     t->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     enum fly_status status =
@@ -541,6 +553,28 @@ void gossip_thread_hint_down(struct gossip_thread *t, const struct node_id *id)
 {
     lock(t);
     gossip_hint_down(t->core, id, read_clocks());
+    unlock(t);
+    wake(t);
+}
+
+struct udp_tap *gossip_thread_tap(struct gossip_thread *t)
+{
+    return t->tap;
+}
+
+void gossip_thread_receive(struct gossip_thread *t, const struct gossip_address *from,
+                           const uint8_t *bytes, size_t size)
+{
+    lock(t);
+    gossip_receive(t->core, from, bytes, size, read_clocks());
+    unlock(t);
+    wake(t);
+}
+
+void gossip_thread_introduce(struct gossip_thread *t, const struct gossip_address *to)
+{
+    lock(t);
+    gossip_introduce(t->core, to);
     unlock(t);
     wake(t);
 }

@@ -15,6 +15,7 @@
 #include "gossip/gossip.h"
 
 struct gossip_thread;
+struct udp_tap;
 
 enum {
     GOSSIP_BEACON_PORT = 7400, /* of the beacon's groups, whatever a node's own port is */
@@ -32,6 +33,8 @@ struct gossip_thread_config {
     /* On the gossip thread: something changed, look at the members; SETTLED and TWIN come as they
      * are. Must not wait; may read the members. */
     void (*event)(void *user, const struct gossip_event *event);
+    /* On the gossip thread: the tap has a new copy. Needed only if the tap gets targets. */
+    void (*tapped)(void *user);
     void *user;
 };
 
@@ -61,6 +64,11 @@ void gossip_thread_set_credential(struct gossip_thread *t, const struct credenti
 void gossip_thread_set_trust(struct gossip_thread *t, const struct seal_ring *group);
 bool gossip_thread_forget(struct gossip_thread *t, const struct node_id *id);
 void gossip_thread_hint_down(struct gossip_thread *t, const struct node_id *id);
+/* For another transport: its source of datagrams, and a datagram that only it has delivered. */
+struct udp_tap *gossip_thread_tap(struct gossip_thread *t);
+void gossip_thread_receive(struct gossip_thread *t, const struct gossip_address *from,
+                           const uint8_t *bytes, size_t size);
+void gossip_thread_introduce(struct gossip_thread *t, const struct gossip_address *to);
 /* A copy of all members, self among them, at most max; returns how many there are. Any thread;
  * short lock. */
 uint32_t gossip_thread_members(struct gossip_thread *t, struct gossip_member *out, uint32_t max);

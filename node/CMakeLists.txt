@@ -3,6 +3,7 @@
 fly_library(fly_slice GLOB slice/core/*/*.c slice/journal/segment/*.c LINK fly_wire)
 fly_library(fly_replica GLOB etcd/core/*.c LINK fly_base PkgConfig::SODIUM)
 fly_library(fly_catalog GLOB cluster/core/catalog/*.c LINK fly_base)
+fly_library(fly_reach GLOB cluster/core/*.c LINK fly_base)
 set(council_core cluster/managed_etcd/council.c cluster/managed_etcd/upkeep_plan.c)
 fly_library(fly_council GLOB ${council_core} LINK fly_wire)
 fly_library(fly_edge GLOB auth/core/*.c events/core/*.c placement/core/*.c LINK fly_wire)
@@ -46,7 +47,7 @@ fly_library(fly_node GLOB *.c */*.c */*/*.c
     EXCEPT ${elsewhere} "/node/[a-z]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/
     LINK fly_trust fly_floating fly_apps fly_domains fly_schedules fly_slice fly_catalog fly_council fly_edge fly_images
         fly_names fly_private_core fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door fly_exec
-        fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
+        fly_reach fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
     add_executable(flynode main.c)

@@ -10,6 +10,7 @@
 #include "node/apps/parts.h"
 #include "node/apps/report.h"
 #include "node/apps/store.h"
+#include "node/cluster/core/mandate.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -243,14 +244,22 @@ enum backup_use gather_backups(const struct gather *g)
     return use;
 }
 
-bool gather_is_contested(const struct gather *g)
+bool gather_is_contested(const struct reconciler *r, struct gather *g)
 {
+    struct mandate_vote *votes = pool_take(&g->pool, g->target_count, sizeof *votes);
+    size_t count = 0;
+
     for (size_t i = 1; i < g->target_count; i++) {
-        if (g->targets[i].peer && g->targets[i].reply != NULL && g->targets[i].reply->coordinates) {
+        const struct gather_target *target = &g->targets[i];
+        if (!target->peer || target->reply == NULL) {
+            continue;
+        }
+        if (target->reply->coordinates) {
             return true;
         }
+        votes[count++] = (struct mandate_vote){target->slice, target->reply->coordinator};
     }
-    return false;
+    return store_is_used(r) && mandate_has_rival(r->f->config.tag, votes, count);
 }
 
 /* --- the view --- */

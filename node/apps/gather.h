@@ -61,6 +61,6 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
 /* What the key holders among the nodes say about backups. */
 enum backup_use gather_backups(const struct gather *g);
 /* Whether another node that answered may be changing these records. */
-bool gather_is_contested(const struct gather *g);
+bool gather_is_contested(const struct reconciler *r, struct gather *g);
 
 #endif

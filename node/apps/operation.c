@@ -411,7 +411,7 @@ static void on_gathered(struct reconciler *r, struct gather *g)
         fail(op, op->packed != NULL, "this node no longer coordinates apps");
     } else if (op->request != NULL && store_is_silent(r)) {
         fail(op, op->packed != NULL, "etcd does not answer, and may have lost its quorum");
-    } else if (gather_is_contested(g) || awaits_unit(op)) {
+    } else if (gather_is_contested(r, g) || awaits_unit(op)) {
         begin_again(op, CONTEST_MS);
     } else if (op->request != NULL) {
         decide_change(op);

@@ -102,6 +102,8 @@ static void answer_exchange(struct front *f, struct front_timer *timer)
     const Fly__V1__AppExchangeRequest *q = (const void *)rpc_call_request(call);
     Fly__V1__AppExchangeReply *reply = report_build(r, q, &pool, &ready, &durable);
     reply->coordinates = members_coordinates(r);
+    const struct gossip_member *coordinator = members_coordinator(r);
+    reply->coordinator = coordinator != NULL ? coordinator->credential.slice_tag : 0;
     for (size_t i = 0; i < q->n_apps; i++) {
         reply->coordinates = reply->coordinates || operation_is_deciding(r, q->apps[i]->name);
     }

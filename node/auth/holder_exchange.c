@@ -124,7 +124,7 @@ const struct gossip_member *holder_named(const struct front *f, const char *name
 struct holders_view holders_view(const struct front *f, int64_t now_ms)
 {
     const struct holder_table *t = table_of(f);
-    struct holders_view v = {.count = 1, .informed = true};
+    struct holders_view v = {.count = 1, .informed = !f->config.directory->in_minority};
 
     for (size_t i = 0; i < t->used; i++) {
         const struct holder *h = &t->entries[i];

@@ -7,6 +7,7 @@
 /* A feature's `create` may use the features above it. */
 #define FEATURES(ROW)                                                                              \
     ROW(node_feature)                                                                              \
+    ROW(fallback_feature)                                                                          \
     ROW(auth_feature)                                                                              \
     ROW(admin_feature)                                                                             \
     ROW(storage_feature)                                                                           \

@@ -12,6 +12,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_clock.h"
+#include "node/loop/node_fallback.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/statedir/renewal.h"
@@ -224,6 +225,7 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
         fill_credential(&messages[i], &m->credential, now.wall_ms);
         fill_clock(&messages[i], &n->directory, m);
         fill_leader(&messages[i], &n->directory, m);
+        node_fallback_describe(n, &m->credential.id, now.boot_ms, &messages[i].pb);
         if (n->gossip != NULL) {
             messages[i].pb.rtt_us = gossip_thread_rtt_us(n->gossip, &m->credential.id);
         }

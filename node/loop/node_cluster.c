@@ -15,6 +15,7 @@
 #include "node/cluster/peers/hearsay.h"
 #include "node/events/event_pub.h"
 #include "node/loop/node_clock.h"
+#include "node/loop/node_fallback.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
@@ -66,6 +67,13 @@ static void on_gossip(void *user, const struct gossip_event *event)
     if (!atomic_exchange(&n->members_posted, true)) { /* one letter is enough for many changes */
         (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_MEMBERS, NULL);
     }
+}
+
+static void on_tapped(void *user)
+{
+    struct node *n = user;
+
+    (void)uv_async_send(&n->mailbox.wake);
 }
 
 static bool on_feed(void *user, uint64_t source, struct fly_bytes message)
@@ -314,8 +322,12 @@ static uint32_t seeds_of(struct node *n, struct gossip_address *out, uint32_t ma
 enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
 {
     struct gossip_address seeds[GOSSIP_SEEDS_MAX];
-    struct gossip_thread_config config = {
-        .beacon = n->run->beacon, .seeds = seeds, .beat = &n->beat, .event = on_gossip, .user = n};
+    struct gossip_thread_config config = {.beacon = n->run->beacon,
+                                          .seeds = seeds,
+                                          .beat = &n->beat,
+                                          .event = on_gossip,
+                                          .tapped = on_tapped,
+                                          .user = n};
 
     config.seed_count = seeds_of(n, seeds, GOSSIP_SEEDS_MAX);
     (void)fly_copy_string(config.bind, sizeof config.bind, n->run->gossip.host);
@@ -467,6 +479,7 @@ void node_members(struct node *n, struct owner_now now)
     memcpy(n->directory.members, fresh, count * sizeof fresh[0]);
     directory_update(&n->directory, count);
     links_update(n->links, &n->directory);
+    node_fallback_review(n, now.boot_ms);
     key_sync_wake(n->keys.sync);
     streams_update(n->streams, now.boot_ms);
     router_members(n->router, now);

@@ -201,7 +201,7 @@ static bool alone(struct node *n, struct standby *s, uint32_t place, int64_t now
     const struct gossip_member *leader = directory_leader(&n->directory, s->tag);
     const bool gone = is_gone(n, host, s) && (is_gone(n, leader, s) || leader->self);
 
-    if (!gone) {
+    if (!gone || n->directory.in_minority) {
         s->gone_ms = s->not_before_ms = 0;
         return false;
     }

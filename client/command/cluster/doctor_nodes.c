@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/command/cluster/doctor_clock.h"
+#include "client/command/cluster/doctor_gossip.h"
 #include "client/lib/session/address.h"
 #include "client/machines/roster.h"
 #include "proto/base/clock.h"
@@ -410,6 +411,7 @@ void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int6
     look_at_quorum(d, all);
     look_at_life(d, all);
     look_at_ports(d, all);
+    doctor_check_gossip(d, all);
     look_at_sandboxes(d, all);
     look_at_clocks(d, all);
     look_at_certificates(d, all, now_ms);

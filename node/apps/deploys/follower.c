@@ -318,7 +318,8 @@ static void advance(struct front *f, struct branch *b, struct owner_now now)
     } else if (!current) {
         branch_free(b);
         follower->version = 0; /* the app may follow another branch */
-    } else if (due && now.boot_ms >= follower->yield_ms && !f->stopping) {
+    } else if (due && now.boot_ms >= follower->yield_ms && !f->stopping &&
+               !f->config.directory->in_minority) {
         const enum room room = find_room(follower, b, now.boot_ms);
         if (room == ROOM_NONE) {
             return;

@@ -59,6 +59,9 @@ bool seats_is_chair(const struct seating *s)
 {
     const struct gossip_member *chair = seats_chair(s);
 
+    if (s->config.directory->in_minority) {
+        return false;
+    }
     return seats_lack_root(s) ? chair != NULL && chair->self : s->config.leads_root(s->config.user);
 }
 

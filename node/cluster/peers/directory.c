@@ -260,7 +260,7 @@ const struct gossip_member *directory_acting_chair(const struct directory *d)
             chair = m;
         }
     }
-    return chair;
+    return d->in_minority ? NULL : chair;
 }
 
 bool directory_precedes(const struct gossip_member *m, const struct node_id *id)
@@ -279,7 +279,7 @@ const struct gossip_member *directory_acting(const struct directory *d,
             first = m;
         }
     }
-    return first;
+    return d->in_minority ? NULL : first;
 }
 
 size_t directory_rank(const struct directory *d, const struct node_id *id, size_t max,
