@@ -9,6 +9,7 @@
 #include "node/apps/core/standby/standbys.h"
 #include "node/apps/parts.h"
 #include "node/apps/store.h"
+#include "node/cluster/core/mandate.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 
@@ -46,6 +47,11 @@ bool members_coordinates(const struct reconciler *r)
     const struct gossip_member *m = members_coordinator(r);
 
     return r->f->open && !r->f->stopping && (r->f->config.links == NULL || (m != NULL && m->self));
+}
+
+bool members_evacuates(const struct reconciler *r)
+{
+    return r->evacuating;
 }
 
 static struct known_host *known(struct reconciler *r, uint32_t slice, int64_t now_ms)
@@ -97,8 +103,12 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
         /* Advice about this host must not lead to the machine that has its name now. */
         (void)snprintf(host->name, sizeof host->name, "of slice %06x", host->slice);
     }
-    r->members_version += host->listed != (m != NULL || dev);
-    host->listed = m != NULL || dev;
+    const bool listed = m != NULL || dev;
+    const bool departed =
+        mandate_has_departed(listed, !listed && f->config.misses_members(f->config.agent_user));
+    r->members_version += host->listed != listed || host->departed != departed;
+    host->listed = listed;
+    host->departed = departed;
     if (serves && host->away_since_ms != 0) {
         host->absence_ms = now_ms - host->away_since_ms;
         host->returned_ms = now_ms;
@@ -236,7 +246,7 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .away_ms = away_ms_of(host, now_ms),
                                               .forgotten = host->forgotten,
                                               .disk_failed = has_failed_disk(r, host->slice),
-                                              .departed = !host->listed};
+                                              .departed = host->departed};
             ++*count;
         }
     }

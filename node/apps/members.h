@@ -16,6 +16,8 @@ bool members_stores(const struct gossip_member *m, uint32_t roles);
 const struct gossip_member *members_coordinator(const struct reconciler *r);
 /* Whether this node is the coordinator at this moment. */
 bool members_coordinates(const struct reconciler *r);
+/* Whether this node's host is shutting down. */
+bool members_evacuates(const struct reconciler *r);
 /* 0: the slice's host serves. */
 int64_t members_away_ms(struct reconciler *r, uint32_t slice, int64_t now_ms);
 /* All hosts, and those that `app` (may be NULL) names, without reports. */

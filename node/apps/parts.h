@@ -30,6 +30,7 @@ struct known_host {
     int64_t returned_ms;   /* … which ended then */
     uint32_t stage;        /* how many deadlines for an absent host have passed */
     bool listed;           /* membership still knows it */
+    bool departed;
     bool forgotten;
 };
 

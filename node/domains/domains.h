@@ -13,6 +13,8 @@
 
 /* This node's records, valid until the next merge. */
 const struct domain_set *domains_known(struct front *f);
+/* Whether this node has read the records of the live peers, or has waited long enough. */
+bool domains_synced(struct front *f);
 /* Changes with this node's records. */
 uint64_t domains_version(const struct front *f);
 /* Calls `each` for every route to the app's process that has the process_key, with its port. */

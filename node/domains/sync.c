@@ -8,6 +8,7 @@
 #include "node/apps/extensions.h"
 #include "node/apps/members.h"
 #include "node/domains/broadcast.h"
+#include "node/domains/domains.h"
 #include "node/domains/parts.h"
 #include "node/domains/push.h"
 #include "node/server/forward.h"
@@ -207,13 +208,11 @@ void domains_sync_turn(struct domains *d, int64_t now_ms)
     }
 }
 
-bool domains_coordinates(struct domains *d)
+bool domains_synced(struct front *f)
 {
+    struct domains *d = domains_of(f);
     const int64_t now_ms = fly_clock_boot_ms();
 
-    if (d->closed || !members_coordinates(apps_reconciler(d->f)) || !apps_synced(d->f)) {
-        return false;
-    }
     choose_sources(d, now_ms);
     for (size_t i = 0; i < DOMAIN_SOURCES_MAX; i++) {
         if (d->sources[i].listed && now_ms < d->sources[i].awaited_until_ms) {
@@ -221,4 +220,10 @@ bool domains_coordinates(struct domains *d)
         }
     }
     return true;
+}
+
+bool domains_coordinates(struct domains *d)
+{
+    return !d->closed && members_coordinates(apps_reconciler(d->f)) && apps_synced(d->f) &&
+           domains_synced(d->f);
 }

@@ -4,12 +4,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/apps/apps.h"
 #include "node/cluster/join/founding.h"
+#include "node/domains/domains.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/rpc/batch.h"
+
+enum { PROXY_WAIT_MS = 20000, PROXY_LOOK_MS = 20 };
 
 static void serving(struct node *n)
 {
@@ -113,7 +117,8 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
     due_ms = earlier(due_ms, node_dash_deadline(n));
     due_ms = earlier(due_ms, node_evacuate_deadline(n));
     due_ms = earlier(due_ms, registry_deadline(n->registry));
-    due_ms = earlier(due_ms, ingress_deadline(n->ingress));
+    due_ms = earlier(due_ms,
+                     n->proxy_waits ? now.boot_ms + PROXY_LOOK_MS : ingress_deadline(n->ingress));
     due_ms = earlier(due_ms, ports_deadline(n->ports));
     due_ms = earlier(due_ms, private_network_deadline(n->network));
     due_ms = earlier(due_ms, lan_deadline(n->lan));
@@ -165,6 +170,16 @@ void node_pass_time(struct node *n, struct owner_now now)
     atomic_store(&n->clock_ms, n->directory.clock_ms);
 }
 
+/* A new edge would answer 404 for every app and domain that it has not read yet. */
+static void proxy_turn(struct node *n, int64_t now_ms)
+{
+    n->proxy_waits = n->proxy_waits && now_ms - n->began_ms < PROXY_WAIT_MS &&
+                     !(apps_synced(n->front) && domains_synced(n->front));
+    if (!n->proxy_waits) {
+        ingress_tick(n->ingress, now_ms);
+    }
+}
+
 static void turn(struct node *n)
 {
     struct owner_now now = host_now();
@@ -196,7 +211,7 @@ static void turn(struct node *n)
     node_disk_turn(n, now.boot_ms);
     node_cluster_turn(n, now);
     registry_tick(n->registry, now.boot_ms);
-    ingress_tick(n->ingress, now.boot_ms);
+    proxy_turn(n, now.boot_ms);
     lan_tick(n->lan, ingress_lan_port(n->ingress), now.boot_ms);
     ports_tick(n->ports, now.boot_ms);
     node_network_turn(n, now.boot_ms);

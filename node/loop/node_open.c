@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "dash/dash.h"
+#include "node/apps/apps.h"
 #include "node/auth/shared_gate.h"
 #include "node/domains/domains.h"
 #include "node/inventory/bring.h"
@@ -273,6 +274,19 @@ void node_make_ingress(struct node *n, uint16_t dashboard_port)
     node_make_ports(n, names);
 }
 
+static bool misses_members(void *user)
+{
+    const struct node *n = user;
+
+    for (uint32_t i = 0; n->gossip != NULL && i < peers_count(n->peers); i++) {
+        if (missing_is(&n->forgotten_members, peers_at(n->peers, i), &n->directory,
+                       n->keys.store)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void node_make_front(struct node *n, front_lead *lead)
 {
     const bool nng = n->links != NULL && (n->roles & NODE_ROLE_EDGE) != 0 &&
@@ -313,6 +327,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,
                                   .host_machine = node_agent_machine,
+                                  .misses_members = misses_members,
                                   .disk_failed = &n->disk.failed,
                                   .etcd = &n->etcd,
                                   .lead = lead,
@@ -335,4 +350,5 @@ void node_make_front(struct node *n, front_lead *lead)
     config.ingress = n->ingress;
     config.shared_gate = n->gate;
     n->front = front_create(&config);
+    n->proxy_waits = n->run != NULL && apps_count(n->front) == 0;
 }

@@ -100,8 +100,8 @@ struct node_builtin {
 
 /* The agent of the machine that this node runs on, which has a thread of its own. */
 struct node_agent {
-    struct agent *agent; /* NULL: not yet, or … */
-    bool none;           /* … there will be none */
+    struct agent *agent;            /* NULL: not yet, or … */
+    bool none;                      /* … there will be none */
     enum runtime_obstacle obstacle; /* of a peer, even if it is no host */
     const char *region;
     struct log_pages *logs;
@@ -243,6 +243,7 @@ struct node {
     struct seen *seen;
     struct peers *peers;
     struct forgotten_members forgotten_members;
+    bool proxy_waits; /* the node has started without app records, and is still reading them */
     struct peers_file *peers_file; /* NULL in dev */
     int64_t look_ms;               /* when slices are judged again */
     uint32_t streams_judged;       /* their version at the last look */

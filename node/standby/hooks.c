@@ -62,7 +62,9 @@ static void add_reports(struct front *f, const Fly__V1__App *app, struct pool *p
             describe_copy(&facts, pool, report);
             report->id = g->id;
             report->cause = pool_text(pool, g->cause);
-            report->failure = pool_text(pool, g->move_failure);
+            report->failure = pool_text(pool, duty_move_is_obsolete(&facts)
+                                                  ? "its host is no longer shutting down"
+                                                  : g->move_failure);
             out->standbys[out->n_standbys++] = report;
         }
     }

@@ -16,6 +16,7 @@
 #include "node/standby/sender.h"
 #include "node/standby/table.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
 
 enum { TICK_MS = 200, ASK_MS = 3000, LEASE_OVER_MS = 1 };
@@ -168,6 +169,9 @@ static void on_permitted(void *user, uint64_t lease_s, const Fly__V1__StandbyAns
     const bool open = error == NULL && answer->present;
 
     g->permitting = false;
+    if (error == NULL) {
+        lapses_grant(&g->duty.lapses, g->permitted_ms, fly_clock_boot_ms());
+    }
     g->duty.lease_s = open ? (uint32_t)lease_s : 0;
 }
 

@@ -7,6 +7,7 @@
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/unit.h"
 #include "node/apps/extensions.h"
+#include "node/apps/members.h"
 #include "node/apps/reconcile.h"
 #include "node/runtime/standby/layout.h"
 #include "node/standby/calls.h"
@@ -87,6 +88,7 @@ struct duty_facts group_facts(struct group *g)
                                .synced = apps_synced(f),
                                .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
                                .agent_silent = g->standby->agent_silent,
+                               .stays_on = !members_evacuates(apps_reconciler(f)),
                                .now_ms = fly_clock_boot_ms()};
 
     if (g->standby->list != NULL) {

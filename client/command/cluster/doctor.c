@@ -167,6 +167,7 @@ static void look_at_app(struct doctor *d, const Fly__V1__MembersReply *all,
 static void leave_apps_unknown(struct doctor *d)
 {
     doctor_unknown(d, "app:");
+    doctor_unknown(d, "behind:");
     doctor_unknown(d, "branch:");
     doctor_unknown(d, "disk:app/");
     doctor_unknown(d, "memory:");

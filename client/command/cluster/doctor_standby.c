@@ -8,6 +8,7 @@
 #include "fly/v1/standby.rpc.h"
 
 #define ALERT_KEY "standby:%s/%s"
+#define BEHIND_KEY "behind:%s/%s"
 
 enum { BEHIND_MIN_MS = 30000 }; /* for nodes before 0.15.0, which report no bound */
 
@@ -96,6 +97,33 @@ static void check_waiting(struct doctor *d, const Fly__V1__App *app,
     }
 }
 
+/* The alert ends only when the app survives again, or no longer has failover. */
+static void check_lag(struct doctor *d, const Fly__V1__App *app,
+                      const Fly__V1__AppSurvival *survival)
+{
+    bool has_failover = false;
+
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        has_failover = has_failover || (entry->failover_s != 0 && entry->leader[0] == '\0');
+    }
+    if (!has_failover || survival->survives) {
+        return;
+    }
+    if (survival->behind[0] == '\0') {
+        doctor_unknown(d, BEHIND_KEY, app->owner, app->name);
+        return;
+    }
+    doctor_put(d, "protection",
+               doctor_text(d,
+                           "%.63s would not survive the loss of its host, because the standby of "
+                           "volume %.63s is behind",
+                           app->name, survival->behind),
+               "keep that host running until the standby has caught up: see flyrpc volume list");
+    doctor_alert(d, BEHIND_KEY, app->owner, app->name);
+    doctor_mark_overdue(d);
+}
+
 void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
 {
     const Fly__V1__AppSurvival *survival = status->survival;
@@ -106,6 +134,7 @@ void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
 
     if (survival != NULL) {
         check_waiting(d, app, survival);
+        check_lag(d, app, survival);
     }
     if (survival == NULL || survival->unprotected[0] == '\0') {
         return;

@@ -43,3 +43,8 @@ bool mandate_has_rival(uint32_t self, const struct mandate_vote *votes, size_t c
     }
     return false;
 }
+
+bool mandate_has_departed(bool listed, bool misses_members)
+{
+    return !listed && !misses_members;
+}

@@ -44,4 +44,8 @@ struct mandate_vote {
  * a peer, so of two coordinators that do not hear each other, at most one passes this check. */
 bool mandate_has_rival(uint32_t self, const struct mandate_vote *votes, size_t count);
 
+/* Whether a node may take a host for removed. After a blackout, gossip has not `listed` the hosts
+ * that are still booting. Stored members have no slices, so any missing one may be this host. */
+bool mandate_has_departed(bool listed, bool misses_members);
+
 #endif

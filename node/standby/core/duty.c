@@ -1,6 +1,5 @@
 #include "node/standby/core/duty.h"
 
-#include "node/standby/core/loss.h"
 #include "proto/model/failover.h"
 
 enum {
@@ -8,7 +7,6 @@ enum {
     ASK_MS = 1000,
     STOCK_MS = 1000,
     FENCED_READ_MS = 1000, /* between two checks of the quorum by a standby */
-    EXCESS_STEP_MS = 15000 /* the least by which the recorded lag exceeds the actual one */
 };
 
 static bool is_named(const struct duty_facts *f)
@@ -26,7 +24,7 @@ static bool is_moving(const struct duty *d)
     return d->move != 0 && d->move != d->failed_move;
 }
 
-static bool is_doomed(const struct duty *d, const Fly__V1__StandbyCopy *copy)
+bool duty_is_doomed(const struct duty *d, const Fly__V1__StandbyCopy *copy)
 {
     return d->dispensable && d->dispensable_round == copy_round(copy);
 }
@@ -72,6 +70,11 @@ static void observe_lease(struct duty *d, const struct duty_facts *f, bool new_e
     if (f->now_ms - d->read_ms > DUTY_FRESH_MS && f->now_ms - d->fence_ms > DUTY_FRESH_MS) {
         d->fence_count_ms = 0;
     }
+    if (new_epoch || !e->armed || !has_role(f, ROLE_PRIMARY)) {
+        d->lapses = (struct lapses){.count = 0};
+    }
+    lapses_observe(&d->lapses, failover_lease_ms(e->failover_s), f->now_ms);
+    quorum_watch_observe(&d->quorum_watch, f->now_ms);
 }
 
 static bool shows_stamp(const Fly__V1__StandbyCopy *copy, struct duty_stamp stamp)
@@ -94,6 +97,12 @@ int64_t duty_copy_age_ms(const struct duty *d, const struct duty_facts *f)
 {
     return duty_age_is_estimated(d, f) ? f->wall_ms - f->copy->round->time_ms
                                        : f->now_ms - d->applied.boot_ms;
+}
+
+bool duty_move_is_obsolete(const struct duty_facts *f)
+{
+    return is_named(f) && f->stays_on && f->entry->move != 0 &&
+           f->entry->move == f->entry->shutdown_move;
 }
 
 void duty_observe(struct duty *d, const struct duty_facts *f)
@@ -127,6 +136,9 @@ void duty_observe(struct duty *d, const struct duty_facts *f)
         d->peer_unpaired = false;
         d->may_seal = d->delivered = false;
     }
+    if (duty_move_is_obsolete(f)) {
+        d->failed_move = e->move;
+    }
 }
 
 bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
@@ -135,7 +147,9 @@ bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
         return false;
     }
     if (!is_named(f)) {
-        return f->entry->fence != 0 && has_role(f, ROLE_STANDBY) &&
+        const bool misses_renewals = f->entry->armed && f->tracks_lag &&
+                                     quorum_watch_needs_read(&d->quorum_watch, f->now_ms);
+        return (f->entry->fence != 0 || misses_renewals) && has_role(f, ROLE_STANDBY) &&
                f->now_ms - d->read_ms >= FENCED_READ_MS;
     }
     if (f->copy == NULL && f->entry->standby == 0) {
@@ -153,6 +167,7 @@ void duty_proved(struct duty *d, const struct duty_facts *f, int64_t asked_ms)
     }
     d->read_epoch = f->entry->epoch;
     d->read_ms = asked_ms;
+    d->quorum_watch.proof_ms = f->now_ms;
     if (d->fence_count_ms == 0) {
         d->fence_count_ms = f->now_ms;
     }
@@ -171,7 +186,7 @@ bool duty_renews(const struct duty *d, const struct duty_facts *f)
 void duty_hear_renewal(struct duty *d, const struct duty_facts *f, uint32_t primary)
 {
     if (f->entry != NULL && f->entry->primary == primary) {
-        d->renewed_ms = f->now_ms;
+        d->renewed_ms = d->quorum_watch.proof_ms = f->now_ms;
     }
 }
 
@@ -294,7 +309,7 @@ static enum duty_step follow(const struct duty *d, const struct duty_facts *f)
     if (c->handed_over && c->peer != e->primary) {
         return DUTY_RETIRE;
     }
-    return is_doomed(d, c) ? DUTY_DROP : DUTY_ASK;
+    return duty_is_doomed(d, c) ? DUTY_DROP : DUTY_ASK;
 }
 
 enum duty_step duty_next(struct duty *d, const struct duty_facts *f)
@@ -409,91 +424,4 @@ void duty_answer(const struct duty *d, const struct duty_facts *f, uint32_t aske
                              ? e->standby == 0
                              : c->role == ROLE_PRIMARY && c->epoch == e->epoch && !c->sealed &&
                                    e->standby != 0 && d->protector == e->standby;
-}
-
-/* --- the report --- */
-
-/* Rounded up, so that the record changes ever more seldom while the lag grows. */
-static uint32_t excess_lag_ms(const struct duty *d, const Fly__V1__AppStandby *e, int64_t lag_ms)
-{
-    const int64_t step_ms = lag_ms / 4 > EXCESS_STEP_MS ? lag_ms / 4 : EXCESS_STEP_MS;
-
-    if (d->copied_ms == 0 || lag_ms + step_ms >= LOSS_LAG_UNKNOWN) {
-        return LOSS_LAG_UNKNOWN;
-    }
-    const bool still_holds = lag_ms <= e->excess_lag_ms && e->excess_lag_ms != LOSS_LAG_UNKNOWN;
-    return still_holds ? e->excess_lag_ms : (uint32_t)(lag_ms + step_ms);
-}
-
-/* A new promise needs half of the bound to spare, since it takes time to reach the record. */
-static void report_lag(const struct duty *d, const struct duty_facts *f,
-                       Fly__V1__StandbyReport *report)
-{
-    const Fly__V1__AppStandby *e = f->entry;
-    const int64_t bound_ms = loss_bound_ms(e);
-    const int64_t lag_ms = f->now_ms - (d->copied_ms != 0 ? d->copied_ms : d->lag_peer_ms);
-    const bool may_promise = d->protector == e->standby && lag_ms <= bound_ms / 2;
-
-    if (d->copied_ms != 0 && lag_ms <= bound_ms && (e->promised_lag_ms != 0 || may_promise)) {
-        report->promised_lag_ms = (uint32_t)bound_ms;
-    } else if (lag_ms > bound_ms || e->excess_lag_ms != 0) {
-        report->excess_lag_ms = excess_lag_ms(d, e, lag_ms);
-    }
-}
-
-static void report_lease(const struct duty *d, const struct duty_facts *f,
-                         Fly__V1__StandbyReport *report)
-{
-    if (f->entry == NULL || entry_failover_s(f->entry) == 0) {
-        return;
-    }
-    if (!is_named(f)) {
-        report->unrenewed = f->now_ms - d->renewed_ms > failover_lease_ms(f->entry->failover_s);
-        return;
-    }
-    report->renewal = f->disk_failed      ? STANDBY_RENEWAL(DISK_FAILED)
-                      : duty_renews(d, f) ? STANDBY_RENEWAL(WORKS)
-                                          : STANDBY_RENEWAL(STALLED);
-    if (f->tracks_lag) {
-        report_lag(d, f, report);
-    }
-}
-
-static void report_fence(const struct duty *d, const struct duty_facts *f,
-                         Fly__V1__StandbyReport *report)
-{
-    const int64_t fenced_age_ms = report->age_ms - (f->now_ms - d->fence_ms);
-
-    report->fenced_age_ms = fenced_age_ms > 0 ? fenced_age_ms : 1;
-    if (d->fence_count_ms != 0 &&
-        f->now_ms - d->fence_count_ms >= (int64_t)f->entry->failover_s * 1000) {
-        report->fence = d->fence;
-        report->stale = loss_judge(f->entry, report, f->tracks_lag).verdict != LOSS_ACCEPTED;
-    }
-}
-
-void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__StandbyReport *report)
-{
-    const Fly__V1__AppStandby *e = f->entry;
-    const Fly__V1__StandbyCopy *c = f->copy;
-
-    report->failed_move = d->failed_move;
-    report_lease(d, f, report);
-    if (c == NULL || c->role == ROLE_OLD) {
-        return;
-    }
-    report->epoch = c->epoch;
-    report->primary = c->role == ROLE_PRIMARY ? f->self : c->peer;
-    report->lease_s = c->role == ROLE_PRIMARY ? d->lease_s : 0;
-    report->idle = c->role == ROLE_PRIMARY && !c->sealed && d->move == 0;
-    if (copy_whole_volumes(c) == 0 || e == NULL || c->round->pairing != e->pairing ||
-        is_doomed(d, c) || f->disk_failed) {
-        return;
-    }
-    report->time_ms = c->round->time_ms;
-    report->age_ms = duty_copy_age_ms(d, f);
-    report->age_estimated = duty_age_is_estimated(d, f);
-    if (d->fence != 0) {
-        report_fence(d, f, report);
-    }
 }

@@ -11,6 +11,7 @@
 
 #include "node/standby/core/copy.h"
 #include "node/standby/core/entry.h"
+#include "node/standby/core/lapse.h"
 
 enum {
     DUTY_RETRY_MS = 1000,
@@ -31,6 +32,7 @@ struct duty_facts {
     bool tracks_lag;                  /* no member predates SOFTWARE_LOSS_BOUND */
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool agent_silent;                /* the agent has not answered the latest question */
+    bool stays_on;                    /* the host is not shutting down */
     int64_t now_ms;                   /* by the boot clock */
     int64_t wall_ms; /* needed only while duty_age_is_estimated; rather too late than too early */
 };
@@ -58,6 +60,8 @@ struct duty {
     uint64_t fence;
     int64_t fence_ms;       /* since when the host has known it */
     int64_t fence_count_ms; /* since when it has known it with a quorum; 0: it has none */
+    struct lapses lapses;
+    struct quorum_watch quorum_watch;
 
     uint32_t lag_peer;   /* the standby that the next three describe */
     int64_t lag_peer_ms; /* since when this node has known it as such */
@@ -145,7 +149,12 @@ bool duty_admits(const struct duty_facts *facts, const Fly__V1__StandbyRound *ro
 /* Fills in what the record and the copy show. `present`: VMs could mount the volumes here. */
 void duty_answer(const struct duty *duty, const struct duty_facts *facts, uint32_t asker,
                  bool present, Fly__V1__StandbyExchangeReply *reply);
-/* Fills in what the coordinator's decisions need, except `id`, `failure` and `volumes`. */
+/* Whether the primary has said that it no longer needs this host's copy. */
+bool duty_is_doomed(const struct duty *duty, const Fly__V1__StandbyCopy *copy);
+/* Whether the record's move is for a shutdown that is over. The primary abandons that move. */
+bool duty_move_is_obsolete(const struct duty_facts *facts);
+/* Fills in what the coordinator's decisions need, except `id`, `failure` and `volumes`. The report
+ * borrows from the duty. */
 void duty_report(const struct duty *duty, const struct duty_facts *facts,
                  Fly__V1__StandbyReport *report);
 

@@ -1,5 +1,7 @@
 #include "node/standby/core/entry.h"
 
+#include "node/standby/core/lapse.h"
+
 void entry_lift_fence(Fly__V1__AppStandby *entry)
 {
     entry->fence = 0;
@@ -122,6 +124,7 @@ bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__Stand
 {
     return report->epoch > entry->epoch || arms(entry, report) || ends_move(entry, report) ||
            outlasts_lease(entry, report) || changes_lag(entry, report) ||
+           report->n_lapse_ages_ms >= LAPSES_FOR_MOVE ||
            (entry->fence == 0 ? entry->armed && doubts_primary(report) : renews(entry, report));
 }
 

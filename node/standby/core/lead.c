@@ -16,11 +16,22 @@ static bool is_bounded(const Fly__V1__StandbyPromotion *promotion)
     return !promotion->unleased && !promotion->loss_estimated;
 }
 
+/* The bound applies to the lag. The writes under the last lease come on top of it. */
+static struct lead judge_recorded(const Fly__V1__StandbyPromotion *promotion)
+{
+    struct lead lead = judge(promotion, promotion->loss_ms);
+
+    if (!promotion->shutting_down && promotion->lag_ms <= promotion->max_loss_ms) {
+        lead.verdict = LEAD_WITHIN;
+    }
+    return lead;
+}
+
 static struct lead lead_of_primary(const Fly__V1__StandbyCopy *copy,
                                    const Fly__V1__StandbyPromotion *promotion)
 {
     if (is_bounded(promotion)) {
-        return judge(promotion, promotion->loss_ms);
+        return judge_recorded(promotion);
     }
     if (copy->written_ms == 0) {
         return (struct lead){.verdict = LEAD_UNKNOWN};
@@ -51,7 +62,7 @@ static struct lead lead_of_standby(const Fly__V1__StandbyCopy *copy,
         if (span_ms > lead.span_ms) {
             lead = judge(promotion, span_ms);
         }
-        if (!is_bounded(promotion) || judge(promotion, promotion->loss_ms).verdict != LEAD_WITHIN) {
+        if (!is_bounded(promotion) || judge_recorded(promotion).verdict != LEAD_WITHIN) {
             estimated = true; /* the record does not bound what the primary had */
         }
     }

@@ -9,6 +9,7 @@
 #include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/unit.h"
 #include "node/standby/core/entry.h"
+#include "node/standby/core/lapse.h"
 #include "proto/base/timeline.h"
 
 #define ABANDONED "abandoned the move of volume %s: "
@@ -78,7 +79,23 @@ static void replace_standby(struct app_draft *d, const struct app_view *v,
     }
 }
 
-/* A failover would lose the last interval, so a primary that shuts down hands over first. */
+static enum lapse_verdict judge_lapses(const Fly__V1__App *app, const struct app_view *v,
+                                       const Fly__V1__AppStandby *entry)
+{
+    const struct app_host *standby = view_host(v, entry->standby);
+    const Fly__V1__StandbyReport *own = standbys_report(view_host(v, entry->primary), entry->id);
+    const Fly__V1__StandbyReport *copy = standbys_report(standby, entry->id);
+
+    if (own == NULL || copy == NULL || own->n_lapse_ages_ms == 0 || !app_exists(app) ||
+        promotion_judge(app, v, entry).obstacle != PROMOTION_CLEAR ||
+        hosts_obstacle(&(struct host_search){app, v, entry, "", true}, standby) != NULL) {
+        return LAPSE_STAYS;
+    }
+    return lapse_judge(own, copy);
+}
+
+/* A failover would lose the last interval, so a primary hands over first if it shuts down, or keeps
+ * losing its lease. */
 static bool evacuates(const struct app_draft *d, const struct app_view *v,
                       const Fly__V1__AppStandby *entry)
 {
@@ -87,8 +104,10 @@ static bool evacuates(const struct app_draft *d, const struct app_view *v,
     const Fly__V1__StandbyReport *report = standbys_report(standby, entry->id);
 
     return groups_evacuate(entry) && entry->move == 0 && d->app.rollout == NULL &&
-           primary != NULL && primary->evacuating && standby->up != NULL &&
-           !standby->up->evacuating && report != NULL && entry_can_promote(entry, report) &&
+           primary != NULL &&
+           (primary->evacuating || judge_lapses(&d->app, v, entry) == LAPSE_MOVES) &&
+           standby->up != NULL && !standby->up->evacuating && report != NULL &&
+           entry_can_promote(entry, report) &&
            recent_failures(&d->app, v, entry) < EVACUATION_TRIES &&
            unit_deploying_member(v, &d->app, entry) == NULL &&
            members_find_tied(&d->app, v, entry) == NULL &&
@@ -105,6 +124,7 @@ static enum entry_change decide(const Fly__V1__App *app, const struct app_view *
     const bool standby_stops = standby->up != NULL && standby->up->evacuating;
     struct entry_witness witnesses[WITNESSES_MAX];
     Fly__V1__StandbyReport copy;
+    Fly__V1__StandbyReport stalled;
     struct entry_view view = {.witnesses = witnesses,
                               .primary_away = is_away(v, entry->primary),
                               .random = v->step_id,
@@ -122,6 +142,13 @@ static enum entry_change decide(const Fly__V1__App *app, const struct app_view *
             copy = *report;
             copy.stale = promotion_judge(app, v, entry).obstacle != PROMOTION_CLEAR;
             report = &copy;
+        } else if (report != NULL && host == primary &&
+                   report->renewal != STANDBY_RENEWAL(DISK_FAILED) &&
+                   judge_lapses(app, v, entry) == LAPSE_FORFEITS) {
+            stalled = *report;
+            stalled.renewal = STANDBY_RENEWAL(STALLED);
+            stalled.unrenewed = true;
+            report = &stalled;
         }
         if (report != NULL) {
             witnesses[view.count++] =
@@ -135,6 +162,8 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
 {
     const struct app_host *former = view_host(v, entry->primary);
     Fly__V1__AppStandby next = *entry;
+    const bool shutdown_is_over =
+        entry->move == entry->shutdown_move && (former->up == NULL || !former->up->evacuating);
     const enum entry_change change = decide(&d->app, v, &next);
 
     if (change == ENTRY_PROMOTED) {
@@ -145,9 +174,10 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
     d->changed = d->changed || change != ENTRY_UNCHANGED;
     if ((change == ENTRY_UNCHANGED || change == ENTRY_ADJUSTED) && evacuates(d, v, entry)) {
         entry->move = v->step_id;
+        entry->shutdown_move = former->up->evacuating ? entry->move : 0;
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
-                          "began to move volume %s, because %s is shutting down", entry->volumes[0],
-                          former->name);
+                          "began to move volume %s, because %s %s", entry->volumes[0], former->name,
+                          former->up->evacuating ? "is shutting down" : "keeps losing its lease");
     } else if (change == ENTRY_SUSPENDED || change == ENTRY_RESUMED) {
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           change == ENTRY_RESUMED
@@ -156,6 +186,9 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
                           entry->volumes[0]);
     } else if (change == ENTRY_UNCHANGED && app_exists(&d->app) && needs_new_standby(v, entry)) {
         replace_standby(d, v, entry);
+    } else if (change == ENTRY_MOVE_FAILED && shutdown_is_over) { /* this uses up no attempt */
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          "ended the move of volume %s: %s", entry->volumes[0], entry->failure);
     } else if (change == ENTRY_MOVE_FAILED) {
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           ABANDONED "%s", entry->volumes[0], entry->failure);

@@ -12,6 +12,8 @@
 #include "node/apps/core/standby/standbys.h"
 #include "proto/model/host_tie.h"
 
+#define QUORUM_AT_RISK "the loss of another peer would end the quorum that failover needs"
+
 enum { QUORUM_PEERS = 3 };
 
 /* The status names the first cause of the highest rank. Work in progress outranks what will remain
@@ -72,11 +74,6 @@ static void explain_store(const struct judge *j, enum rank rank)
     }
 }
 
-static void explain_quorum(const struct judge *j, enum rank rank)
-{
-    object(j->out, rank, "the loss of another peer would end the quorum that failover needs");
-}
-
 /* Says how far the copy has come. False: it is complete. */
 static bool explain_copy(const struct judge *j, const Fly__V1__AppStandby *entry)
 {
@@ -114,6 +111,9 @@ static void explain_verdict(const struct judge *j, const Fly__V1__AppStandby *en
     const bool lasts = promotion_obstacle_lasts(j->app, verdict->obstacle);
     char text[APP_TEXT_SIZE];
 
+    if (verdict->obstacle == PROMOTION_BEHIND && verdict->loss.lag_ms > loss_bound_ms(entry)) {
+        j->out->pb.behind = entry->volumes[0];
+    }
     promotion_explain(j->v, entry, verdict, text);
     object(j->out, lasts ? RANK_DATA : RANK_RETRYING, "%s%s%s", text,
            failure[0] != '\0' ? ": " : "", failure);
@@ -136,7 +136,7 @@ static void explain_entry(const struct judge *j, const Fly__V1__AppStandby *entr
     } else if (verdict.obstacle != PROMOTION_CLEAR) {
         explain_verdict(j, entry, &verdict);
     } else if (!j->round->trial.has_quorum) {
-        explain_quorum(j, RANK_DATA);
+        object(j->out, RANK_DATA, QUORUM_AT_RISK);
     } else {
         object(j->out, RANK_DATA, "host %s has the standby, and %s", standby->name,
                obstacle != NULL ? obstacle : "has no capacity for the app");
@@ -211,7 +211,7 @@ static void explain_replica(const struct judge *j, const Fly__V1__AppProcess *p)
     } else if (!leased && slots_patience_ms(&t->draft.app, planned) == INT64_MAX) {
         object(j->out, RANK_REPLICA, "%s is not replaced automatically", p->name);
     } else if (!t->has_quorum) {
-        explain_quorum(j, RANK_REPLICA);
+        object(j->out, RANK_REPLICA, QUORUM_AT_RISK);
     } else {
         (void)place_explain(&t->draft.app, &t->view, planned, &why);
         object(j->out, RANK_REPLICA, "no other host can run %s: %s", p->name, why.text);

@@ -66,8 +66,9 @@ static void expect_kept(void)
 static void test_a_copy_within_the_bound_expires(void **state)
 {
     (void)state;
-    promotion.loss_ms = BOUND_MS;
-    expect_lead(LEAD_WITHIN, BOUND_MS);
+    promotion.lag_ms = BOUND_MS;
+    promotion.loss_ms = BOUND_MS + 11250; /* the last lease is not part of the bound */
+    expect_lead(LEAD_WITHIN, BOUND_MS + 11250);
     assert_int_equal(expiry_ms(2), later.retired_ms);
     assert_int_equal(lead_expiry_ms(&later, FORMER, &entry, all, 2), 5 + COPY_OLD_MS);
     later.size_bytes = 0; /* a copy with only snapshots supersedes none */
@@ -83,11 +84,11 @@ static void test_a_copy_within_the_bound_expires(void **state)
 static void test_a_copy_that_is_ahead_stays(void **state)
 {
     (void)state;
-    promotion.loss_ms = BOUND_MS + 1;
+    promotion.lag_ms = promotion.loss_ms = BOUND_MS + 1;
     entry.max_loss_ms = 10 * BOUND_MS; /* a later setting changes nothing */
     expect_lead(LEAD_AHEAD, BOUND_MS + 1);
     expect_kept();
-    promotion.loss_ms = 2000;
+    promotion.lag_ms = promotion.loss_ms = 2000;
     promotion.shutting_down = true;
     expect_lead(LEAD_AHEAD, 2000);
     expect_kept();
@@ -150,7 +151,7 @@ static void test_a_former_standby_whose_clock_was_behind_stays(void **state)
     old.round = &round;
     round.time_ms = 1;
     assert_int_equal(expiry_ms(1), 1 + COPY_OLD_MS);
-    promotion.loss_ms = BOUND_MS + 1;
+    promotion.lag_ms = promotion.loss_ms = BOUND_MS + 1;
     expect_kept();
 }
 
