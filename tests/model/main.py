@@ -55,7 +55,7 @@ def missing_requirement(variants):
     if has_hosts and not os.environ.setdefault("FLY_ETCD", find_etcd()):
         return "etcd"
     for program in ["crun", "slirp4netns", "mke2fs", "skopeo", "restic", "openssl", "perl", "haproxy", "curl", "git",
-                    *["nft"] * ("outages" in variants), *["qemu-storage-daemon"] * has_hosts]:
+                    *["nft"] * (has_hosts or "outages" in variants), *["qemu-storage-daemon"] * has_hosts]:
         if not shutil.which(program, path="/usr/sbin:/usr/bin"):
             return program
     with tempfile.TemporaryDirectory() as directory:

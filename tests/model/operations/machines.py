@@ -1,10 +1,29 @@
-"""Removes a machine, and adds it again."""
+"""Removes a machine, and adds it again. Puts a firewall before a machine."""
 import json
+import os
 
+from cluster import ADDRESSES
 from failure import NotYet, Violation, eventually
+from registry import output_of
 from turn import operation
 
 MACHINE = "spare"
+
+
+@operation(weight=0)
+def block_gossip(t):
+    """All later steps must work as before. The rule exists only in the network namespace of tests/runner/isolate."""
+    t.require(MACHINE in t.cluster.hosts and os.environ.get("FLY_ISOLATED"))
+    t.log("# a firewall drops the gossip for the first host")
+    output_of("nft", "add table ip gossip; add chain ip gossip input { type filter hook input priority 0; };"
+              f"add rule ip gossip input ip daddr {ADDRESSES['host']} udp dport 7400 drop")
+
+    def is_reported():
+        text = t.driver.run("admin", ["doctor"]).text
+        if "to host, but UDP to port 7400 does not" not in text:
+            raise NotYet("doctor misses a firewall", text)
+    eventually(is_reported, 60)
+    t.only_waits = True
 
 
 @operation(weight=0)

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "node/standby/core/lead.h"
 #include "proto/model/failover.h"
 #include "tests/sim/failover/cluster.h"
 
@@ -60,6 +61,12 @@ void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1
           report != NULL && report->ended_epoch == old->epoch && report->loss_ms >= lost_ms &&
               report->copy_time_ms <= copied_ms,
           "the record does not show that a failover has lost %" PRId64 " ms of writes", lost_ms);
+    Fly__V1__StandbyCopy left = FLY__V1__STANDBY_COPY__INIT;
+    left.role = ROLE_OLD;
+    left.epoch = old->epoch;
+    left.size_bytes = 1;
+    check(&c->w, lead_of(&left, old->primary, entry).verdict != LEAD_AHEAD,
+          "a failover within the bound raises an alert about its old copy");
     bool told = false;
     for (size_t i = 0; i < after->n_history && after->history[i]->time_ms == c->w.now_ms; i++) {
         told = told || strstr(after->history[i]->text, "of writes after") != NULL;

@@ -72,12 +72,17 @@ struct host *host_of(struct world *w, uint32_t slice)
 
 /* --- the network and etcd --- */
 
-bool connected(const struct cluster *c, int from, int to)
+bool wired(const struct cluster *c, int from, int to)
 {
     const struct peer *a = &c->peers[from];
     const struct peer *b = &c->peers[to];
 
     return a->m.phase != OFF && b->m.phase != OFF && (from == to || (!a->isolated && !b->isolated));
+}
+
+bool connected(const struct cluster *c, int from, int to)
+{
+    return wired(c, from, to) && !c->firewall.drops_tcp[from][to];
 }
 
 bool is_stalled(const struct cluster *c, int node)

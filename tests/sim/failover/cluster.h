@@ -12,6 +12,8 @@
 
 #include "node/apps/core/decide/change.h"
 #include "node/apps/core/timers.h"
+#include "node/cluster/core/fallback.h"
+#include "node/cluster/core/mandate.h"
 #include "node/cluster/managed_etcd/council.h"
 #include "proto/base/arena.h"
 #include "tests/sim/standby/world.h"
@@ -44,6 +46,8 @@ struct memory {
     enum phase phase;
     int64_t began_ms;
     struct rumor rumors[HOSTS_MAX];
+    struct fallback fallbacks[HOSTS_MAX];
+    bool in_minority;
     bool together;
     int64_t together_ms;
     bool suspends;
@@ -94,7 +98,16 @@ struct peer {
 
 struct tally {
     uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions, stand_ins,
-        roots_lost, replacements, waits, sick_failovers, survivals, refusals;
+        roots_lost, replacements, waits, sick_failovers, survivals, refusals, firewalls, late_boots,
+        unsteady_primaries;
+};
+
+/* By sender and receiver. A rule for TCP stops the connections that the sender opens. */
+struct firewall {
+    bool is_up;
+    bool drops_udp[HOSTS_MAX][HOSTS_MAX];
+    bool drops_tcp[HOSTS_MAX][HOSTS_MAX];
+    bool defeats_gossip; /* neither copies over TCP nor indirect probes get through */
 };
 
 struct cluster {
@@ -102,6 +115,7 @@ struct cluster {
     bool verbose;
     struct fly_arena arena;
     struct peer peers[HOSTS_MAX];
+    struct firewall firewall;
     unsigned rotation; /* of the order in which nodes coordinate */
     bool is_whole;     /* the shop has all services, and `flyrpc protect` */
     struct council_member members[COUNCIL_SEATS_MAX + 1];
@@ -129,6 +143,9 @@ __attribute__((format(printf, 2, 3))) void trace(const struct cluster *c, const 
 void *cluster_alloc(struct cluster *c, size_t size);
 bool chance(struct cluster *c, unsigned per_mille);
 int between(struct cluster *c, int low, int high);
+/* Whether both nodes run, and neither is isolated. */
+bool wired(const struct cluster *c, int from, int to);
+/* The same, and the firewall lets TCP through. */
 bool connected(const struct cluster *c, int from, int to);
 /* Whether a slow host's duty is paused now. The rest of its node runs, so it seems healthy. */
 bool is_stalled(const struct cluster *c, int node);
@@ -170,6 +187,8 @@ bool replicas_serve(const struct cluster *c, int host, int app, int service);
 
 /* --- coordinator.c --- */
 
+/* Whether the node takes itself for the coordinator, and no peer contests that. */
+bool coordinator_may_decide(const struct cluster *c, int node);
 void coordinator_turn(struct cluster *c, int node);
 /* False: no coordinator has committed the change. */
 bool coordinator_change(struct cluster *c, int app, Fly__V1__ChangeAppRequest *request);
@@ -193,6 +212,8 @@ bool is_protected(const struct cluster *c);
 
 void start_node(struct cluster *c, int node);
 void tick(struct cluster *c);
+void stop_node(struct cluster *c, int node, bool halts);
+void wait_ms(struct cluster *c, int64_t ms);
 /* One to four events, which may overlap, and then the recovery from them. */
 void play_episode(struct cluster *c);
 /* The shop's standby fails or shuts down, and then its primary does. The standby is back first. */
@@ -204,5 +225,10 @@ void play_long_absence(struct cluster *c);
 /* The first node is removed while the slices are local. */
 void play_lost_root(struct cluster *c);
 void await_protection(struct cluster *c);
+
+/* --- network.c --- */
+
+/* A firewall, a failing switch, a blackout, or a primary that keeps losing its lease. */
+void play_network_fault(struct cluster *c);
 
 #endif

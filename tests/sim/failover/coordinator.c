@@ -17,20 +17,57 @@ struct gathering {
 static const char *const host_names[HOSTS_MAX] = {"n0", "n1", "n2", "n3"};
 static struct app_draft draft;
 
-static bool coordinates(const struct cluster *c, int node)
+static int coordinator_of(const struct cluster *c, int node)
 {
-    for (unsigned i = 0; i < HOSTS_MAX; i++) {
+    for (unsigned i = 0; i < HOSTS_MAX && !c->peers[node].m.in_minority; i++) {
         const int first = (int)((i + c->rotation) % HOSTS_MAX);
         if (c->peers[node].m.rumors[first].serving) {
-            return first == node;
+            return first;
         }
     }
-    return false;
+    return NOBODY;
+}
+
+static bool coordinates(const struct cluster *c, int node)
+{
+    return coordinator_of(c, node) == node;
 }
 
 static bool answers(const struct cluster *c, int node, int other)
 {
     return connected(c, node, other) && c->peers[node].m.rumors[other].node.lives;
+}
+
+/* As gather_is_contested. */
+bool coordinator_may_decide(const struct cluster *c, int node)
+{
+    struct mandate_vote votes[HOSTS_MAX] = {{0}};
+    size_t count = 0;
+
+    if (!coordinates(c, node)) {
+        return false;
+    }
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        if (i == node || !answers(c, node, i)) {
+            continue;
+        }
+        if (coordinates(c, i)) {
+            return false;
+        }
+        votes[count++] =
+            (struct mandate_vote){(uint32_t)i + 1, (uint32_t)(coordinator_of(c, i) + 1)};
+    }
+    return !c->peers[node].shares || !mandate_has_rival((uint32_t)node + 1, votes, count);
+}
+
+static bool misses_members(const struct cluster *c, int node)
+{
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        if (c->peers[i].member && !c->peers[node].m.rumors[i].known) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* As store_outlook. */
@@ -120,12 +157,14 @@ static const struct app_view *gather(struct cluster *c, int node, int app)
     for (int i = 0; i < (int)c->w.count; i++) {
         struct peer *p = &c->peers[i];
         const struct rumor *r = &c->peers[node].m.rumors[i];
+        const int64_t served_ms = r->served_ms != 0 ? r->served_ms : c->peers[node].m.began_ms;
         struct app_host *host = &g.hosts[g.view.host_count++];
-        *host = (struct app_host){.slice = (uint32_t)i + 1,
-                                  .name = host_names[i],
-                                  .away_ms = r->serving ? 0 : c->w.now_ms - r->served_ms + 1,
-                                  .forgotten = p->forgotten,
-                                  .departed = !r->known};
+        *host =
+            (struct app_host){.slice = (uint32_t)i + 1,
+                              .name = host_names[i],
+                              .away_ms = r->serving ? 0 : c->w.now_ms - served_ms + 1,
+                              .forgotten = p->forgotten,
+                              .departed = mandate_has_departed(r->known, misses_members(c, node))};
         if (answers(c, node, i)) {
             add_report(c, i, app, &g, host);
         }
@@ -190,7 +229,8 @@ void coordinator_turn(struct cluster *c, int node)
         if (connected(c, node, other) && chance(c, 300)) {
             merge_record(c, node, app, c->peers[other].records[app]);
         }
-        if (p->records[app] != NULL && coordinates(c, node) && chance(c, 300)) {
+        if (p->records[app] != NULL && coordinates(c, node) && chance(c, 300) &&
+            coordinator_may_decide(c, node)) {
             const struct app_view *view = gather(c, node, app);
             if (app_plan(&draft, view, &p->m.timers[app])) {
                 (void)commit(c, node, app);

@@ -46,7 +46,7 @@ void start_node(struct cluster *c, int node)
     c->w.hosts[node].powered = c->w.hosts[node].node_runs = true;
 }
 
-static void stop_node(struct cluster *c, int node, bool halts)
+void stop_node(struct cluster *c, int node, bool halts)
 {
     struct peer *p = &c->peers[node];
     struct host *h = &c->w.hosts[node];
@@ -101,6 +101,7 @@ static void peer_turn(struct cluster *c, int node)
     if (p->m.phase == OFF) {
         return;
     }
+    c->w.hosts[node].shuts_down = p->m.evacuating_ms != 0;
     gossip_turn(c, node);
     seats_turn(c, node);
     coordinator_turn(c, node);
@@ -135,7 +136,7 @@ void tick(struct cluster *c)
     c->w.now_ms += TICK_MS;
 }
 
-static void wait_ms(struct cluster *c, int64_t ms)
+void wait_ms(struct cluster *c, int64_t ms)
 {
     for (const int64_t until_ms = c->w.now_ms + ms; c->w.now_ms < until_ms;) {
         tick(c);
@@ -224,6 +225,7 @@ static void happen(struct cluster *c, enum event event, int node)
     } else if (event == SHUT_DOWN || event == REMOVE) {
         p->halts = true;
         p->m.evacuating_ms = c->w.now_ms;
+        c->w.hosts[node].shuts_down = true;
     } else if (event == STORE_LOCAL) {
         (void)seats_choose(c, node, true);
     } else if (event == ISOLATE) {

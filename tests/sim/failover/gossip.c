@@ -51,13 +51,53 @@ static void miss(struct cluster *c, int node, int absent)
     }
 }
 
+/* Sends one datagram, as node/loop/node_fallback.c does. Returns whether it arrives. */
+static bool deliver(struct cluster *c, int from, int to)
+{
+    struct fallback *sender = &c->peers[from].m.fallbacks[to];
+    struct fallback *receiver = &c->peers[to].m.fallbacks[from];
+    const bool alive = c->peers[from].m.rumors[to].node.lives;
+    const bool by_udp = wired(c, from, to) && !c->firewall.drops_udp[from][to];
+
+    if (c->firewall.defeats_gossip || !connected(c, from, to) ||
+        !fallback_sends_copies(sender, alive, c->w.now_ms)) {
+        return by_udp;
+    }
+    if (fallback_is_needed(sender, alive, c->w.now_ms)) {
+        fallback_note_request(receiver, c->w.now_ms);
+    }
+    fallback_note_copy(receiver, FALLBACK_FROM, by_udp, c->w.now_ms);
+    fallback_note_copy(sender, FALLBACK_TO, by_udp, c->w.now_ms);
+    fallback_note_call(sender, true, c->w.now_ms);
+    return true;
+}
+
+static bool ping(struct cluster *c, int from, int to)
+{
+    return deliver(c, from, to) && deliver(c, to, from);
+}
+
+static bool probe(struct cluster *c, int node, int other)
+{
+    if (!c->firewall.is_up || node == other) {
+        return wired(c, node, other);
+    }
+    bool answered = ping(c, node, other);
+    for (int i = 0; i < HOSTS_MAX && !answered && !c->firewall.defeats_gossip; i++) {
+        answered = i != node && i != other && ping(c, node, i) && ping(c, i, other);
+    }
+    return answered;
+}
+
 void gossip_turn(struct cluster *c, int node)
 {
+    struct mandate_census census = {0};
+
     for (int i = 0; i < HOSTS_MAX; i++) {
         struct rumor *r = &c->peers[node].m.rumors[i];
         if (!c->peers[i].member) {
             r->known = r->serving = r->leads_root = r->node.lives = false;
-        } else if (!connected(c, node, i)) {
+        } else if (!probe(c, node, i)) {
             hear_of(c, node, i);
             miss(c, node, i);
         } else if (i == node || chance(c, 500) || c->w.now_ms > r->heard_ms + 300) {
@@ -65,7 +105,13 @@ void gossip_turn(struct cluster *c, int node)
         }
         r->node.forgotten = c->peers[i].forgotten;
         r->served_ms = r->serving ? c->w.now_ms : r->served_ms;
+        if (r->known && !r->node.left) {
+            mandate_count(&census, &(struct mandate_peer){.slice = (uint32_t)i + 1,
+                                                          .alive = r->node.lives,
+                                                          .answers = connected(c, node, i)});
+        }
     }
+    c->peers[node].m.in_minority = c->peers[node].shares && mandate_is_minority(&census);
 }
 
 const struct rumor *gossip_root(const struct cluster *c, int node)

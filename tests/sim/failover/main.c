@@ -1,7 +1,7 @@
 /*
  * sim_failover [--seed FIRST] [--seeds COUNT] [--verbose] - etcd's membership, leases and the app
  * reconciler together, through overlapping restarts, upgrades, shutdowns, removals, crashes and
- * partitions, failed, full and slow disks, and slow hosts.
+ * partitions, firewalls for UDP or TCP, blackouts, failed, full and slow disks, and slow hosts.
  *
  * Safety: a volume has one writer, a replica with a lease runs once, orderly events lose no write,
  * and a failover loses at most the bound and the lease, and says so. Availability: no healthy host
@@ -146,6 +146,7 @@ static void run(struct cluster *c)
             play_episode(c);
         }
     }
+    play_network_fault(c);
 }
 
 static bool report(uint64_t seeds, const struct counts *n, const struct tally *t)
@@ -161,7 +162,10 @@ static bool report(uint64_t seeds, const struct counts *n, const struct tally *t
     (void)printf("%" PRIu64 " failovers from sick hosts, %" PRIu64 " waits for a primary, %" PRIu64
                  " losses survived as predicted, %" PRIu64 " predicted not to be\n",
                  t->sick_failovers, t->waits, t->survivals, t->refusals);
-    return t->sick_failovers > 0 && t->waits > 0 && t->survivals > 0 && t->refusals > 0 &&
+    (void)printf("%" PRIu64 " firewalls, %" PRIu64 " late boots, %" PRIu64 " unsteady primaries\n",
+                 t->firewalls, t->late_boots, t->unsteady_primaries);
+    return t->firewalls > 0 && t->late_boots > 0 && t->unsteady_primaries > 0 &&
+           t->sick_failovers > 0 && t->waits > 0 && t->survivals > 0 && t->refusals > 0 &&
            n->moves > 0 && n->failovers > 0 && t->successions > 0 && t->kept > 0 && t->shrunk > 0 &&
            t->inherited > 0 && t->suspensions > 0 && t->homes > 0 && t->stand_ins > 0 &&
            t->replacements > 0 && t->roots_lost > 0;

@@ -213,7 +213,7 @@ void seats_turn(struct cluster *c, int node)
     if (m->phase != SERVING) {
         return;
     }
-    if (c->peers[0].leader == node || acts) {
+    if ((c->peers[0].leader == node || acts) && !m->in_minority) {
         if (c->w.now_ms >= m->step_ms) {
             decide(c, node);
         }
@@ -277,8 +277,9 @@ static bool wants_lead(const struct cluster *c, int node, int host)
     if (node == host) {
         return p->m.phase != OFF && (!p->shares || (!p->m.hands_over && quorate(c, node)));
     }
-    return c->peers[host].shares && may_stand_in(p, host) && p->m.phase == SERVING &&
-           quorate(c, node) && (!r->known || !r->node.lives || r->node.stops);
+    return c->peers[host].shares && may_stand_in(p, host) && !p->m.in_minority &&
+           p->m.phase == SERVING && quorate(c, node) &&
+           (!r->known || !r->node.lives || r->node.stops);
 }
 
 /* A leader stays until another node takes the log. It acts only after it has read the records. */

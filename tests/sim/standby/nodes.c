@@ -169,6 +169,7 @@ static void permit(struct world *w, struct host *h)
 
     if (h->machine.tracked && until_ms != 0) {
         h->machine.lease_ms = until_ms;
+        lapses_grant(&n->duty.lapses, until_ms, w->now_ms);
         n->permitted = until_ms > 1 && h->disk.live &&
                        (n->step == DUTY_WAIT || n->step == DUTY_ROUND || n->step == DUTY_ASK);
         n->duty.lease_s = n->permitted ? entry_failover_s(facts.entry) : 0;

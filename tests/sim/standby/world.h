@@ -87,6 +87,7 @@ struct host {
     uint32_t slice;
     bool powered;
     bool node_runs;
+    bool shuts_down;
     int64_t seen_ms[HOSTS_MAX]; /* when it last reached each node */
     struct ailments ailments;
     struct disk disk;
