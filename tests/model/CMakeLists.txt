@@ -12,4 +12,11 @@ if(TARGET flynode AND TARGET flyrpc AND NOT FLY_SANITIZE)
     model_test(short model --seed 2 --length 12 --shrink 8)
     model_test(seeds "model;slow" --seed 3 --seeds 3 --length 20 --shrink 12)
     model_test(regressions "model;slow" --shrink 0 --replay ${regressions})
+
+    set(table ${CMAKE_CURRENT_SOURCE_DIR}/table/run)
+    fly_test(NAME model.table_commands COMMAND ${table} --check)
+    set_tests_properties(model.table_commands PROPERTIES LABELS model)
+    fly_test(NAME model.table COMMAND ${table} --sample 5 --seed 1 NEEDS ${product})
+    set_tests_properties(model.table PROPERTIES LABELS "model;slow" COST 200
+        ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin)
 endif()

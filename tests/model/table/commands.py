@@ -1,0 +1,55 @@
+"""The commands that have no row, each with its reason, and the check against the client's own list."""
+import re
+from pathlib import Path
+
+REFERENCE = Path(__file__).parents[3] / "docs/reference/CLI.md"
+
+
+def names(text):
+    return {" ".join(name.split()) for name in text.split(",")}
+
+
+READS = names("""apps, apps outdated, apps remote, apps show, status, logs, secrets list, domains list, domains show,
+    backup check, backup keys, backup list, backup status, machines, regions, watch, ps, releases, env list, open,
+    stats, proxy, follow status, volume list, trash list, images, work status, work result, work list, work dead,
+    work workers, work stats, list, candidates, place, why, quota list, top, dash, history, trace, notify show,
+    rpc list, rpc describe, rpc metrics, rpc health, version, doctor, members, store, slice list, keys list,
+    context list, users, token list, token inspect, credentials list, join-token list""")
+REASONS = {
+    "it only reads": READS,
+    "it changes only the user's computer": names("login, context use, context remove, token narrow"),
+    "it changes who may do what, and no running app": names("""invite, token create, token revoke, credentials set,
+        credentials remove, join-token create, join-token revoke, quota set, quota remove, keys share, keys rotate,
+        keys retire, members allow"""),
+    "it changes a queue or a launch, which belong to no app": names("""work put, work cron, work run, work retry,
+        work cancel, work set, cancel"""),
+    "it changes a setting or a cache that no running app uses": names("""notify set, notify test, notify heartbeat,
+        notify off, region add, backup setup, backup off, images cache"""),
+    "it moves the cluster's log, which is the same for all apps: see tests/e2e/cluster": names("""store local,
+        store rescue, store together, slice move"""),
+    "it gives up a lost or stolen machine: see tests/e2e/cluster": names("slice forget, members revoke"),
+    "it needs ssh and systemd: see tests/e2e/system/fleet": names("machines add, machines upgrade"),
+    "it needs a certificate authority, and changes only a certificate": names("domains renew"),
+    "it needs a followed branch: see the model's variant `sources`": names("follow stop, follow webhook"),
+    "it sends the same calls as the other commands": names("rpc call"),
+}
+WITH_REASON = set().union(*REASONS.values())
+WITH_ROW = set()  # each row adds its commands
+
+
+def command_of(words):
+    pair = " ".join(map(str, words[:2]))
+    return pair if pair in WITH_REASON or pair in WITH_ROW else words[0]
+
+
+def client_commands():
+    """The command reference has them without aliases, and tests/lint/cli keeps it equal to the client's help."""
+    return set(re.findall(r"(?m)^#+ flyrpc (.+)\n```", REFERENCE.read_text()))
+
+
+def find_gaps():
+    known = client_commands()
+    return [f"flyrpc {name} {text}" for text, found in (
+        ("has neither a row nor a reason in tests/model/table", known - WITH_ROW - WITH_REASON),
+        ("has both a row and a reason", WITH_ROW & WITH_REASON),
+        ("does not exist", (WITH_ROW | WITH_REASON) - known)) for name in sorted(found)]
