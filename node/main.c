@@ -328,7 +328,7 @@ static int run_probe(int argc, char **argv)
     if (config_take_agent(&config, &agent, &error) != FLY_OK) {
         die(&error);
     }
-    const enum runtime_obstacle obstacle = node_runtime_obstacle(&agent);
+    const enum runtime_obstacle obstacle = node_runtime_obstacle(&config);
     if (obstacle != RUNTIME_NO_OBSTACLE) {
         (void)puts(runtime_obstacle_text(obstacle));
         return EXIT_FAILURE;

@@ -39,12 +39,6 @@ struct told {
     uint8_t bytes[];
 };
 
-enum runtime_obstacle node_runtime_obstacle(const struct config_agent *config)
-{
-    return config->off ? RUNTIME_TURNED_OFF
-                       : agent_obstacle(config->runtime[0] != '\0' ? config->runtime : NULL);
-}
-
 /* --- on the agent's thread --- */
 
 static void on_report(void *user, const struct agent_step *report)
@@ -339,7 +333,7 @@ void node_agent_open(struct node *n)
     fly_list_init(&a->runs);
     FLY_CHECK(config_take_agent(n->config, &config, &error) == FLY_OK);
     if ((n->roles & NODE_ROLE_PEER) != 0) {
-        a->obstacle = node_runtime_obstacle(&config);
+        a->obstacle = node_runtime_obstacle(n->config);
     }
     a->none = n->inventory.host == 0;
     if (a->none) {
@@ -410,6 +404,9 @@ static bool is_ready(struct node *n, const char *machine)
     }
     if (a->agent == NULL) {
         begin(n, machine);
+    }
+    if (a->agent != NULL) {
+        a->obstacle = agent_reported_obstacle(a->agent);
     }
     return a->agent != NULL && agent_phase(a->agent) == AGENT_READY;
 }

@@ -192,6 +192,7 @@ void node_tell(struct node *n)
                                                 n->host != NULL && host_is_moving(n->host));
     meta.keys = n->keys.view.digests;
     meta.runs = n->agent.agent != NULL;
+    meta.runtime_obstacle = (uint8_t)n->agent.obstacle;
     meta.disk_failed = n->disk.failed;
     meta.disk_full = n->disk.full;
     meta.clock_jump = (uint8_t)node_clock_last_jump();

@@ -65,14 +65,11 @@ static enum fly_status bring_this(struct node *n, struct fly_error *error)
     static struct config_run run = {.name = "dev", .advertise = "127.0.0.1", .local = "127.0.0.1"};
     const struct node_config *c = n->config;
     bool told = c->host[0] != '\0';
-    struct config_agent agent;
 
     if (told ? strcmp(c->host, "off") == 0 : c->machines[0] != '\0') {
         return FLY_OK;
     }
-    FLY_CHECK(config_take_agent(c, &agent, error) == FLY_OK);
-    const enum runtime_obstacle obstacle =
-        told ? RUNTIME_NO_OBSTACLE : node_runtime_obstacle(&agent);
+    const enum runtime_obstacle obstacle = told ? RUNTIME_NO_OBSTACLE : node_runtime_obstacle(c);
     const char *missing = obstacle != RUNTIME_NO_OBSTACLE ? runtime_obstacle_text(obstacle) : NULL;
     enum fly_status status = FLY_OK;
     if (!config_take_code(c->region[0] != '\0' ? c->region : "SIN", run.region)) {

@@ -5,6 +5,7 @@
 #include "node/config/config.h"
 #include "proto/model/runtime_obstacle.h"
 
-enum runtime_obstacle node_runtime_obstacle(const struct config_agent *config);
+/* config_take_agent must accept the settings. */
+enum runtime_obstacle node_runtime_obstacle(const struct node_config *config);
 
 #endif

@@ -154,10 +154,9 @@ static void find_hint(const struct front *f, const char *region, bool has, char 
         }
     }
     if (size == sizeof begin - 1) {
-        (void)fly_copy_string(
-            out, max,
-            has ? "request a smaller VM, or destroy a VM on the region's host"
-                : "`flyrpc doctor` says why; a host needs `flynode run --host` as root");
+        (void)fly_copy_string(out, max,
+                              has ? "request a smaller VM, or destroy a VM on the region's host"
+                                  : "`flyrpc doctor` says what the cluster needs to run programs");
     }
 }
 

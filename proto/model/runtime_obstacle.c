@@ -10,8 +10,8 @@ const char *runtime_obstacle_text(enum runtime_obstacle obstacle)
     case RUNTIME_TURNED_OFF:
         return "disabled by `flynode run --runtime off`";
     case RUNTIME_NEEDS_ROOT:
-        return "programs in VMs need root: start the node with sudo, or run flyagent beside an "
-               "installed node";
+        return "programs in VMs need root: start flynode with sudo, or run flyagent too (with the "
+               "package: sudo systemctl restart flyagent flynode)";
     case RUNTIME_SET_WITHOUT_ROOT:
         return "`flynode run --runtime` applies only as root: set the runtime on flyagent instead "
                "(sudo systemctl edit flyagent)";

@@ -58,9 +58,11 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
     if (machine_list_fetch(d->command, "", "", 0, &list) == EXIT_DONE) {
         for (size_t i = 0; i < list.count; i++) {
             const Fly__V1__Machine *m = list.machines[i];
-            hosts += m->programs && strcmp(m->state, "unreachable") != 0 ? 1 : 0;
-            if (m->host != NULL && !m->programs && strcmp(m->state, "unreachable") != 0) {
-                report_missing_runtime(d, m->name, cluster_runtime_obstacle(all, m->slice));
+            const char *obstacle = cluster_runtime_obstacle(all, m->slice);
+            const bool runs = m->programs && obstacle[0] == '\0';
+            hosts += runs && strcmp(m->state, "unreachable") != 0 ? 1 : 0;
+            if (m->host != NULL && !runs && strcmp(m->state, "unreachable") != 0) {
+                report_missing_runtime(d, m->name, obstacle);
             }
         }
     } else {

@@ -152,8 +152,10 @@ struct agent_upload {
 
 struct agent;
 
-/* Probes whether this machine can run containers. `runtime` as in agent_config. */
-enum runtime_obstacle agent_obstacle(const char *runtime);
+/* Probes whether this machine can run containers. The arguments are as in agent_config. */
+enum runtime_obstacle agent_obstacle(const char *runtime, const char *host_access);
+/* What flyagent's probe has found, for a node without root. */
+enum runtime_obstacle agent_reported_obstacle(struct agent *a);
 
 /* Everything is copied. The words say what to do when it cannot begin. */
 enum fly_status agent_create(struct agent **out, const struct agent_config *config,

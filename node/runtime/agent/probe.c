@@ -10,7 +10,6 @@
 
 #include "node/runtime/keeper/fs/idmap.h"
 #include "proto/base/process.h"
-#include "proto/model/container/host_access.h"
 
 enum { NAMESPACES = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC | CLONE_NEWUTS };
 
@@ -68,9 +67,6 @@ enum runtime_obstacle probe_kernel(void)
     }
     if (are_cgroups_read_only()) {
         return RUNTIME_CGROUPS_READ_ONLY;
-    }
-    if (access(HOST_ACCESS_FILE, F_OK) == 0) { /* it may let containers use the host's IDs */
-        return RUNTIME_NO_OBSTACLE;
     }
     return are_user_ids_denied() ? RUNTIME_USER_IDS_DENIED : RUNTIME_NO_OBSTACLE;
 }

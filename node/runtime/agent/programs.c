@@ -14,9 +14,11 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/probe.h"
+#include "node/runtime/agent/remote.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/sibling.h"
+#include "proto/model/container/host_access.h"
 #include "proto/model/workload.h"
 
 static bool can_run(const char *path)
@@ -48,7 +50,7 @@ static bool in_path(const char *program, bool (*suits)(const char *path))
     return false;
 }
 
-enum runtime_obstacle agent_obstacle(const char *runtime)
+enum runtime_obstacle agent_obstacle(const char *runtime, const char *host_access)
 {
     if (geteuid() != 0) {
         if (access(AGENT_SOCKET, W_OK) != 0) {
@@ -57,13 +59,22 @@ enum runtime_obstacle agent_obstacle(const char *runtime)
         return runtime == NULL ? RUNTIME_NO_OBSTACLE : RUNTIME_SET_WITHOUT_ROOT;
     }
     const enum runtime_obstacle obstacle = probe_kernel(); /* first: no package would help then */
-    if (obstacle != RUNTIME_NO_OBSTACLE) {
+    /* That file may grant containers the host's own IDs. */
+    const bool is_avoidable =
+        obstacle == RUNTIME_USER_IDS_DENIED &&
+        access(host_access != NULL ? host_access : HOST_ACCESS_FILE, F_OK) == 0;
+    if (obstacle != RUNTIME_NO_OBSTACLE && !is_avoidable) {
         return obstacle;
     }
     if (runtime != NULL) {
         return can_run(runtime) ? RUNTIME_NO_OBSTACLE : RUNTIME_NOT_EXECUTABLE;
     }
     return in_path("crun", can_run) ? RUNTIME_NO_OBSTACLE : RUNTIME_CRUN_MISSING;
+}
+
+enum runtime_obstacle agent_reported_obstacle(struct agent *a)
+{
+    return a->remote != NULL ? remote_obstacle(a->remote) : RUNTIME_NO_OBSTACLE;
 }
 
 /* --- what users want to run --- */
@@ -184,7 +195,7 @@ uint32_t programs_missing_runtimes(void)
 enum fly_status programs_find(struct agent *a, const struct agent_config *given,
                               struct fly_error *error)
 {
-    const enum runtime_obstacle obstacle = agent_obstacle(given->runtime);
+    const enum runtime_obstacle obstacle = agent_obstacle(given->runtime, given->host_access);
     char useless[PATH_MAX];
 
     if (obstacle != RUNTIME_NO_OBSTACLE) {

@@ -47,6 +47,7 @@ struct remote {
 
     pthread_mutex_t lock; /* for the rest */
     enum agent_phase phase;
+    enum runtime_obstacle obstacle;
     uint8_t env_key[ENV_KEY_SIZE]; /* from READY on */
     struct fly_list queue;
     uint32_t queued;
@@ -184,7 +185,11 @@ static bool take(struct remote *r, struct message *m, int fd)
 {
     switch (m->kind) {
     case MESSAGE_BEGUN:
+        lock(r);
+        r->obstacle = (enum runtime_obstacle)m->ticket;
+        unlock(r);
         if (m->error.status != FLY_OK) {
+            r->hooks.changed(r->hooks.user);
             lose(r, m->error.text);
         } else {
             fly_log_info("agent.ready", F_STR("socket", AGENT_SOCKET));
@@ -393,6 +398,14 @@ enum agent_phase remote_phase(struct remote *r)
     enum agent_phase phase = r->phase;
     unlock(r);
     return phase;
+}
+
+enum runtime_obstacle remote_obstacle(struct remote *r)
+{
+    lock(r);
+    const enum runtime_obstacle obstacle = r->obstacle;
+    unlock(r);
+    return obstacle;
 }
 
 void remote_env_key(struct remote *r, uint8_t out[static ENV_KEY_SIZE])

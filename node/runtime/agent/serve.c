@@ -93,6 +93,8 @@ static void begin(struct served *s, const struct message_place *place)
 
     if (agent_create(&s->agent, &config, &hooks, &answer.error) == FLY_OK) {
         agent_env_key(s->agent, answer.env_key);
+    } else {
+        answer.ticket = agent_obstacle(config.runtime, config.host_access);
     }
     tell(s, &answer, -1); /* the node says in its log why not */
 }

@@ -49,10 +49,17 @@ expect_exit 64 flyagent --user no-such-user
 start_agent --runtime /none
 start_node a --host --region SIN
 wait_for 30 "the node's word" grep -q 'runtime does not point to an executable' "$tmp/a/log"
+use a regions,launch,run,read
+doctor_names_the_cause() { run flyrpc doctor && grep -q 'runtime does not point to an executable' "$out"; }
+wait_for 30 "doctor to name the cause" doctor_names_the_cause
+expect_exit 2 flyrpc deploy 127.0.0.1:9/web:1
+expect_text "$err" "runtime does not point to an executable"
 stop_agent TERM
 refuse_text "$tmp/agent/log" agent.refused
 start_agent
 wait_for 30 "the next flyagent" grep -q ' agent\.ready ' "$tmp/a/log"
+cause_is_gone() { ! doctor_names_the_cause; }
+wait_for 30 "doctor to drop the cause" cause_is_gone
 use a run,read,destroy
 edge Run "$(program python3 -u -m http.server 8080)"
 vm=$(json_get .vm.id)

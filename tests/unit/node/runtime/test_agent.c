@@ -288,7 +288,7 @@ static int destroy(void **state)
 
 static bool can_run(void)
 {
-    return geteuid() == 0 && agent_obstacle(NULL) == RUNTIME_NO_OBSTACLE;
+    return geteuid() == 0 && agent_obstacle(NULL, NULL) == RUNTIME_NO_OBSTACLE;
 }
 
 /* The first agent lives in a process that is killed while its VM runs. */
