@@ -42,6 +42,7 @@ no_copies() { [ -z "$(ls "$tmp"/home*/state/standby/* 2>/dev/null)" ]; }
 
 step "PostgreSQL on three hosts"
 with_etcd
+slices_move_at_start= # only a failover needs the quorum
 app_hosts_up 3
 expect_mounts
 postgres_image "$tmp/postgres.tar"
