@@ -10,6 +10,12 @@ bool app_volumes_has_script(const Fly__V1__Workload *w)
     return w->image == NULL && w->n_command == 3 && start_script_is(w->command[2]);
 }
 
+bool app_volumes_has_pulled_image(const Fly__V1__Workload *w)
+{
+    return w->image != NULL && (w->image->manifest[0] != '\0' ||
+                                (w->release != NULL && w->release->image_manifest[0] != '\0'));
+}
+
 enum fly_status app_volumes_check(const Fly__V1__Workload *w, struct fly_error *error)
 {
     const bool script = app_volumes_has_script(w);

@@ -11,6 +11,8 @@
 
 /* Whether its command is a start script (proto/base/start_script.h). */
 bool app_volumes_has_script(const Fly__V1__Workload *w);
+/* Whether a registry has supplied its image, whose files no deploy merges into a volume. */
+bool app_volumes_has_pulled_image(const Fly__V1__Workload *w);
 /* INVALID_ARGUMENT: a volume would hide the uploaded directory, its copy or another volume. This
  * applies to new launches only, so that stored workloads still open. */
 enum fly_status app_volumes_check(const Fly__V1__Workload *w, struct fly_error *error);

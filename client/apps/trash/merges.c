@@ -10,6 +10,7 @@
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/start_script.h"
 #include "proto/model/placement.h"
 
 enum { LOOK_MS = 6000, PATH_SIZE = 512, SHOWN_MAX = 10 };
@@ -51,7 +52,26 @@ static void look_fini(struct look *look)
     rpc_reply_fini(&look->reply);
 }
 
-/* Maps the name of each volume with project files to the time of its report, or to 0. */
+static bool may_cover_release(const Fly__V1__Workload *w, const Fly__V1__Volume *v)
+{
+    return w->image != NULL || v->n_linked_files > 0 || start_script_path_below(v->path, "/app");
+}
+
+static bool has_mounted_directory(const struct merges_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        const Fly__V1__Workload *w = t->processes[i].workload;
+        for (size_t k = 0; k < w->n_volumes; k++) {
+            if (w->volumes[k]->seed[0] != '\0') {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Maps the name of each volume that may have or hide project files to the time of its report, or to
+ * 0. */
 json_t *merges_before(const struct merges_target *t)
 {
     json_t *times = json_object();
@@ -62,7 +82,7 @@ json_t *merges_before(const struct merges_target *t)
         const Fly__V1__Workload *w = t->processes[i].workload;
         for (size_t k = 0; k < w->n_volumes; k++) {
             const char *name = w->volumes[k]->name;
-            if (w->volumes[k]->seed[0] != '\0' && json_object_get(times, name) == NULL) {
+            if (may_cover_release(w, w->volumes[k]) && json_object_get(times, name) == NULL) {
                 look_at(t, name, &look);
                 (void)json_object_set_new(
                     times, name, json_integer(look.merge != NULL ? look.merge->time_ms : 0));
@@ -93,6 +113,11 @@ static const char *locate(const struct merges_target *t, const char *volume, con
             }
             (void)snprintf(out, PATH_SIZE, "%.255s%s%.200s", v->path, size == 0 ? "/" : "",
                            path + size);
+            if (v->n_linked_files > 0) {
+                const char *file = v->linked_files[0];
+                (void)snprintf(out, PATH_SIZE, "%.*s/%.200s", (int)(strrchr(file, '/') - file),
+                               file, path);
+            }
             service = t->processes[i].name;
         }
     }
@@ -120,6 +145,9 @@ static void add_file(const struct merges_target *t, json_t *summary, enum summar
 
 static const char *cause_of(const Fly__V1__UnusedEdit *edit)
 {
+    if (edit->cause == FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_HIDDEN) {
+        return ", because the volume hides it";
+    }
     return edit->cause == FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_CONFLICT
                ? ", because the service has changed the file too"
            : edit->cause == FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_DATABASE
@@ -251,7 +279,7 @@ static void report_volume(const struct merges_target *t, const char *volume, int
     struct look look;
 
     look_at(t, volume, &look);
-    if (look.silent[0] != '\0') {
+    if (look.silent[0] != '\0' && (before_ms != 0 || has_mounted_directory(t))) {
         shape_summary_limit(unknown,
                             "%s does not answer, so it is not known which files of volume %s have "
                             "changed: see `flyrpc trash list`",
@@ -263,9 +291,23 @@ static void report_volume(const struct merges_target *t, const char *volume, int
     look_fini(&look);
 }
 
+static bool has_report(json_t *before)
+{
+    const char *volume = NULL;
+    const json_t *time = NULL;
+
+    json_object_foreach(before, volume, time)
+    {
+        if (json_integer_value(time) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void merges_report(const struct merges_target *t, json_t *before, bool detached, json_t *summary)
 {
-    const bool may_remove = json_object_size(before) > 0 && !t->is_new;
+    const bool may_remove = has_mounted_directory(t) && !t->is_new;
     const bool waited = !detached && !session_interrupted();
     json_t *unknown = shape_summary_empty();
     const char *volume = NULL;
@@ -277,7 +319,7 @@ void merges_report(const struct merges_target *t, json_t *before, bool detached,
     }
     if (may_remove && waited) {
         note_outdated_hosts(t, unknown);
-    } else if (may_remove) {
+    } else if (!waited && (may_remove || has_report(before))) {
         shape_summary_limit(unknown, "if the rollout removes files from a mounted directory, "
                                      "`flyrpc trash list` shows them");
     }

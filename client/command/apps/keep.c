@@ -14,6 +14,7 @@
 #include "client/deploy/rollout/rollout.h"
 #include "client/lib/output/progress.h"
 #include "fly/v1/trash.rpc.h"
+#include "proto/model/app_volumes.h"
 #include "proto/model/mounts.h"
 #include "proto/model/software.h"
 
@@ -66,7 +67,7 @@ static int create_volume(struct deploy_target *t, struct keep_addition *a)
     files.directory = a->directory->path;
     files.names = a->directory->names;
     files.n_names = a->directory->n_names;
-    files.bytes = a->directory->bytes;
+    files.bytes = a->directory->bytes + a->directory->cache_bytes;
     request.id = a->entry->id;
     request.subject = t->owner;
     request.keep = &files;
@@ -94,18 +95,53 @@ static int create_volume(struct deploy_target *t, struct keep_addition *a)
     return code;
 }
 
-static void describe_volume(const struct deploy_target *t, struct keep_addition *a)
+static void say_directory(struct deploy_target *t, const struct keep_addition *a)
+{
+    const struct deploy_process *p = keep_plan_process(t, a->entry->written->process);
+    const bool merges =
+        a->entry->written->mergeable && !app_volumes_has_pulled_image(&p->program->workload);
+    char size[PROGRESS_SIZE_TEXT];
+
+    progress_size_text(a->directory->bytes, size);
+    command_say(t->command, "volume '%s' gets %s (%s), and %s", a->volume.name, a->volume.path,
+                size,
+                merges ? "each deploy brings the project's changes there"
+                       : "later releases change no file in that directory");
+    if (!merges && a->directory->has_code) {
+        command_say(t->command,
+                    "warning: %s has code of the image, which a newer image will not update: the "
+                    "deploy names such files",
+                    a->volume.path);
+    }
+}
+
+static void say_left_out(const struct deploy_target *t, const struct keep_addition *a,
+                         json_t *paths)
+{
+    const Fly__V1__WrittenFiles *files = a->entry->written;
+
+    if (files->left_out_count > 0) {
+        command_say(
+            t->command,
+            "%s has also written or deleted these paths, which no volume keeps:", a->process);
+    }
+    for (size_t i = 0; i < files->n_left_out; i++) {
+        command_say(t->command, "  %s", files->left_out[i]);
+        (void)json_array_append_new(paths, json_string(files->left_out[i]));
+    }
+    if (files->left_out_count > files->n_left_out) {
+        command_say(t->command, "  and %zu more", files->left_out_count - files->n_left_out);
+    }
+}
+
+static void describe_volume(struct deploy_target *t, struct keep_addition *a)
 {
     const Fly__V1__WrittenDirectory *directory = a->directory;
     Fly__V1__Volume *volume = &a->volume;
-    char size[PROGRESS_SIZE_TEXT];
 
-    progress_size_text(directory->bytes, size);
     volume->path = directory->path;
     if (directory->n_names == 0) {
-        command_say(t->command,
-                    "volume '%s' gets %s (%s), and later releases change no file in that directory",
-                    volume->name, volume->path, size);
+        say_directory(t, a);
         return;
     }
     volume->path = deploy_allocate(sizeof LINKS_HOME + VOLUME_NAME_SIZE);
@@ -148,8 +184,10 @@ static int prepare(struct deploy_target *t)
 {
     const struct token_claims claims = deploy_claims(t->command);
     json_t *names = json_array();
+    json_t *left_out = json_array();
 
-    t->result = persistent_hold(json_pack("{s:o}", "new_volumes", names));
+    t->result =
+        persistent_hold(json_pack("{s:o, s:o}", "new_volumes", names, "left_out", left_out));
     if (strcmp(claims.subject, t->owner) != 0 && (claims.scopes & TOKEN_SCOPE_ADMIN) == 0) {
         return deploy_refuse(t->command, FLY_PERMISSION_DENIED,
                              FLY__V1__REASON__REASON_SCOPE_MISSING,
@@ -168,6 +206,9 @@ static int prepare(struct deploy_target *t)
             describe_volume(t, a);
             (void)json_array_append_new(
                 names, json_pack("{s:s, s:s}", "name", a->volume.name, "path", a->volume.path));
+        }
+        if (code == EXIT_DONE && (i + 1 == keep.plan.count || a[1].entry != a->entry)) {
+            say_left_out(t, a, left_out);
         }
     }
     return code;
@@ -204,7 +245,7 @@ int apps_keep_main(int argc, char **argv)
         .doc = "Moves the files that an app has written outside its volumes into new volumes.\v"
                "Each directory that 'flyrpc status APP' names gets a volume, unless you name some. "
                "The replica stops, its files are copied, and a new release mounts the volumes. "
-               "Later deploys keep them mounted.",
+               "Later deploys keep them mounted, and merge the project's changes into them.",
         .words_min = 1,
         .words_max = COMMAND_WORDS_MAX,
         .options = options,

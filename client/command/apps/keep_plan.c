@@ -30,6 +30,7 @@ static const Fly__V1__TrashReply *list(struct keep_plan *plan, struct deploy_tar
 
     request.subject = t->owner;
     request.with_written = true;
+    request.with_markers = true;
     request.predict_app = (char *)(uintptr_t)(predicts ? t->name : "");
     plan->is_live = predicts;
     return trash_call(t->command, &rpc_trash_list, &request.base, &plan->reply, code);

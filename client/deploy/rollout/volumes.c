@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/deploy/rollout/earlier_volumes.h"
 #include "client/deploy/rollout/missing_volume.h"
 #include "client/deploy/rollout/spec.h"
 #include "client/lib/app_scale.h"
@@ -58,6 +59,12 @@ static int check_volume(const struct deploy_target *t, const struct deploy_proce
                 has->name, size);
         }
         command_say(t->command, "volume '%s' keeps its larger size of %s", has->name, size);
+    }
+    if (wanted->n_linked_files > 0 && p->count > 1) {
+        return deploy_refuse(t->command, INVALID,
+                             "replicas cannot share the single files of volume '%s': first run "
+                             "`flyrpc scale %s %s=1`",
+                             has->name, t->name, p->name);
     }
     if (p->slice != 0 && p->slice != has->slice) {
         return deploy_refuse(t->command, INVALID,
@@ -124,7 +131,7 @@ static void say_inherited(const struct deploy_target *t, const struct deploy_pro
     }
 }
 
-static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__V1__Volume *wanted)
+static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Volume *wanted)
 {
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -137,6 +144,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
         const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
         const Fly__V1__HostVolume *has = choose(t, p, found);
         if (has != NULL) {
+            earlier_volumes_relink(wanted, has);
             code = check_volume(t, p, wanted, has);
             warn_about_sharing(t, wanted, has);
             missing_volume_warn_of_upgrade(t, p, wanted);
@@ -166,6 +174,9 @@ int deploy_volumes_locate(struct deploy_target *t)
         for (size_t k = 0; k < p->program->workload.n_volumes && code == EXIT_DONE; k++) {
             code = locate(t, p, p->program->workload.volumes[k]);
         }
+    }
+    if (code == EXIT_DONE) {
+        earlier_volumes_warn(t);
     }
     return code;
 }

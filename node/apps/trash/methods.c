@@ -157,6 +157,7 @@ static void list_entries(struct front *f, const struct front_request *in)
     q.n_ids = id[0] != '\0';
     q.only_evicted = request->only_evicted;
     q.with_written = request->with_written;
+    q.with_markers = request->with_markers;
     if (request->predict_app[0] != '\0') {
         q.action = ACTION(PREDICT);
         q.subject = subject_or_caller(in->user, request->subject);

@@ -14,6 +14,7 @@
 #include "node/runtime/agent/access/grant.h"
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/standbys.h"
+#include "node/runtime/agent/volume/last_mount.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/log/ring.h"
 #include "node/runtime/keeper/oci/cgroup.h"
@@ -127,6 +128,11 @@ static void read_file(struct local *l, const struct folder *dir)
     if (folder_read(dir, "vm.json", text, FILE_SIZE, &size, &error) == FLY_OK && size > 0) {
         text[size] = '\0';
         vm_file_decode(text, &l->file);
+        Fly__V1__RetainedLog *replica = retained_logs_describe(l->agent, l->id);
+        if (replica != NULL) { /* an older version may have started it */
+            last_mount_record(text, replica->process, false);
+        }
+        fly__v1__retained_log__free_unpacked(replica, NULL);
     }
     free(text);
 }
@@ -273,6 +279,9 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     json_decref(l->file.container);
     l->file.container = NULL;
     status = folder_write(dir, "vm.json", text, strlen(text), error);
+    if (*volumes && workload->release != NULL) {
+        last_mount_record(text, workload->release->process, true);
+    }
     free(text);
     return status;
 }

@@ -267,7 +267,7 @@ static void on_ended(struct run *run, struct life_end end, const char *words)
     k->stats.started_ms = 0;
     links_shut(&k->links);
     status_run_ended(k, end);
-    volume_links_finish(&k->root.links);
+    root_finish(&k->root, end);
     disk_rest(&k->disk);
     obey(k, life_ended(&k->life, end, words, fly_clock_boot_ms()));
 }

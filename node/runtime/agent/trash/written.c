@@ -15,7 +15,7 @@
 #include "proto/base/id.h"
 
 enum { PREDICTED_MAX = 64, ANSWER_BYTES = 32 << 10, PREDICTIONS_MAX = 16 };
-enum { FIXED_ARGUMENTS = 8, REPLICA_ARGUMENTS = 4, LEAVING_BYTES = 64 };
+enum { FIXED_ARGUMENTS = 9, REPLICA_ARGUMENTS = 4, LEAVING_BYTES = 64 };
 
 struct prediction {
     struct fly_list link;
@@ -203,14 +203,16 @@ static size_t pack_leaving(struct written_ids *ids, uint8_t out[static LEAVING_B
 void written_predict(struct agent *a, const Fly__V1__TrashQuestion *q, uint64_t ticket)
 {
     static const char script[] =
-        "tool=$1 vms=$2/vms owner=$3 app=$4 code=0; shift 4; while [ $# -gt 0 ]; do\n"
-        "\"$0\" --inspect \"$vms/$1\" \"$tool\" volume list-written \"$2\" \"$3\" \"$1\" "
+        "tool=$1 vms=$2/vms owner=$3 app=$4 verb=$5 code=0; shift 5; while [ $# -gt 0 ]; do\n"
+        "\"$0\" --inspect \"$vms/$1\" \"$tool\" volume $verb \"$2\" \"$3\" \"$1\" "
         "\"$owner\" "
         "\"$app\" \"$4\" ||\n"
         "[ ! -e \"$vms/$1/replica\" ] || code=1; shift 4; done; exit $code";
     char tool[PATH_MAX];
     const char *argv[FIXED_ARGUMENTS + REPLICA_ARGUMENTS * PREDICTED_MAX + 1] = {
-        "sh", "-c", script, a->keeper, tool, a->dir, q->subject, q->name};
+        "sh",       "-c",    script,
+        a->keeper,  tool,    a->dir,
+        q->subject, q->name, q->with_markers ? "list-keepable" : "list-written"};
     struct written_ids ids[PREDICTED_MAX];
     char processes[PREDICTED_MAX][FLY_NAME_SIZE];
     uint8_t leaving[PREDICTED_MAX * LEAVING_BYTES];

@@ -5,6 +5,7 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/id.h"
+#include "proto/model/app_volumes.h"
 #include "proto/model/builder.h"
 #include "proto/model/key.h"
 
@@ -39,6 +40,11 @@ static json_t *encode_volume(const char *dir, const Fly__V1__Workload *w, const 
     if (v->seed[0] != '\0') {
         (void)json_object_set_new(entry, "seed", json_string(v->seed));
         (void)json_object_set_new(entry, "project_directory", project_directory(dir, w));
+    } else if (w->release != NULL) {
+        (void)json_object_update_new(
+            entry, json_pack("{s:s, s:b}", "covers",
+                             app_volumes_has_pulled_image(w) ? "pulled" : "project", "borrowed",
+                             v->shared));
     }
     return entry;
 }

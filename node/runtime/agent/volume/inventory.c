@@ -9,6 +9,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "node/runtime/agent/volume/last_mount.h"
 #include "node/runtime/agent/volume/volume.h"
 #include "node/runtime/keeper/fs/image_blocks.h"
 #include "node/runtime/keeper/fs/volume.h"
@@ -206,15 +207,24 @@ struct page {
     size_t size;
 };
 
-static void append(struct page *page, struct volume *v)
+static void append(struct agent *a, struct page *page, struct volume *v, bool with_links)
 {
     Fly__V1__VolumesReply reply = FLY__V1__VOLUMES_REPLY__INIT;
-    Fly__V1__HostVolume *pointer = &v->pb;
+    Fly__V1__HostVolume told = v->pb;
+    Fly__V1__HostVolume *pointer = &told;
+    Fly__V1__VolumeLastMount *stored = last_mount_read(a, v->owner, v->name);
+    Fly__V1__VolumeLastMount last;
 
+    if (stored != NULL) {
+        last = *stored;
+        last.n_linked_names = with_links ? last.n_linked_names : 0;
+        told.last_mount = &last;
+    }
     reply.volumes = &pointer;
     reply.n_volumes = 1;
     FLY_CHECK(fly__v1__volumes_reply__get_packed_size(&reply) <= sizeof page->bytes - page->size);
     page->size += fly__v1__volumes_reply__pack(&reply, page->bytes + page->size);
+    fly__v1__volume_last_mount__free_unpacked(stored, NULL);
 }
 
 void volume_tell(struct agent *a, struct volume *v, uint64_t ticket)
@@ -231,7 +241,7 @@ void volume_tell(struct agent *a, struct volume *v, uint64_t ticket)
             size > 0) {
             v->pb.merge = (ProtobufCBinaryData){(size_t)size, (uint8_t *)merge};
         }
-        append(&page, v);
+        append(a, &page, v, true);
         v->pb.merge = (ProtobufCBinaryData){0, NULL};
     }
     a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {page.bytes, page.size}});
@@ -299,7 +309,7 @@ void volume_tell_page(struct agent *a, const char *owner, uint64_t cursor, uint6
     }
     for (size_t i = 0; i < l.count && page.size < PAGE_BYTES; i++) {
         if (volume_read(a, l.list[i].owner, l.list[i].name, &v)) {
-            append(&page, &v);
+            append(a, &page, &v, false);
         }
         told.have = l.list[i].inode;
         told.comes = i + 1 < l.count;

@@ -31,9 +31,9 @@ static const char without_copy[] =
                         "[ -d $fly_to ] || fly_to=$d; cd $fly_to/app";
 
 /* NULL: the command is not a start script that copies. */
-static const char *after_copy(const struct vm *vm)
+static const char *after_copy(const json_t *command)
 {
-    const char *script = json_string_value(json_array_get(vm->command, 2));
+    const char *script = json_string_value(json_array_get(command, 2));
     const size_t size = strlen(start_script_copy);
 
     return script != NULL && strncmp(script, start_script_copy, size) == 0
@@ -73,19 +73,27 @@ bool app_share_is_chosen(const struct vm *vm)
     return vm->layers == NULL && vm->folder != NULL && access(MARKER, F_OK) == 0;
 }
 
+/* The VM of `flyrpc run` only waits, and gets the start script through `exec`. */
+static bool runs_beside_app(const struct vm *vm)
+{
+    return json_array_size(vm->volumes) > 0 &&
+           start_script_is(json_string_value(json_array_get(vm->command, 2)));
+}
+
 bool app_share_choose(const struct vm *vm)
 {
-    if (vm->layers == NULL && vm->folder != NULL && after_copy(vm) != NULL &&
-        access("data", F_OK) != 0 && access("disk", F_OK) != 0 && host_can_share(vm)) {
+    if (vm->layers == NULL && vm->folder != NULL &&
+        (after_copy(vm->command) != NULL || runs_beside_app(vm)) && access("data", F_OK) != 0 &&
+        access("disk", F_OK) != 0 && host_can_share(vm)) {
         (void)mknod(MARKER, S_IFREG | 0600, 0);
     }
     return app_share_is_chosen(vm);
 }
 
-json_t *app_share_command(const struct vm *vm)
+json_t *app_share_command(const json_t *given)
 {
-    json_t *command = json_deep_copy(vm->command);
-    const char *rest = after_copy(vm);
+    json_t *command = json_deep_copy(given);
+    const char *rest = after_copy(given);
 
     if (rest != NULL) {
         (void)json_array_set_new(command, 2, json_sprintf("%s%s", without_copy, rest));

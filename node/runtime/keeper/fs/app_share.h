@@ -26,8 +26,8 @@
  * one. */
 bool app_share_choose(const struct vm *vm);
 bool app_share_is_chosen(const struct vm *vm);
-/* The VM's command without the start script's copy step. The caller owns the reference. */
-json_t *app_share_command(const struct vm *vm);
+/* A command without the start script's copy step. The caller owns the reference. */
+json_t *app_share_command(const json_t *given);
 /* Once, in the empty `bundle/mounts`. `ids` is from idmap_open. False: errno. */
 bool app_share_open(const struct vm *vm, int ids);
 /* Before each start. Discards what an unfinished install has left. False: errno. */

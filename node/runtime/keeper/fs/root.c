@@ -135,8 +135,15 @@ static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error
     return status;
 }
 
+void root_finish(struct root *root, struct life_end end)
+{
+    volume_links_finish(&root->links);
+    volume_loan_finish(&root->loan, end.known && end.signal == 0 && end.code == 0);
+}
+
 void root_close(struct root *root)
 {
+    volume_loan_stop(&root->loan);
     volume_links_stop(&root->links);
     volume_mounts_flush(&root->volumes);
     (void)umount2(MOUNTS, MNT_DETACH);
@@ -197,7 +204,9 @@ static enum fly_status expose_volumes(struct root *root, const struct vm *vm,
     }
     (void)close(ids);
     root->exposed = status == FLY_OK;
-    if (status != FLY_OK && status != FLY_ABORTED) {
+    if (root->exposed) {
+        volume_loan_begin(&root->loan, vm, &root->volumes, "bundle/" ROOT_FOLDER);
+    } else if (status != FLY_ABORTED) {
         root_close(root);
     }
     return status;

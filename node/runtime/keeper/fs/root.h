@@ -16,6 +16,7 @@
 
 #include "node/runtime/keeper/base/vm.h"
 #include "node/runtime/keeper/fs/volume_links.h"
+#include "node/runtime/keeper/fs/volume_loan.h"
 #include "node/runtime/keeper/fs/volume_mounts.h"
 #include "proto/base/status.h"
 
@@ -27,6 +28,7 @@
 struct root {
     struct volume_mounts volumes;
     struct volume_links links;
+    struct volume_loan loan;
     bool exposed; /* the VM can have them */
 };
 
@@ -34,6 +36,8 @@ struct root {
  * image, the volumes and the app's directory (app_share.h), unless they are mounted. The error says
  * what is missing. ABORTED: a volume is still in use, or is being filled. */
 enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error);
+/* When the program has ended. */
+void root_finish(struct root *root, struct life_end end);
 /* Flushes and unmounts the volumes, and then lets the next VM have them. */
 void root_close(struct root *root);
 

@@ -12,6 +12,7 @@
 
 #include "node/runtime/keeper/fs/app_share.h"
 #include "node/runtime/keeper/fs/disk.h"
+#include "node/runtime/keeper/fs/views.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_links.h"
 #include "proto/base/check.h"
@@ -25,7 +26,7 @@ static bool mount_privately(void)
         return false;
     }
     for (int tries = 0; tries < TRIES_MAX; tries++) {
-        if (disk_mount_read_only("disk", "data")) {
+        if (access("disk", F_OK) != 0 || disk_mount_read_only("disk", "data")) {
             return true;
         }
         if (errno != EAGAIN && errno != EBUSY) {
@@ -56,6 +57,24 @@ static void add_linked_files(json_t *list, const struct vm *vm)
     }
 }
 
+static void add_places(json_t *list, const struct vm *vm)
+{
+    const json_t *const mounts[] = {vm->volumes, vm->container.host_paths, vm->container.tmpfs};
+    struct volume_link link = {0};
+
+    for (size_t k = 0; k < FLY_ARRAY_COUNT(mounts); k++) {
+        for (size_t i = 0; i < json_array_size(mounts[k]); i++) {
+            add(list,
+                "mount=", json_string_value(json_object_get(json_array_get(mounts[k], i), "path")));
+        }
+    }
+    while (volume_links_next(vm, &link)) {
+        add(list, "link=", link.file);
+    }
+    add(list, "root=", vm->layers == NULL ? "/app" : "/var/www/html");
+    add(list, "root=", vm->layers != NULL && strlen(vm->image_start) > 1 ? vm->image_start : NULL);
+}
+
 static void add_facts(json_t *list, const struct vm *vm)
 {
     const json_t *disposable = json_object_get(vm->json, "disposable");
@@ -68,10 +87,7 @@ static void add_facts(json_t *list, const struct vm *vm)
     for (size_t i = 0; i < json_array_size(vm->layers); i++) {
         add(list, "layer=", json_string_value(json_array_get(vm->layers, i)));
     }
-    for (size_t i = 0; i < json_array_size(vm->volumes); i++) {
-        add(list,
-            "mount=", json_string_value(json_object_get(json_array_get(vm->volumes, i), "path")));
-    }
+    add_places(list, vm);
     for (size_t i = 0; i < json_array_size(disposable); i++) {
         add(list, "disposable=", json_string_value(json_array_get(disposable, i)));
     }
@@ -86,15 +102,21 @@ static void add_facts(json_t *list, const struct vm *vm)
 
 void visit_disk(const struct vm *vm, pid_t keeper, char *const *argv)
 {
-    json_t *list = json_array();
     char directory[TEXT_SIZE];
 
+    if (keeper == 0 && !mount_privately()) {
+        return;
+    }
+    json_t *list = json_array();
     for (size_t i = 0; argv[i] != NULL; i++) {
         add(list, "", argv[i]);
     }
     add_facts(list, vm);
     if (keeper != 0) {
         add_linked_files(list, vm);
+    } else if (views_mount(vm)) {
+        add(list, "merged=", VIEWS_MERGED);
+        add(list, "released=", VIEWS_RELEASED);
     }
     const char **all = (const char **)calloc(json_array_size(list) + 1, sizeof *all);
     FLY_CHECK(all != NULL);
@@ -102,7 +124,7 @@ void visit_disk(const struct vm *vm, pid_t keeper, char *const *argv)
         all[i] = json_string_value(json_array_get(list, i));
     }
     (void)snprintf(directory, sizeof directory, "/proc/%d/cwd", (int)keeper);
-    if (keeper != 0 ? chdir(directory) == 0 : access("disk", F_OK) != 0 || mount_privately()) {
+    if (keeper == 0 || chdir(directory) == 0) {
         (void)execvp(argv[0], (char *const *)all);
     }
     const int cause = errno;

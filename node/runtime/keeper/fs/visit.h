@@ -6,6 +6,10 @@
  * (app_share.h) or "plain"; and any number of these facts:
  *
  *   layer=PATH        on the host: a layer of the image, or the app's directory
+ *   merged=PATH       on the host, and only without a running keeper: VIEWS_MERGED (views.h)
+ *   released=PATH     the same for VIEWS_RELEASED
+ *   root=PATH         in the VM: a directory that is known to be the app's root
+ *   link=PATH         in the VM: a file that is linked into a volume
  *   mount=PATH        in the VM: a volume or a mounted file
  *   linked=PATH       in the VM: a file that the running keeper copies into a volume
  *   disposable=PATH   as in fly.v1.Workload

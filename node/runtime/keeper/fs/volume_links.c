@@ -16,9 +16,11 @@
 #include "node/runtime/keeper/fs/volume_bind.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/kept_volume.h"
 #include "proto/base/start_script.h"
 
 #define UPPER "data/upper"
+#define RECORD "copied-%zu-%zu"
 
 enum {
     VOLUME_LINKS_CHECK_MS = 1000,
@@ -120,7 +122,7 @@ static struct version find_version(const struct volume_link *link, const struct 
 {
     struct version version;
 
-    (void)snprintf(version.record, sizeof version.record, "copied-%zu-%zu", link->volume_index,
+    (void)snprintf(version.record, sizeof version.record, RECORD, link->volume_index,
                    link->file_index);
     (void)snprintf(version.text, sizeof version.text, "%" PRIx64,
                    file_copy_version(copy->from, copy->name));
@@ -318,6 +320,43 @@ static bool put_link(const struct volume_links *links, const struct volume_link 
     return made;
 }
 
+/* Whether a volume that is newer than 0.15.0 lacks the file. A link without a target would prevent
+ * the program from creating it exclusively. */
+static bool is_deleted(const struct volume_links *links, const struct volume_link *link)
+{
+    const int volume = open_volume(links->mounts, link->volume);
+    const bool deleted =
+        faccessat(volume, "../" KEPT_VOLUME_ORIGIN, F_OK, AT_SYMLINK_NOFOLLOW) == 0 &&
+        faccessat(volume, strrchr(link->file, '/') + 1, F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
+        errno == ENOENT;
+
+    close_keeping_errno(volume);
+    return deleted;
+}
+
+/* The absence of a lock file or an empty file has a meaning. Any other file stays in the volume,
+ * because the program may only have renamed its link. */
+static void follow_deletion(const struct volume_links *links, const struct volume_link *link)
+{
+    const char *name = strrchr(link->file, '/') + 1;
+    const char *extension = strrchr(name, '.');
+    const int parent = open_directory(links, link);
+    const int volume = open_volume(links->mounts, link->volume);
+    char record[VERSION_SIZE];
+    struct stat info;
+
+    (void)snprintf(record, sizeof record, RECORD, link->volume_index, link->file_index);
+    if (faccessat(parent, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT &&
+        faccessat(volume, "../" KEPT_VOLUME_ORIGIN, F_OK, AT_SYMLINK_NOFOLLOW) == 0 &&
+        fstatat(volume, name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+        (info.st_size == 0 || (extension != NULL && strcmp(extension, ".lock") == 0)) &&
+        unlink(record) == 0) { /* without a record, this VM never had the file */
+        (void)unlinkat(volume, name, 0);
+    }
+    close_keeping_errno(volume);
+    close_keeping_errno(parent);
+}
+
 /* No program may be running. */
 static void move_replacements(const struct volume_links *links)
 {
@@ -329,6 +368,8 @@ static void move_replacements(const struct volume_links *links)
         if (open_replacement(links, &link, &copy)) {
             cause = update_copy(&link, &copy) && put_link(links, &link) ? cause : errno;
             close_replacement(&copy);
+        } else if (!link.is_read_only) {
+            follow_deletion(links, &link);
         }
     }
     record_result(links, cause);
@@ -390,11 +431,16 @@ static enum fly_status link_file(const struct volume_links *links, const struct 
                              volume);
     }
     (void)snprintf(stored, sizeof stored, UPPER "%s", path_in_overlay(links, link));
-    if (lstat(stored, &info) != 0 && !put_link(links, link)) {
+    if (lstat(stored, &info) == 0 || is_deleted(links, link)) {
+        return FLY_OK;
+    }
+    if (!put_link(links, link)) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "cannot link %s into the volume at %s: %s", link->file, volume,
                              strerror(errno));
     }
+    (void)snprintf(stored, sizeof stored, RECORD, link->volume_index, link->file_index);
+    (void)!symlink("linked", stored);
     return FLY_OK;
 }
 

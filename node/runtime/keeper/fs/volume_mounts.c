@@ -324,7 +324,7 @@ const char *volume_mounts_find_failed(const struct volume_mounts *m)
 
 /* --- exposing --- */
 
-static struct volume_place place_of(const struct volume_mounts *m, const json_t *entry)
+struct volume_place volume_mounts_place(const struct volume_mounts *m, const json_t *entry)
 {
     struct volume_place place = {.entry = entry, .image = text_of(entry, "source")};
     const struct mounted_volume *v = find(m, place.image);
@@ -345,11 +345,12 @@ enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *v
     char target[PATH_SIZE];
 
     while (status == FLY_OK && m->setup.entry < entries) {
-        const struct volume_place place = place_of(m, json_array_get(vm->volumes, m->setup.entry));
+        const struct volume_place place =
+            volume_mounts_place(m, json_array_get(vm->volumes, m->setup.entry));
         status = volume_setup_advance(&m->setup, vm, &place, image_root, ids, error);
     }
     for (size_t i = 0; i < entries && status == FLY_OK; i++) {
-        const struct volume_place place = place_of(m, json_array_get(vm->volumes, i));
+        const struct volume_place place = volume_mounts_place(m, json_array_get(vm->volumes, i));
         (void)snprintf(root, sizeof root, "%s%s", place.disk, place.nested ? "/data" : "");
         (void)snprintf(target, sizeof target, "bundle/" VOLUME_MOUNT, i);
         status =

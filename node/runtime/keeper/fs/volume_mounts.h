@@ -59,6 +59,7 @@ enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *v
 /* Limits thin volumes and publishes usage, from now until the program has ended. Looks for
  * read-only volumes for as long as they are mounted. */
 void volume_mounts_watch(struct volume_mounts *m);
+struct volume_place volume_mounts_place(const struct volume_mounts *m, const json_t *entry);
 /* `image_root` is the image's mounted root, or -1; `ids` is from idmap_open. ABORTED: files are
  * being copied, so call it again. */
 enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *vm, int image_root,

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -19,6 +20,7 @@
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
 
+#define SEEDED "seeded-%zu"
 #define TOOL "flylayer"
 #define ERROR_PREFIX "volume: "
 
@@ -54,16 +56,22 @@ static void find_tool(char out[static PATH_MAX])
     memcpy(slash != NULL ? slash + 1 : out, TOOL, sizeof TOOL);
 }
 
-/* Closes `source`. `step` is the verb with its arguments. */
+/* Closes `source`. Takes over `step`, the verb with its arguments. */
 static enum fly_status start(struct volume_setup *s, const struct volume_place *place, int source,
-                             int ids, const char *const step[static 4], struct fly_error *error)
+                             int ids, json_t *step, struct fly_error *error)
 {
     char tool[PATH_MAX];
-    const char *const argv[] = {tool, "volume", step[0], step[1], step[2], step[3], NULL};
+    const char **argv = (const char **)calloc(json_array_size(step) + 3, sizeof *argv);
     const int tree = idmap_clone(place->disk, ids, 0);
     const int volume = tree >= 0 ? openat(tree, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 
+    FLY_CHECK(step != NULL && argv != NULL);
     find_tool(tool);
+    argv[0] = tool;
+    argv[1] = "volume";
+    for (size_t i = 0; i < json_array_size(step); i++) {
+        argv[i + 2] = json_string_value(json_array_get(step, i));
+    }
     s->words = volume >= 0 ? memfd_create("words", MFD_CLOEXEC) : -1;
     const struct child_way way = {.argv = argv, .fds = {source, s->words, s->words, volume, ids}};
     if (s->words >= 0 && child_start(s->children, &s->child, &way)) {
@@ -76,6 +84,8 @@ static enum fly_status start(struct volume_setup *s, const struct volume_place *
     close_if_open(volume);
     close_if_open(tree);
     close_if_open(source);
+    free((void *)argv);
+    json_decref(step);
     return error->status;
 }
 
@@ -100,7 +110,16 @@ static enum fly_status take_result(struct volume_setup *s, const struct volume_p
             output_say(s->output, text);
         }
     }
-    return s->status == 0
+    if (s->status != 0 && s->only_reports) {
+        (void)snprintf(text, sizeof text,
+                       "%.255s: it is not known which edits the volume hides: %.300s",
+                       text_of(place, "path"),
+                       WIFSIGNALED(s->status) && WTERMSIG(s->status) == SIGALRM
+                           ? "the comparison took too long"
+                           : reason);
+        output_say(s->output, text);
+    }
+    return s->status == 0 || s->only_reports
                ? FLY_OK
                : fly_error_set(error, FLY_UNAVAILABLE, "cannot prepare the volume at %s: %s",
                                text_of(place, "path"), reason);
@@ -126,7 +145,7 @@ static enum fly_status take_over(struct volume_setup *s, const struct vm *vm,
                                  const struct volume_place *place, int awaited, int image_root,
                                  int ids, struct fly_error *error)
 {
-    const char *const step[] = {"take-over", place->image, NULL, NULL};
+    char origin[PATH_MAX];
     char replica[sizeof "../" + VM_ID_DIGITS] = "../";
     const ssize_t size = read(awaited, replica + strlen("../"), VM_ID_DIGITS);
 
@@ -138,6 +157,8 @@ static enum fly_status take_over(struct volume_setup *s, const struct vm *vm,
             "yet",
             text_of(place, "path"), replica + strlen("../"));
     }
+    json_t *step =
+        json_pack("[s, s, s]", "take-over", place->image, volume_cover_origin(vm, place, origin));
     return start(s, place, open_covered(vm, place, image_root), ids, step, error);
 }
 
@@ -153,12 +174,13 @@ static enum fly_status fill(struct volume_setup *s, const struct vm *vm,
     if (awaited >= 0) {
         return take_over(s, vm, place, awaited, image_root, ids, error);
     }
-    const char *const step[] = {"fill", text_of(place, "subpath"), NULL, NULL};
     const bool wanted = place->nested && json_is_true(json_object_get(place->entry, "fill"));
     const int source =
         wanted ? volume_open_in_image(image_root, text_of(place, "path"), O_DIRECTORY) : -1;
 
-    return source >= 0 ? start(s, place, source, ids, step, error) : FLY_OK;
+    return source >= 0 ? start(s, place, source, ids,
+                               json_pack("[s, s]", "fill", text_of(place, "subpath")), error)
+                       : FLY_OK;
 }
 
 static FILE *open_database(int image_root, const char *path)
@@ -201,7 +223,7 @@ static bool is_seeded(const struct volume_setup *s, const struct volume_place *p
     struct statx info = {0};
 
     (void)statx(AT_FDCWD, place->image, 0, STATX_INO | STATX_BTIME, &info);
-    (void)snprintf(name, sizeof name, "seeded-%zu", s->entry);
+    (void)snprintf(name, sizeof name, SEEDED, s->entry);
     (void)snprintf(identity, sizeof identity, "%llu-%u", (unsigned long long)info.stx_ino,
                    info.stx_btime.tv_nsec);
     if (mark) {
@@ -211,15 +233,51 @@ static bool is_seeded(const struct volume_setup *s, const struct volume_place *p
     return readlink(name, recorded, sizeof recorded - 1) > 0 && strcmp(recorded, identity) == 0;
 }
 
+/* After the first start, links have replaced the image's files. */
+static bool has_reported(const struct volume_setup *s)
+{
+    char name[NUMBER_SIZE];
+
+    (void)snprintf(name, sizeof name, SEEDED, s->entry);
+    return faccessat(AT_FDCWD, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+static enum fly_status cover(struct volume_setup *s, const struct vm *vm,
+                             const struct volume_place *place, int image_root, int ids,
+                             struct fly_error *error)
+{
+    const enum volume_cover action = volume_cover_decide(vm, place);
+
+    s->only_reports = action == VOLUME_COVER_REPORT;
+    if (action == VOLUME_COVER_IGNORE ||
+        (s->only_reports ? has_reported(s) : is_seeded(s, place, false))) {
+        return FLY_OK;
+    }
+    const int source = volume_cover_open(vm, place, image_root);
+    if (source < 0 && errno != ENOENT && !s->only_reports) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "the release's directory %s: %s",
+                             text_of(place, "path"), strerror(errno));
+    }
+    json_t *step = s->only_reports ? volume_cover_report_step(vm, place, source >= 0)
+                                   : volume_cover_merge_step(vm, place);
+    if (step == NULL) {
+        return FLY_OK;
+    }
+    return start(s, place, source >= 0 ? source : open("/dev/null", O_RDONLY | O_CLOEXEC), ids,
+                 step, error);
+}
+
 static enum fly_status seed(struct volume_setup *s, const struct vm *vm,
                             const struct volume_place *place, int image_root, int ids,
                             struct fly_error *error)
 {
     char uid[NUMBER_SIZE] = "0";
     char gid[NUMBER_SIZE] = "0";
-    const char *const step[] = {"seed", uid, gid, place->image};
 
-    if (text_of(place, "seed")[0] == '\0' || is_seeded(s, place, false)) {
+    if (text_of(place, "seed")[0] == '\0') {
+        return cover(s, vm, place, image_root, ids, error);
+    }
+    if (is_seeded(s, place, false)) {
         return FLY_OK;
     }
     if (!place->nested) {
@@ -236,7 +294,8 @@ static enum fly_status seed(struct volume_setup *s, const struct vm *vm,
     if (!json_is_true(json_object_get(place->entry, "read_only"))) {
         find_owner(vm, image_root, uid, gid);
     }
-    return start(s, place, source, ids, step, error);
+    return start(s, place, source, ids, json_pack("[s, s, s, s]", "seed", uid, gid, place->image),
+                 error);
 }
 
 enum fly_status volume_setup_advance(struct volume_setup *s, const struct vm *vm,
@@ -262,9 +321,20 @@ enum fly_status volume_setup_advance(struct volume_setup *s, const struct vm *vm
         char path[PATH_MAX];
         (void)unlink(volume_beside(place->image, VOLUME_AWAITED, path));
     }
+    s->only_reports = false;
     s->entry += s->filled;
     s->filled = !s->filled;
     return FLY_OK;
+}
+
+void volume_setup_repeat_merge(struct volume_setup *s, size_t entry)
+{
+    char name[NUMBER_SIZE];
+
+    (void)snprintf(name, sizeof name, SEEDED, entry);
+    (void)unlink(name);
+    s->entry = entry;
+    s->filled = true;
 }
 
 void volume_setup_init(struct volume_setup *s, struct fly_list *children, struct output *output)

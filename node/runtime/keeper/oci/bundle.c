@@ -380,7 +380,8 @@ static json_t *linux_part(const struct vm *vm, const struct bundle_host *host)
 char *bundle_config(const struct vm *vm, const struct bundle_host *host)
 {
     const bool image = vm->layers != NULL;
-    json_t *command = host->shared_app ? app_share_command(vm) : json_deep_copy(vm->command);
+    json_t *command =
+        host->shared_app ? app_share_command(vm->command) : json_deep_copy(vm->command);
     json_t *program = process_describe(vm, command, vm->container.tty ? "xterm" : NULL);
     const char *root = !vm_uses_crun(vm) ? PUBLIC_ROOT : image ? ROOT_FOLDER : "root";
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/runtime/guest/helper.h"
+#include "node/runtime/keeper/fs/app_share.h"
 #include "node/runtime/keeper/oci/bundle.h"
 #include "node/runtime/keeper/oci/process.h"
 #include "proto/base/check.h"
@@ -78,7 +79,10 @@ static json_t *command_for(const struct vm *vm, const json_t *request)
         (void)json_array_append_new(all, json_string(HELPER_EXEC_OPTION));
         (void)json_array_append_new(all, json_string(directory));
     }
-    FLY_CHECK(all != NULL && json_array_extend(all, json_object_get(request, "command")) == 0);
+    json_t *given = json_object_get(request, "command");
+    json_t *command = app_share_is_chosen(vm) ? app_share_command(given) : json_incref(given);
+    FLY_CHECK(all != NULL && json_array_extend(all, command) == 0);
+    json_decref(command);
     return all;
 }
 

@@ -12,10 +12,12 @@
 
 #include "fly/v1/trash.pb-c.h"
 #include "node/runtime/layer/volume/beneath.h"
-#include "node/runtime/layer/volume/merge.h"
+#include "node/runtime/layer/volume/clerk.h"
+#include "node/runtime/layer/volume/manifest.h"
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_rules.h"
 #include "node/runtime/trash/store.h"
+#include "proto/base/kept_volume.h"
 #include "proto/model/mounts.h"
 
 enum { VM, FILES_ID, DATABASE_ID, DIRECTORY, FIRST_NAME }; /* the lines */
@@ -35,6 +37,9 @@ static struct {
     size_t source_count;
     size_t applied;
     bool has_root; /* an archive has given the volume's root its owner */
+    bool is_mergeable;
+    const char *origin;
+    FILE *base; /* CLERK_BASE, or NULL */
 } awaited;
 
 /* --- opening --- */
@@ -60,14 +65,21 @@ static void open_entry(int trash, const char *id)
         tool_fail("the trash entry %s is damaged", id);
     }
     (void)snprintf(source->root, sizeof source->root, "%s", files->root);
+    awaited.is_mergeable = files->mergeable;
     fly__v1__written_files__free_unpacked(files, NULL);
+    const int base = openat(trash, trash_path(id, CLERK_BASE, path), O_RDONLY | O_CLOEXEC);
+    if (base >= 0 || errno != ENOENT) {
+        awaited.base = base >= 0 ? fdopen(base, "r") : NULL;
+        tool_check(awaited.base != NULL, "cannot read the trash");
+    }
 }
 
-void awaited_open(const char *image)
+void awaited_open(const char *image, const char *origin)
 {
     char path[PATH_MAX];
     char *rest = NULL;
 
+    awaited.origin = origin;
     (void)snprintf(path, sizeof path, "%s", image);
     const int volume = beneath_open_directory(dirname(path));
     const int fd = openat(volume, "awaited", O_RDONLY | O_CLOEXEC);
@@ -90,6 +102,11 @@ void awaited_open(const char *image)
     (void)close(trash);
     (void)close(fd);
     (void)close(volume);
+}
+
+bool awaited_is_whole(void)
+{
+    return awaited.base != NULL;
 }
 
 /* --- applying --- */
@@ -211,6 +228,21 @@ static void apply(const struct source *source, int top)
     tool_check(archive_read_free(in) == ARCHIVE_OK, "cannot fill the volume");
 }
 
+/* Without a stored base, the volume has got the files of the release on stdin. */
+static void record_base(void)
+{
+    char *const nothing[] = {NULL};
+    struct manifest base = {.count = 0};
+
+    if (awaited.base != NULL) {
+        manifest_read(&base, awaited.lines[DIRECTORY], awaited.base);
+    } else {
+        manifest_scan_release(&base, STDIN_FILENO, nothing);
+    }
+    manifest_save(&base, KEPT_VOLUME_MANIFEST);
+    manifest_fini(&base);
+}
+
 void awaited_apply(const char *directory)
 {
     if (awaited.line_count == 0) {
@@ -222,10 +254,19 @@ void awaited_apply(const char *directory)
     for (size_t i = 0; i < awaited.source_count; i++) {
         apply(&awaited.sources[i], top);
     }
-    if (awaited.applied == 0) {
+    const bool has_names = awaited.line_count > FIRST_NAME;
+    /* A program deletes its lock files when it stops. */
+    if (awaited.applied == 0 && !(has_names && awaited_is_whole())) {
         tool_fail("the trash has no files that replica %s wrote to %.100s", awaited.lines[VM],
                   awaited.lines[DIRECTORY]);
     }
     tool_check(fchdir(before) == 0 && close(before) == 0 && close(top) == 0,
                "cannot fill the volume");
+    if (awaited.is_mergeable && awaited.origin != NULL) {
+        if (!has_names) {
+            record_base();
+        }
+        tool_check(symlink(awaited.origin, KEPT_VOLUME_ORIGIN) == 0 || errno == EEXIST,
+                   "cannot fill the volume");
+    }
 }

@@ -9,10 +9,16 @@
 #ifndef FLY_NODE_RUNTIME_LAYER_VOLUME_AWAITED_H
 #define FLY_NODE_RUNTIME_LAYER_VOLUME_AWAITED_H
 
-/* Opens the archives, as the host's root. `image` is VOLUMES/OWNER/NAME/disk. Exits on failure. */
-void awaited_open(const char *image);
-/* Applies the archives to a directory of our own. Does nothing unless awaited_open was called.
- * Exits on failure, and if the archives have none of the files. */
+#include <stdbool.h>
+
+/* Opens the archives, as the host's root. `image` is VOLUMES/OWNER/NAME/disk. `origin` is for
+ * KEPT_VOLUME_ORIGIN, or NULL. Exits on failure. */
+void awaited_open(const char *image, const char *origin);
+/* Whether the archives also have the release's files. */
+bool awaited_is_whole(void);
+/* Applies the archives to a directory of our own, and records the base for later merges. Does
+ * nothing unless awaited_open was called. Exits on failure, and if the archives have none of the
+ * files. */
 void awaited_apply(const char *directory);
 
 #endif

@@ -21,7 +21,7 @@
 enum { CLERK_FD = 3 };
 
 /* The first byte of a packet. The clerk answers all but DATA with an entry's id, or "". */
-enum tag { TAG_BEGIN, TAG_DATA, TAG_COMMIT, TAG_REPORT, TAG_FIRST_REPORT };
+enum tag { TAG_BEGIN, TAG_DATA, TAG_BASE, TAG_COMMIT, TAG_REPORT, TAG_FIRST_REPORT };
 
 struct beginning {
     uint64_t bytes;
@@ -105,6 +105,22 @@ static void begin(struct desk *d, const uint8_t *packet)
     }
 }
 
+static void append_base(struct desk *d, const uint8_t *bytes, size_t size)
+{
+    char path[TRASH_PATH_SIZE];
+    const int fd = d->archive >= 0
+                       ? openat(d->trash, trash_path(d->entry.id, CLERK_BASE, path),
+                                O_WRONLY | O_CREAT | O_APPEND | O_DSYNC | O_CLOEXEC, 0600)
+                       : -1;
+
+    if (fd < 0 || write(fd, bytes, size) != (ssize_t)size) {
+        abandon(d);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
 static void commit(struct desk *d)
 {
     if (d->archive < 0 || fsync(d->archive) != 0 || !trash_commit(d->trash, d->entry.id, ARCHIVE)) {
@@ -142,6 +158,8 @@ static _Noreturn void serve(struct desk *d)
         }
         if (packet[0] == TAG_BEGIN) {
             begin(d, packet + 1);
+        } else if (packet[0] == TAG_BASE) {
+            append_base(d, packet + 1, (size_t)size);
         } else if (packet[0] == TAG_COMMIT) {
             commit(d);
         } else if (packet[0] == TAG_REPORT || access(REPORT, F_OK) != 0) {
@@ -235,6 +253,16 @@ bool clerk_begin(uint64_t bytes, const char *detail)
 void clerk_write(const void *bytes, size_t size)
 {
     send_packet(TAG_DATA, bytes, size);
+}
+
+void clerk_write_base(const char *bytes, size_t size)
+{
+    char id[TRASH_ID_SIZE];
+
+    for (size_t at = 0; at <= size; at += CLERK_PACKET_BYTES) {
+        call(TAG_BASE, bytes + at, size - at < CLERK_PACKET_BYTES ? size - at : CLERK_PACKET_BYTES,
+             id);
+    }
 }
 
 void clerk_commit(char id[static TRASH_ID_SIZE])

@@ -10,6 +10,9 @@
 #include "node/runtime/trash/store.h"
 #include "proto/base/bytes.h"
 
+/* In an entry of written files: a manifest (manifest.h) with absolute paths. */
+#define CLERK_BASE "base"
+
 enum { CLERK_PACKET_BYTES = 32 << 10, CLERK_ENTRIES = 2 };
 
 /* `image` is the volume's image, VOLUMES/OWNER/NAME/disk. Exits on failure. */
@@ -24,6 +27,8 @@ bool clerk_begin(uint64_t bytes, const char *detail);
 bool clerk_begin_entry(size_t index, uint64_t bytes, const char *detail, struct fly_bytes contents);
 /* At most CLERK_PACKET_BYTES. */
 void clerk_write(const void *bytes, size_t size);
+/* Adds the file CLERK_BASE to the entry. */
+void clerk_write_base(const char *bytes, size_t size);
 /* Returns when the archive is on the disk. `id` is that of its entry; "": it could not be stored.
  */
 void clerk_commit(char id[static TRASH_ID_SIZE]);

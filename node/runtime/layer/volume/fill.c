@@ -1,6 +1,6 @@
 /*
  * fill - copies a directory of the image into an empty volume, as Docker does. A volume that awaits
- * the files of a replica (awaited.h) gets those on top of that copy.
+ * the files of a replica (awaited.h) gets those instead, or on top of that copy.
  *
  * The copy is made in `fill.new`, outside the VMs' view, and is renamed to `fill-HASH` when it is
  * on the disk. Its entries then move to the target, which another VM may have mounted already.
@@ -34,7 +34,7 @@ static void copy_source(void)
     struct stat source;
     int status = 0;
 
-    if (fstat(STDIN_FILENO, &source) != 0 || !S_ISDIR(source.st_mode)) {
+    if (awaited_is_whole() || fstat(STDIN_FILENO, &source) != 0 || !S_ISDIR(source.st_mode)) {
         tool_check(mkdir(COPY, 0755) == 0, "cannot fill the volume");
         return;
     }

@@ -73,8 +73,12 @@ void volume_tool_main(int argc, char **argv)
         {"recover", volume_recover, 1, false},
         {"list-written", volume_list_written, 8, false},
         {"save-written", volume_save_written, 8, false},
+        {"list-keepable", volume_list_keepable, 8, false},
+        {"find-hidden", volume_find_hidden, 5, false},
+        {"follow", volume_follow, 1, true},
         {"fill", volume_fill, 1, true},
         {"take-over", volume_take_over, 1, true},
+        {"take-over", volume_take_over, 2, true},
         {"seed", volume_seed, 2, true},
         {"seed", volume_seed, 3, true},
     };
@@ -83,11 +87,16 @@ void volume_tool_main(int argc, char **argv)
     tool_check(sodium_init() >= 0, "cannot initialize libsodium");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(verbs); i++) {
         const bool takes_more = verbs[i].run == flush || verbs[i].run == volume_list_written ||
-                                verbs[i].run == volume_save_written;
+                                verbs[i].run == volume_save_written ||
+                                verbs[i].run == volume_list_keepable ||
+                                verbs[i].run == volume_find_hidden || verbs[i].run == volume_follow;
         if ((argc == verbs[i].arguments + 1 || (takes_more && argc > verbs[i].arguments)) &&
             strcmp(argv[0], verbs[i].name) == 0) {
             if (verbs[i].run == volume_take_over) {
-                awaited_open(argv[1]);
+                awaited_open(argv[1], argv[2]);
+            }
+            if (verbs[i].run == volume_follow) {
+                clerk_start(argv[1]);
             }
             if (verbs[i].run == volume_seed && argc == 4) {
                 clerk_start(argv[3]);

@@ -13,6 +13,7 @@
 
 #include "node/runtime/layer/volume/beneath.h"
 #include "node/runtime/layer/volume/tool.h"
+#include "node/runtime/layer/volume/written_rules.h"
 #include "proto/base/check.h"
 #include "proto/model/seed_attributes.h"
 
@@ -132,6 +133,36 @@ void manifest_scan(struct manifest *m, int root)
     manifest_sort(m);
 }
 
+void manifest_omit(struct manifest *m, char *const *omitted)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < m->count; i++) {
+        const struct manifest_entry e = m->entries[i];
+        bool stays = e.version.kind != MERGE_ABSENT && e.version.kind != MERGE_OTHER;
+        for (size_t k = 0; stays && omitted[k] != NULL; k++) {
+            stays = !written_is_within(e.path, omitted[k]);
+        }
+        if (stays) {
+            m->entries[count++] = e;
+        } else {
+            free(e.path);
+        }
+    }
+    m->count = count;
+}
+
+void manifest_scan_release(struct manifest *m, int root, char *const *omitted)
+{
+    struct stat info;
+
+    tool_check(fstat(root, &info) == 0, "cannot read the release's files");
+    if (S_ISDIR(info.st_mode)) {
+        manifest_scan(m, root);
+        manifest_omit(m, omitted);
+    }
+}
+
 const struct merge_version *manifest_find(const struct manifest *m, const char *path)
 {
     static const struct merge_version absent = {.kind = MERGE_ABSENT};
@@ -144,38 +175,54 @@ const struct merge_version *manifest_find(const struct manifest *m, const char *
 
 /* --- files --- */
 
-bool manifest_load(struct manifest *m, const char *file)
+void manifest_read(struct manifest *m, const char *prefix, FILE *in)
 {
-    FILE *in = fopen(file, "re");
+    const size_t size = strlen(prefix);
     struct merge_version version;
     char *path = NULL;
     size_t capacity = 0;
+
+    for (int action; (action = fgetc(in)) != EOF;) {
+        if (fread(&version, sizeof version, 1, in) != 1 ||
+            getdelim(&path, &capacity, '\0', in) < 2 || strlen(path) >= PATH_MAX + size) {
+            tool_fail("the volume's list of project files is damaged");
+        }
+        if (strncmp(path, prefix, size) == 0) {
+            manifest_add(m, path + size, &version, (enum merge_action)action);
+        }
+    }
+    free(path);
+    (void)fclose(in);
+}
+
+bool manifest_load(struct manifest *m, const char *file)
+{
+    FILE *in = fopen(file, "re");
 
     if (in == NULL) {
         tool_check(errno == ENOENT, file);
         return false;
     }
-    for (int action; (action = fgetc(in)) != EOF;) {
-        if (fread(&version, sizeof version, 1, in) != 1 ||
-            getdelim(&path, &capacity, '\0', in) < 2 || strlen(path) >= PATH_MAX) {
-            tool_fail("the volume's list of project files is damaged");
-        }
-        manifest_add(m, path, &version, (enum merge_action)action);
-    }
-    free(path);
-    (void)fclose(in);
+    manifest_read(m, "", in);
     return true;
+}
+
+bool manifest_write(const struct manifest *m, const char *prefix, FILE *out)
+{
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < m->count; i++) {
+        const struct manifest_entry *e = &m->entries[i];
+        ok = fputc(e->action, out) != EOF && fwrite(&e->version, sizeof e->version, 1, out) == 1 &&
+             fputs(prefix, out) != EOF && fwrite(e->path, strlen(e->path) + 1, 1, out) == 1;
+    }
+    return ok;
 }
 
 void manifest_save(const struct manifest *m, const char *file)
 {
     FILE *out = fopen(file, "we");
-    bool ok = out != NULL;
 
-    for (size_t i = 0; ok && i < m->count; i++) {
-        const struct manifest_entry *e = &m->entries[i];
-        ok = fputc(e->action, out) != EOF && fwrite(&e->version, sizeof e->version, 1, out) == 1 &&
-             fwrite(e->path, strlen(e->path) + 1, 1, out) == 1;
-    }
-    tool_check(ok && fclose(out) == 0, "cannot write to the volume");
+    tool_check(out != NULL && manifest_write(m, "", out) && fclose(out) == 0,
+               "cannot write to the volume");
 }

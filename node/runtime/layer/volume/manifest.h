@@ -7,6 +7,8 @@
 #ifndef FLY_NODE_RUNTIME_LAYER_VOLUME_MANIFEST_H
 #define FLY_NODE_RUNTIME_LAYER_VOLUME_MANIFEST_H
 
+#include <stdio.h>
+
 #include "node/runtime/layer/volume/merge.h"
 
 struct manifest_entry {
@@ -28,6 +30,14 @@ void manifest_sort(struct manifest *m);
 /* All below the directory `root` except its attributes file. The entries are sorted by path, so a
  * directory precedes its contents. */
 void manifest_scan(struct manifest *m, int root);
+/* The same, but `root` may be no directory, which then has no files. Applies manifest_omit. */
+void manifest_scan_release(struct manifest *m, int root, char *const *omitted);
+/* Removes special files, and all that is within one of the paths. NULL ends their list. */
+void manifest_omit(struct manifest *m, char *const *omitted);
+/* Adds the entries whose paths begin with `prefix`, without that prefix. Closes the file. */
+void manifest_read(struct manifest *m, const char *prefix, FILE *in);
+/* Puts `prefix` before each path. False: errno. */
+bool manifest_write(const struct manifest *m, const char *prefix, FILE *out);
 /* False: the file does not exist. */
 bool manifest_load(struct manifest *m, const char *file);
 void manifest_save(const struct manifest *m, const char *file);

@@ -23,9 +23,10 @@
 #include "node/runtime/layer/volume/manifest.h"
 #include "node/runtime/layer/volume/removed.h"
 #include "node/runtime/layer/volume/tool.h"
+#include "proto/base/kept_volume.h"
 #include "proto/model/seed_attributes.h"
 
-#define MANIFEST "seed.manifest"
+#define MANIFEST KEPT_VOLUME_MANIFEST
 #define FIRST "seed.first"
 #define NEW "seed.new"
 #define READY "seed.ready"
@@ -36,6 +37,7 @@ enum { PROJECT = STDIN_FILENO, NOTES_MAX = 20, STAGED_SIZE = 48, START_BYTES = 5
 
 struct seed {
     int data;
+    bool is_kept; /* the project is the directory of the release that the volume covers */
     struct manifest base;
     struct manifest project;
     struct manifest plan;
@@ -135,6 +137,10 @@ static void plan_path(struct seed *s, const char *path)
     } else if (action == MERGE_CONFLICT && project->kind == MERGE_DIRECTORY) {
         note(s, path, CAUSE(BLOCKED),
              "is a directory in the project, but the service has a file there");
+    } else if (action == MERGE_CONFLICT &&
+               s->is_kept) { /* a web server would serve a copy as text */
+        note(s, path, CAUSE(CONFLICT),
+             "was changed by both the app and the project: the app's version stays");
     } else if (action != MERGE_KEEP) {
         stage(s, path, project, action);
     }
@@ -363,6 +369,28 @@ static bool is_emptied(void)
     return size == sizeof record && memcmp(record, SEED_ATTRIBUTES_EMPTIED, sizeof record) == 0;
 }
 
+static void merge(struct seed *s, uid_t uid, gid_t gid)
+{
+    const bool merges = differs(s) || brings_first_attributes();
+    if (merges) {
+        plan(s);
+        apply(s);
+    }
+    list_followed(s);
+    report_store(&s->report, merges); /* a restored volume has none */
+    hand_over(s, uid, gid);
+    if (s->report.unused_count > NOTES_MAX) {
+        (void)printf("%u more files of the project are not updated\n",
+                     s->report.unused_count - NOTES_MAX);
+    }
+    if (s->report.trash_id[0] != '\0') {
+        (void)printf("the removed files are in the trash: flyrpc trash restore %s\n",
+                     s->report.trash_id);
+    }
+    manifest_fini(&s->base);
+    manifest_fini(&s->project);
+}
+
 void volume_seed(char **arguments)
 {
     struct seed s = {.data = beneath_open_directory("data")};
@@ -376,22 +404,17 @@ void volume_seed(char **arguments)
         manifest_fini(&s.project);
         (void)manifest_load(&s.project, MANIFEST);
     }
-    const bool merges = differs(&s) || brings_first_attributes();
-    if (merges) {
-        plan(&s);
-        apply(&s);
-    }
-    list_followed(&s);
-    report_store(&s.report, merges); /* a restored volume has none */
-    hand_over(&s, (uid_t)strtoul(arguments[0], NULL, 10), (gid_t)strtoul(arguments[1], NULL, 10));
-    if (s.report.unused_count > NOTES_MAX) {
-        (void)printf("%u more files of the project are not updated\n",
-                     s.report.unused_count - NOTES_MAX);
-    }
-    if (s.report.trash_id[0] != '\0') {
-        (void)printf("the removed files are in the trash: flyrpc trash restore %s\n",
-                     s.report.trash_id);
-    }
-    manifest_fini(&s.base);
-    manifest_fini(&s.project);
+    merge(&s, (uid_t)strtoul(arguments[0], NULL, 10), (gid_t)strtoul(arguments[1], NULL, 10));
+}
+
+void volume_follow(char **arguments)
+{
+    struct seed s = {.data = beneath_open_directory("data"), .is_kept = true};
+
+    beneath_remove_tree(NEW);
+    apply(&s);
+    (void)manifest_load(&s.base, MANIFEST);
+    manifest_omit(&s.base, arguments + 1);
+    manifest_scan_release(&s.project, PROJECT, arguments + 1);
+    merge(&s, 0, 0);
 }

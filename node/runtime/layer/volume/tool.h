@@ -100,8 +100,10 @@ void volume_recover(char **arguments);
  * an entry's id is empty. */
 void volume_list_written(char **arguments);
 void volume_save_written(char **arguments);
+/* list-keepable: as list-written, with all that `flyrpc apps keep` would take or leave out. */
+void volume_list_keepable(char **arguments);
 
-/* --- fill.c: fill SUBPATH, take-over IMAGE; seed.c: seed UID GID [IMAGE] --- */
+/* --- fill.c: fill SUBPATH, take-over IMAGE [ORIGIN]; seed.c: seed UID GID [IMAGE], follow --- */
 
 /* All run as the VM's root user, in the root of a nested volume that they have locked. stdin is
  * the source directory, and each line on stdout goes to the VM's log. With IMAGE, a merge
@@ -110,5 +112,13 @@ void volume_fill(char **arguments);
 /* A fill with the files that the volume awaits (awaited.h). stdin need not be a directory. */
 void volume_take_over(char **arguments);
 void volume_seed(char **arguments);
+/* follow IMAGE [PATH...]: the merge for a kept directory. It omits the paths, which other mounts
+ * cover. stdin need not be a directory. */
+void volume_follow(char **arguments);
+
+/* --- hidden.c: find-hidden IMAGE LIST ROOT SUBPATH only|except [PATH...] --- */
+
+/* Has the same descriptors. ROOT is "data" in a nested volume, and else empty. */
+void volume_find_hidden(char **arguments);
 
 #endif

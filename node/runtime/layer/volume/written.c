@@ -2,8 +2,10 @@
  * written - reports what a replica has written outside its volumes, and saves it in two entries of
  * the trash: one for its databases, and one for its other files.
  *
- * Both are tar archives. As in overlayfs, the character device 0:0 stands for a file or directory
- * of the release that the replica has deleted.
+ * Both are tar archives. The second has each directory as the replica saw it, and its file
+ * CLERK_BASE lists what the release had there. An entry without that file has only the replica's
+ * changes. As in overlayfs, the character device 0:0 then stands for a deleted file or directory of
+ * the release.
  */
 #include <archive.h>
 #include <archive_entry.h>
@@ -20,6 +22,7 @@
 #include "node/runtime/layer/volume/removed.h"
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_disk.h"
+#include "node/runtime/layer/volume/written_rest.h"
 #include "node/runtime/layer/volume/written_scan.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -33,6 +36,7 @@ enum { DIRECTORIES_MAX = 64, EXAMPLES = 4, TEXT_SIZE = 300, BACKGROUND_NICENESS 
 static struct {
     struct archive *out;
     char root[PATH_MAX]; /* visible, with a trailing slash */
+    uint64_t bytes;
 } saving;
 
 static void *allocate(size_t count, size_t size)
@@ -72,6 +76,7 @@ static Fly__V1__WrittenDirectory *directory_for(Fly__V1__WrittenFiles *files, co
     Fly__V1__WrittenDirectory *directory = allocate(1, sizeof *directory);
     fly__v1__written_directory__init(directory);
     directory->path = path;
+    directory->has_code = slash[1] == '\0' && written_disk_has_released_code(item);
     directory->names = (char **)allocate(MOUNTS_LINKED_FILES_MAX, sizeof(char *));
     files->directories[files->n_directories++] = directory;
     return directory;
@@ -98,17 +103,24 @@ static void shorten_names(Fly__V1__WrittenDirectory *directory)
     }
 }
 
-static Fly__V1__WrittenFiles describe(const struct written_scan *scan, char **arguments)
+static Fly__V1__WrittenFiles describe(const struct written_scan *scan, char **arguments,
+                                      bool with_rest)
 {
     const struct written_set *set = &scan->files;
     Fly__V1__WrittenFiles files = FLY__V1__WRITTEN_FILES__INIT;
 
     files.vm = arguments[VM];
     files.process = arguments[PROCESS];
+    files.mergeable = true;
+    if (with_rest && set->count > 0) {
+        written_rest_describe(&files);
+    }
     files.deleted_code = (char **)allocate(scan->deleted_code.count, sizeof(char *));
-    for (size_t i = 0; i < scan->deleted_code.count; i++) {
+    for (size_t i = 0; i < scan->deleted_code.count && files.n_deleted_code < EXAMPLES; i++) {
         const char *path = scan->deleted_code.items[i].path;
-        files.deleted_code[files.n_deleted_code++] = printable(path, strlen(path));
+        if (!written_scan_includes(path)) {
+            files.deleted_code[files.n_deleted_code++] = printable(path, strlen(path));
+        }
     }
     files.directories = (Fly__V1__WrittenDirectory **)allocate(set->count, sizeof(void *));
     for (size_t i = 0; i < set->count; i++) {
@@ -116,6 +128,7 @@ static Fly__V1__WrittenFiles describe(const struct written_scan *scan, char **ar
         const char *name = strrchr(item->path, '/') + 1;
         Fly__V1__WrittenDirectory *directory = directory_for(&files, item->path);
         directory->bytes += item->bytes;
+        directory->cache_bytes += item->cache_bytes;
         directory->file_count += name[0] != '\0' ? 1 : item->file_count;
         if (name[0] != '\0' && directory->n_names < MOUNTS_LINKED_FILES_MAX) {
             directory->names[directory->n_names++] = printable(name, strlen(name));
@@ -161,15 +174,15 @@ static void print_entry(const struct written_set *set, Fly__V1__TrashEntry entry
     tool_write(STDOUT_FILENO, packed, fly__v1__trash_reply__pack(&reply, packed));
 }
 
-void volume_list_written(char **arguments)
+static void list(char **arguments, bool for_keeping)
 {
     Fly__V1__TrashEntry entry = FLY__V1__TRASH_ENTRY__INIT;
 
     if (!written_disk_enter(arguments + FACTS)) {
         return;
     }
-    const struct written_scan *scan = written_scan_run();
-    Fly__V1__WrittenFiles files = describe(scan, arguments);
+    const struct written_scan *scan = written_scan_run(for_keeping);
+    Fly__V1__WrittenFiles files = describe(scan, arguments, for_keeping);
     entry.subject = arguments[OWNER];
     entry.name = arguments[APP];
     entry.process = arguments[PROCESS];
@@ -180,6 +193,16 @@ void volume_list_written(char **arguments)
     entry.id = arguments[FILES_ID];
     entry.kind = FLY__V1__TRASH_KIND__TRASH_KIND_WRITTEN;
     print_entry(&scan->files, entry);
+}
+
+void volume_list_written(char **arguments)
+{
+    list(arguments, false);
+}
+
+void volume_list_keepable(char **arguments)
+{
+    list(arguments, true);
 }
 
 /* --- saving --- */
@@ -207,8 +230,9 @@ static void save_file(const char *stored, const char *visible, const struct stat
 
     own.st_uid = written_disk_id_in_vm(info->st_uid);
     own.st_gid = written_disk_id_in_vm(info->st_gid);
-    if (S_ISREG(own.st_mode) || S_ISDIR(own.st_mode) || S_ISLNK(own.st_mode)) {
-        removed_archive_add(saving.out, AT_FDCWD, stored[1] != '\0' ? stored + 1 : ".",
+    if (S_ISREG(own.st_mode) || S_ISDIR(own.st_mode) || S_ISLNK(own.st_mode) ||
+        S_ISFIFO(own.st_mode)) {
+        removed_archive_add(saving.out, AT_FDCWD, stored + strspn(stored, "/"),
                             name_in_archive(visible), &own);
     }
 }
@@ -253,6 +277,44 @@ static void save_parents(const char *item, size_t from)
     }
 }
 
+static void measure(const char *stored, const char *visible, const struct stat *info)
+{
+    (void)stored;
+    (void)visible;
+    saving.bytes += S_ISREG(info->st_mode) ? (uint64_t)info->st_size : 0;
+}
+
+/* The scan has not counted the release's files. */
+static uint64_t archive_size(const struct written_set *set)
+{
+    saving.bytes = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        written_scan_visit(set, &set->items[i], measure);
+    }
+    return saving.bytes > set->archive_bytes ? saving.bytes : set->archive_bytes;
+}
+
+static void save_base(const struct written_set *set)
+{
+    char *bytes = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&bytes, &size);
+
+    for (size_t i = 0; out != NULL && i < set->count; i++) {
+        const char *item = set->items[i].path;
+        const int directory = item[strlen(item) - 1] == '/' ? written_disk_open_released(item) : -1;
+        struct manifest base = {.count = 0};
+        if (directory >= 0) {
+            manifest_scan(&base, directory);
+            tool_check(manifest_write(&base, item, out) && close(directory) == 0, item);
+            manifest_fini(&base);
+        }
+    }
+    tool_check(out != NULL && fclose(out) == 0, "cannot list the release's files");
+    clerk_write_base(bytes, size);
+    free(bytes);
+}
+
 /* False: the trash has not taken it. */
 static bool save(const struct written_set *set, size_t entry, Fly__V1__WrittenFiles files)
 {
@@ -270,7 +332,7 @@ static bool save(const struct written_set *set, size_t entry, Fly__V1__WrittenFi
     files.root = printable(first, root_size);
     const struct fly_bytes packed = {contents, fly__v1__written_files__pack(&files, contents)};
     free(files.root);
-    if (!clerk_begin_entry(entry, set->archive_bytes, detail, packed)) {
+    if (!clerk_begin_entry(entry, archive_size(set), detail, packed)) {
         return false;
     }
     saving.out = removed_archive_open();
@@ -280,6 +342,9 @@ static bool save(const struct written_set *set, size_t entry, Fly__V1__WrittenFi
         written_scan_visit(set, &set->items[i], entry == FILES ? save_change : save_file);
     }
     removed_archive_close(saving.out);
+    if (entry == FILES && written_disk_is_whole()) {
+        save_base(set);
+    }
     clerk_commit(id);
     return id[0] != '\0';
 }
@@ -312,8 +377,8 @@ void volume_save_written(char **arguments)
     if (!written_disk_enter(arguments + FACTS)) {
         return;
     }
-    const struct written_scan *scan = written_scan_run();
-    const Fly__V1__WrittenFiles files = describe(scan, arguments);
+    const struct written_scan *scan = written_scan_run(false);
+    const Fly__V1__WrittenFiles files = describe(scan, arguments, true);
     const bool has_databases = save(&scan->databases, DATABASES, files);
     const bool has_files = save(&scan->files, FILES, files);
     if (is_awaited && !(has_databases && has_files)) {

@@ -51,6 +51,7 @@ static struct {
     size_t installed_count;
     int layers[LAYERS_MAX];
     size_t layer_count;
+    int merged, released;     /* -1: the keeper has not mounted them */
     char with_code[PATH_MAX]; /* the last directory in which code was found */
 } disk;
 
@@ -108,6 +109,25 @@ bool written_disk_has(const char *key, const char *visible)
         }
     }
     return false;
+}
+
+bool written_disk_contains(const char *key, const char *visible)
+{
+    size_t at = 0;
+
+    for (const char *path; (path = written_disk_fact(key, &at)) != NULL;) {
+        if (written_is_within(path, visible)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *first_fact(const char *key)
+{
+    size_t at = 0;
+
+    return written_disk_fact(key, &at);
 }
 
 uint32_t written_disk_id_in_vm(uint32_t id)
@@ -233,6 +253,63 @@ bool written_disk_is_written(const char *visible, const struct stat *info)
     return !is_installed(strrchr(visible, '/') + 1, info) && !is_copy_of_release(visible, info);
 }
 
+static bool is_released(const char *visible)
+{
+    const char *path = path_in_layers(visible);
+
+    for (size_t i = 0; path != NULL && i < disk.layer_count; i++) {
+        const int fd = beneath_open(disk.layers[i], path, O_PATH | O_NOFOLLOW);
+        if (fd >= 0) {
+            (void)close(fd);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool written_disk_is_new_and_empty(const char *stored, const char *visible)
+{
+    DIR *list = opendir(stored);
+    size_t count = 0;
+
+    if (list == NULL) {
+        return false;
+    }
+    while (count <= 2 && readdir(list) != NULL) {
+        count++;
+    }
+    (void)closedir(list);
+    return count == 2 && !is_released(visible) && !written_disk_has("mount=", visible) &&
+           strcmp(visible, START_SCRIPT_HOME) != 0;
+}
+
+bool written_disk_is_whole(void)
+{
+    return disk.released >= 0 && (disk.merged >= 0 || strcmp(disk.layout, "plain") == 0);
+}
+
+static int open_in(int tree, const char *visible)
+{
+    const char *path = path_in_layers(visible);
+
+    if (path == NULL || tree < 0) {
+        return -1;
+    }
+    const int fd = beneath_open(tree, path, O_RDONLY | O_DIRECTORY);
+    tool_check(fd >= 0 || errno == ENOENT || errno == ENOTDIR || errno == ELOOP, visible);
+    return fd;
+}
+
+int written_disk_open_merged(const char *visible)
+{
+    return open_in(disk.merged, visible);
+}
+
+int written_disk_open_released(const char *visible)
+{
+    return open_in(disk.released, visible);
+}
+
 /* --- code --- */
 
 static bool is_placeholder(int directory, const char *name)
@@ -251,7 +328,7 @@ static bool is_placeholder(int directory, const char *name)
 
 /* Closes `directory`, which may be -1. On the replica's disk, only installed files count. */
 // NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX limits it
-static bool contains_code(int directory, bool is_on_disk, int depth)
+static bool contains_code(int directory, bool is_on_disk, const char *except, int depth)
 {
     DIR *list = directory >= 0 ? fdopendir(directory) : NULL;
     const struct dirent *entry = NULL;
@@ -260,12 +337,13 @@ static bool contains_code(int directory, bool is_on_disk, int depth)
 
     while (list != NULL && !found && (entry = readdir(list)) != NULL) {
         const char *name = entry->d_name;
-        if (name[0] == '.' || fstatat(directory, name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
+        if (name[0] == '.' || strcmp(name, except) == 0 ||
+            fstatat(directory, name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
             continue;
         }
         if (S_ISDIR(info.st_mode) && depth < DEPTH_MAX) {
             found = contains_code(beneath_open(directory, name, O_RDONLY | O_DIRECTORY), is_on_disk,
-                                  depth + 1);
+                                  "", depth + 1);
         } else if (S_ISREG(info.st_mode)) {
             found = (!is_on_disk || is_installed(name, &info)) &&
                     written_is_code(name, (uint64_t)info.st_size, (info.st_mode & S_IXUSR) != 0) &&
@@ -300,61 +378,84 @@ bool written_disk_has_released_code(const char *visible)
 
     for (size_t i = 0; path != NULL && i < disk.layer_count; i++) {
         if (is_code_file(disk.layers[i], path) ||
-            contains_code(beneath_open(disk.layers[i], path, O_RDONLY | O_DIRECTORY), false, 0)) {
+            contains_code(beneath_open(disk.layers[i], path, O_RDONLY | O_DIRECTORY), false, "",
+                          0)) {
             return true;
         }
     }
     return false;
 }
 
-static bool has_code(const char *visible)
+static bool has_installed_code(const char *visible)
 {
     char stored[PATH_MAX];
 
-    if (path_in_layers(visible) == NULL) {
-        return false;
-    }
-    return written_disk_has_released_code(visible) ||
-           (!is_image() && written_disk_stored(visible, stored) &&
-            contains_code(open(stored, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), true, 0));
+    return !is_image() && path_in_layers(visible) != NULL && written_disk_stored(visible, stored) &&
+           contains_code(open(stored, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), true, "",
+                         0);
 }
 
 bool written_disk_suits_volume(const char *visible)
 {
-    size_t at = 0;
-
-    if (written_is_shared_directory(visible) || written_is_within(disk.with_code, visible)) {
+    if (written_is_shared_directory(visible) || written_is_within(disk.with_code, visible) ||
+        written_disk_contains("mount=", visible)) {
         return false;
     }
-    for (const char *mount; (mount = written_disk_fact("mount=", &at)) != NULL;) {
-        if (written_is_within(mount, visible)) {
-            return false;
-        }
-    }
-    if (has_code(visible)) {
+    if (written_disk_has_released_code(visible) || has_installed_code(visible)) {
         (void)snprintf(disk.with_code, sizeof disk.with_code, "%s", visible);
         return false;
     }
     return true;
 }
 
+/* An image need not declare its app's root. That is then the topmost directory with code beside the
+ * way to the path. */
+bool written_disk_is_among_code(const char *visible)
+{
+    char directory[PATH_MAX];
+    char next[NAME_MAX + 1];
+
+    for (const char *slash = visible; (slash = strchr(slash + 1, '/')) != NULL;) {
+        (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - visible), visible);
+        (void)snprintf(next, sizeof next, "%.*s", (int)strcspn(slash + 1, "/"), slash + 1);
+        if (written_disk_has("root=", directory)) {
+            return true;
+        }
+        const bool may_be_root = is_image() && (strcmp(directory, "/app") == 0 ||
+                                                !written_is_shared_directory(directory));
+        for (size_t i = 0; may_be_root && i < disk.layer_count; i++) {
+            if (contains_code(beneath_open(disk.layers[i], directory + 1, O_RDONLY | O_DIRECTORY),
+                              false, next, 0)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* No merge brings what a replica installs or builds by itself. */
+bool written_disk_suits_merge(const char *visible)
+{
+    return !written_is_shared_directory(visible) && !written_disk_contains("root=", visible) &&
+           !written_disk_contains("link=", visible) && written_disk_is_among_code(visible) &&
+           (strcmp(disk.layout, "plain") == 0 || !has_installed_code(visible));
+}
+
 /* --- entering --- */
 
-/* A read-only mount of its own, so that the descriptor leads nowhere else after confine(). */
-static void open_layer(const char *path)
+/* A mount of its own, so that the descriptor leads nowhere else after confine(). -1: `path` is
+ * NULL, or cannot be opened. */
+static int open_read_only(const char *path)
 {
     struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
-    const int tree = open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    const int tree =
+        path != NULL ? open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC) : -1;
 
-    if (tree < 0) {
-        return;
-    }
-    if (disk.layer_count == LAYERS_MAX ||
-        mount_setattr(tree, "", AT_EMPTY_PATH, &read_only, sizeof read_only) != 0) {
+    if (tree >= 0 && mount_setattr(tree, "", AT_EMPTY_PATH, &read_only, sizeof read_only) != 0) {
         (void)close(tree);
-        return;
+        return -1;
     }
-    disk.layers[disk.layer_count++] = tree;
+    return tree;
 }
 
 bool written_disk_enter(char **facts)
@@ -365,8 +466,13 @@ bool written_disk_enter(char **facts)
     disk.layout = facts[LAYOUT];
     disk.ids = (uint32_t)strtoul(facts[IDS], NULL, 10);
     for (const char *layer; (layer = written_disk_fact("layer=", &at)) != NULL;) {
-        open_layer(layer);
+        const int tree = disk.layer_count < LAYERS_MAX ? open_read_only(layer) : -1;
+        if (tree >= 0) {
+            disk.layers[disk.layer_count++] = tree;
+        }
     }
+    disk.merged = open_read_only(first_fact("merged="));
+    disk.released = open_read_only(first_fact(is_image() ? "released=" : "layer="));
     if (chdir("data") != 0) {
         tool_check(errno == ENOENT, "cannot enter the VM's disk");
         return false;

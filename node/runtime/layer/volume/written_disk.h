@@ -24,6 +24,8 @@ bool written_disk_stored(const char *visible, char out[static PATH_MAX]);
 const char *written_disk_fact(const char *key, size_t *at);
 /* Whether a visible path is within one of the paths of a fact. */
 bool written_disk_has(const char *key, const char *visible);
+/* Whether one of the paths of a fact is within a visible path. */
+bool written_disk_contains(const char *key, const char *visible);
 uint32_t written_disk_id_in_vm(uint32_t id);
 
 /* Whether a regular file is neither the release's nor from the app's installation. */
@@ -33,5 +35,19 @@ bool written_disk_has_released_code(const char *visible);
 /* Whether a volume at this visible directory would cover no code, no mount, and no files of other
  * programs. */
 bool written_disk_suits_volume(const char *visible);
+/* Whether a volume that follows the release may cover this directory, although it has code or
+ * mounts. That holds below the app's root. */
+bool written_disk_suits_merge(const char *visible);
+/* Whether the path is in the app's root, or below it. */
+bool written_disk_is_among_code(const char *visible);
+/* For a directory: whether it is empty, and is neither the release's nor a mount point. */
+bool written_disk_is_new_and_empty(const char *stored, const char *visible);
+
+/* Whether the replica's directories can be read whole, with the release's files in them. */
+bool written_disk_is_whole(void);
+/* Both open a directory: as the replica saw it, and as the release has it. -1: there is none, or
+ * for the first, the disk alone has all that can be read of it. */
+int written_disk_open_merged(const char *visible);
+int written_disk_open_released(const char *visible);
 
 #endif

@@ -123,6 +123,31 @@ bool written_is_installer_marker(const char *path)
     return matches(markers, name_of(path), 0) && written_classify(path) != WRITTEN_CACHE;
 }
 
+bool written_is_marker(const char *path, uint64_t size)
+{
+    const char *name = name_of(path);
+
+    return matches("*.lock", name, 0) || (size == 0 && !matches(incidental_files, name, 0));
+}
+
+bool written_is_installer_lock(const char *path)
+{
+    return matches("*install* *setup*", path, FNM_CASEFOLD);
+}
+
+size_t written_filtered_directory(const char *path)
+{
+    char directory[PATH_MAX];
+
+    for (const char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - path), path);
+        if (written_is_cache_directory(directory) || is_incidental_directory(directory)) {
+            return strlen(directory);
+        }
+    }
+    return 0;
+}
+
 bool written_is_placeholder(const char *script)
 {
     char code[PLACEHOLDER_BYTES];

@@ -13,7 +13,7 @@ enum written_class {
     /* Logs, temporary files and generated configuration. They are no reason to report a directory,
      * but are saved with one, because a database's journal may have such a name. */
     WRITTEN_INCIDENTAL,
-    WRITTEN_CACHE, /* neither reported nor saved */
+    WRITTEN_CACHE, /* the same, and they do not count toward a directory's reported size */
 };
 
 /* For a regular file. */
@@ -22,7 +22,7 @@ enum written_class written_classify(const char *path);
 bool written_is_cache_directory(const char *path);
 /* Whether several programs keep their files in the directory, so that no volume should cover it. */
 bool written_is_shared_directory(const char *path);
-/* Whether a file of a release is part of the program, and so must not be covered by a volume. */
+/* Whether a file of a release is part of the program. */
 bool written_is_code(const char *name, uint64_t size, bool executable);
 /* Whether an index.php only keeps visitors out of its directory, however long its licence is. */
 bool written_is_placeholder(const char *script);
@@ -31,6 +31,12 @@ bool written_is_placeholder(const char *script);
 bool written_is_link_within_app(const char *path, const char *target);
 /* Whether the presence of this file may tell an app to install or upgrade itself. */
 bool written_is_installer_marker(const char *path);
+/* Whether a regular file means something by its mere presence: it is empty, or a lock file. */
+bool written_is_marker(const char *path, uint64_t size);
+/* Whether such a file seems to lock an installer, so that its loss deserves a warning. */
+bool written_is_installer_lock(const char *path);
+/* The length of the topmost directory of caches, logs or the like above the path. 0: none. */
+size_t written_filtered_directory(const char *path);
 /* Whether `path` is `directory` or lies below it. `directory` may have a trailing slash. */
 bool written_is_within(const char *path, const char *directory);
 

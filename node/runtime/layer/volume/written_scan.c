@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "node/runtime/layer/volume/merge.h"
@@ -15,13 +16,15 @@
 #define SCRIPT_HOME "/data/flylight"
 
 enum { OPEN_MAX = 32, START_BYTES = 512, SQLITE_PAGE_BYTES = 512, HEADER_BYTES = 1024 };
-enum { DELETED_MAX = 4 };
+enum { DELETED_MAX = 1024 };
 
 /* nftw passes no pointer to its callbacks. */
 static struct written_scan scan;
+static struct written_set markers;
 static struct {
     written_see *see;
-    bool omits_caches;
+    const char *directory;
+    int cache_level; /* of the cache that the walk is in; 0: none */
     bool omits_databases;
 } walk;
 static struct {
@@ -73,24 +76,33 @@ static void sort(struct written_set *set)
     set->count = count;
 }
 
-static bool has_database(const char *visible, size_t size)
+static bool has_item(const struct written_set *set, const char *visible, size_t size)
 {
     char path[PATH_MAX];
     const struct written_item key = {.path = path};
 
     (void)snprintf(path, sizeof path, "%.*s", (int)size, visible);
-    return scan.databases.count > 0 &&
-           bsearch(&key, scan.databases.items, scan.databases.count, sizeof key, by_path) != NULL;
+    return set->count > 0 && bsearch(&key, set->items, set->count, sizeof key, by_path) != NULL;
+}
+
+static bool includes(const struct written_set *set, const char *visible)
+{
+    for (const char *slash = visible; slash != NULL; slash = strchr(slash + 1, '/')) {
+        if (has_item(set, visible, (size_t)(slash + 1 - visible))) {
+            return true;
+        }
+    }
+    return has_item(set, visible, merge_main_file(visible));
 }
 
 static bool is_in_database(const char *visible)
 {
-    for (const char *slash = visible; slash != NULL; slash = strchr(slash + 1, '/')) {
-        if (has_database(visible, (size_t)(slash + 1 - visible))) {
-            return true;
-        }
-    }
-    return has_database(visible, merge_main_file(visible));
+    return includes(&scan.databases, visible);
+}
+
+bool written_scan_includes(const char *visible)
+{
+    return includes(&scan.files, visible);
 }
 
 static bool is_declared_disposable(const char *visible)
@@ -134,10 +146,14 @@ static int visit_entry(const char *stored, const struct stat *info, int type, st
     }
     /* The start script's directory is on the same disk as /data, but is no part of it. */
     const bool is_foreign = position->level == 1 && strcmp(stored, "/flylight") == 0;
-    const bool is_cache = walk.omits_caches && type == FTW_D && position->level > 0 &&
-                          written_is_cache_directory(visible) && !has_themes(stored) &&
-                          !written_disk_has("kept=", visible);
-    if (is_foreign || is_cache || is_declared_disposable(visible)) {
+    if (position->level <= walk.cache_level) {
+        walk.cache_level = 0;
+    }
+    if (walk.cache_level == 0 && type == FTW_D && written_is_cache_directory(visible) &&
+        !has_themes(stored)) {
+        walk.cache_level = position->level;
+    }
+    if (is_foreign || is_declared_disposable(visible)) {
         return type == FTW_D ? FTW_SKIP_SUBTREE : FTW_CONTINUE;
     }
     if (!walk.omits_databases || !is_in_database(visible)) {
@@ -158,12 +174,12 @@ static void visit_file(const char *stored, const char *suffix)
     }
 }
 
-static void visit(const char *item, written_see *see, bool omits_caches, bool omits_databases)
+static void visit(const char *item, written_see *see, bool omits_databases)
 {
     char stored[PATH_MAX];
 
     walk.see = see;
-    walk.omits_caches = omits_caches;
+    walk.cache_level = 0;
     walk.omits_databases = omits_databases;
     if (!written_disk_stored(item, stored)) {
         return;
@@ -178,10 +194,41 @@ static void visit(const char *item, written_see *see, bool omits_caches, bool om
     }
 }
 
+/* `path` begins with a dot, which stands for walk.directory. */
+static int visit_merged(const char *path, const struct stat *info, int type, struct FTW *position)
+{
+    char visible[2 * PATH_MAX];
+    char stored[PATH_MAX];
+    struct stat own;
+
+    (void)snprintf(visible, sizeof visible, "%s%s", walk.directory,
+                   position->level > 0 ? path + 2 : "");
+    if (type == FTW_NS || !written_disk_stored(visible, stored)) {
+        return FTW_CONTINUE;
+    }
+    const bool is_omitted = is_in_database(visible) || is_declared_disposable(visible);
+    if (type == FTW_D || !is_omitted || lstat(stored, &own) != 0) {
+        walk.see(path, visible, info);
+    }
+    return FTW_CONTINUE;
+}
+
 void written_scan_visit(const struct written_set *set, const struct written_item *item,
                         written_see *see)
 {
-    visit(item->path, see, set == &scan.files, set == &scan.files);
+    const int merged =
+        set == &scan.files && is_directory(item->path) ? written_disk_open_merged(item->path) : -1;
+
+    if (merged < 0) {
+        visit(item->path, see, set == &scan.files);
+        return;
+    }
+    walk.see = see;
+    walk.directory = item->path;
+    tool_check(fchdir(merged) == 0 &&
+                   nftw(".", visit_merged, OPEN_MAX, FTW_PHYS | FTW_ACTIONRETVAL) == 0 &&
+                   chdir("/") == 0 && close(merged) == 0,
+               item->path);
 }
 
 /* --- measuring --- */
@@ -208,13 +255,23 @@ static void measure_database(const char *stored, const char *visible, const stru
                                                       written_disk_is_written(visible, info));
 }
 
+/* overlayfs records only the former path of a renamed directory of the release. */
+static bool is_renamed(const char *stored)
+{
+    return lgetxattr(stored, "trusted.overlay.redirect", NULL, 0) > 0;
+}
+
 static void measure_file(const char *stored, const char *visible, const struct stat *info)
 {
-    (void)stored;
-    count_file(info);
+    if (walk.cache_level == 0) {
+        count_file(info);
+    } else {
+        sum.item->cache_bytes += archived_size(info);
+    }
     if (!is_in_database(visible)) {
         sum.archive_bytes += archived_size(info);
-        sum.has_own_file = sum.has_own_file || !S_ISDIR(info->st_mode);
+        sum.has_own_file = sum.has_own_file || !S_ISDIR(info->st_mode) || is_renamed(stored) ||
+                           written_disk_is_new_and_empty(stored, visible);
     }
 }
 
@@ -228,11 +285,25 @@ static bool is_in_last_item(const char *visible)
            written_is_within(visible, files->items[files->count - 1].path);
 }
 
-/* Adds the topmost directory above the path that a volume could keep, or else the path itself. */
+static bool has_suitable_parent(const char *visible)
+{
+    static char unsuited[PATH_MAX];
+    char parent[PATH_MAX];
+
+    (void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(visible, '/') - visible), visible);
+    if (parent[0] != '\0' && strcmp(parent, unsuited) != 0 && written_disk_suits_merge(parent)) {
+        return true;
+    }
+    (void)snprintf(unsuited, sizeof unsuited, "%s", parent);
+    return false;
+}
+
+/* Adds the topmost directory above the path that has no code, or else the nearest one below the
+ * app's root, or else the path itself. */
 static void add_data(const char *visible)
 {
     const bool is_in_home = written_is_within(visible, SCRIPT_HOME);
-    char directory[PATH_MAX];
+    char directory[PATH_MAX] = "";
 
     if (is_in_last_item(visible)) {
         return;
@@ -244,6 +315,10 @@ static void add_data(const char *visible)
             add(&scan.files, directory, strlen(directory), "/");
             return;
         }
+    }
+    if (has_suitable_parent(visible)) {
+        add(&scan.files, directory, strlen(directory), "/");
+        return;
     }
     add(&scan.files, visible, is_directory(visible) ? strlen(visible) : merge_main_file(visible),
         "");
@@ -289,7 +364,7 @@ static bool add_database(const char *visible, const char *end)
     sum.item = &set->items[set->count - 1];
     sum.archive_bytes = 0;
     sum.has_modified_file = false;
-    visit(sum.item->path, measure_database, false, false);
+    visit(sum.item->path, measure_database, false);
     if (!sum.has_modified_file) {
         free(set->items[--set->count].path);
         return false;
@@ -308,7 +383,7 @@ static bool has_no_databases(const char *visible)
 }
 
 /* overlayfs marks a deletion with the character device 0:0, which does not tell whether a file or a
- * directory is gone. No volume covers code, so the next replica has it again. */
+ * directory is gone. */
 static bool is_deleted_code(const char *visible, const struct stat *info)
 {
     if (!S_ISCHR(info->st_mode) || info->st_rdev != 0) {
@@ -325,6 +400,31 @@ static bool is_own_link(const char *stored, const char *visible, const struct st
     return readlink(stored, target, sizeof target - 1) > 0 &&
            written_is_link_within_app(visible, target) && !is_linked(visible) &&
            written_classify(visible) == WRITTEN_DATA && written_disk_is_written(visible, info);
+}
+
+/* The parent comes first, because it has the deletion of the former name. */
+static void look_at_renamed(const char *visible)
+{
+    char directory[PATH_MAX + 1];
+
+    (void)snprintf(directory, sizeof directory, "%s/", visible);
+    if (written_filtered_directory(directory) == 0) {
+        add_data(has_suitable_parent(visible) ? visible : directory);
+    }
+}
+
+static void look_at_marker(const char *visible, const struct stat *info)
+{
+    if (written_filtered_directory(visible) > 0 || merge_main_file(visible) != strlen(visible) ||
+        written_disk_has("mount=", visible) || !written_disk_is_written(visible, info) ||
+        !written_disk_is_among_code(visible)) {
+        return;
+    }
+    if (written_is_installer_lock(visible)) {
+        add_data(visible);
+    } else {
+        add(&markers, visible, strlen(visible), "");
+    }
 }
 
 static int look_at(const char *stored, const struct stat *info, int type, struct FTW *position)
@@ -344,6 +444,9 @@ static int look_at(const char *stored, const struct stat *info, int type, struct
     if (type == FTW_F && scan.deleted_code.count < DELETED_MAX && is_deleted_code(visible, info)) {
         add(&scan.deleted_code, visible, strlen(visible), "");
     }
+    if (type == FTW_D && is_renamed(stored)) {
+        look_at_renamed(visible);
+    }
     if (type == FTW_SL && is_own_link(stored, visible, info)) {
         add_data(visible);
     }
@@ -354,14 +457,19 @@ static int look_at(const char *stored, const struct stat *info, int type, struct
         add_database(visible, "")) {
         return FTW_CONTINUE;
     }
-    if (info->st_size > 0 && !is_in_last_item(visible) &&
-        written_classify(visible) == WRITTEN_DATA && written_disk_is_written(visible, info)) {
+    if (is_in_last_item(visible)) {
+        return FTW_CONTINUE;
+    }
+    if (written_is_marker(visible, (uint64_t)info->st_size)) {
+        look_at_marker(visible, info);
+    } else if (written_classify(visible) == WRITTEN_DATA &&
+               written_disk_is_written(visible, info)) {
         add_data(visible);
     }
     return FTW_CONTINUE;
 }
 
-const struct written_scan *written_scan_run(void)
+const struct written_scan *written_scan_run(bool with_markers)
 {
     bool has_kept = false;
     size_t at = 0;
@@ -371,13 +479,16 @@ const struct written_scan *written_scan_run(void)
         add(&scan.files, kept, strlen(kept), "");
         has_kept = true;
     }
+    for (size_t i = 0; i < markers.count && (with_markers || scan.files.count > 0); i++) {
+        add_data(markers.items[i].path);
+    }
     sort(&scan.databases);
     sort(&scan.files);
     sort(&scan.deleted_code);
-    sum.archive_bytes = 0;
+    sum.archive_bytes = has_kept ? HEADER_BYTES : 0; /* the program may have deleted them */
     for (size_t i = 0; i < scan.files.count; i++) {
         sum.item = &scan.files.items[i];
-        visit(sum.item->path, measure_file, true, false);
+        visit(sum.item->path, measure_file, false);
     }
     scan.files.archive_bytes = sum.has_own_file || has_kept ? sum.archive_bytes : 0;
     return &scan;

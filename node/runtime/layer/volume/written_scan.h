@@ -13,6 +13,7 @@
 struct written_item {
     char *path; /* visible; that of a directory ends with a slash */
     uint64_t bytes;
+    uint64_t cache_bytes; /* in addition */
     uint32_t file_count;
 };
 
@@ -32,9 +33,13 @@ struct written_scan {
     struct written_set deleted_code;
 };
 
+/* `stored` may be relative to the working directory. */
 typedef void written_see(const char *stored, const char *visible, const struct stat *info);
 
-const struct written_scan *written_scan_run(void);
+/* Without `with_markers`, lock files and empty files count only beside other files. */
+const struct written_scan *written_scan_run(bool with_markers);
+/* After that: whether an item of `files` includes the path. */
+bool written_scan_includes(const char *visible);
 /* Calls `see` for all that the archive of `set` takes of an item, each directory before its files.
  */
 void written_scan_visit(const struct written_set *set, const struct written_item *item,
