@@ -202,16 +202,32 @@ bool database_is_stopped(const struct deploy_target *database)
     return database->view.app->stopped || database->live->processes[0]->stopped;
 }
 
+static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
+{
+    (void)user;
+    return status->healthy > 0 || strcmp(status->state, "starting") != 0;
+}
+
 int database_require_running(const struct database *d)
 {
-    const Fly__V1__AppStatus *status = d->app.view.status;
+    const struct deploy_target *t = &d->app;
+    const struct app_wait wait = {.done = start_has_ended,
+                                  .timeout_ms = app_start_limit_ms(t->view.app)};
+    struct app_view view = {0};
+    int code = EXIT_DONE;
 
-    if (status->healthy > 0) {
-        return EXIT_DONE;
+    if (!start_has_ended(NULL, t->view.status)) {
+        command_say(t->command, "waiting for %s to start", t->name);
+        code = app_wait(t->command, t->owner, t->name, &wait, &view);
     }
-    return deploy_refuse(d->app.command, DATABASE_REFUSED,
-                         "%s must be running, and is %s: see `flyrpc status %s`", d->app.name,
-                         status->state, d->app.name);
+    const Fly__V1__AppStatus *status = view.status != NULL ? view.status : t->view.status;
+    if (status->healthy == 0 && (code == EXIT_DONE || code == EXIT_DEADLINE)) {
+        code = deploy_refuse(t->command, DATABASE_REFUSED,
+                             "%s must be running, and is %s: see `flyrpc status %s`", t->name,
+                             status->state, t->name);
+    }
+    app_view_fini(&view);
+    return code;
 }
 
 void database_check_image(const char *image)

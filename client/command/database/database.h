@@ -44,8 +44,8 @@ int database_open(struct database *d, struct command *command, const char *name,
 const char *database_image(const struct database *d);
 bool database_is_upgrading(const struct database *d);
 int database_refuse_upgrading(const struct database *d);
-int database_require_owner(const struct database *d); /* or an admin */
-int database_require_running(const struct database *d);
+int database_require_owner(const struct database *d);   /* or an admin */
+int database_require_running(const struct database *d); /* waits for a start */
 
 bool database_release_is_upgrade(const Fly__V1__AppRelease *release);
 /* Calls command_usage unless it is a name that needs no quoting. */

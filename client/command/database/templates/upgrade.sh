@@ -116,9 +116,12 @@ stop_server() {
 
 # --- the old version ---
 
+# print_locale - and the other options of initdb that no configuration file has
 print_locale() {
     sql -d postgres -c "select '--encoding=' || pg_encoding_to_char(encoding) || ' --lc-collate=' || datcollate ||
-        ' --lc-ctype=' || datctype from pg_database where datname = 'template1'"
+        ' --lc-ctype=' || datctype || ' --wal-segsize=' || (pg_size_bytes(current_setting('wal_segment_size')) >> 20) ||
+        case current_setting('data_checksums') when 'on' then ' --data-checksums' else '' end
+        from pg_database where datname = 'template1'"
 }
 
 # A dump may be many times as large as its tables, so it is measured. It lies beside a copy of the old files, and later
