@@ -98,8 +98,9 @@ static json_t *describe_request(const Fly__V1__StartDeployRequest *order)
     } else {
         deploy_order_read(order, &request);
     }
-    json_t *all = json_pack("[s?,i,s?,O?,i]", request.source, request.trust, request.source_version,
-                            request.edits, (int)request.command_count);
+    json_t *all =
+        json_pack("[s?,i,s?,O?,i,b]", request.source, request.trust, request.source_version,
+                  request.edits, (int)request.command_count, request.keeps_env);
     for (size_t i = 0; i < request.value_count; i++) {
         (void)json_array_append_new(
             all, json_pack("[s,s]", request.values[i].setting->name, request.values[i].text));
@@ -148,7 +149,7 @@ static void test_no_field_of_a_request_is_ignored(void **state)
     /* `follow` makes a second order, `git_push` counts only beside `branch`, and `options` has its
      * own test. The commands of the other actions read the rest themselves. */
     static const char others[] = " follow git_push options release restore_env with_data names "
-                                 "process database trash_id trash_name fetch ";
+                                 "process database new_app trash_id trash_name fetch ";
     const ProtobufCMessageDescriptor *type = &fly__v1__start_deploy_request__descriptor;
     char word[64];
 
