@@ -99,6 +99,25 @@ static bool has_failed_disk(const Fly__V1__MembersReply *members, const char *ho
     return false;
 }
 
+/* The cluster neither lists the host nor misses it. */
+static bool is_former_member(const Fly__V1__MembersReply *members, const char *host)
+{
+    if (members == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < members->n_members; i++) {
+        if (strcmp(members->members[i]->name, host) == 0) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < members->n_missing; i++) {
+        if (strcmp(members->missing[i], host) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Names the remedy that needs the most from the user. */
 static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *members,
                              char fix[static TEXT_SIZE])
@@ -137,7 +156,8 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__Me
     } else if (replicated != NULL) {
         (void)snprintf(fix, TEXT_SIZE, "%s %.64s, or use the standby: flyrpc volume promote %.63s",
                        repair, host, replicated);
-    } else if (has_volume && strncmp(host, "of slice ", strlen("of slice ")) == 0) {
+    } else if (has_volume && (is_former_member(members, host) ||
+                              strncmp(host, "of slice ", strlen("of slice ")) == 0)) {
         (void)snprintf(fix, TEXT_SIZE,
                        "if that host was removed or is lost, restore its volumes: "
                        "flyrpc backup restore --app %.64s --skip-existing",

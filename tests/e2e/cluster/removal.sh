@@ -184,6 +184,10 @@ power_off 1
 wait_for 60 "host1 to be dead" is_in_state host1 dead
 expect_exit 1 remove host1 --json
 expect_exit 0 remove host1 --accept-loss "$(json_get '[.losses[].name] | join(",")')"
+wait_for 60 "two nodes" lists members "host2 host3"
+expect_exit 1 fly doctor
+expect_text "$out" "flyrpc backup restore --app lost"
+refuse_text "$out" "start the node on host1"
 add_again 1 2
 expect_exit 1 fly doctor
 expect_text "$out" "flyrpc backup restore --app lost"
