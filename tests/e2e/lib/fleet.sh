@@ -61,6 +61,14 @@ replicas() {
 record_replicas() { before=$(replicas) && [ "$(grep -c comm <<<"$before")" -eq 3 ]; }
 packages() { for i in 1 2 3; do on "$i" 'dpkg-query -W -f "\${Version}\n" flylight'; done | sort -u; }
 
+# btrfs_state I - before fleet_up: that machine gets a second disk for its state directories
+btrfs_state() {
+    truncate -s 8G "$tmp/disk$1.state"
+    expect_exit 0 mkfs.btrfs -q "$tmp/disk$1.state"
+    expect_exit 0 unshare --mount sh -ec 'mount --mkdir -o loop "$0" "$0.top" && cd "$0.top"
+        btrfs subvolume create flylight && btrfs subvolume create flyagent' "$tmp/disk$1.state"
+}
+
 fleet_up() {
     local i
     prepare_laptop
