@@ -222,9 +222,10 @@ static void audit_trash(const struct audit *a)
         if (entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE ||
             entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_WRITTEN) {
             losses_add(a->losses, "files", entry->subject, entry->name,
-                       "files that an earlier replica of the app %s wrote outside its volumes: see "
-                       "'flyrpc trash list'",
-                       entry->name);
+                       "the trash entry %s, with files of an earlier replica of the app %s: "
+                       "restore it, or, if "
+                       "'flyrpc apps keep' has copied them, run 'flyrpc trash empty %s'",
+                       entry->id, entry->name, entry->id);
         } else {
             losses_add(a->losses, "trash", NULL, NULL,
                        "deleted data that you can still restore: see 'flyrpc trash list'");

@@ -129,9 +129,22 @@ static void list_apps(struct survey *survey, struct calls *calls)
     failure_fini(&failure);
 }
 
-/* Asks about all apps, because a replica that is still stopping is no longer among the VMs. */
-static void predict_trash(struct survey *survey, struct calls *calls)
+static bool has_replica(const struct removal_data *data, const Fly__V1__App *app)
 {
+    for (size_t i = 0; i < data->vm_count; i++) {
+        if (strcmp(data->vms[i]->subject, app->owner) == 0 &&
+            strcmp(data->vms[i]->name, app->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* After the drain, it asks about all apps: a replica whose files are still being saved is no longer
+ * among the VMs, and an earlier command may have removed it. */
+static void predict_trash(struct survey *survey, struct calls *calls, bool is_drained)
+{
+    static const Fly__V1__TrashReply nothing = FLY__V1__TRASH_REPLY__INIT;
     Fly__V1__ListTrashRequest request = FLY__V1__LIST_TRASH_REQUEST__INIT;
 
     request.with_written = true;
@@ -139,7 +152,9 @@ static void predict_trash(struct survey *survey, struct calls *calls)
     for (size_t i = 0; i < survey->apps.count; i++) {
         request.subject = survey->apps.apps[i]->app->owner;
         request.predict_app = survey->apps.apps[i]->app->name;
-        survey->predictions[i] = ask(calls, &rpc_trash_list, &request.base);
+        survey->predictions[i] = is_drained || has_replica(&survey->data, survey->apps.apps[i]->app)
+                                     ? ask(calls, &rpc_trash_list, &request.base)
+                                     : &nothing;
     }
     survey->data.predictions = survey->predictions;
 }
@@ -164,7 +179,7 @@ enum fly_status survey_data(struct survey *survey, struct command *command,
     list_apps(survey, &calls);
     /* Files go from a replica to the trash, so in this order one of the two lists has them. */
     if (node->state == REMOVAL_LIVE || node->state == REMOVAL_DRAINED) {
-        predict_trash(survey, &calls);
+        predict_trash(survey, &calls, node->state == REMOVAL_DRAINED);
     }
     survey->data.volumes = ask(&calls, &rpc_edge_volumes, &volumes.base);
     survey->data.standbys = ask(&calls, &rpc_standby_list, &standbys.base);

@@ -285,10 +285,12 @@ static void check_reservation(struct doctor *d, const Fly__V1__HostVolume *v)
     if (v->outgrown_bytes <= v->size_bytes / 100 * OUTGROWN_PERCENT_MAX) {
         return;
     }
-    (void)snprintf(fix, sizeof fix,
-                   "stop its app, and run flyrpc volume export %s copy --image --subject %s && "
-                   "flyrpc volume import %s copy --image --subject %s",
-                   v->name, v->subject, v->name, v->subject);
+    (void)snprintf(
+        fix, sizeof fix,
+        "stop its app, and run flyrpc volume export %s %s.image --image --subject %s && "
+        "flyrpc volume import %s %s.image --image --subject %s; then delete that file, and the "
+        "old data with flyrpc trash empty ID",
+        v->name, v->name, v->subject, v->name, v->name, v->subject);
     doctor_put(d, "volumes",
                doctor_text(d,
                            "volume %s of %s has outgrown its size of %llu MB: it takes %llu MB on "

@@ -23,8 +23,16 @@ expect_exit 0 fly token create --subject bob --scope regions,launch,run,read,des
 bob=$(cat "$out")
 expect_exit 0 fly cordon host1
 deploy_worker gallery : --token "$bob"
+deploy_worker wiki :
 deploy_worker diary 'trap "sleep 2; echo last >uploads/page.txt; exit" TERM' --stop-timeout 1m
 expect_exit 0 fly uncordon host1
+expect_exit 0 fly machines remove host2 --plan
+
+step "the advice keeps an app's files, and clears the way"
+expect_exit 0 fly exec wiki -- sh -c 'echo text >uploads/page.txt'
+expect_exit 0 fly apps keep wiki
+expect_exit 1 fly machines remove host2 --plan
+expect_exit 0 fly trash empty "$(grep -oP 'flyrpc trash empty \K\w+' "$err")" --yes
 expect_exit 0 fly machines remove host2 --plan
 
 step "another user's upload is refused before the drain, and in the plan"
@@ -42,3 +50,4 @@ expect_exit 1 fly machines remove host2 --accept-loss files:bob/gallery --json
 expect_losses files:ada/diary
 refuse_text "$err" "trash restore"
 expect_exit 0 fly machines remove host2 --accept-loss files:bob/gallery,files:ada/diary
+expect_exit 0 fly exec wiki -- grep -x text uploads/page.txt

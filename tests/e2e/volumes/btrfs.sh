@@ -79,7 +79,7 @@ checksums
 saved=$(cat "$out")
 wait_for 120 "doctor's finding" is_outgrown old
 refuse_text "$out" "volume new of admin has outgrown"
-advice=$(grep -o 'flyrpc volume export old .*' "$out")
+advice=$(grep -o 'flyrpc volume export old [^;]*' "$out")
 expect_exit 0 flyrpc stop db --wait
 expect_exit 0 env -C "$tmp" sh -c "$advice --yes"
 expect_exit 0 flyrpc start db --wait
