@@ -285,8 +285,14 @@ static void report_volume(const struct merges_target *t, const char *volume, int
                             "changed: see `flyrpc trash list`",
                             look.silent, volume);
     } else if (look.merge != NULL && look.merge->time_ms != before_ms) {
-        say_merge(t, volume, &look);
-        add_merge(t, volume, look.merge, summary);
+        if (look.merge->n_unused == 1 && look.merge->unused[0]->path[0] == '\0') {
+            shape_summary_limit(
+                unknown, "volume %s covers too much of the release to tell which edits it hides",
+                volume);
+        } else {
+            say_merge(t, volume, &look);
+            add_merge(t, volume, look.merge, summary);
+        }
     }
     look_fini(&look);
 }

@@ -198,6 +198,9 @@ static enum fly_status expose_volumes(struct root *root, const struct vm *vm,
     }
     const int top =
         vm->layers != NULL ? open("bundle/" ROOT_FOLDER, O_DIRECTORY | O_RDONLY | O_CLOEXEC) : -1;
+    if (volume_loan_borrows(vm)) {
+        volume_loan_begin(&root->loan, vm, &root->volumes, "bundle/" ROOT_FOLDER);
+    }
     const enum fly_status status = volume_mounts_expose(&root->volumes, vm, top, ids, error);
     if (top >= 0) {
         (void)close(top);

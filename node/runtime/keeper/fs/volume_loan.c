@@ -11,12 +11,13 @@
 
 #define BORROWED "borrowed"
 
-enum { CHECK_MS = 1000, MERGE_CHECK_MS = 50 };
+enum { CHECK_MS = 1000, MERGE_CHECK_MS = 50, SUCCESSOR_MS = 60000 };
 
 struct kept_directory {
     struct volume_place place;
     size_t entry;
-    int lock; /* of a release command; else -1 */
+    int lock;          /* of a release command; else -1 */
+    int64_t waited_ms; /* since the command ended */
 };
 
 static void close_if_open(int fd)
@@ -26,12 +27,16 @@ static void close_if_open(int fd)
     }
 }
 
-static bool take_back(const struct kept_directory *kept)
+static bool take_back(struct kept_directory *kept)
 {
     char path[PATH_MAX];
     const int fd = open(volume_beside(kept->place.image, BORROWED, path), O_RDONLY | O_CLOEXEC);
-    const bool is_abandoned = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && unlink(path) == 0;
+    const bool has_ended = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0;
 
+    kept->waited_ms = has_ended ? kept->waited_ms + CHECK_MS : 0;
+    const bool is_abandoned = has_ended &&
+                              (lseek(fd, 0, SEEK_END) == 0 || kept->waited_ms > SUCCESSOR_MS) &&
+                              unlink(path) == 0;
     close_if_open(fd);
     return is_abandoned;
 }
@@ -88,10 +93,16 @@ static int borrow(const char *image)
     return fd;
 }
 
+bool volume_loan_borrows(const struct vm *vm)
+{
+    return json_is_true(json_object_get(json_array_get(vm->volumes, 0), "borrowed"));
+}
+
 void volume_loan_begin(struct volume_loan *loan, const struct vm *vm,
                        const struct volume_mounts *mounts, const char *image_root)
 {
-    if (json_object_get(vm->json, "service") != NULL) { /* Compose has no release command */
+    /* Compose has no release command. */
+    if (loan->list != NULL || json_object_get(vm->json, "service") != NULL) {
         return;
     }
     *loan = (struct volume_loan){
@@ -107,7 +118,7 @@ void volume_loan_begin(struct volume_loan *loan, const struct vm *vm,
             continue;
         }
         loan->list[loan->count++] =
-            (struct kept_directory){place, i, is_borrowed ? borrow(place.image) : -1};
+            (struct kept_directory){place, i, is_borrowed ? borrow(place.image) : -1, 0};
         if (!is_borrowed) {
             loop_set(mounts->loop, &loan->check, 0);
         }
@@ -116,12 +127,10 @@ void volume_loan_begin(struct volume_loan *loan, const struct vm *vm,
 
 void volume_loan_finish(struct volume_loan *loan, bool has_succeeded)
 {
-    char path[PATH_MAX];
-
     for (size_t i = 0; i < loan->count; i++) {
         struct kept_directory *kept = &loan->list[i];
         if (kept->lock >= 0 && has_succeeded) {
-            (void)unlink(volume_beside(kept->place.image, BORROWED, path));
+            (void)!ftruncate(kept->lock, 1);
         }
         close_if_open(kept->lock);
         kept->lock = -1;

@@ -4,6 +4,7 @@
  */
 #include <fcntl.h>
 #include <libgen.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -83,6 +84,7 @@ static void compare(struct comparison *c)
             compare_file(c, &c->base.entries[i]);
         }
     }
+    (void)alarm(0);
     if (c->report.unused_count > 0) {
         (void)printf("the volume hides the release's version of %s (files in total: %u)\n",
                      c->report.unused[0], c->report.unused_count);
@@ -129,6 +131,17 @@ static void store_list(const struct manifest *m, const char *file)
     }
 }
 
+/* An edit without a path tells the deploy that the result is unknown. Storing a report allocates
+ * nothing. */
+static void give_up(int number)
+{
+    static struct report unknown = {
+        .unused_count = 1, .causes = {FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_HIDDEN}};
+
+    report_store(&unknown, true);
+    (void)raise(number);
+}
+
 void volume_find_hidden(char **arguments)
 {
     static struct comparison c;
@@ -136,6 +149,8 @@ void volume_find_hidden(char **arguments)
     clerk_start(arguments[IMAGE]);
     tool_check(chdir(dirname(arguments[IMAGE])) == 0 && confine(),
                "cannot enter the volume's directory");
+    (void)sigaction(
+        SIGALRM, &(struct sigaction){.sa_handler = give_up, .sa_flags = (int)SA_RESETHAND}, NULL);
     (void)alarm(HIDDEN_CHECK_MAX_S);
     c.subpath = arguments[SUBPATH];
     c.data = beneath_open(beneath_open(VOLUME, arguments[ROOT], O_PATH), c.subpath,

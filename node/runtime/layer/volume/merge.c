@@ -49,6 +49,23 @@ enum merge_action merge_decide(const struct merge_version *base,
     return project->kind == MERGE_ABSENT ? MERGE_KEEP : MERGE_CONFLICT;
 }
 
+enum merge_action merge_correct_for_kept(enum merge_action action, const struct merge_version *base,
+                                         const struct merge_version *project,
+                                         const struct merge_version *volume,
+                                         struct merge_history history)
+{
+    if (action == MERGE_WRITE && volume->kind == MERGE_ABSENT &&
+        (base->kind != MERGE_ABSENT || history.deleted_parent)) {
+        return project->kind == MERGE_DIRECTORY ? MERGE_KEEP : MERGE_CONFLICT;
+    }
+    const bool stays = action == MERGE_KEEP || (action == MERGE_REMOVE && history.created);
+    if (stays && base->kind != MERGE_ABSENT && project->kind == MERGE_ABSENT &&
+        volume->kind != MERGE_ABSENT) {
+        return volume->kind == MERGE_DIRECTORY ? MERGE_KEEP : MERGE_CONFLICT;
+    }
+    return action;
+}
+
 /* The length of the suffix in the list that `path` has, or 0. */
 static size_t suffix_of(const char *path, const char *const *suffixes)
 {

@@ -42,6 +42,19 @@ enum merge_action merge_decide(const struct merge_version *base,
                                const struct merge_version *project,
                                const struct merge_version *volume, bool in_database);
 
+/* What the app has done to a path of a kept directory, beyond its present version. */
+struct merge_history {
+    bool created;        /* the app had the path before the project did */
+    bool deleted_parent; /* a directory of the base above the path */
+};
+
+/* Corrects the result of merge_decide for a kept directory, where the app's deletions last, and
+ * where each unused change of a file is a conflict. */
+enum merge_action merge_correct_for_kept(enum merge_action action, const struct merge_version *base,
+                                         const struct merge_version *project,
+                                         const struct merge_version *volume,
+                                         struct merge_history history);
+
 /* The suffixes of the logs beside a database's main file. NULL ends the list. */
 extern const char *const merge_companions[];
 /* The length of `path` without a suffix such as "-wal": the path of the database's main file. */

@@ -3,6 +3,7 @@
  *
  *   seed.manifest   the project's files at the previous merge
  *   seed.first      the attributes of the first copy, which name the files that are data
+ *   seed.created    in a kept directory: the project's paths that the app had first
  *   seed.new/       the next merge while it is prepared: its plan, its manifest, and the new file
  *                   of the plan's entry N under the name N. A first copy also has its attributes.
  *   seed.ready/     the same, once it is on the disk. A merge that was interrupted from here on is
@@ -28,6 +29,7 @@
 
 #define MANIFEST KEPT_VOLUME_MANIFEST
 #define FIRST "seed.first"
+#define CREATED "seed.created"
 #define NEW "seed.new"
 #define READY "seed.ready"
 #define CONFLICT_SUFFIX ".flylight-new"
@@ -40,6 +42,7 @@ struct seed {
     bool is_kept; /* the project is the directory of the release that the volume covers */
     struct manifest base;
     struct manifest project;
+    struct manifest created;
     struct manifest plan;
     struct report report;
     size_t removed;
@@ -120,6 +123,42 @@ static void stage(struct seed *s, const char *path, const struct merge_version *
     }
 }
 
+static bool is_in_volume(const struct seed *s, const char *path)
+{
+    return manifest_read_version(s->data, path, false).kind != MERGE_ABSENT;
+}
+
+static struct merge_history find_history(const struct seed *s, const char *path)
+{
+    struct merge_history history = {.created =
+                                        manifest_find(&s->created, path)->kind != MERGE_ABSENT};
+    char parent[PATH_MAX];
+
+    for (const char *slash = path;
+         !history.deleted_parent && (slash = strchr(slash + 1, '/')) != NULL;) {
+        (void)snprintf(parent, sizeof parent, "%.*s", (int)(slash - path), path);
+        history.deleted_parent =
+            manifest_find(&s->base, parent)->kind != MERGE_ABSENT && !is_in_volume(s, parent);
+    }
+    return history;
+}
+
+/* Users copy uploads into the project, and a rollback must not remove those. */
+static void plan_created(const struct seed *s)
+{
+    struct manifest next = {.count = 0};
+
+    for (size_t i = 0; i < s->project.count; i++) {
+        const struct manifest_entry *e = &s->project.entries[i];
+        if (manifest_find(&s->created, e->path)->kind != MERGE_ABSENT ||
+            (manifest_find(&s->base, e->path)->kind == MERGE_ABSENT && is_in_volume(s, e->path))) {
+            manifest_add(&next, e->path, &e->version, MERGE_KEEP);
+        }
+    }
+    manifest_save(&next, NEW "/created");
+    manifest_fini(&next);
+}
+
 static void plan_path(struct seed *s, const char *path)
 {
     const struct merge_version *base = manifest_find(&s->base, path);
@@ -130,7 +169,10 @@ static void plan_path(struct seed *s, const char *path)
     }
     const bool in_database = is_in_database(s->data, path);
     const struct merge_version volume = manifest_read_version(s->data, path, !in_database);
-    const enum merge_action action = merge_decide(base, project, &volume, in_database);
+    enum merge_action action = merge_decide(base, project, &volume, in_database);
+    if (s->is_kept) {
+        action = merge_correct_for_kept(action, base, project, &volume, find_history(s, path));
+    }
     if (action == MERGE_PROTECTED) {
         note(s, path, CAUSE(DATABASE),
              "belongs to a database, so the project's version is not used");
@@ -173,6 +215,9 @@ static void plan(struct seed *s)
         stage_file(SEED_ATTRIBUTES_FILE, MERGE_FILE, NEW "/first");
         tool_check(!beneath_is_empty(s->data) || link(NEW "/first", NEW "/attributes") == 0,
                    "cannot write to the volume"); /* imported files keep their own attributes */
+    }
+    if (s->is_kept) {
+        plan_created(s);
     }
     plan_removals(s);
     for (size_t i = 0; i < s->project.count; i++) {
@@ -239,6 +284,27 @@ static bool apply_in(struct seed *s, const struct manifest_entry *e, int directo
     return put_file(directory, beside, staged, e->version.kind);
 }
 
+/* An owner that the path shares with its parent stays inherited, because an entrypoint may have
+ * given the whole directory to the app's user. */
+static void take_attributes(const struct seed *s, const char *path, const char *parent)
+{
+    const int fd = beneath_open(s->data, path, O_RDONLY | O_NONBLOCK);
+    struct stat own;
+    struct stat above;
+
+    if (fd < 0) {
+        return;
+    }
+    if (fstatat(PROJECT, path, &own, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISLNK(own.st_mode) &&
+        fstatat(PROJECT, parent, &above, AT_EMPTY_PATH) == 0) {
+        const bool inherits = own.st_uid == above.st_uid && own.st_gid == above.st_gid;
+        tool_check((inherits || fchown(fd, own.st_uid, own.st_gid) == 0) &&
+                       fchmod(fd, own.st_mode & ALLPERMS) == 0,
+                   path);
+    }
+    (void)close(fd);
+}
+
 static void apply_entry(struct seed *s, size_t index)
 {
     const struct manifest_entry *e = &s->plan.entries[index];
@@ -249,6 +315,7 @@ static void apply_entry(struct seed *s, size_t index)
     (void)snprintf(parent, sizeof parent, "%.*s", slash != NULL ? (int)(slash - e->path) : 0,
                    e->path);
     (void)snprintf(staged, sizeof staged, READY "/%zu", index);
+    const bool is_new = s->is_kept && e->action == MERGE_WRITE && !is_in_volume(s, e->path);
     const int directory = e->action == MERGE_REMOVE
                               ? beneath_open(s->data, parent, O_RDONLY | O_DIRECTORY)
                               : beneath_make_directories(s->data, parent);
@@ -260,6 +327,8 @@ static void apply_entry(struct seed *s, size_t index)
             note(s, e->path, CAUSE(BLOCKED),
                  "is not updated, because the service's files are in the way");
         }
+    } else if (is_new) {
+        take_attributes(s, e->path, parent);
     }
     if (directory >= 0) {
         (void)close(directory);
@@ -282,6 +351,7 @@ static void apply(struct seed *s)
     attributes_apply(s->data, READY "/attributes");
     manifest_fini(&s->plan);
     tool_check((rename(READY "/first", FIRST) == 0 || errno == ENOENT) &&
+                   (rename(READY "/created", CREATED) == 0 || errno == ENOENT) &&
                    (rename(READY "/manifest", MANIFEST) == 0 || errno == ENOENT) &&
                    rename(READY, NEW) == 0,
                "cannot write to the volume");
@@ -414,7 +484,9 @@ void volume_follow(char **arguments)
     beneath_remove_tree(NEW);
     apply(&s);
     (void)manifest_load(&s.base, MANIFEST);
+    (void)manifest_load(&s.created, CREATED);
     manifest_omit(&s.base, arguments + 1);
     manifest_scan_release(&s.project, PROJECT, arguments + 1);
     merge(&s, 0, 0);
+    manifest_fini(&s.created);
 }

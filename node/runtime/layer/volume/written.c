@@ -23,6 +23,7 @@
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_disk.h"
 #include "node/runtime/layer/volume/written_rest.h"
+#include "node/runtime/layer/volume/written_rules.h"
 #include "node/runtime/layer/volume/written_scan.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -32,11 +33,13 @@
 enum { DATABASE_ID, FILES_ID, VM, OWNER, APP, PROCESS, FACTS }; /* the arguments */
 enum { DATABASES, FILES, ENTRIES };
 enum { DIRECTORIES_MAX = 64, EXAMPLES = 4, TEXT_SIZE = 300, BACKGROUND_NICENESS = 10 };
+enum { HEADER_BYTES = 1024 };
 
 static struct {
     struct archive *out;
     char root[PATH_MAX]; /* visible, with a trailing slash */
     uint64_t bytes;
+    bool omits_caches;
 } saving;
 
 static void *allocate(size_t count, size_t size)
@@ -237,6 +240,12 @@ static void save_file(const char *stored, const char *visible, const struct stat
     }
 }
 
+static bool is_omitted(const char *visible, const struct stat *info)
+{
+    return saving.omits_caches && S_ISREG(info->st_mode) &&
+           written_classify(visible) == WRITTEN_CACHE && !written_disk_is_released(visible);
+}
+
 /* An opaque directory hides the release's directory of the same name. */
 static void save_change(const char *stored, const char *visible, const struct stat *info)
 {
@@ -247,7 +256,9 @@ static void save_change(const char *stored, const char *visible, const struct st
          opaque == 'y')) {
         save_deletion(visible);
     }
-    save_file(stored, visible, info);
+    if (!is_omitted(visible, info)) {
+        save_file(stored, visible, info);
+    }
 }
 
 /* The length of the directory that both paths are in, with its last slash. */
@@ -280,8 +291,9 @@ static void save_parents(const char *item, size_t from)
 static void measure(const char *stored, const char *visible, const struct stat *info)
 {
     (void)stored;
-    (void)visible;
-    saving.bytes += S_ISREG(info->st_mode) ? (uint64_t)info->st_size : 0;
+    if (!is_omitted(visible, info)) {
+        saving.bytes += HEADER_BYTES + (S_ISREG(info->st_mode) ? (uint64_t)info->st_size : 0);
+    }
 }
 
 /* The scan has not counted the release's files. */
@@ -291,7 +303,7 @@ static uint64_t archive_size(const struct written_set *set)
     for (size_t i = 0; i < set->count; i++) {
         written_scan_visit(set, &set->items[i], measure);
     }
-    return saving.bytes > set->archive_bytes ? saving.bytes : set->archive_bytes;
+    return saving.bytes;
 }
 
 static void save_base(const struct written_set *set)
@@ -381,6 +393,10 @@ void volume_save_written(char **arguments)
     const Fly__V1__WrittenFiles files = describe(scan, arguments, true);
     const bool has_databases = save(&scan->databases, DATABASES, files);
     const bool has_files = save(&scan->files, FILES, files);
+    if (!has_files && !is_awaited) { /* a large cache must not cost the data beside it */
+        saving.omits_caches = true;
+        (void)save(&scan->files, FILES, files);
+    }
     if (is_awaited && !(has_databases && has_files)) {
         tool_fail("the host has no space for the files that a volume awaits");
     }

@@ -253,7 +253,7 @@ bool written_disk_is_written(const char *visible, const struct stat *info)
     return !is_installed(strrchr(visible, '/') + 1, info) && !is_copy_of_release(visible, info);
 }
 
-static bool is_released(const char *visible)
+bool written_disk_is_released(const char *visible)
 {
     const char *path = path_in_layers(visible);
 
@@ -279,8 +279,8 @@ bool written_disk_is_new_and_empty(const char *stored, const char *visible)
         count++;
     }
     (void)closedir(list);
-    return count == 2 && !is_released(visible) && !written_disk_has("mount=", visible) &&
-           strcmp(visible, START_SCRIPT_HOME) != 0;
+    return count == 2 && !written_disk_is_released(visible) &&
+           !written_disk_has("mount=", visible) && strcmp(visible, START_SCRIPT_HOME) != 0;
 }
 
 bool written_disk_is_whole(void)

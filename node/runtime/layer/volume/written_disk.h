@@ -40,6 +40,8 @@ bool written_disk_suits_volume(const char *visible);
 bool written_disk_suits_merge(const char *visible);
 /* Whether the path is in the app's root, or below it. */
 bool written_disk_is_among_code(const char *visible);
+/* Whether a layer of the release has the path. */
+bool written_disk_is_released(const char *visible);
 /* For a directory: whether it is empty, and is neither the release's nor a mount point. */
 bool written_disk_is_new_and_empty(const char *stored, const char *visible);
 

@@ -20,6 +20,7 @@ static struct {
     char *list[LEFT_OUT_NAMED_MAX];
     uint32_t count;
     char directory[PATH_MAX]; /* the last one that was named for all of its files */
+    bool names_directories;   /* in the second pass, so that they displace no single file */
 } rest;
 
 static void add(const char *path)
@@ -76,8 +77,10 @@ static int look_at(const char *stored, const struct stat *info, int type, struct
     if (size == 0 ||
         (S_ISREG(info->st_mode) && written_is_marker(visible, (uint64_t)info->st_size) &&
          written_is_installer_lock(strrchr(visible, '/')))) {
-        add(visible);
-    } else if (strncmp(rest.directory, visible, size + 1) != 0) {
+        if (!rest.names_directories) {
+            add(visible);
+        }
+    } else if (rest.names_directories && strncmp(rest.directory, visible, size + 1) != 0) {
         (void)snprintf(rest.directory, sizeof rest.directory, "%.*s", (int)size + 1, visible);
         add(rest.directory);
     }
@@ -86,6 +89,8 @@ static int look_at(const char *stored, const struct stat *info, int type, struct
 
 void written_rest_describe(Fly__V1__WrittenFiles *files)
 {
+    (void)nftw("/", look_at, OPEN_MAX, FTW_PHYS | FTW_MOUNT | FTW_ACTIONRETVAL);
+    rest.names_directories = true;
     (void)nftw("/", look_at, OPEN_MAX, FTW_PHYS | FTW_MOUNT | FTW_ACTIONRETVAL);
     files->left_out = rest.list;
     files->left_out_count = rest.count;

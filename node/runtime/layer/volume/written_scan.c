@@ -413,11 +413,12 @@ static void look_at_renamed(const char *visible)
     }
 }
 
+/* A file of the release, such as Gemfile.lock, marks nothing. */
 static void look_at_marker(const char *visible, const struct stat *info)
 {
     if (written_filtered_directory(visible) > 0 || merge_main_file(visible) != strlen(visible) ||
         written_disk_has("mount=", visible) || !written_disk_is_written(visible, info) ||
-        !written_disk_is_among_code(visible)) {
+        written_disk_is_released(visible) || !written_disk_is_among_code(visible)) {
         return;
     }
     if (written_is_installer_lock(visible)) {

@@ -74,6 +74,19 @@ static void test_code(void **state)
     assert_false(written_is_code("notes.json", 10, true));
 }
 
+static void test_markers(void **state)
+{
+    (void)state;
+    assert_true(written_is_marker("/app/install.lock", 10));
+    assert_true(written_is_marker("/app/.ready", 0));
+    assert_false(written_is_marker("/app/.ready", 1));
+    assert_false(written_is_marker("/app/error.log", 0));
+    assert_true(written_is_installer_lock("/app/INSTALLED"));
+    assert_false(written_is_installer_lock("/app/queue.lock"));
+    assert_int_equal(written_filtered_directory("/app/tmp/cache/a"), sizeof "/app/tmp" - 1);
+    assert_int_equal(written_filtered_directory("/app/pages/tmp"), 0);
+}
+
 static void test_containment(void **state)
 {
     (void)state;
@@ -86,9 +99,8 @@ static void test_containment(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_classes),
-        cmocka_unit_test(test_shared_directories),
-        cmocka_unit_test(test_code),
+        cmocka_unit_test(test_classes),     cmocka_unit_test(test_shared_directories),
+        cmocka_unit_test(test_code),        cmocka_unit_test(test_markers),
         cmocka_unit_test(test_containment),
     };
 
