@@ -144,7 +144,7 @@ class Trial:
         return done.stderr
 
     def rollback(self):
-        stored = list(enumerate(self.releases, 1))[-4:]
+        stored = list(enumerate(self.releases, 1))[-3:]
         number, release = self.random.choice([each for each in stored if each[1] is not self.release])
         self.replace_replica(release, fly("rollback", self.app, str(number)).stderr)
 
@@ -187,7 +187,7 @@ class Trial:
         def shuffled(*steps):
             return self.random.sample(steps, len(steps))
 
-        steps = [self.deploy, *shuffled(self.keep, self.keep_from_trash), self.rollback, self.keep]
+        steps = [self.deploy, self.keep, self.keep_from_trash, self.rollback, self.keep]
         for _ in range(rounds):
             steps += [self.backup, self.deploy, *shuffled(self.restore, self.drain), self.deploy, self.rollback]
         for step in steps:

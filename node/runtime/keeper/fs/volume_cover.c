@@ -88,7 +88,7 @@ int volume_cover_open(const struct vm *vm, const struct volume_place *place, int
     const char *path = file != NULL ? file : text_of(place->entry, "path");
     char directory[PATH_MAX];
 
-    path += vm->layers == NULL ? strlen("/app") : 0;
+    path += vm->layers == NULL ? strnlen(path, strlen("/app")) : 0;
     const size_t size = file != NULL ? (size_t)(strrchr(path, '/') - path) : strlen(path);
     (void)snprintf(directory, sizeof directory, ".%.*s", (int)size, path);
     return vm->layers != NULL ? volume_open_in_image(image_root, directory, O_DIRECTORY)
