@@ -13,8 +13,8 @@
 
 #include "node/runtime/agent/access/grant.h"
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/last_mount.h"
 #include "node/runtime/agent/standbys.h"
-#include "node/runtime/agent/volume/last_mount.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/log/ring.h"
 #include "node/runtime/keeper/oci/cgroup.h"

@@ -9,7 +9,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "node/runtime/agent/volume/last_mount.h"
+#include "node/runtime/agent/last_mount.h"
 #include "node/runtime/agent/volume/volume.h"
 #include "node/runtime/keeper/fs/image_blocks.h"
 #include "node/runtime/keeper/fs/volume.h"

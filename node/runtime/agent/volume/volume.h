@@ -25,7 +25,7 @@
  *   OWNER/NAME/awaited      the next VM fills it with files of a removed replica
  *                           (node/runtime/layer/volume/awaited.h)
  *   OWNER/NAME/restored     the id of the last such restore
- *   OWNER/NAME/mount        a packed fly.v1.VolumeLastMount
+ *   OWNER/NAME/last-mount   a packed fly.v1.VolumeLastMount
  *   OWNER/NAME/covered-HASH the release's files below a mount (node/runtime/layer/volume/hidden.c)
  *   OWNER/NAME/borrowed     a release command has merged (node/runtime/keeper/fs/volume_loan.h)
  *   .trash/                 removed volumes, and other deleted data (node/runtime/trash/store.h)

@@ -20,7 +20,7 @@
 
 enum { IMAGE, LIST, ROOT, SUBPATH, SELECTION, FIRST_PATH }; /* the arguments */
 enum { RELEASE = STDIN_FILENO, VOLUME = 3, NAME_SIZE = 64 };
-enum { HIDDEN_CHECK_MAX_S = 5 }; /* the program waits meanwhile */
+enum { HIDDEN_CHECK_MS = 5000 }; /* the program waits meanwhile */
 
 struct comparison {
     int data;
@@ -151,7 +151,7 @@ void volume_find_hidden(char **arguments)
                "cannot enter the volume's directory");
     (void)sigaction(
         SIGALRM, &(struct sigaction){.sa_handler = give_up, .sa_flags = (int)SA_RESETHAND}, NULL);
-    (void)alarm(HIDDEN_CHECK_MAX_S);
+    (void)alarm(HIDDEN_CHECK_MS / 1000);
     c.subpath = arguments[SUBPATH];
     c.data = beneath_open(beneath_open(VOLUME, arguments[ROOT], O_PATH), c.subpath,
                           O_RDONLY | O_DIRECTORY);

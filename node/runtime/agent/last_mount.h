@@ -1,7 +1,8 @@
-/* last_mount - how the last replica mounted a volume, in the file `mount` beside its image. Shell.
+/* last_mount - how the last replica mounted a volume, in the file `last-mount` beside its image.
+ * Shell.
  */
-#ifndef FLY_NODE_RUNTIME_AGENT_VOLUME_LAST_MOUNT_H
-#define FLY_NODE_RUNTIME_AGENT_VOLUME_LAST_MOUNT_H
+#ifndef FLY_NODE_RUNTIME_AGENT_LAST_MOUNT_H
+#define FLY_NODE_RUNTIME_AGENT_LAST_MOUNT_H
 
 #include "fly/v1/edge.pb-c.h"
 #include "node/runtime/agent/agent_parts.h"

@@ -1,4 +1,4 @@
-#include "node/runtime/agent/volume/last_mount.h"
+#include "node/runtime/agent/last_mount.h"
 
 #include <fcntl.h>
 #include <jansson.h>
@@ -9,7 +9,7 @@
 #include "node/runtime/keeper/fs/volume.h"
 #include "proto/model/mounts.h"
 
-#define RECORD "mount"
+#define RECORD "last-mount"
 #define RELEASE_COMMAND "release"
 
 enum { RECORD_BYTES = 8 << 10 };
