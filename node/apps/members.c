@@ -227,6 +227,19 @@ static bool has_failed_disk(const struct reconciler *r, uint32_t slice)
     return m != NULL && m->state == GOSSIP_ALIVE && m->meta.disk_failed;
 }
 
+/* A missing member may be another machine, so it only delays the replacement of a standby. */
+static bool has_departed(const struct reconciler *r, const Fly__V1__App *app,
+                         const struct known_host *host)
+{
+    for (size_t i = 0; app != NULL && i < app->n_standbys; i++) {
+        if (app->standbys[i]->standby == host->slice &&
+            directory_host(r->f->config.directory, app->standbys[i]->primary) != NULL) {
+            return host->departed;
+        }
+    }
+    return !host->listed;
+}
+
 struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms,
                                struct pool *pool, size_t *count)
 {
@@ -246,7 +259,7 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .away_ms = away_ms_of(host, now_ms),
                                               .forgotten = host->forgotten,
                                               .disk_failed = has_failed_disk(r, host->slice),
-                                              .departed = host->departed};
+                                              .departed = has_departed(r, app, host)};
             ++*count;
         }
     }

@@ -16,12 +16,14 @@
 #include "proto/model/software.h"
 
 enum { CALL_MS = 2000, REVIEW_MS = 250, DATAGRAMS_MAX = 16 };
+enum { RECONNECT_MS = 15000 }; /* for the link to a running member that gossip takes for dead */
 
 /* Exists while this node sends copies to the member. */
 struct route {
     struct node_id id;
     struct fallback fallback;
     int64_t poll_ms;
+    int64_t runs_until_ms; /* the member has answered although gossip doubted it */
     bool logged;
 };
 
@@ -122,10 +124,7 @@ static void call_member(struct node *n, struct route *route, const struct gossip
         request.n_datagrams = 1;
     }
     if (!front_send(n->front, &remote, on_reply, call, 0)) {
-        /* A link to a dead member is also closed whenever the directory changes. */
-        if (m->state != GOSSIP_DEAD) {
-            fallback_note_call(&route->fallback, false, now_ms);
-        }
+        fallback_note_call(&route->fallback, false, now_ms);
         free(call);
     }
 }
@@ -184,6 +183,21 @@ static void review_routes(struct node *n, int64_t now_ms)
     udp_tap_choose(gossip_thread_tap(n->gossip), kept > 0 ? targets : NULL, kept);
 }
 
+/* Each change of the directory closes the links to dead members. An open one therefore proves that
+ * the member runs, and a closed one proves nothing for a while. */
+static bool answers_unheard(struct node *n, const struct gossip_member *m, int64_t now_ms)
+{
+    struct route *route = open_route(routes_of(n), &m->credential.id);
+    const bool is_dead = m->state == GOSSIP_DEAD;
+
+    if (fallback_answers(&route->fallback, now_ms) ||
+        (is_dead && links_open(n->links, &m->credential.id))) {
+        route->runs_until_ms = now_ms + RECONNECT_MS;
+        return true;
+    }
+    return is_dead && now_ms < route->runs_until_ms;
+}
+
 void node_fallback_review(struct node *n, int64_t now_ms)
 {
     struct routes *routes = routes_of(n);
@@ -196,8 +210,7 @@ void node_fallback_review(struct node *n, int64_t now_ms)
                                     .suspected = m->state == GOSSIP_SUSPECT,
                                     .state_age_ms = now_ms - m->since_ms};
         if (!peer.alive) {
-            const struct route *route = open_route(routes, &m->credential.id);
-            peer.answers = fallback_answers(&route->fallback, now_ms);
+            peer.answers = answers_unheard(n, m, now_ms);
         }
         if (m->state != GOSSIP_LEFT &&
             (m->credential.roles & m->meta.roles & NODE_ROLE_PEER) != 0) {

@@ -173,9 +173,10 @@ void node_pass_time(struct node *n, struct owner_now now)
 /* A new edge would answer 404 for every app and domain that it has not read yet. */
 static void proxy_turn(struct node *n, int64_t now_ms)
 {
-    n->proxy_waits = n->proxy_waits && now_ms - n->began_ms < PROXY_WAIT_MS &&
-                     !(apps_synced(n->front) && domains_synced(n->front));
-    if (!n->proxy_waits) {
+    if (n->proxy_waits) { /* the rest of this turn gives the domains to the proxy */
+        n->proxy_waits = now_ms - n->began_ms < PROXY_WAIT_MS &&
+                         !(apps_synced(n->front) && domains_synced(n->front));
+    } else {
         ingress_tick(n->ingress, now_ms);
     }
 }

@@ -73,7 +73,7 @@ static void observe_lease(struct duty *d, const struct duty_facts *f, bool new_e
     if (new_epoch || !e->armed || !has_role(f, ROLE_PRIMARY)) {
         d->lapses = (struct lapses){.count = 0};
     }
-    lapses_observe(&d->lapses, failover_lease_ms(e->failover_s), f->now_ms);
+    lapses_observe(&d->lapses, duty_renews(d, f), failover_lease_ms(e->failover_s), f->now_ms);
     quorum_watch_observe(&d->quorum_watch, f->now_ms);
 }
 

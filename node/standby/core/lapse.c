@@ -27,12 +27,17 @@ void lapses_grant(struct lapses *lapses, int64_t until_ms, int64_t now_ms)
     lapses->lease_end_ms = until_ms;
 }
 
-void lapses_observe(struct lapses *lapses, int64_t lease_ms, int64_t now_ms)
+void lapses_observe(struct lapses *lapses, bool renews, int64_t lease_ms, int64_t now_ms)
 {
     lapses->lapsed = has_lapsed(lapses, now_ms);
     lapses->count = 0;
+    if (!renews) {
+        lapses->unrenewed_ms = now_ms;
+    }
+    const int64_t until_ms =
+        lapses->unrenewed_ms > lapses->lease_end_ms ? lapses->unrenewed_ms : lapses->lease_end_ms;
     for (int64_t at_ms = lapses->lease_end_ms;
-         lapses->lapsed && at_ms <= now_ms && lapses->count < LAPSES_FOR_FAILOVER;
+         lapses->lapsed && at_ms <= until_ms && lapses->count < LAPSES_FOR_FAILOVER;
          at_ms += lease_ms) {
         lapses->ages_ms[lapses->count++] = now_ms - lapses->lease_end_ms;
     }

@@ -23,6 +23,7 @@ enum {
 struct lapses {
     int64_t lease_end_ms;                    /* as the tracker knows it; 0: it has had no lease */
     int64_t earlier_ms[LAPSES_FOR_FAILOVER]; /* when earlier leases were lost, latest first */
+    int64_t unrenewed_ms;                    /* when the host was last unable to renew */
     /* For the report, as of the last lapses_observe: */
     bool lapsed;
     int64_t ages_ms[LAPSES_FOR_FAILOVER];
@@ -31,8 +32,9 @@ struct lapses {
 
 /* The tracker has accepted a lease. */
 void lapses_grant(struct lapses *lapses, int64_t until_ms, int64_t now_ms);
-/* While the lease stays lost, each `lease_ms` counts as another loss. */
-void lapses_observe(struct lapses *lapses, int64_t lease_ms, int64_t now_ms);
+/* While the lease stays lost, each further `lease_ms` counts as another loss, unless the host
+ * `renews` all that time and only waits for its last sync. */
+void lapses_observe(struct lapses *lapses, bool renews, int64_t lease_ms, int64_t now_ms);
 
 /* Of a standby. All zero at first. */
 struct quorum_watch {

@@ -62,7 +62,7 @@ static struct lead lead_of_standby(const Fly__V1__StandbyCopy *copy,
         if (span_ms > lead.span_ms) {
             lead = judge(promotion, span_ms);
         }
-        if (!is_bounded(promotion) || judge_recorded(promotion).verdict != LEAD_WITHIN) {
+        if (!is_bounded(promotion) || judge(promotion, promotion->loss_ms).verdict != LEAD_WITHIN) {
             estimated = true; /* the record does not bound what the primary had */
         }
     }
@@ -115,7 +115,8 @@ int64_t lead_expiry_ms(const Fly__V1__StandbyCopy *copy, uint32_t slice,
     const struct lead lead = lead_of(copy, slice, entry);
     int64_t expires_ms = copy->retired_ms + COPY_OLD_MS;
 
-    if (entry == NULL || entry->failover_s == 0 || lead.verdict != LEAD_WITHIN || lead.estimated) {
+    if (entry == NULL || entry->failover_s == 0 || lead.verdict != LEAD_WITHIN || lead.estimated ||
+        lead.span_ms > lead.bound_ms) {
         return 0;
     }
     for (size_t i = 0; i < copy->n_volumes; i++) {

@@ -27,7 +27,7 @@ all_are_alive() {
 replicas() { fly ps site --json | jq -c 'map(.id) | sort'; }
 is_served() {
     local status
-    status=$(at "$laptop" curl -s -m 5 -o /dev/null -w '%{http_code}' -H 'Host: site.localhost' http://10.74.0.4:7480/)
+    status=$(at "$laptop" curl -s -m 5 -o /dev/null -w '%{http_code}' -H 'Host: site.example.org' http://10.74.0.4:7480/)
     [ "$status" != 404 ] || fail "the new edge does not know the app"
     [ "$status" = 200 ]
 }
@@ -38,6 +38,7 @@ mkdir "$tmp/site"
 echo hello >"$tmp/site/index.html"
 expect_exit 0 fly deploy "$tmp/site"
 expect_exit 0 fly scale site 3
+expect_exit 0 at 1 flyrpc domains add site site.example.org --no-https
 before=$(replicas)
 
 step "host3 drops incoming UDP"

@@ -7,16 +7,6 @@
 
 is_gone() { ! process_mark "$1" >/dev/null; }
 is_killed() { is_gone "$1" || grep -qE '^(Sig|Shd)Pnd:.*[13579bdf]..$' "/proc/$1/status"; }
-# stall I - the node and its etcd run for 0.3 s in every 4 s, until $tmp/recovered exists
-stall() {
-    local pids
-    mapfile -t pids < <(echo "${node_pid[h$1]}" && pgrep -x etcd -P "${node_pid[h$1]}")
-    while [ -d "$tmp" ] && [ ! -e "$tmp/recovered" ] && kill -STOP "${pids[@]}"; do
-        sleep 3.7
-        kill -CONT "${pids[@]}"
-        sleep 0.3
-    done
-}
 has_left() { grep -qsE "app.event.*(moved volume data .* from host$1|promoted .* because host$1)" "$tmp"/h?/log; }
 
 uploads_up
@@ -34,16 +24,21 @@ exec {lock}<&-
 wait_for 180 "the end of the alert" heard standby_behind resolved
 expect_all_uploads
 
-step "the primary stalls"
+step "the primary's node hangs twice, each time until just after the end of its lease"
+expect_exit 0 fly protect shop --failover 30s --max-loss 5m
 former=$primary
-stall "$former" &
-staller=$!
-wait_for 120 "another primary" has_left "$former"
-touch "$tmp/recovered"
-wait "$staller"
+for _ in 1 2; do
+    expect_all_uploads
+    expect_equal "$primary" "$former" "the primary"
+    freeze "h$former"
+    wait_for 90 "the end of the lease" tracker_has_ended "$former"
+    thaw "h$former"
+done
+wait_for 60 "a move" history_has "because host$former keeps losing its lease"
 await_group ".primary != \"host$former\""
+expect_all_uploads
+expect_exit 0 fly protect shop --failover 15s
 await_current
-await_uploads
 
 step "what a former primary syncs does not reach the promoted standby"
 former=$primary

@@ -385,10 +385,12 @@ void volume_mounts_flush(struct volume_mounts *m)
         volume_probe_cancel(&m->list[i].probe, m->loop->ended);
         disk_path(m, &m->list[i], path);
         const int fd = open(path, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+        struct sync_note note;
+        sync_note_begin(&note, m->list[i].image);
+        /* syncfs succeeds on a read-only file system, and after another call has taken the error */
+        sync_note_end(&note, fd >= 0 && syncfs(fd) == 0 && !m->list[i].lost_writes &&
+                                 !has_failed(&m->list[i]));
         if (fd >= 0) {
-            struct sync_note note;
-            sync_note_begin(&note, m->list[i].image);
-            sync_note_end(&note, syncfs(fd) == 0);
             thin_trim(&m->list[i].thin, fd);
             (void)close(fd);
         }

@@ -11,6 +11,7 @@
 #include <sys/pidfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -260,7 +261,9 @@ static void sync_and_close(const struct group *g, const struct open_mounts *moun
         sync_note_begin(&notes[i], group_path(g, i, PLACE_LIVE, "disk", path));
     }
     for (size_t i = 0; i < mounts->count; i++) {
-        synced = syncfs(mounts->fds[i]) == 0 && synced;
+        struct statvfs fs;
+        synced = syncfs(mounts->fds[i]) == 0 && fstatvfs(mounts->fds[i], &fs) == 0 &&
+                 (fs.f_flag & ST_RDONLY) == 0 && synced;
     }
     for (size_t i = 0; i < g->copy->n_volumes; i++) {
         sync_note_end(&notes[i], synced);
@@ -268,6 +271,11 @@ static void sync_and_close(const struct group *g, const struct open_mounts *moun
     for (size_t i = 0; i < mounts->count; i++) {
         (void)close(mounts->fds[i]);
     }
+}
+
+void keepers_note_loss(const struct group *g)
+{
+    sync_and_close(g, &(struct open_mounts){.count = 0}, false);
 }
 
 /* The mounts are opened first, because syncfs reports only the errors since then. */

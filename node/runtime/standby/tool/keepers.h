@@ -14,6 +14,8 @@ void keepers_end(const struct group *g, bool gracefully);
 /* Kills the programs even if their keepers hang, syncs the volumes, and waits for the keepers. A
  * failed sync leaves a sync_note. So does any mounted volume that is no longer `exported`. */
 void keepers_kill_and_sync(const struct group *g, bool exported);
+/* Leaves the sync_note of a failed sync for each volume. */
+void keepers_note_loss(const struct group *g);
 /* Flushes what the programs have written to the volumes without syncing it. */
 void keepers_sync(const struct group *g);
 /* The root directory of the file system on that device. -1: no keeper has mounted it. */

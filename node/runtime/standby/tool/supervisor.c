@@ -94,8 +94,9 @@ static void unmount_volumes(const struct group *g, bool exported)
     }
 }
 
-/* A child does the work, because no signal interrupts a sync that waits for the daemon. */
-static void unmount_within_limit(const struct group *g, bool exported)
+/* A child does the work, because no signal interrupts a sync that waits for the daemon.
+ * False: it has not finished. */
+static bool unmount_within_limit(const struct group *g, bool exported)
 {
     const pid_t child = fork();
 
@@ -111,7 +112,9 @@ static void unmount_within_limit(const struct group *g, bool exported)
         (void)waitpid(child, NULL, 0);
     } else {
         (void)kill(child, SIGKILL);
+        return false;
     }
+    return true;
 }
 
 /* The daemon removes its FUSE mounts only if it is asked to exit. */
@@ -157,6 +160,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
     const pid_t self = getpid();
 
     (void)unlink("lease");
+    (void)mknod(SUPERVISOR_SYNCS, S_IFREG | 0600, 0);
     if (g.copy == NULL || lock < 0 || flock(lock, LOCK_EX) != 0 || ftruncate(lock, 0) != 0 ||
         dprintf(lock, "%d\n", self) < 0 || mkfifo("lease", 0600) != 0 || !loop_init(&s.loop)) {
         give_up("flyvolume");
@@ -181,8 +185,11 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
     loop_run(&s.loop);
     loop_close(&s.loop, &s.renewals);
     const bool exported = !exits_within(pidfd, 0);
-    unmount_within_limit(&g, exported);
+    const bool unmounted = unmount_within_limit(&g, exported);
     end_daemon(pidfd, s.shuts_down);
+    if (!unmounted) {
+        keepers_note_loss(&g);
+    }
     if (exported && !s.shuts_down) { /* only now, because a write to a slow disk may block */
         (void)fputs("flyvolume: the lease has ended\n", stderr);
     }

@@ -11,6 +11,8 @@
 #include "node/runtime/standby/tool/group.h"
 
 #define SUPERVISOR_DAEMON "qemu-storage-daemon"
+/* An empty file. Trackers before 0.16.0 leave none, and kill the daemon without a sync. */
+#define SUPERVISOR_SYNCS "tracker-syncs"
 
 /* In the group's directory. The daemon inherits the open images. */
 _Noreturn void supervisor_run(const char *state_dir, int64_t until_ms);

@@ -93,6 +93,9 @@ static void end_daemon(const struct group *g)
     }
     if (unmount_all(g)) {
         keepers_kill_and_sync(g, false); /* the tracker may have been killed */
+        if (access(SUPERVISOR_SYNCS, F_OK) != 0) {
+            keepers_note_loss(g);
+        }
     }
 }
 

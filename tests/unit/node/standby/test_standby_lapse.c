@@ -15,7 +15,7 @@ static enum lapse_verdict judge(struct lapses *lapses, int64_t now_ms, int64_t q
     Fly__V1__StandbyReport primary = FLY__V1__STANDBY_REPORT__INIT;
     Fly__V1__StandbyReport standby = FLY__V1__STANDBY_REPORT__INIT;
 
-    lapses_observe(lapses, LEASE_MS, now_ms);
+    lapses_observe(lapses, false, LEASE_MS, now_ms);
     primary.lapse_ages_ms = lapses->ages_ms;
     primary.n_lapse_ages_ms = lapses->count;
     primary.lapsed = lapses->lapsed;
@@ -57,11 +57,23 @@ static void test_one_long_loss(void **state)
     assert_int_equal(judge(&lapses, 201000, LONG_MS, 0), LAPSE_STAYS);
 }
 
+static void test_a_slow_sync_is_no_further_loss(void **state)
+{
+    struct lapses lapses = {0};
+
+    (void)state;
+    lapses_grant(&lapses, 10000, 0);
+    lapses_observe(&lapses, false, LEASE_MS, 12000);
+    lapses_observe(&lapses, true, LEASE_MS, 45000);
+    assert_int_equal(lapses.count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_repeated_losses),
         cmocka_unit_test(test_one_long_loss),
+        cmocka_unit_test(test_a_slow_sync_is_no_further_loss),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

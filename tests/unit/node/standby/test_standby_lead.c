@@ -69,6 +69,9 @@ static void test_a_copy_within_the_bound_expires(void **state)
     promotion.lag_ms = BOUND_MS;
     promotion.loss_ms = BOUND_MS + 11250; /* the last lease is not part of the bound */
     expect_lead(LEAD_WITHIN, BOUND_MS + 11250);
+    expect_kept();
+    promotion.loss_ms = BOUND_MS;
+    expect_lead(LEAD_WITHIN, BOUND_MS);
     assert_int_equal(expiry_ms(2), later.retired_ms);
     assert_int_equal(lead_expiry_ms(&later, FORMER, &entry, all, 2), 5 + COPY_OLD_MS);
     later.size_bytes = 0; /* a copy with only snapshots supersedes none */
