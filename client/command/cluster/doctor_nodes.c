@@ -134,9 +134,11 @@ static void report_missing(struct doctor *d, const Fly__V1__MembersReply *all, c
         has_keys = has_keys || admits(all->members[i]);
     }
     if (has_keys) {
-        (void)snprintf(fix, sizeof fix,
-                       "start %s; if it is permanently lost: flyrpc machines remove %s", name,
-                       name);
+        (void)snprintf(
+            fix, sizeof fix,
+            "start %s, or if it runs, let UDP to and from its gossip port (7400 by default) "
+            "through the firewall; if it is permanently lost: flyrpc machines remove %s",
+            name, name);
     } else {
         (void)snprintf(fix, sizeof fix, "start %s, which may hold the cluster's signing keys",
                        name);
