@@ -46,8 +46,9 @@ static uint32_t count_slots(const struct cluster *c, int host)
     uint32_t count = 0;
 
     for (int app = 0; app < APPS; app++) {
-        if (c->has[app]) {
-            count += app_slots(c->stored[app], NULL, (uint32_t)host + 1, SLOTS_ACTIVE);
+        const Fly__V1__App *record = c->peers[host].records[app];
+        if (record != NULL) {
+            count += app_slots(record, NULL, (uint32_t)host + 1, SLOTS_ACTIVE);
         }
     }
     return count;
