@@ -15,7 +15,7 @@
 #include "proto/base/log.h"
 #include "proto/model/software.h"
 
-enum { CALL_MS = 2000, REVIEW_MS = 250, DATAGRAMS_MAX = 16 };
+enum { CALL_MS = 2000, REVIEW_MS = 250, DATAGRAMS_MAX = 16, SURVEYED_MAX = 16 };
 enum { RECONNECT_MS = 15000 }; /* for the link to a running member that gossip takes for dead */
 
 /* Exists while this node sends copies to the member. */
@@ -31,6 +31,7 @@ struct routes {
     struct route *list;
     size_t count;
     int64_t review_ms;
+    bool has_new_loss;
 };
 
 struct pending_call {
@@ -146,11 +147,13 @@ static void send_copies(struct node *n, int64_t now_ms)
 
 /* --- the review --- */
 
-static void log_loss(struct route *route, const struct gossip_member *m, int64_t now_ms)
+static void note_loss(struct routes *routes, struct route *route, const struct gossip_member *m,
+                      int64_t now_ms)
 {
     if (!route->logged && (fallback_udp_is_lost(&route->fallback, FALLBACK_TO, now_ms) ||
                            fallback_udp_is_lost(&route->fallback, FALLBACK_FROM, now_ms))) {
         route->logged = true;
+        routes->has_new_loss = true;
         fly_log_warn("member.udp_lost", F_STR("node", m->credential.name),
                      F_STR("effect", "gossip with that node uses TCP"));
     }
@@ -173,7 +176,7 @@ static void review_routes(struct node *n, int64_t now_ms)
             route.poll_ms = now_ms + FALLBACK_POLL_MS;
             call_member(n, &route, m, NULL, now_ms);
         }
-        log_loss(&route, m, now_ms);
+        note_loss(routes, &route, m, now_ms);
         targets[kept].address = m->meta.address;
         targets[kept].answers = m->meta.software >= SOFTWARE_NETWORK_FAULTS &&
                                 fallback_answers(&route.fallback, now_ms);
@@ -198,6 +201,18 @@ static bool answers_unheard(struct node *n, const struct gossip_member *m, int64
     return is_dead && now_ms < route->runs_until_ms;
 }
 
+/* Once one member relays probes over TCP, gossip doubts no other, so their losses would stay hidden
+ * from `doctor`. */
+static void survey_members(struct node *n, int64_t now_ms)
+{
+    for (uint32_t i = 0; i < n->directory.member_count && i < SURVEYED_MAX; i++) {
+        const struct gossip_member *m = &n->directory.members[i];
+        if (!m->self) {
+            fallback_begin_test(&open_route(routes_of(n), &m->credential.id)->fallback, now_ms);
+        }
+    }
+}
+
 void node_fallback_review(struct node *n, int64_t now_ms)
 {
     struct routes *routes = routes_of(n);
@@ -218,6 +233,10 @@ void node_fallback_review(struct node *n, int64_t now_ms)
         }
     }
     n->directory.in_minority = n->told.shares && mandate_is_minority(&census);
+    if (routes->has_new_loss) {
+        routes->has_new_loss = false;
+        survey_members(n, now_ms);
+    }
     routes->review_ms = now_ms + REVIEW_MS;
     review_routes(n, now_ms);
 }

@@ -21,6 +21,11 @@ void fallback_note_copy(struct fallback *f, enum fallback_direction direction, b
     f->lingers_until_ms = now_ms + FALLBACK_LINGER_MS;
 }
 
+void fallback_begin_test(struct fallback *f, int64_t now_ms)
+{
+    f->lingers_until_ms = now_ms + FALLBACK_LINGER_MS;
+}
+
 void fallback_note_request(struct fallback *f, int64_t now_ms)
 {
     f->requested_until_ms = now_ms + FALLBACK_FRESH_MS;

@@ -37,6 +37,8 @@ struct fallback {
 /* A copy has arrived, here or at the member. `duplicate`: UDP had delivered the datagram too. */
 void fallback_note_copy(struct fallback *f, enum fallback_direction direction, bool duplicate,
                         int64_t now_ms);
+/* Copies for a while although gossip has no doubt. */
+void fallback_begin_test(struct fallback *f, int64_t now_ms);
 /* The member has asked for copies. */
 void fallback_note_request(struct fallback *f, int64_t now_ms);
 /* A call to the member has ended. */
