@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/apps/app_list.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/databases.h"
@@ -131,6 +132,14 @@ void database_secrets_warn(struct command *command, const Fly__V1__App *app, con
     }
 }
 
+static void warn_of_unknown_password(struct command *command, const Fly__V1__App *app)
+{
+    command_say(command,
+                "warning: if this data has another password than %s has now, its apps cannot sign "
+                "in until you run `flyrpc database password %s`",
+                app->name, app->name);
+}
+
 void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__App *app,
                                        int64_t time_ms)
 {
@@ -145,17 +154,22 @@ void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__A
             return;
         }
     }
+    /* The history keeps only the newest events, and begins with the latest. */
+    if (database_secrets_are_in_data(app) && app->n_history > 0 &&
+        app->history[app->n_history - 1]->time_ms > time_ms) {
+        warn_of_unknown_password(command, app);
+    }
 }
 
-static bool stores_password_in(const Fly__V1__App *app, const Fly__V1__HostVolume *volume)
+static bool stores_password_in(const Fly__V1__App *app, const char *owner, const char *volume)
 {
     if (app->current == NULL || !database_secrets_are_in_data(app) ||
-        strcmp(app->owner, volume->subject) != 0) {
+        strcmp(app->owner, owner) != 0) {
         return false;
     }
     const Fly__V1__AppProcess *server = app->current->processes[0];
     for (size_t i = 0; i < server->n_volumes; i++) {
-        if (strcmp(server->volumes[i], volume->name) == 0) {
+        if (strcmp(server->volumes[i], volume) == 0) {
             return true;
         }
     }
@@ -176,8 +190,27 @@ void database_secrets_warn_of_volume(struct command *command, const Fly__V1__Hos
     }
     if (chosen != NULL && app_list_records(command, &list, &failure) == FLY_OK) {
         for (size_t i = 0; i < list.count; i++) {
-            if (stores_password_in(list.apps[i]->app, volume)) {
+            if (stores_password_in(list.apps[i]->app, volume->subject, volume->name)) {
                 database_secrets_warn_of_snapshot(command, list.apps[i]->app, chosen->time_ms);
+            }
+        }
+    }
+    failure_fini(&failure);
+    app_list_fini(&list);
+}
+
+void database_secrets_warn_of_import(struct command *command, const char *owner, const char *volume)
+{
+    struct token_claims claims = {.scopes = 0};
+    struct app_list list = {0};
+    struct failure failure = {0};
+
+    (void)token_claims_peek(command->settings.token, &claims);
+    owner = owner[0] != '\0' ? owner : claims.subject;
+    if (app_list_records(command, &list, &failure) == FLY_OK) {
+        for (size_t i = 0; i < list.count; i++) {
+            if (stores_password_in(list.apps[i]->app, owner, volume)) {
+                warn_of_unknown_password(command, list.apps[i]->app);
             }
         }
     }

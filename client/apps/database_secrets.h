@@ -25,5 +25,8 @@ void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__A
 /* The same for the database that mounts the volume. `snapshot` 0: the latest. */
 void database_secrets_warn_of_volume(struct command *command, const Fly__V1__HostVolume *volume,
                                      uint32_t snapshot);
+/* After an import, whose password is unknown. `owner` "": the caller. */
+void database_secrets_warn_of_import(struct command *command, const char *owner,
+                                     const char *volume);
 
 #endif

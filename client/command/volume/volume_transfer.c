@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/apps/database_secrets.h"
 #include "client/apps/trash/deletion.h"
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
@@ -254,6 +255,7 @@ static int import_from(struct job *job)
     code = code == EXIT_DONE ? run(job) : code;
     if (code == EXIT_DONE) {
         deletion_report_volume(&job->command, &replaced, job->name);
+        database_secrets_warn_of_import(&job->command, job->wish.subject, job->name);
         put_result(job, "imported");
     }
     return code;
