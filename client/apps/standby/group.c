@@ -59,6 +59,10 @@ int group_read(struct group_view *view)
 
     request.volume = (char *)(uintptr_t)view->volume;
     request.owner = (char *)(uintptr_t)view->owner;
+    if (command->timeout_given_ms == 0) { /* a copy may outlast the default limit on all calls */
+        const struct session_limits limits = command->session.limits;
+        session_limit(&command->session, limits.time_ms, limits.bytes);
+    }
     if (session_call_again(&command->session, &rpc_standby_list, &request.base,
                            view->group != NULL ? CALL_MS : command->timeout_ms, &reply,
                            &failure) != FLY_OK) {

@@ -196,6 +196,9 @@ static int move(struct drain *d, const Fly__V1__Vm *vm)
         move_allocation(d, vm);
     } else if (app_groups_release(vm) != 0) {
         code = app_move(d->command, vm, vacate_volume, !d->host_leaves, why);
+        if (code != EXIT_DONE && why[0] == '\0') {
+            (void)snprintf(why, sizeof why, "its move has not finished");
+        }
         put(d, vm, NULL, why[0] != '\0' ? why : NULL);
     } else {
         put(d, vm, NULL,
