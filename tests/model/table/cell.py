@@ -116,6 +116,11 @@ class Cell:
                 return self.do(*words, user=user)
         raise Violation(f"no message advises flyrpc {command}")
 
+    def follow_password_advice(self):
+        """Older data may have an older password. Without that advice, the app must be able to sign in anyway."""
+        if any(command_of(words) == "database password" for words in self.advice):
+            self.follow("database password")
+
     def write_project(self, name, files):
         for path, text in files.items():
             file = self.directory / "projects" / name / path

@@ -19,6 +19,8 @@ from table.images import add_images
 from table.rows import ROWS
 from variants import Variant
 
+SLOW_S = 60  # such a cell gets the nodes' logs too
+
 
 def start_cluster(column):
     directory = Path(os.environ["TMPDIR"]) / "m"
@@ -92,6 +94,10 @@ def main():
             failure = [violation.rule, *violation.details]
         except Exception:
             failure = ["the test itself has failed", traceback.format_exc()]
+        if failure or time.monotonic() - began > SLOW_S:
+            cluster = c.driver.cluster
+            c.lines += [f"log of {node}: {line}" for node in cluster.names
+                        for line in cluster.log(node).splitlines()[-20:]]
         print(json.dumps({"row": name, "faults": c.faults + failure, "lines": c.lines,
                           "seconds": time.monotonic() - began}), flush=True)
         if failure:

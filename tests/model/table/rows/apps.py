@@ -113,10 +113,12 @@ def deploy_two_replicas(c, w):
         c.do("scale", w.subject, 1)
 
 
-@row("rollback")
+@row("rollback", restarts="unit")
 def rollback(c, w):
     before = deploy_next(c, w, c.do) if w.exists else None
     c.store()
+    if w.database:
+        c.do("database", "password", w.database)
     c.rest()
     if c.attempt("rollback", w.subject):
         w.version, w.server_version = before
@@ -130,11 +132,14 @@ def rollback_with_data(c, w):
     kind = "rows" if w.subject == w.database else "files"
     data, before = getattr(w, kind), deploy_next(c, w, c.do) if w.exists else None
     c.store()
+    if w.subject == w.database:
+        c.do("database", "password", w.database)
     c.rest()
     advised = [words for words in c.advice if "--with-data" in words]
     if c.attempt(*(advised[0] if advised else ["rollback", w.subject, "--with-data"]), "--yes"):
         w.version, w.server_version = before
         setattr(w, kind, data)
+        c.follow_password_advice()
 
 
 # --- settings ---

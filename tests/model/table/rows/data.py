@@ -1,5 +1,4 @@
 """The rows that change an app's data or its machine."""
-from failure import eventually
 from table.columns import add_words, next_server_version, note_database, upgrade_words
 from table.images import major, postgres_image
 from table.rows.apps import check_server_version, deploy_next
@@ -26,9 +25,11 @@ def database_update(c, w):
 # --- volumes ---
 
 def replace_data(c, w, *words, user="ada"):
-    """The command brings back the volume's present data, after the app has stored more."""
+    """The command brings back the volume's present data, after more data and a new password."""
     data = getattr(w, w.volume_holds)
     c.store()
+    if w.subject == w.database:
+        c.do("database", "password", w.database)
     if c.column not in NO_VOLUME:
         c.stop()
     if c.attempt(*words, "--yes", user=user):
@@ -36,6 +37,7 @@ def replace_data(c, w, *words, user="ada"):
     if c.column not in NO_VOLUME:
         c.check()
         c.start()
+        c.follow_password_advice()
 
 
 @row("volume snapshot", refused=NO_VOLUME)
@@ -104,9 +106,7 @@ def restore_app(c, w):
     if c.attempt("backup", "restore", "--app", w.subject, "--yes", user="admin"):
         w.files = files
         w.rows = rows if w.volume_holds == "rows" else w.rows
-        if any(words[:2] == ["database", "password"] for words in c.advice):
-            eventually(lambda: c.check_status(w))  # a restore does not wait for the apps
-            c.follow("database password")
+        c.follow_password_advice()
 
 
 @row("backup restore", restarts="unit")
@@ -139,7 +139,6 @@ def restore_copy(c, w):
 def destroy_and_restore(c, w):
     if c.attempt("apps", "destroy", w.subject, "--yes"):
         c.follow("trash restore")
-        c.has_started()
 
 
 # --- machines ---
@@ -228,6 +227,12 @@ def add_database(c, w):
         note_database(w)
         c.spent = True
         c.repair_first_deploy()
+        c.store()
+    else:
+        c.follow("env unset")
+        c.do(*add_words(w))
+        note_database(w)
+        w.rows, c.spent = frozenset(), True
         c.store()
 
 
