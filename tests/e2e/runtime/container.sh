@@ -40,6 +40,13 @@ expect_log " of 33"
 ! log_has "pid 1 of" || fail "the program is process 1"
 end_keeper
 
+step "a process 1 that is stopped before it has a handler gets the signal again"
+start_container '{pid1: true}' 'echo no-handler; sleep 1; trap "exit 7" TERM; '"$idle"
+expect_log no-handler
+ctl '{"do":"stop","grace_ms":30000}'
+settles '.state == "stopped" and .exit_code == 7'
+end_keeper
+
 step "a program or group that does not exist is named"
 start_container '{pid1: true}' '' '{command: ["nothing"]}'
 settles '.state == "failed" and (.reason | contains("cannot run nothing: No such file"))'

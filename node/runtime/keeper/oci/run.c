@@ -23,7 +23,6 @@
 #include "node/runtime/keeper/oci/public_root.h"
 #include "node/runtime/keeper/oci/seccomp_cache.h"
 #include "node/runtime/keeper/oci/shares.h"
-#include "node/runtime/keeper/oci/stop_signal.h"
 #include "node/runtime/keeper/oci/verdict.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -472,6 +471,7 @@ void run_begin(struct run *run)
         output_say(run->output,
                    "the host's /dev/null was owned by a VM; ownership was restored to root");
     }
+    stop_signal_reset(&run->stop, run->loop, &run->first);
     seccomp_cache_use(run->vm);
     create(run);
 }
@@ -490,8 +490,7 @@ void run_signal(struct run *run, int number)
     if (running && number != SIGKILL && run->let_go >= 0) {
         refuse(run, ""); /* the program has not begun, and flyinit may not hear yet */
     } else if (running || (run->first.pid != 0 && number == SIGKILL)) {
-        const bool stops_itself = number == SIGTERM && run->vm->container.pid1;
-        (void)kill(run->first.pid, stops_itself ? stop_signal_of(run->vm) : number);
+        stop_signal_send(&run->stop, run->vm, number);
     } else if (number == SIGKILL && run->stage == RUN_CREATE) {
         (void)kill(run->tool.pid, number);
     }

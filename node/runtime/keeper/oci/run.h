@@ -27,6 +27,7 @@
 #include "node/runtime/keeper/oci/cgroup.h"
 #include "node/runtime/keeper/oci/guard.h"
 #include "node/runtime/keeper/oci/input.h"
+#include "node/runtime/keeper/oci/stop_signal.h"
 
 enum { RUN_WORDS_SIZE = 300 };
 
@@ -68,6 +69,7 @@ struct run {
     struct shared_network shared; /* the keeper initialises it */
     struct guard guard;
     struct input input;
+    struct stop_signal stop;
     struct loop_watch told; /* flyinit's words; it ends when this is hung up */
     int let_go;             /* it holds the program until this is closed */
     struct life_end end;
