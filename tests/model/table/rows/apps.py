@@ -170,7 +170,10 @@ def apps_set(c, w):
         c.check()
         c.do("apps", "set", w.subject, "--unmount", f"{w.subject}-extra")
         c.rest()
-        c.do("volume", "remove", f"{w.subject}-extra", "--yes")
+        remove = "volume", "remove", f"{w.subject}-extra", "--yes"
+        if c.run(*remove).code != 0:
+            c.follow("volume standby")
+            c.do(*remove)
 
 
 @row("apps share, apps unshare")
