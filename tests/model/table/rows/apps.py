@@ -164,7 +164,7 @@ def secrets(c, w):
     set_and_unset(c, w, "secrets")
 
 
-@row("apps set")
+@row("apps set", restarts="unit")
 def apps_set(c, w):
     if c.attempt("apps", "set", w.subject, "--volume", f"{w.subject}-extra:/extra"):
         c.check()

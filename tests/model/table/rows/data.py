@@ -24,19 +24,29 @@ def database_update(c, w):
 
 # --- volumes ---
 
+def attempt_while_stopped(c, w, *words, user="ada"):
+    """A refusal for a protected app must name a step after which the command works."""
+    if c.column in NO_VOLUME:
+        return c.attempt(*words, user=user)
+    c.stop()
+    if not (worked := c.attempt(*words, user=user)):
+        c.follow("volume standby")
+        c.do(*words, user=user)
+    c.check()
+    c.start()
+    if not worked:
+        c.do("protect", w.subject)
+    return True
+
+
 def replace_data(c, w, *words, user="ada"):
     """The command brings back the volume's present data, after more data and a new password."""
     data = getattr(w, w.volume_holds)
     c.store()
     if w.subject == w.database:
         c.do("database", "password", w.database)
-    if c.column not in NO_VOLUME:
-        c.stop()
-    if c.attempt(*words, "--yes", user=user):
+    if attempt_while_stopped(c, w, *words, "--yes", user=user):
         setattr(w, w.volume_holds, data)
-    if c.column not in NO_VOLUME:
-        c.check()
-        c.start()
         c.follow_password_advice()
 
 
@@ -51,7 +61,7 @@ def restore_in_use(c, w):
     c.attempt("volume", "restore", w.volume, "--yes")
 
 
-@row("volume restore", refused=NO_VOLUME, restarts="unit")
+@row("volume restore", refused=NO_VOLUME | {"protected"}, restarts="unit")
 def restore_snapshot(c, w):
     c.run("volume", "snapshot", w.volume)
     replace_data(c, w, "volume", "restore", w.volume)
@@ -59,7 +69,7 @@ def restore_snapshot(c, w):
         c.follow("trash restore")
 
 
-@row("volume export, volume import", refused=NO_VOLUME, restarts="unit")
+@row("volume export, volume import", refused=NO_VOLUME | {"protected"}, restarts="unit")
 def export_and_import(c, w):
     archive = f"{next(c.numbers)}.tar"
     c.run("volume", "export", w.volume, archive)
@@ -71,13 +81,10 @@ def remove_volume(c, w):
     c.attempt("volume", "remove", w.volume, "--yes")
 
 
-@row("volume grow", refused=NO_VOLUME)
+@row("volume grow", refused=NO_VOLUME | {"protected"}, restarts="unit")
 def grow(c, w):
     """Not every host can grow a mounted volume."""
-    if c.works:
-        c.stop()
-    if c.attempt("volume", "grow", w.volume, "20GB"):
-        c.start()
+    attempt_while_stopped(c, w, "volume", "grow", w.volume, "20GB")
 
 
 @row("trash empty, images prune", refused=())
