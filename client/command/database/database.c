@@ -202,10 +202,22 @@ bool database_is_stopped(const struct deploy_target *database)
     return database->view.app->stopped || database->live->processes[0]->stopped;
 }
 
+/* A change of the standby restarts the server, which is unhealthy meanwhile. */
+static bool is_restarting(const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        if (status->replicas[i]->failed_check || status->replicas[i]->restart_loop) {
+            return false;
+        }
+    }
+    return strcmp(status->state, "unhealthy") == 0;
+}
+
 static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
 {
     (void)user;
-    return status->healthy > 0 || strcmp(status->state, "starting") != 0;
+    return status->healthy > 0 ||
+           (strcmp(status->state, "starting") != 0 && !is_restarting(status));
 }
 
 int database_require_running(const struct database *d)
