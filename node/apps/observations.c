@@ -8,7 +8,7 @@
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
-enum { PROCESS_NAME_SIZE = 64 };
+enum { PROCESS_NAME_SIZE = 64, PLANNED_RESTART_MS = 20000 };
 
 struct shortage {
     char process[PROCESS_NAME_SIZE];
@@ -52,11 +52,26 @@ static struct flap_log flaps_of(const struct observations *o, const char *vm)
     return (struct flap_log){.was_healthy = false};
 }
 
+static size_t count_copied_volumes(const Fly__V1__App *app)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        count += app->standbys[i]->standby != 0 ? app->standbys[i]->n_volumes : 0;
+    }
+    return count;
+}
+
 void observations_note(struct observations *o, const struct app_share *share, int64_t now_ms)
 {
     const Fly__V1__App *app = share->app;
-    struct observations next = {.shortage_count = 0};
+    struct observations next = {.is_noted = true,
+                                .copied_volumes = count_copied_volumes(app),
+                                .planned_until_ms = o->planned_until_ms};
 
+    if (o->is_noted && next.copied_volumes != o->copied_volumes) {
+        next.planned_until_ms = now_ms + PLANNED_RESTART_MS;
+    }
     for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
         const Fly__V1__AppProcess *p = app->current->processes[i];
         if (observe_shortage(app, p, share->slice, share->replicas, share->replica_count)) {
@@ -81,6 +96,9 @@ void observations_note(struct observations *o, const struct app_share *share, in
         one->is_service = p != NULL && p->service != NULL && app_release_of(app, p) == app->current;
         restart_log_note(&one->log, r->vm, p != NULL && app_release_of(app, p) == app->current,
                          now_ms);
+        if (p != NULL && p->n_volumes > 0 && now_ms < next.planned_until_ms) {
+            one->log.series = 0; /* these restarts are no crash loop */
+        }
         one->flaps = flaps_of(o, r->vm->id);
         flap_log_note(&one->flaps, r->vm, p != NULL && app_release_of(app, p) == app->current,
                       now_ms);

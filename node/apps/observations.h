@@ -15,6 +15,9 @@ struct observations {
     size_t shortage_count;
     struct observed_replica *replicas;
     size_t replica_count;
+    bool is_noted;            /* since the node started */
+    size_t copied_volumes;    /* that have a standby */
+    int64_t planned_until_ms; /* a change of that number restarts the replicas with volumes */
 };
 
 /* Call it after each change of the record or of the host's replicas. */
