@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <linux/major.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +24,8 @@ enum {
     LOOK_MS = 5000,
     UNUSED_MS = 2000,      /* a first start runs several servers, one after the other */
     PROCESSES_SIZE = 2048, /* about 250 processes */
+    RIVAL_TRIES = 10,
+    RIVAL_PAUSE_MS = 50,
     PATH_SIZE = 64,
     TEXT_SIZE = 200,
 };
@@ -85,27 +88,35 @@ static bool lock(struct data_directory *d)
 
 struct rival_search {
     ino_t inode;
-    bool found;
+    pid_t lowest; /* 0: there is none */
 };
 
-static void compare_rival(void *user, const struct database_server *server, int directory)
+static void compare_rival(void *user, const struct database_server *server, int directory,
+                          pid_t pid)
 {
     struct rival_search *search = user;
     struct stat info;
 
     (void)server;
-    if (fstat(directory, &info) == 0 && info.st_ino == search->inode) {
-        search->found = true;
+    if (fstat(directory, &info) == 0 && info.st_ino == search->inode &&
+        (search->lowest == 0 || pid < search->lowest)) {
+        search->lowest = pid;
     }
 }
 
-/* A server has no lock until its keeper has seen it, and none under a keeper before 0.16.0. */
-static bool has_rival(const struct data_directory *d)
+/* A server has no lock until its keeper has seen it, and none under a keeper before 0.16.0. Two
+ * Redis servers that start together see each other, so the first waits for the other's refusal. */
+static bool has_rival(const struct data_directory *d, pid_t pid)
 {
-    struct rival_search search = {.inode = d->inode};
-
-    database_servers_outside(d->guard->vm->id, d->device, compare_rival, &search);
-    return search.found;
+    for (int i = 0; i < RIVAL_TRIES; i++) {
+        struct rival_search search = {.inode = d->inode};
+        database_servers_outside(d->guard->vm->id, d->device, compare_rival, &search);
+        if (search.lowest < pid) {
+            return search.lowest != 0;
+        }
+        (void)poll(NULL, 0, RIVAL_PAUSE_MS);
+    }
+    return true;
 }
 
 static bool may_open(struct data_directory *d, pid_t pid)
@@ -114,7 +125,7 @@ static bool may_open(struct data_directory *d, pid_t pid)
         !database_process_is_in(d->guard->vm->id, pid)) {
         return true;
     }
-    if ((!d->locked && has_rival(d)) || !lock(d)) {
+    if ((!d->locked && has_rival(d, pid)) || !lock(d)) {
         explain(d, pid);
         return false;
     }
@@ -175,11 +186,12 @@ static struct data_directory *find(struct database_guard *guard, const struct st
     return NULL;
 }
 
-static void add(void *user, const struct database_server *server, int directory)
+static void add(void *user, const struct database_server *server, int directory, pid_t pid)
 {
     struct database_guard *guard = user;
     struct stat info;
 
+    (void)pid;
     if (guard->count == DATABASE_GUARD_DIRECTORIES || fstat(directory, &info) != 0 ||
         find(guard, &info) != NULL) {
         return;
@@ -239,7 +251,9 @@ static void check_server(struct database_guard *guard, pid_t pid, int cwd)
     if (find(guard, &info) == NULL && is_in_volume(guard->vm, &info)) {
         const struct database_server *server = database_server_of(cwd);
         if (server != NULL) {
-            add(guard, server, cwd);
+            add(guard, server, cwd, pid);
+        } else if (database_server_saves_later(pid)) {
+            guard->found(guard);
         }
     }
     struct data_directory *d = find(guard, &info);
@@ -251,7 +265,7 @@ static void check_server(struct database_guard *guard, pid_t pid, int cwd)
         return;
     }
     /* Redis enters its directory before it asks for permission. */
-    const bool is_second = !d->locked && d->opens.fd >= 0 && has_rival(d);
+    const bool is_second = !d->locked && d->opens.fd >= 0 && has_rival(d, pid);
     if (!is_second && lock(d)) {
         unmark(d); /* the kernel limits the number of fanotify groups */
         guard->found(guard);

@@ -10,6 +10,8 @@
 
 #include "proto/base/check.h"
 
+#define REDIS_DUMP "dump.rdb"
+
 enum {
     SEARCH_DIRECTORIES = 64,
     SEARCH_ENTRIES = 256, /* of one directory */
@@ -20,12 +22,12 @@ enum {
 };
 
 /* PostgreSQL's own lock relies on process IDs and shared memory, which containers do not share.
- * Redis has no lock, but replaces dump.rdb as a whole. InnoDB locks its files. */
+ * Redis has no lock. InnoDB locks its files. */
 static const struct database_server servers[] = {
     {"PostgreSQL", {"postgres", "postmaster"}, "PG_VERSION", "global", true},
     {"Redis", {"redis-server", "valkey-server", "keydb-server"}, "appendonlydir", NULL, true},
     {"Redis", {"redis-server", "valkey-server", "keydb-server"}, "appendonly.aof", NULL, true},
-    {"Redis", {"redis-server", "valkey-server", "keydb-server"}, "dump.rdb", NULL, false},
+    {"Redis", {"redis-server", "valkey-server", "keydb-server"}, REDIS_DUMP, NULL, true},
     {"MariaDB or MySQL", {"mariadbd", "mysqld"}, "ibdata1", NULL, false},
 };
 
@@ -59,6 +61,16 @@ bool database_server_runs_as(const struct database_server *server, pid_t pid)
 
     read_process_file(pid, "comm", name, sizeof name);
     return has_program(server, name);
+}
+
+bool database_server_saves_later(pid_t pid)
+{
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
+        if (strcmp(servers[i].marker, REDIS_DUMP) == 0) {
+            return database_server_runs_as(&servers[i], pid);
+        }
+    }
+    return false;
 }
 
 bool database_process_is_in(const char *vm, pid_t pid)
@@ -138,7 +150,7 @@ void database_servers_search(const char *path, database_visit *visit, void *user
     for (size_t i = 0; i < count; i++) {
         const struct database_server *server = database_server_of(queue[i]);
         if (server != NULL && server->needs_guard) {
-            visit(user, server, queue[i]);
+            visit(user, server, queue[i], 0);
             (void)close(queue[i]);
         } else {
             count = queue_subdirectories(queue[i], queue, count);
@@ -163,7 +175,7 @@ void database_servers_outside(const char *vm, dev_t device, database_visit *visi
         /* In this order, a process that exits meanwhile does not count. */
         if (server != NULL && server->needs_guard && !database_process_is_in(vm, pid) &&
             database_server_runs_as(server, pid)) {
-            visit(user, server, cwd);
+            visit(user, server, cwd, pid);
         }
         (void)close(cwd);
     }

@@ -17,10 +17,14 @@ struct database_server {
     bool needs_guard;        /* a second server would start, and would damage the files */
 };
 
-/* Only for servers that need a guard. `directory` is lent for the call. */
-typedef void database_visit(void *user, const struct database_server *server, int directory);
+/* Only for servers that need a guard. `directory` is lent for the call. `pid` is a process of the
+ * server, or 0 if none is known. */
+typedef void database_visit(void *user, const struct database_server *server, int directory,
+                            pid_t pid);
 
 bool database_server_runs_as(const struct database_server *server, pid_t pid);
+/* Whether the process is a server whose data directory may have no marker for minutes. */
+bool database_server_saves_later(pid_t pid);
 /* Opens the working directory with O_PATH, which reads nothing from its disk. -1: the process is
  * not a server. */
 int database_server_open_cwd(pid_t pid);

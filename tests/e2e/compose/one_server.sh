@@ -19,7 +19,7 @@ services:
   tools: {image: "servers:1", entrypoint: [sleep, "1000"], init: true, volumes: ["data:$data", "cache:/cache"]}
   cache:
     image: servers:1
-    entrypoint: [redis-server, --dir, /cache, --appendonly, "yes"]
+    entrypoint: [redis-server, --dir, /cache]
     volumes: ["cache:/cache"]
 YAML
         for name; do
@@ -43,6 +43,7 @@ expect_rows() {
 
 stack_hosts_up 1
 postgres_tree_from_debian
+image_add /usr/bin/{flock,redis-cli}
 cp /usr/bin/redis-check-rdb "$tree/usr/bin/redis-server"
 push_postgres_tree servers:1 "$postgres_bin"
 mkdir "$tmp/shop"
@@ -66,9 +67,12 @@ expect_exit 0 fly run shop/db -- sh -c 'cat $PGDATA/PG_VERSION >$PGDATA/note && 
 expect_rows db 1
 
 step "a second Redis ends, whether or not its container is older than the data"
+expect_exit 0 fly exec shop/cache -- redis-cli save
+is_locked() { ! fly exec shop/cache -- flock -n /cache sh -c : >"$out" 2>"$err" </dev/null; }
+wait_for 30 "the keeper to notice the data" is_locked
 for command in "run shop/cache" "exec shop/tools"; do
     # shellcheck disable=SC2086
-    expect_exit 0 fly $command -- sh -c '! redis-server --dir /cache --appendonly yes'
+    expect_exit 0 fly $command -- sh -c '! redis-server --dir /cache'
     expect_text "$err" "$denial"
 done
 

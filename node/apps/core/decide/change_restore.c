@@ -6,6 +6,7 @@
 #include "node/apps/core/decide/change_parts.h"
 #include "node/apps/core/decide/change_protect.h"
 #include "node/apps/core/decide/rollout.h"
+#include "node/apps/core/services/one_server.h"
 #include "node/apps/core/services/services.h"
 #include "node/apps/core/services/volume_group.h"
 #include "node/apps/core/slots.h"
@@ -92,6 +93,7 @@ bool change_restore(const struct change *c)
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         d->next.processes[i].waiting = d->next.processes[i].completed = false;
     }
+    one_server_limit(d);
     drop_lost_primaries(c, NULL);
     (void)volume_groups_place(d, c->v, &lack);
     (void)rollout_place(d, c->v, &lack);

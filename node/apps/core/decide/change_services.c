@@ -4,6 +4,7 @@
 
 #include "node/apps/core/decide/change_parts.h"
 #include "node/apps/core/services/depends.h"
+#include "node/apps/core/services/one_server.h"
 #include "node/apps/core/services/services.h"
 #include "node/apps/core/services/stop_order.h"
 
@@ -68,6 +69,7 @@ bool change_stop(const struct change *c)
     for (size_t i = 0; i < d->current.pb.n_processes && c->q->n_services > 0; i++) {
         d->current.processes[i].stopped = d->current.processes[i].stopped || selected[i];
     }
+    one_server_remember(d, c->v);
     stop_order_begin(d, c->v);
     change_note_services(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_STOPPED, "stopped");
     return true;

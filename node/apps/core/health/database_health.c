@@ -25,6 +25,9 @@ static struct fault find_fault(const Fly__V1__AppStatus *database)
     if (app->current->processes[0]->count == 0) {
         return (struct fault){"has no replica", "scale", " 1", true};
     }
+    if (app->current->processes[0]->count > 1) { /* a version before 0.16.0 has allowed that */
+        return (struct fault){"has several servers on the same files", "scale", " 1", true};
+    }
     if (app_is_stopped(app, app->current->processes[0])) {
         return (struct fault){"is stopped", "start", "", true};
     }

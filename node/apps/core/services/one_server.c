@@ -36,9 +36,18 @@ bool one_server_allows(const Fly__V1__App *app, const Fly__V1__AppProcess *p, ui
         return true;
     }
     return app_refuse(refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
-                      "give the one replica more cores or memory, or protect the app to keep a "
-                      "copy on another machine",
+                      "scale it to 1; that replica can get more cores, more memory, and a standby",
                       "%s/%s is limited to one replica: two database servers on the same files "
                       "would destroy the data",
                       app->name, p->name);
+}
+
+void one_server_limit(struct app_draft *d)
+{
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
+        Fly__V1__AppProcess *p = &d->next.processes[i];
+        if (p->count > 1 && p->n_volumes > 0 && is_limited(&d->app, p)) {
+            p->count = 1;
+        }
+    }
 }

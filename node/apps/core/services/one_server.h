@@ -16,5 +16,7 @@ void one_server_remember(struct app_draft *d, const struct app_view *v);
 /* After that: whether `p`, of the current or the next release, may get this count. */
 bool one_server_allows(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t count,
                        struct app_refusal *refusal);
+/* For a restore, which must not fail: gives each server of the next release at most one replica. */
+void one_server_limit(struct app_draft *d);
 
 #endif
