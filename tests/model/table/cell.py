@@ -96,7 +96,7 @@ class Cell:
     def take_advice(self, text, user):
         """Advice that only reads is followed at once. A row follows the other advice, which must at least parse."""
         for line in dict.fromkeys(quoted or bare for quoted, bare in ADVICE.findall(text)):
-            words = line.split()
+            words = line.removesuffix(" first").split()
             names_app = any(word.startswith("shop") for word in words)
             is_complete = names_app and not re.search(r"\b[A-Z]{2,}\b|…|\.\.\.|[<>$|]", line)
             if is_complete and command_of(words) in READS:
