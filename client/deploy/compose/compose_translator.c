@@ -415,7 +415,7 @@ static void watch_mounted_files(const struct stack_service *service, struct depl
         }
         const char *path = local_path_find(service->stack, value_member(mount, "source")).real;
         if (path != NULL) {
-            front_page_add_source(t, path, NULL);
+            front_page_add_source(t, &(struct context){.root = path});
         }
     }
 }
@@ -440,7 +440,7 @@ static int translate(struct deploy *d)
     if (first) {
         stack_settings_describe_kept(stack, d->plan.kept);
         say_all(d->command, "keeping ", d->plan.kept);
-        say_all(d->command, "", stack->notes);
+        note_folds_say(stack->folds, stack->notes, d->command);
     }
     code = release_keep_sizes(stack, &d->target, recorded(job, RECORD_COMPOSE));
     return code == EXIT_DONE ? release_make(stack, d, job->selection) : code;

@@ -369,7 +369,7 @@ static void watch_private_files(const struct stack_service *service, struct depl
     struct fly_error ignored = {0}; /* the build reports it */
 
     if (context_load(&context, &ignored) == FLY_OK) {
-        front_page_add_source(&d->target, paths.context, &context.ignore);
+        front_page_add_source(&d->target, &context);
     }
     context_fini(&context);
 }

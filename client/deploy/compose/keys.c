@@ -209,6 +209,14 @@ static void descend(struct pending **last, struct pending child, enum effect eff
     }
 }
 
+/* The same for all services, such as "labels" or "build.labels". */
+static const char *short_name(const struct rule *rule, const char *key)
+{
+    const char *path = stack_format("%s.%s", rule->scope, key);
+
+    return strncmp(path, SERVICE ".", strlen(SERVICE ".")) == 0 ? path + strlen(SERVICE ".") : path;
+}
+
 static void check_mapping(struct pending *parent)
 {
     struct pending *last = parent;
@@ -230,7 +238,8 @@ static void check_mapping(struct pending *parent)
             child.scope = parent->depth > 0 ? stack_format("%s.%s", parent->scope, name) : name;
             descend(&last, child, rule->effect, value);
         } else if (rule->effect == IGNORED && !is_default(rule, value)) {
-            stack_note(child.key, "has no effect: %s", rule->reason);
+            stack_note_folded(child.key, FOLD_IGNORED, short_name(rule, name),
+                              stack_format("has no effect: %s", rule->reason));
         } else if (rule->effect == UNSUPPORTED && !is_default(rule, value)) {
             stack_refuse(child.key, "%s", rule->reason);
         }

@@ -142,7 +142,9 @@ static void put_details(const struct plan_report *report)
         put_service(&stack->services[i]);
     }
     (void)putchar('\n');
-    plan_print_lines("note", stack->notes);
+    json_t *notes = note_folds_apply(stack->folds, stack->notes);
+    plan_print_lines("note", notes);
+    json_decref(notes);
     plan_print_lines("needs", stack->host_access);
     plan_print_lines("missing", stack->missing);
     plan_print_lines("refused", stack->unsupported);

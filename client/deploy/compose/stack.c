@@ -93,6 +93,16 @@ DEFINE_FINDING(stack_miss, missing)
 DEFINE_FINDING(stack_note, notes)
 DEFINE_FINDING(stack_need_access, host_access)
 
+void stack_note_folded(struct stack_key key, const char *effect, const char *name, const char *text)
+{
+    const char *origin = stack_origin(key);
+    const char *file = stack_format("%.*s", (int)strcspn(origin, ":"), origin);
+    char *note = stack_format("%s: %s", origin, text);
+
+    stack_add_finding(key.stack->notes, note);
+    note_folds_add(key.stack->folds, note, (struct note_fold){file, effect, name});
+}
+
 struct stack_service *stack_find(const struct stack *stack, const char *name)
 {
     for (size_t i = 0; i < stack->count; i++) {

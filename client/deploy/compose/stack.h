@@ -7,6 +7,7 @@
 #ifndef FLY_CLIENT_DEPLOY_COMPOSE_STACK_H
 #define FLY_CLIENT_DEPLOY_COMPOSE_STACK_H
 
+#include "client/cli/note_folds.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/kept/record.h"
 #include "client/source/compose/compose.h"
@@ -74,6 +75,7 @@ struct stack {
     json_t *missing;     /* local files whose absence prevents the deploy, but not the plan */
     json_t *notes;       /* has no effect, or another effect than under Docker */
     json_t *host_access; /* needs a host's permission */
+    json_t *folds;       /* of the notes that need no action */
     json_t *ignored;     /* a summary (shape_summary.h) of the notes about edits without effect */
 };
 
@@ -101,6 +103,9 @@ __attribute__((format(printf, 2, 3))) void stack_note(struct stack_key key, cons
                                                       ...);
 __attribute__((format(printf, 2, 3))) void stack_need_access(struct stack_key key,
                                                              const char *format, ...);
+/* Adds a note that needs no action. `effect` and `name` are as in struct note_fold. */
+void stack_note_folded(struct stack_key key, const char *effect, const char *name,
+                       const char *text);
 
 __attribute__((format(printf, 1, 2))) char *stack_format(const char *format, ...);
 /* NULL: the project has no such service, or its profile is inactive. */

@@ -179,10 +179,12 @@ static void check_address(const struct stack_service *service, struct stack_key 
         stack_refuse(key, "Flylight assigns the addresses, and the project has too many files to "
                           "check that none relies on this one: remove this key");
     } else {
-        stack_note(key,
-                   "has no effect: Flylight assigns the addresses, and nothing else in the project "
-                   "mentions %.48s; other services reach this one as %s",
-                   s.address, service->name);
+        stack_note_folded(
+            key, FOLD_IGNORED, "fixed addresses",
+            stack_format(
+                "has no effect: Flylight assigns the addresses, and nothing else in the project "
+                "mentions %.48s; other services reach this one as %s",
+                s.address, service->name));
     }
 }
 

@@ -24,6 +24,8 @@ static void reset_findings(struct stack *stack)
         json_decref(*lists[i]);
         *lists[i] = json_array();
     }
+    json_decref(stack->folds);
+    stack->folds = json_copy(stack->project.folds);
     json_decref(stack->ignored);
     stack->ignored = shape_summary_empty();
     (void)json_array_extend(stack->notes, stack->project.warnings);

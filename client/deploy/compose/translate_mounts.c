@@ -284,10 +284,12 @@ static void mount_project(struct stack_service *service, const json_t *mount)
     } else if (local.real == NULL && !stored && json_is_true(json_object_get(mount, "required"))) {
         stack_miss(key, "%.200s does not exist", shown_path(path));
     } else if (local.real == NULL && !stored) {
-        stack_note(key,
-                   "%.200s does not exist, so it starts as an empty directory; if the service "
-                   "expects a file, create it",
-                   shown_path(path));
+        stack_note_folded(
+            key, "created as empty directories", stack_format("%.200s", shown_path(path)),
+            stack_format(
+                "%.200s does not exist, so it starts as an empty directory; if the service "
+                "expects a file, create it",
+                shown_path(path)));
     }
     if (root != NULL) {
         mount_from_volume(service, path, root, target,

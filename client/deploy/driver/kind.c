@@ -16,8 +16,9 @@
 struct detected {
     enum fly_status status;
     struct fly_error error;
-    bool has_own_start; /* it needs no generated Dockerfile, which a Compose file may precede */
-    char application[APP_WORD_SIZE]; /* a file that shows an application; "": there is none */
+    bool has_own_start;              /* it starts in a way that no Compose file precedes */
+    bool is_application;             /* and not only the settings of tools */
+    char application[APP_WORD_SIZE]; /* a file that may show an application; "": there is none */
     char name[FLY_NAME_SIZE];
 };
 
@@ -81,7 +82,10 @@ static void detect(const struct deploy *d, struct detected *out)
     app_init(&app);
     app.given_root = json_string_value(json_object_get(d->plan.options, "document-root"));
     out->status = app_find(&app, directory, &out->error);
-    out->has_own_start = out->status == FLY_OK && app.image_need != APP_IMAGE_REQUIRED;
+    out->has_own_start =
+        out->status == FLY_OK && app.image_need != APP_IMAGE_REQUIRED && !app.yields_to_compose;
+    out->is_application =
+        out->status != FLY_NOT_FOUND || app.dockerfile != NULL || app_is_evident(directory);
     if (!app_find_marker(directory, out->application) &&
         (out->status == FLY_OK || app.language != APP_NO_LANGUAGE)) {
         (void)fly_copy_string(out->application, sizeof out->application, app.why);
@@ -129,6 +133,11 @@ static bool new_app_is_project(struct deploy *d, const struct detected *program)
     }
     if (runs_under_other_name(d, program->name)) {
         return false;
+    }
+    if (!program->is_application) {
+        command_say(d->command, "%s is deployed, because %s starts no app", file,
+                    program->application);
+        return true;
     }
     const json_t *config = compose_named_project(&error);
     if (config == NULL) {

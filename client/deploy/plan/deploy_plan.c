@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/note_folds.h"
 #include "client/deploy/builder/local_files.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/kept/file_settings.h"
@@ -125,17 +126,6 @@ static void fill(struct deploy_plan *plan)
         workload->health = app->health[0] == '/'            ? (char *)(uintptr_t)app->health
                            : !told && app->kind != APP_SITE ? (char *)(uintptr_t) "any"
                                                             : workload->health;
-    }
-}
-
-static void say_notes(const struct deploy_plan *plan, const struct command *command)
-{
-    const json_t *note = NULL;
-    size_t i = 0;
-
-    json_array_foreach(plan->app.notes, i, note)
-    {
-        command_say(command, "%s", json_string_value(note));
     }
 }
 
@@ -308,6 +298,7 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     if (plan->source.kind != DEPLOY_IMAGE) {
         app_note_other_files(app, plan->source.path);
     }
+    python_supply_django(app, plan->source.path);
     if (first) {
         setup_notes_add(app, plan->source.path);
     }
@@ -336,5 +327,5 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     deploy_source_survey(&plan->source, app, plan->options, plan->build_args,
                          local_files_list(app, plan->source.path), &plan->input.program.variables);
     runtime_generate(&plan->runtime, &inputs);
-    say_notes(plan, command);
+    note_folds_say(app->folds, app->notes, command);
 }

@@ -9,9 +9,13 @@
 #include "client/deploy/builder/registry.h"
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/source/runtime/mise.h"
+#include "client/source/runtime/php_rules.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
+
+enum { REDIS_PORT = 6379 };
 
 struct chooser {
     struct runtime_choice *choice;
@@ -224,6 +228,38 @@ static void choose_nothing(const struct chooser *c)
     }
 }
 
+/* Bun's image replaces all other steps, so an app with a second language keeps npm. */
+static bool may_change_to_bun(const struct chooser *c)
+{
+    const struct app *app = c->in->app;
+    const json_t *earlier = c->choice->earlier;
+
+    return app->bun_lock != NULL && app->npm[0] != '\0' && app->language == APP_NO_LANGUAGE &&
+           !runtime_is_used(app, APP_PYTHON) && !runtime_is_used(app, APP_GO) &&
+           (earlier == NULL || json_object_get(earlier, runtimes[APP_BUN].program) != NULL);
+}
+
+static void choose_host_or_image(struct chooser *c)
+{
+    struct app *app = c->in->app;
+    const bool tries_bun = may_change_to_bun(c);
+
+    if (tries_bun) {
+        app->language = APP_BUN;
+        app->image_need = APP_IMAGE_PREFERRED;
+    }
+    if (wants_image(c)) {
+        take_image(c);
+    } else if (tries_bun) {
+        app->language = APP_NO_LANGUAGE;
+    }
+    if (app->bun_lock != NULL && app->npm[0] != '\0') {
+        note(c, json_sprintf("warning: %s is ignored, because npm installs the packages",
+                             app->bun_lock));
+    }
+    mise_note_unused(app, c->in->source->path, c->read);
+}
+
 void runtime_choose(struct runtime_choice *choice, const struct runtime_inputs *in,
                     struct command *command)
 {
@@ -239,8 +275,8 @@ void runtime_choose(struct runtime_choice *choice, const struct runtime_inputs *
     if (app_has_dockerfile(app) || app->kind == APP_IMAGE || !uses_any(app) ||
         (app->kind == APP_SITE && !app_has_steps(app))) {
         choose_nothing(c);
-    } else if (wants_image(c)) {
-        take_image(c);
+    } else {
+        choose_host_or_image(c);
     }
     if (!app_has_dockerfile(app) &&
         (in->builder->place != BUILDER_NOWHERE || in->builder->timeout_ms != 0)) {
@@ -275,6 +311,27 @@ static void add_variables(const struct runtime_choice *choice, const struct runt
         }
     }
     json_decref(variables);
+}
+
+static bool has_redis(const struct runtime_choice *choice, const struct runtime_inputs *in)
+{
+    const struct program *program = &in->input->program;
+    json_t *variables = built_with_variables(in->app->env, &program->variables, choice->kept);
+    const char *name = NULL;
+    const json_t *value = NULL;
+    bool found = false;
+
+    json_object_foreach(variables, name, value)
+    {
+        found = found || strstr(name, "REDIS") != NULL ||
+                (json_is_string(value) &&
+                 strncmp(json_string_value(value), "redis", strlen("redis")) == 0);
+    }
+    for (size_t i = 0; i < program->links.count; i++) {
+        found = found || program->links.list[i]->port == REDIS_PORT;
+    }
+    json_decref(variables);
+    return found;
 }
 
 /* The builder reads these values from its environment, because they may contain tokens. */
@@ -340,6 +397,7 @@ void runtime_generate(struct runtime_choice *choice, const struct runtime_inputs
     char text[APP_TEXT_SIZE];
 
     source->generated = NULL;
+    php_rules_choose(in->app, &source->context);
     if (!in->app->generated) {
         return;
     }
@@ -350,6 +408,7 @@ void runtime_generate(struct runtime_choice *choice, const struct runtime_inputs
         (void)json_array_append_new(recipe->volumes, json_string(volumes->list[i]->path));
     }
     add_variables(choice, in, recipe->arguments);
+    recipe->has_redis = has_redis(choice, in);
     if (!choice->writes && !in->isolated) {
         add_registry_settings(choice, in->app, recipe->arguments);
     }

@@ -1,6 +1,8 @@
 #include "client/deploy/prepare/release_files.h"
 
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/deploy/builder/side.h"
 #include "client/source/detect/app.h"
@@ -64,4 +66,20 @@ bool deploy_files_fetch(const struct deploy_target *t, char path[static SCRATCH_
         scratch_remove(path);
     }
     return done;
+}
+
+int deploy_files_ask(const struct deploy_target *t, char *const *words)
+{
+    const char *replica = t->current != NULL ? healthy_replica(t) : NULL;
+
+    if (replica == NULL || (deploy_claims(t->command).scopes & TOKEN_SCOPE_EXEC) == 0) {
+        return -1;
+    }
+    const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+    if (nothing < 0) {
+        return -1;
+    }
+    const int code = deploy_side_exec(t->command, replica, words, nothing, nothing);
+    (void)close(nothing);
+    return code;
 }

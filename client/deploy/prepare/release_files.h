@@ -12,5 +12,7 @@
  * possible, for example without the scope exec or with neither a healthy replica nor a free core.
  */
 bool deploy_files_fetch(const struct deploy_target *t, char path[static SCRATCH_PATH_SIZE]);
+/* Runs a test of those files in a healthy replica, and returns its exit code; -1: it cannot run. */
+int deploy_files_ask(const struct deploy_target *t, char *const *words);
 
 #endif

@@ -6,6 +6,7 @@
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/prepare/build_arguments.h"
+#include "client/source/detect/detect.h"
 #include "client/source/dockerfile/build.h"
 
 static bool has_own_dockerfile(const struct app *app)
@@ -68,12 +69,32 @@ static void note_dockerfile(const struct deploy *d, const json_t *variables, jso
     free(text);
 }
 
+static void note_laravel_key(const struct deploy *d, const json_t *variables, json_t *notes)
+{
+    const struct context *context = &d->plan.source.context;
+    const json_t *key = json_object_get(variables, "APP_KEY");
+
+    if (!d->plan.app.generated || json_is_null(key) || json_string_length(key) > 0 ||
+        !detect_contains(context->root, "artisan", "Illuminate")) {
+        return;
+    }
+    if (json_object_get(context->withheld, ".env") != NULL ||
+        ignore_excludes(&context->ignore, ".env") ||
+        !detect_contains(context->root, ".env", "APP_KEY=base64:")) {
+        (void)json_array_append_new(
+            notes,
+            json_string("warning: Laravel needs APP_KEY, which the app lacks: add it to the "
+                        "app's secrets, as `echo base64:$(openssl rand -base64 32)` prints it"));
+    }
+}
+
 void build_inputs_take_arguments(struct deploy *d)
 {
     const json_t *variables = build_arguments_list_variables(d);
     json_t *notes = persistent_hold(json_array());
 
     pass_variables(d, variables, notes);
+    note_laravel_key(d, variables, notes);
     if (has_own_dockerfile(&d->plan.app)) {
         note_dockerfile(d, variables, notes);
         build_arguments_note_dropped(d, d->plan.source.build_args, notes);

@@ -17,6 +17,7 @@
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/deploy/program/build_inputs.h"
+#include "client/deploy/program/habits.h"
 #include "client/deploy/program/links.h"
 #include "client/deploy/program/packages.h"
 #include "client/deploy/program/plan.h"
@@ -115,6 +116,7 @@ static int inherit(struct deploy *d)
     d->plan.runtime.previous = first ? NULL : t->previous;
     d->plan.runtime.kept = deploy_target_inherits(t) ? &t->previous->variables : NULL;
     d->plan.runtime.earlier = first ? NULL : json_object_get(d->inherit.record, "runtime");
+    habits_inherit(d, first);
     refuse_guessed_site(d);
     beside_note_left_out(d);
     deploy_plan_finish(&d->plan, d->command, first);
@@ -170,10 +172,9 @@ static int make_plan(struct deploy *d, struct plan_report *report)
     deploy_volumes_say_plan(&d->target);
     json_t *summary = d->found ? summarise_plan(d) : deploy_summary_unknown();
     if ((d->plan.app.kind == APP_IMAGE || d->plan.app.kind == APP_BUILD) &&
-        !d->plan.app.generated && d->target.live == NULL) {
-        command_say(d->command, "a plan does not read the image: any VOLUME path of it %s",
-                    d->plan.input.count > 1 ? "is temporary, because of the several replicas"
-                                            : "gets a volume");
+        !d->plan.app.generated && d->target.live == NULL && d->plan.input.count > 1) {
+        command_say(d->command, "a plan does not read the image: any VOLUME path of it is "
+                                "temporary, because of the several replicas");
     }
     *report = program_plan_report(&d->plan, summary);
     return EXIT_DONE;
@@ -228,6 +229,7 @@ static void write_record(struct deploy *d)
         (void)json_object_del(options, name);
     }
     deploy_write_record(d, options, runtime_record(&d->plan.runtime));
+    habits_record(d);
     json_decref(options);
 }
 
@@ -263,7 +265,7 @@ static void make_release(struct deploy *d, bool migrates)
     t->installs = app_has_steps(&plan->app) && t->build == NULL;
     t->builds_nothing = plan->app.kind == APP_PROGRAM && !app_has_steps(&plan->app);
     if (plan->app.kind == APP_PROGRAM || plan->app.kind == APP_BUILD) {
-        front_page_add_source(t, plan->source.path, &plan->source.context.ignore);
+        front_page_add_source(t, &plan->source.context);
     }
     t->first_answer = t->live == NULL
                           ? first_test_choose(&plan->app, &program->workload, d->command)

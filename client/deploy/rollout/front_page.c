@@ -193,8 +193,7 @@ static bool has_lost_files(const struct deploy_target *t)
     return has_lost;
 }
 
-void front_page_add_source(struct deploy_target *t, const char *directory,
-                           const struct ignore *ignore)
+void front_page_add_source(struct deploy_target *t, const struct context *files)
 {
     static const char *const names[] = {".git/HEAD", ".env"};
     char *text = malloc(APP_FILE_MAX);
@@ -205,8 +204,11 @@ void front_page_add_source(struct deploy_target *t, const char *directory,
         t->private_files = persistent_hold(json_object());
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
-        if ((ignore != NULL && ignore_excludes(ignore, names[i])) ||
-            app_read(directory, names[i], text, &ignored) != FLY_OK || text[0] == '\0') {
+        /* Only the context of a Dockerfile includes .git. */
+        if ((files->dockerfile == NULL && strcmp(names[i], ".env") != 0) ||
+            ignore_excludes(&files->ignore, names[i]) ||
+            json_object_get(files->withheld, names[i]) != NULL ||
+            app_read(files->root, names[i], text, &ignored) != FLY_OK || text[0] == '\0') {
             continue;
         }
         if (json_object_get(t->private_files, names[i]) == NULL) {
@@ -230,8 +232,11 @@ static void check_private_files(const struct deploy_target *t, const char *origi
     json_object_foreach(t->private_files, name, contents)
     {
         (void)snprintf(url, sizeof url, "%.*s/%s", origin_size, origin, name);
-        if (visit_get(t->command, url, body, sizeof body).status == OK &&
-            json_object_get(contents, body) != NULL) {
+        const long status = visit_get(t->command, url, body, sizeof body).status;
+        if (status == 0) {
+            command_say(t->command,
+                        "%s was not checked: curl is missing, or got no complete response", url);
+        } else if (status == OK && json_object_get(contents, body) != NULL) {
             command_say(t->command,
                         "warning: visitors can download %s: keep %.*s out of the web server's "
                         "directory, or make the server refuse it, and change any passwords in it",

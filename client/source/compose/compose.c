@@ -240,6 +240,7 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
     *project = (struct compose_project){.config = json_object(),
                                         .files = json_array(),
                                         .warnings = json_array(),
+                                        .folds = json_object(),
                                         .origins = json_object(),
                                         .split = json_object(),
                                         .inactive = json_object(),
@@ -259,6 +260,7 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
                                .texts = project->texts,
                                .variable_files = project->variable_files,
                                .warnings = project->warnings,
+                               .folds = project->folds,
                                .error = &cause};
     bool ok = read_variables(&r) && load_named(&r, &document);
     json_t *profiles =
@@ -287,6 +289,7 @@ void compose_free(struct compose_project *project)
     json_decref(project->config);
     json_decref(project->files);
     json_decref(project->warnings);
+    json_decref(project->folds);
     json_decref(project->origins);
     json_decref(project->variables);
     json_decref(project->templates);

@@ -35,6 +35,7 @@ struct compose_project {
     json_t *config;
     json_t *files;     /* the paths that were read, in order */
     json_t *warnings;  /* sentences, such as for a variable that is not set */
+    json_t *folds;     /* of the warnings that need no action: see note_folds.h */
     json_t *origins;   /* for compose_origin */
     json_t *variables; /* what references saw; also for secrets and configs with `environment` */
     /* Like `config`, but a value that a secret may fill is a template

@@ -44,6 +44,7 @@ struct compose_reader {
     json_t *texts;
     json_t *variable_files;
     json_t *warnings;
+    json_t *folds;   /* may be NULL */
     size_t expanded; /* toward COMPOSE_EXPANDED_MAX */
     struct fly_error *error;
 };

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/note_folds.h"
 #include "client/source/compose/parts.h"
 #include "proto/base/check.h"
 
@@ -290,9 +291,13 @@ bool compose_resolve(struct compose_reader *r, const struct compose_document *pr
     }
     if (json_object_del(project->values, "version") == 0) {
         const char *line = compose_text(json_object_get(project->origins, "version"), ORIGIN_LINE);
-        (void)json_array_append_new(r->warnings,
-                                    json_sprintf("%s: version: has no effect: the key is obsolete",
-                                                 line != NULL ? line : "the project"));
+        const char *place = line != NULL ? line : "the project";
+        json_t *file = json_stringn(place, strcspn(place, ":"));
+        json_t *note = json_sprintf("%s: version: has no effect: the key is obsolete", place);
+        note_folds_add(r->folds, json_string_value(note),
+                       (struct note_fold){json_string_value(file), FOLD_IGNORED, "version"});
+        (void)json_array_append_new(r->warnings, note);
+        json_decref(file);
     }
     (void)compose_member(compose_member(project->values, "networks"), "default");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(sections); i++) {

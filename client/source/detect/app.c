@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/cli/note_folds.h"
 #include "client/lib/input/nametext.h"
 #include "client/source/detect/app_parts.h"
 #include "proto/base/check.h"
@@ -24,6 +25,8 @@ void app_init(struct app *app)
                         .cron = json_object(),
                         .mounts = json_array(),
                         .notes = json_array(),
+                        .folds = json_object(),
+                        .habits = json_object(),
                         .places = json_object(),
                         .settings = json_object()};
     FLY_CHECK(app->processes != NULL && app->env != NULL && app->cron != NULL &&
@@ -39,6 +42,8 @@ void app_fini(struct app *app)
     json_decref(app->check.headers);
     json_decref(app->mounts);
     json_decref(app->notes);
+    json_decref(app->folds);
+    json_decref(app->habits);
     json_decref(app->places);
     json_decref(app->settings);
 }
@@ -71,6 +76,23 @@ void app_note(const struct app_file *file, unsigned line, const char *format, ..
     (void)vsnprintf(text + size, sizeof text - (size_t)size, format, arguments);
     va_end(arguments);
     FLY_CHECK(json_array_append_new(file->app->notes, valid_string(text)) == 0);
+}
+
+void app_fold_note(const struct app_file *file, const char *name)
+{
+    const json_t *notes = file->app->notes;
+
+    note_folds_add(file->app->folds,
+                   json_string_value(json_array_get(notes, json_array_size(notes) - 1)),
+                   (struct note_fold){file->name, FOLD_IGNORED, name});
+}
+
+bool app_follows(struct app *app, const char *rule)
+{
+    if (app->is_new) {
+        (void)json_object_set_new(app->habits, rule, json_true());
+    }
+    return json_is_true(json_object_get(app->habits, rule));
 }
 
 void app_set_place_at(const struct app_file *file, unsigned line, const char *key,

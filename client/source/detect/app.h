@@ -24,6 +24,10 @@ enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
 enum { APP_PROCESSES_MAX = 32, APP_PROCESS_NAME_SIZE = 33 };
 #define APP_RELEASE_PROCESS "release" /* the name under which hosts store the release command */
 
+/* Keys of [build], and of `habits`. */
+#define APP_SHORT_TAGS "php_short_tags"
+#define APP_DENY_HASHES "php_deny_password_hashes"
+
 enum app_kind {
     APP_UNKNOWN,
     APP_PROGRAM, /* `start` */
@@ -97,6 +101,13 @@ struct app {
     bool single_page;                /* a built site answers unknown paths with index.html */
     const char *dockerfile;          /* of a refused app: one to start from; NULL: none */
     enum app_host_names host_names;
+    bool turns_debug_off;   /* Django starts without the DEBUG of its settings */
+    unsigned django_major;  /* of the Django that is installed without a manifest; 0: none is */
+    bool yields_to_compose; /* a Compose file that runs the app precedes `start` */
+    const char *bun_lock;   /* the only lock file is this one, but `npm` does not use it; or NULL */
+    /* Inputs for app_follows. */
+    bool is_new;
+    json_t *habits; /* how the app's releases are built, which the next deploy keeps */
 
     char name[FLY_NAME_SIZE]; /* what follows is "" or 0 where nobody said */
     char region[8];
@@ -127,14 +138,16 @@ struct app {
     const json_t *others; /* that result: tables for these processes do not apply to the main one */
     const char *wanted;   /* read the size and volumes of this process instead */
     bool worker;          /* it answers no requests */
-    /* Keys of [build], each as {"value", "place"}: args, build-target, ignorefile, and
-     * "variables", which maps arguments to the app's variables that supply them. May be NULL. */
+    /* Keys of [build], each as {"value", "place"}: args, build-target, ignorefile, those for PHP,
+     * and "variables", which maps arguments to the app's variables that supply them. May be NULL.
+     */
     json_t *build_settings;
     bool release_uses_entrypoint; /* `release` comes from a fly.toml */
     json_t *env;                  /* texts by name */
     json_t *cron;                 /* by name: "TIMES\nCOMMAND" */
     json_t *mounts;               /* of volumes: "NAME:/PATH:SIZE" */
     json_t *notes;                /* "fly.toml:12: …": what is not as the files want it */
+    json_t *folds;                /* of the notes that need no action: see note_folds.h */
     /* Where a setting is written, such as "fly.toml:12: internal_port". The key is the option that
      * overrides the setting, "env NAME" or "process NAME". */
     json_t *places;
@@ -153,6 +166,15 @@ void app_note_other_files(struct app *app, const char *folder);
 /* Adds a note if a Django project's settings list the only host names that it accepts. May set
  * app->host_names. */
 void python_note_django_hosts(struct app *app, const char *folder);
+
+/* Installs Django for a project from `django-admin startproject`, which lists no dependencies. */
+void python_supply_django(struct app *app, const char *folder);
+/* Whether a rule applies that would change how older apps are built. A new app adopts the rule, and
+ * a live app follows it only if its current release does. */
+bool app_follows(struct app *app, const char *rule);
+/* After app_find has found no start: whether the files are an application, and not only the
+ * settings of tools. */
+bool app_is_evident(const char *folder);
 
 /* The start command that versions before 0.14.0 detected for Django. */
 #define APP_OLD_DJANGO_START "python3 manage.py runserver --noreload 0.0.0.0:$PORT"

@@ -24,6 +24,9 @@ __attribute__((format(printf, 3, 4))) void app_note(const struct app_file *file,
 __attribute__((format(printf, 3, 4))) enum fly_status
 app_file_refuse(const struct app_file *file, unsigned line, const char *format, ...);
 
+/* The latest note needs no action, and says that the setting `name` is ignored. */
+void app_fold_note(const struct app_file *file, const char *name);
+
 /* Records where the key is written (app->places), if the file has it. */
 void app_set_place(const struct app_file *file, const json_t *table, const char *key,
                    const char *setting);
@@ -37,6 +40,7 @@ struct app_rule {
         APP_RULE_VALUE,       /* supported; `text` describes a valid value */
         APP_RULE_TABLE,       /* the same for a table or a list, which may be empty */
         APP_RULE_UNSUPPORTED, /* `text` says what happens instead */
+        APP_RULE_HARMLESS,    /* the same, and the app works without the key */
     } kind;
     const char *satisfied; /* "a, b": values that ask for what happens anyway; NULL: none */
     const char *text;

@@ -25,6 +25,7 @@
 #define PYTHON_PIP_TARGET                                                                          \
     "run python3 -m pip install --no-cache-dir --disable-pip-version-check "                       \
     "--root-user-action=ignore --target "
+#define PIP_INSTALL "need pip3 python3-pip && " PYTHON_PIP_TARGET APP_PYTHON_PACKAGES
 
 /* Appends a step to app->build_npm. */
 void detect_add_build(struct app *app, const char *commands);
@@ -48,6 +49,8 @@ enum fly_status node_find_start(struct app *app, const char *folder, const json_
 void node_find_file(struct app *app, const char *folder, const json_t *package);
 /* Takes a file with a usual name in a subdirectory, if that file starts a server. */
 void node_find_nested_server(struct app *app, const char *folder);
+/* The name of Bun's lock file; NULL: there is none. */
+const char *node_find_bun_lock(const char *folder);
 /* Writes the steps that install and build, once the start command is known. */
 enum fly_status node_find_steps(struct app *app, const char *folder, const json_t *package,
                                 struct fly_error *error);
@@ -73,10 +76,10 @@ struct python_lock {
 /* NULL: no lock file applies. Each lock file that is not used gets a note. */
 const struct python_lock *python_choose_lock(struct app *app, const char *folder);
 
-/* Starts a Django project with DEBUG off. `installs`: its build runs python_install_gunicorn. */
-void python_start_django(struct app *app, bool installs);
+/* Starts a Django project with DEBUG off. */
+void python_start_django(struct app *app);
 /* The same for the Flask app `name` of `module`, which is in `file`. Flask itself finds the
- * app if `name` is "". */
+ * app if `name` is "". `installs`: its build runs python_install_gunicorn. */
 void python_start_flask(struct app *app, const char *file, const char *module, const char *name,
                         bool installs);
 /* Shell commands that follow the installation of the app's packages. */
@@ -85,9 +88,6 @@ extern const char python_install_gunicorn[];
 enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error);
 /* Whether the Python code starts a server with a call such as app.run(debug=True). */
 bool python_starts_debugger(const char *text);
-/* NOT_FOUND: the settings that manage.py names set DEBUG = True. */
-enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
-                                           struct fly_error *error);
 
 /* For a start command from the app's files: makes Django accept the app's local names, and replaces
  * the debug pages of such a project. */
@@ -112,8 +112,8 @@ bool language_uses_composer(const char *folder);
 bool language_has_directory_index(const char *folder);
 /* Whether a Rack app starts with a Puma that its Gemfile lacks. */
 bool language_lacks_puma(const struct app *app, const char *folder);
-/* Recognizes a package.json that needs Bun. */
-void language_find_bun(struct app *app, const char *folder, const json_t *package);
+/* Recognizes a package.json that needs Bun. `is_locked`: its lock file counts as a sign. */
+void language_find_bun(struct app *app, const char *folder, const json_t *package, bool is_locked);
 
 /* nothing_found.c */
 /* NOT_FOUND, with what the directory should state. */

@@ -155,6 +155,26 @@ static bool is_server(const char *folder, const json_t *package)
     return false;
 }
 
+bool app_is_evident(const char *folder)
+{
+    static const char *const files[] = {"mix.exs", "Cargo.toml", "index.html", "_posts",
+                                        "app.py",  "main.py",    "server.py"};
+    struct fly_error ignored = {0};
+    json_t *package = NULL;
+
+    (void)node_read(folder, &package, &ignored);
+    bool found = is_server(folder, package) || node_script(package, "start") != NULL ||
+                 (app_has(folder, "go.mod") && app_has(folder, "cmd")) ||
+                 detect_contains(folder, "Gemfile", "sinatra") ||
+                 detect_contains(folder, "Gemfile", "puma") ||
+                 detect_contains(folder, "composer.json", "\"autoload\"");
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        found = found || app_has(folder, files[i]);
+    }
+    json_decref(package);
+    return found;
+}
+
 /* A server's framework comes before the tools that only build its assets. */
 static enum fly_status find_start(struct app *app, const char *folder, const json_t *package,
                                   struct fly_error *error)
@@ -180,7 +200,7 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
     if (!server && !declared_site && !app_has(folder, "server.js")) {
         frontend_find_bundler(app, package);
     }
-    language_find_bun(app, folder, package);
+    language_find_bun(app, folder, package, false);
     node_find_file(app, folder, package);
     if (python_find_file(app, folder, error) != FLY_OK) {
         return FLY_NOT_FOUND;
@@ -195,6 +215,10 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
         node_script(package, "docs:build") != NULL) {
         app->kind = APP_SITE;
         (void)snprintf(app->why, sizeof app->why, "package.json: vitepress");
+    }
+    if (app->kind == APP_UNKNOWN && compose_find(folder) == NULL &&
+        json_object_get(package, "module") != NULL && node_find_bun_lock(folder) != NULL) {
+        language_find_bun(app, folder, package, true);
     }
     return status;
 }

@@ -1,5 +1,4 @@
-/* fly_toml_build - the keys of [build] that configure a build: args, build-target and ignorefile.
- */
+/* fly_toml_build - the keys of [build] that configure a build. */
 #include <string.h>
 
 #include "client/source/detect/app_parts.h"
@@ -28,6 +27,15 @@ static void take_text(const struct app_file *file, json_t *build, const char *ke
         app_note(file, line, "%s is ignored: the value must be a non-empty string", key);
     }
     json_decref(value);
+}
+
+static void take_flag(const struct app_file *file, json_t *build, const char *key)
+{
+    const unsigned line = toml_line(&file->toml, build, key);
+
+    if (json_is_boolean(json_object_get(build, key))) {
+        store(file, line, key, app_take(build, key));
+    }
 }
 
 static void take_args(const struct app_file *file, json_t *build)
@@ -82,4 +90,6 @@ void fly_toml_take_build_settings(const struct app_file *file, json_t *build)
     take_args(file, build);
     take_text(file, build, "build-target");
     take_text(file, build, "ignorefile");
+    take_flag(file, build, APP_SHORT_TAGS);
+    take_flag(file, build, APP_DENY_HASHES);
 }

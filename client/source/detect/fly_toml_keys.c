@@ -4,10 +4,11 @@
 #define VALUE APP_RULE_VALUE
 #define TABLE APP_RULE_TABLE
 #define UNSUPPORTED APP_RULE_UNSUPPORTED
+#define HARMLESS APP_RULE_HARMLESS
 #define TIME "a time from \"100ms\" to \"24h\""
 #define PORT "a port from 1 to 65535"
 #define ROLLOUT "new replicas start beside the old ones, unless a volume or capacity prevents it"
-#define BUILDPACKS "buildpacks are not supported: write a Procfile or a Dockerfile"
+#define BUILDPACKS "buildpacks are not supported"
 
 const struct app_rule fly_toml_rules[] = {
     {"app", VALUE, NULL, "a name in quotes"},
@@ -17,14 +18,14 @@ const struct app_rule fly_toml_rules[] = {
     {"processes", TABLE, NULL, "the table [processes]"},
     {"cron", TABLE, NULL,
      "a table: [cron], followed by entries such as clean = \"0 3 * * * node clean.js\""},
-    {"swap_size_mb", UNSUPPORTED, "0", "VMs have no swap"},
-    {"console_command", UNSUPPORTED, NULL, "run the command with 'flyrpc exec'"},
+    {"swap_size_mb", HARMLESS, "0", "VMs have no swap"},
+    {"console_command", HARMLESS, NULL, "run the command with 'flyrpc exec'"},
     {"*host_dedication_id", UNSUPPORTED, NULL, "choose hosts with primary_region"},
     {"*schedule", UNSUPPORTED, NULL, "use [cron] to run commands on a schedule"},
     {"statics*", UNSUPPORTED, NULL, "the program must serve these files itself"},
     {"files*", UNSUPPORTED, NULL, "the program does not get these files"},
-    {"metrics*", UNSUPPORTED, NULL, "the program's own metrics are not collected"},
-    {"restart*", UNSUPPORTED, "always", "a replica that fails is always restarted"},
+    {"metrics*", HARMLESS, NULL, "the program's own metrics are not collected"},
+    {"restart*", HARMLESS, "always", "a replica that fails is always restarted"},
     {"*.kill_signal", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
     {"*.kill_timeout", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
     {"*.public", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
@@ -40,25 +41,26 @@ const struct app_rule fly_toml_rules[] = {
     {"build.dockerfile", VALUE, NULL, "a path"},
     {"build.args", TABLE, NULL, "the table [build.args]"},
     {"build.args.*", VALUE, NULL, "a string, a number, a boolean or { variable = \"NAME\" }"},
-    {"build.builder", UNSUPPORTED, NULL, BUILDPACKS},
-    {"build.buildpacks", UNSUPPORTED, NULL, BUILDPACKS},
-    {"build.builtin", UNSUPPORTED, NULL, BUILDPACKS},
-    {"build.settings*", UNSUPPORTED, NULL, BUILDPACKS},
+    {"build.@(" APP_SHORT_TAGS "|" APP_DENY_HASHES ")", VALUE, NULL, "true or false"},
+    {"build.builder", HARMLESS, NULL, BUILDPACKS},
+    {"build.buildpacks", HARMLESS, NULL, BUILDPACKS},
+    {"build.builtin", HARMLESS, NULL, BUILDPACKS},
+    {"build.settings*", HARMLESS, NULL, BUILDPACKS},
 
     {"deploy", TABLE, NULL, "the table [deploy]"},
-    {"deploy.strategy", UNSUPPORTED, "rolling, bluegreen, canary", ROLLOUT},
-    {"deploy.max_unavailable", UNSUPPORTED, NULL, ROLLOUT},
-    {"deploy.*timeout", UNSUPPORTED, NULL, "the deploy uses Flylight's own time limits"},
-    {"deploy.release_command_vm*", UNSUPPORTED, NULL,
+    {"deploy.strategy", HARMLESS, "rolling, bluegreen, canary", ROLLOUT},
+    {"deploy.max_unavailable", HARMLESS, NULL, ROLLOUT},
+    {"deploy.*timeout", HARMLESS, NULL, "the deploy uses Flylight's own time limits"},
+    {"deploy.release_command_vm*", HARMLESS, NULL,
      "the release command has the size of the main process"},
     {"experimental", TABLE, NULL, "the table [experimental]"},
-    {"experimental.auto_rollback", UNSUPPORTED, "true",
+    {"experimental.auto_rollback", HARMLESS, "true",
      "a release that fails never replaces the live release"},
-    {"experimental.private_network", UNSUPPORTED, "true", "every app has the private network"},
+    {"experimental.private_network", HARMLESS, "true", "every app has the private network"},
     {"experimental.cmd", UNSUPPORTED, NULL, "not used: put the command into [processes]"},
     {"experimental.entrypoint", UNSUPPORTED, NULL, "not used: deploy with --entrypoint"},
     {"experimental.exec", UNSUPPORTED, NULL, "not used: deploy with --entrypoint"},
-    {"experimental.*", UNSUPPORTED, "false", "this feature of fly.io is not supported"},
+    {"experimental.*", HARMLESS, "false", "this feature of fly.io is not supported"},
 
     {"?(*.)?(http_|tcp_|script_|machine_)checks", TABLE, NULL, "a list of tables"},
     {"*.script_checks.*", UNSUPPORTED, NULL, "not run: deploy with --health-cmd"},
@@ -66,11 +68,10 @@ const struct app_rule fly_toml_rules[] = {
     {"*checks?(.*).headers", TABLE, NULL, "a table of names and values"},
     {"*checks?(.*).headers.*", VALUE, NULL, "Name = \"value\" in printable ASCII"},
     {"*checks?(.*).type", VALUE, "http, tcp", "\"http\" or \"tcp\""},
-    {"*checks?(.*).method", UNSUPPORTED, "GET", "health checks always use GET"},
+    {"*checks?(.*).method", HARMLESS, "GET", "health checks always use GET"},
     {"*checks?(.*).protocol", UNSUPPORTED, "http", "health checks always use http"},
     {"*checks?(.*).tls_*", UNSUPPORTED, "false", "health checks always use http"},
-    {"*checks?(.*).restart_limit", UNSUPPORTED, "0",
-     "not used: deploy with --health-restart-after"},
+    {"*checks?(.*).restart_limit", HARMLESS, "0", "not used: deploy with --health-restart-after"},
     {"*checks?(.*).path", VALUE, NULL, "the path of an HTTP check, such as \"/health\""},
     {"*checks?(.*).port", VALUE, NULL, PORT},
     {"*checks?(.*).interval", VALUE, "0, 0s", TIME},
@@ -87,10 +88,10 @@ const struct app_rule fly_toml_rules[] = {
     {"*service*.auto_start_machines", VALUE, "true, false", "true or false"},
     {"*service*.auto_stop_machines", UNSUPPORTED, "off, false",
      "only the value in the first service is used"},
-    {"*service*.force_https", UNSUPPORTED, NULL,
+    {"*service*.force_https", HARMLESS, NULL,
      "HTTP redirects to HTTPS only at a domain: see 'flyrpc domains add'"},
-    {"*service*.concurrency*", UNSUPPORTED, NULL, "requests per replica are not limited"},
-    {"*service*_options*", UNSUPPORTED, NULL, "the proxy has no such setting for an app"},
+    {"*service*.concurrency*", HARMLESS, NULL, "requests per replica are not limited"},
+    {"*service*_options*", HARMLESS, NULL, "the proxy has no such setting for an app"},
 
     {"@(vm|compute)", TABLE, NULL, "a list of [[vm]] tables"},
     {"@(vm|compute).memory*", VALUE, NULL, "a size such as \"512mb\" or \"2gb\""},

@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "client/source/detect/detect.h"
-#include "client/source/detect/short_tags.h"
 #include "client/source/detect/sources.h"
 #include "proto/base/check.h"
 
@@ -126,7 +125,6 @@ static void start_php(struct app *app, const char *folder, const char *why)
         find_vendor(folder, vendor);
         note(app, vendor, "Composer does not run, because .gitignore does not list this directory");
     }
-    short_tags_note(app, folder);
     if (strstr(app->start, "heroku-php") != NULL) {
         take_heroku_php(app, folder);
     } else if (app->kind == APP_UNKNOWN &&
@@ -250,7 +248,7 @@ void language_find_start(struct app *app, const char *folder, const char *why)
     }
 }
 
-void language_find_bun(struct app *app, const char *folder, const json_t *package)
+void language_find_bun(struct app *app, const char *folder, const json_t *package, bool is_locked)
 {
     static const char *const files[] = {"index.ts",      "server.ts",     "src/index.ts",
                                         "src/server.ts", "src/index.tsx", NULL};
@@ -267,8 +265,8 @@ void language_find_bun(struct app *app, const char *folder, const json_t *packag
     if (entry == NULL || entry[strspn(entry, PLAIN "./")] != '\0' || !app_has(folder, entry)) {
         entry = find_first(folder, files);
     }
-    const bool starts =
-        app->kind == APP_UNKNOWN && app->command == NULL && entry != NULL && (declared || typed);
+    const bool starts = app->kind == APP_UNKNOWN && app->command == NULL && entry != NULL &&
+                        (declared || typed || is_locked);
     if (starts) {
         app_start(app, entry, "bun %s", entry);
     }

@@ -275,6 +275,7 @@ void node_find_nested_server(struct app *app, const char *folder)
     for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
         if (detect_contains(folder, files[i], ".listen(")) {
             app_start(app, files[i], "node %s", files[i]);
+            app->yields_to_compose = true;
         }
     }
 }

@@ -62,6 +62,14 @@ static enum fly_status take_declared(struct manager *m, const char *declared,
                          declared);
 }
 
+const char *node_find_bun_lock(const char *folder)
+{
+    if (app_has(folder, "bun.lock")) {
+        return "bun.lock";
+    }
+    return app_has(folder, "bun.lockb") ? "bun.lockb" : NULL;
+}
+
 static enum fly_status find_manager(struct manager *m, const struct app_file *file,
                                     const char *folder, const json_t *package)
 {
@@ -97,6 +105,8 @@ static enum fly_status find_manager(struct manager *m, const struct app_file *fi
     for (size_t i = 0; i < FLY_ARRAY_COUNT(locks); i++) {
         if (app_has(folder, locks[i][1]) && strcmp(locks[i][0], m->name) == 0) {
             m->locked = true;
+        } else if (strcmp(locks[i][0], "bun") == 0 && !m->locked && m->version[0] == '\0') {
+            file->app->bun_lock = node_find_bun_lock(folder);
         } else if (app_has(folder, locks[i][1]) && file->app->language != APP_BUN) {
             app_note(file, 0, "%s is ignored, because %s installs the packages", locks[i][1],
                      m->name);

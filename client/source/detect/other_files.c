@@ -9,7 +9,8 @@
 #include "proto/base/check.h"
 #include "proto/model/word_list.h"
 
-#define MOVE "move these settings to flylight.toml"
+#define FOREIGN "it configures another platform or tool"
+#define BUILDPACKS "buildpacks are not supported"
 
 enum syntax { WHOLE, JSON, YAML };
 
@@ -18,34 +19,33 @@ static const struct {
     enum syntax syntax;
     const char *advice;
 } files[] = {
-    {"app.json", JSON, MOVE},
+    {"app.json", JSON, FOREIGN},
     {"captain-definition", JSON, "use a Dockerfile, a Procfile or build.image in flylight.toml"},
-    {"heroku.yml", YAML, MOVE},
+    {"heroku.yml", YAML, FOREIGN},
     {"Staticfile", YAML, "only root is supported, and only for a static site"},
     {"CHECKS", WHOLE, "use [[http_service.checks]] in flylight.toml"},
     {"DOKKU_SCALE", WHOLE, "use count in [processes] of flylight.toml"},
     {"Aptfile", WHOLE, "install these packages in a Dockerfile"},
-    {".buildpacks", WHOLE, "write a Procfile or a Dockerfile"},
+    {".buildpacks", WHOLE, BUILDPACKS},
     {"static.json", WHOLE, "a static site has no such settings"},
     {"_redirects", WHOLE, "a static site has no such settings"},
     {"_headers", WHOLE, "a static site has no such settings"},
-    {"app.yaml", WHOLE, MOVE},
-    {"render.yaml", WHOLE, MOVE},
-    {"railway.json", WHOLE, MOVE},
-    {"railway.toml", WHOLE, MOVE},
-    {"nixpacks.toml", WHOLE, MOVE},
-    {"netlify.toml", WHOLE, MOVE},
-    {"vercel.json", WHOLE, MOVE},
-    {"fly.json", WHOLE, MOVE},
-    {"fly.yaml", WHOLE, MOVE},
-    {"config/deploy.yml", WHOLE, MOVE},
+    {"app.yaml", WHOLE, FOREIGN},
+    {"render.yaml", WHOLE, FOREIGN},
+    {"railway.json", WHOLE, FOREIGN},
+    {"railway.toml", WHOLE, FOREIGN},
+    {"nixpacks.toml", WHOLE, FOREIGN},
+    {"netlify.toml", WHOLE, FOREIGN},
+    {"vercel.json", WHOLE, FOREIGN},
+    {"fly.json", WHOLE, FOREIGN},
+    {"fly.yaml", WHOLE, FOREIGN},
+    {"config/deploy.yml", WHOLE, FOREIGN},
 };
 
 static const struct {
     const char *keys;
     const char *advice;
 } advice_by_key[] = {
-    {"name, description, keywords, website, repository, logo", "it only describes the app"},
     {"env", "use [env] in flylight.toml, or 'flyrpc secrets set'"},
     {"cron", "use [cron] in flylight.toml"},
     {"formation, run", "use [processes] in flylight.toml"},
@@ -53,7 +53,6 @@ static const struct {
     {"scripts, release", "use release_command in [deploy] of flylight.toml"},
     {"addons",
      "add a database in the dashboard or with `flyrpc add`, and any other service as an app"},
-    {"buildpacks, stack", "write a Procfile or a Dockerfile"},
 };
 
 /* A top-level key and its value, or the whole file. */
@@ -65,6 +64,7 @@ struct section {
     unsigned last;
 };
 
+/* NULL: Flylight has no such setting. */
 static const char *advice_for(const struct section *s)
 {
     char word[WORD_LIST_WORD_SIZE];
@@ -76,13 +76,14 @@ static const char *advice_for(const struct section *s)
             }
         }
     }
-    return s->advice;
+    return NULL;
 }
 
 static void report(const struct section *s)
 {
     const bool site_root = strcmp(s->file->name, "Staticfile") == 0 &&
                            strcmp(s->key, "root") == 0 && s->file->app->kind == APP_SITE;
+    const char *advice = advice_for(s);
     char name[APP_WORD_SIZE];
 
     if (s->first == 0 || site_root) {
@@ -91,7 +92,10 @@ static void report(const struct section *s)
     (void)snprintf(name, sizeof name, s->last > s->first ? "%s:%u-%u" : "%s:%u", s->file->name,
                    s->first, s->last);
     app_note(&(struct app_file){.app = s->file->app, .name = name}, 0, "%s is ignored: %s",
-             s->key[0] != '\0' ? s->key : "this file", advice_for(s));
+             s->key[0] != '\0' ? s->key : "this file", advice != NULL ? advice : s->advice);
+    if (advice == NULL && s->key[0] != '\0') {
+        app_fold_note(s->file, s->key);
+    }
 }
 
 static void begin(struct section *s, const char *key, size_t size, unsigned line)

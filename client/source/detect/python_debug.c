@@ -7,6 +7,8 @@
 #include "client/source/detect/detect.h"
 #include "proto/base/check.h"
 
+#define DIGITS "0123456789"
+
 /* The size of a call's arguments, which begin at `text`. */
 static size_t arguments_size(const char *text)
 {
@@ -127,17 +129,29 @@ void python_note_django_hosts(struct app *app, const char *folder)
     const struct app_file file = {.app = app, .name = name};
     const bool literal = list != NULL && strstr(list + 2, "ALLOWED_HOSTS") == NULL &&
                          list[strcspn(list, "]*(")] == ']';
+    const bool ends_debug = app->turns_debug_off && text != NULL && sets_debug(text);
 
     if (literal && app->host_names == APP_HOST_NAMES_ADDED) {
-        app_note(&file, 0,
-                 "Flylight adds the app's names in .localhost and .local to ALLOWED_HOSTS; Django "
-                 "answers 400 for a domain or an IP address until you add it");
+        app_note(
+            &file, 0,
+            "Flylight %sadds the app's names in .localhost and .local to ALLOWED_HOSTS; Django "
+            "answers 400 for a domain or an IP address until you add it%s",
+            ends_debug ? "turns DEBUG off, and " : "",
+            strstr(text, "django-insecure-") != NULL
+                ? "; replace the SECRET_KEY that Django marks as insecure"
+                : "");
     } else if (literal) {
         app_note(&file, 0,
                  "Django answers 400 unless ALLOWED_HOSTS has the host name of the app's address");
         if (memmem(list, strcspn(list, "]"), ".local", strlen(".local")) == NULL) {
             app->host_names = APP_HOST_NAMES_MISSING;
         }
+    } else if (ends_debug) {
+        app_note(&file, 0, "Flylight turns DEBUG off, which would show visitors the app's source");
+    }
+    if (app->turns_debug_off && text != NULL && strstr(text, "\nDEBUG = False") != NULL &&
+        strstr(text, "contrib.staticfiles") != NULL && strstr(text, "whitenoise") == NULL) {
+        app_note(&file, 0, "with DEBUG = False, Django serves no static files: add WhiteNoise");
     }
     free(text);
 }
@@ -200,24 +214,12 @@ void python_adapt_django(struct app *app, const char *folder)
     } else {
         app->exports[size] = '\0';
     }
-    if (debug) {
+    app->yields_to_compose = debug && app->turns_debug_off;
+    if (debug && !app->turns_debug_off) {
         app_note(&(struct app_file){.app = app, .name = settings}, 0,
                  "DEBUG = True shows visitors the app's source%s: set it to False",
                  fits ? ", so Flylight replaces Django's debug pages" : "");
     }
-}
-
-enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
-                                           struct fly_error *error)
-{
-    char settings[APP_WORD_SIZE];
-    const bool debug = has_debug(app, folder, settings);
-
-    return debug ? fly_error_set(error, FLY_NOT_FOUND,
-                                 "%.80s sets DEBUG = True, which shows visitors the app's source: "
-                                 "set it to False and set ALLOWED_HOSTS, or give a start command",
-                                 settings)
-                 : FLY_OK;
 }
 
 /* Outside the app's packages, which stay exactly those that the app names. */
@@ -276,16 +278,56 @@ static const char django_program[] =
     "sys.argv = [\"manage.py\", \"runserver\", \"--noreload\", address]\n"
     "runpy.run_path(\"manage.py\", run_name=\"__main__\")\n";
 
-void python_start_django(struct app *app, bool installs)
+void python_start_django(struct app *app)
 {
     FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "manage_without_debug='%s'; ",
                                django_program) < sizeof app->exports);
     app_start(app, "manage.py", "python3 -c \"$manage_without_debug\" 0.0.0.0:$PORT");
-    if (!installs && app->command == NULL) {
+    app->turns_debug_off = app->command == NULL;
+}
+
+/* The generator writes its version into the settings. Returns its series, such as "5.2"; NULL:
+ * none. */
+static const char *find_generator(char *settings)
+{
+    static const char sign[] = "startproject' using Django ";
+    char *version = settings != NULL ? strstr(settings, sign) : NULL;
+
+    if (version == NULL) {
+        return NULL;
+    }
+    version += strlen(sign);
+    const size_t major = strspn(version, DIGITS);
+    const size_t minor = version[major] == '.' ? strspn(version + major + 1, DIGITS) : 0;
+    if (major == 0 || minor == 0) {
+        return NULL;
+    }
+    version[major + 1 + minor] = '\0';
+    return version;
+}
+
+void python_supply_django(struct app *app, const char *folder)
+{
+    char name[APP_WORD_SIZE];
+
+    if (app->kind != APP_PROGRAM || app->pip[0] != '\0' || !app_has(folder, "manage.py")) {
+        return;
+    }
+    char *settings = app_has(folder, "django") ? NULL : read_settings(app, folder, name);
+    /* An edited project without a manifest may rely on the packages of its hosts. */
+    const bool is_unedited = app->turns_debug_off && settings != NULL && sets_debug(settings);
+    const char *series = find_generator(settings);
+    if (series != NULL && (is_unedited || !app->is_new) && app_follows(app, "django")) {
+        (void)snprintf(app->pip, sizeof app->pip, "%s" PIP_INSTALL " 'Django==%.20s.*' && %s%s",
+                       STEP_BEGIN, series, python_install_gunicorn, STEP_END);
+        app->installs_own = true;
+        app->django_major = (unsigned)strtoul(series, NULL, 10);
+    } else if (app->turns_debug_off) {
         app_note(&(struct app_file){.app = app, .name = "manage.py"}, 0,
                  "the app lists no dependencies, so Django's development server runs unless the "
                  "host has gunicorn: add Django to requirements.txt");
     }
+    free(settings);
 }
 
 /* Loads the app as `flask run` does: with .env and .flaskenv, ignoring a call of app.run(), and in

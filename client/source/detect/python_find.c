@@ -7,8 +7,6 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
-#define PIP_INSTALL "need pip3 python3-pip && " PYTHON_PIP_TARGET APP_PYTHON_PACKAGES
-
 /* PYTHONPATH precedes the standard library, so a backport such as uuid would hide the real module.
  * In a virtual environment, no program can import such a package either. */
 static const char remove_backports[] =
@@ -318,12 +316,9 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
                               "{ run python3 manage.py collectstatic --noinput || echo 'warning: "
                               "collectstatic failed, so static files may be missing' >&2; }");
     }
-    if (status == FLY_OK && app->kind == APP_UNKNOWN) {
-        status = python_refuse_django_debug(app, folder, error);
-    }
     bool needs_gunicorn = false;
     if (status == FLY_OK && app->kind == APP_UNKNOWN && app_has(folder, "manage.py")) {
-        python_start_django(app, installs);
+        python_start_django(app);
         needs_gunicorn = true;
     } else if (status == FLY_OK) {
         needs_gunicorn = find_framework(app, folder, needs, installs, text) ||

@@ -126,6 +126,11 @@ static const char *reason_for(const struct app_settings *s, const struct entry *
     return json_string_value(reason);
 }
 
+static bool is_unsupported(const struct app_rule *rule)
+{
+    return rule->kind == APP_RULE_UNSUPPORTED || rule->kind == APP_RULE_HARMLESS;
+}
+
 /* Whether the value asks for what happens anyway. */
 static bool is_satisfied(const struct app_rule *rule, const json_t *value)
 {
@@ -142,7 +147,7 @@ static bool is_satisfied(const struct app_rule *rule, const json_t *value)
             return true;
         }
     }
-    return rule->kind == APP_RULE_UNSUPPORTED && text[0] == '\0';
+    return is_unsupported(rule) && text[0] == '\0';
 }
 
 static void report(const struct app_file *file, const struct entry *entry,
@@ -160,10 +165,13 @@ static void report(const struct app_file *file, const struct entry *entry,
         app_note(file, entry->line, "%s is ignored: %s", entry->path, reason);
     } else if (rule->pattern == NULL) {
         app_note(file, entry->line, "unknown key %s is ignored", entry->path);
-    } else if (rule->kind == APP_RULE_UNSUPPORTED) {
+    } else if (is_unsupported(rule)) {
         app_note(file, entry->line, "%s: %s", entry->path, rule->text);
     } else {
         app_note(file, entry->line, "%s is ignored: must be %s", entry->path, rule->text);
+    }
+    if (rule->kind == APP_RULE_HARMLESS) {
+        app_fold_note(file, entry->path);
     }
 }
 

@@ -2,13 +2,11 @@
 
 #include <dirent.h>
 #include <fnmatch.h>
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/source/detect/detect.h"
-#include "client/source/detect/sources.h"
 #include "proto/base/check.h"
 
 #define VARIABLE_SAMPLES "@(?(.)env[._-]@(example|sample|dist|template)|?(.)@(example|sample).env)"
@@ -67,34 +65,27 @@ static void note_declared_keys(struct app *app, const char *folder)
     }
 }
 
-struct hash_search {
-    struct app *app;
-    char root[PATH_MAX];
-    regex_t pattern;
-};
-
-static void note_hash(void *user, const char *path, const char *text)
+static void note_migrations(struct app *app, const char *folder)
 {
-    const struct hash_search *s = user;
-    char marker[APP_WORD_SIZE];
+    static const struct {
+        const char *file;
+        const char *framework; /* that file names it */
+        const char *command;
+    } tools[] = {{"manage.py", "django", "python3 manage.py migrate"},
+                 {"artisan", "Illuminate", "php artisan migrate --force"}};
 
-    (void)snprintf(marker, sizeof marker, "%s.public", path);
-    if (text != NULL && !app_has(s->root, marker) && regexec(&s->pattern, text, 0, NULL, 0) == 0) {
-        app_note(
-            &(struct app_file){.app = s->app, .name = path}, 0,
-            "Apache answers 403 for this file, which has a password hash: " PASSWORD_HASH_ADVICE);
+    if (app->release[0] != '\0' || app->command != NULL || app_runs(app, "migrate")) {
+        return;
     }
-}
-
-static void note_hashes(struct app *app, const char *folder)
-{
-    struct hash_search s = {.app = app};
-
-    (void)snprintf(s.root, sizeof s.root, "%s/%s", folder, app->document_root);
-    FLY_CHECK(regcomp(&s.pattern, PASSWORD_HASH_PATTERN, REG_EXTENDED | REG_ICASE | REG_NOSUB) ==
-              0);
-    sources_walk(s.root, ".csv .dat .json .txt .xml", note_hash, &s);
-    regfree(&s.pattern);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(tools); i++) {
+        if (detect_contains(folder, tools[i].file, tools[i].framework)) {
+            app_note(
+                &(struct app_file){.app = app, .name = tools[i].file}, 0,
+                "no release command runs migrations: add `release: %s` to a Procfile; it needs "
+                "a database server, or SQLite in a volume",
+                tools[i].command);
+        }
+    }
 }
 
 static void note_ignored_rules(struct app *app, const char *folder)
@@ -124,9 +115,8 @@ void setup_notes_add(struct app *app, const char *folder)
                  "this file is ignored: a deploy builds only the top-level Dockerfile, or the one "
                  "that build.dockerfile names in flylight.toml");
     }
-    if (app_runs(app, "apache2-foreground")) {
-        note_hashes(app, folder);
-    } else {
+    note_migrations(app, folder);
+    if (!app_runs(app, "apache2-foreground")) {
         note_ignored_rules(app, folder);
     }
 }

@@ -26,12 +26,12 @@ static enum fly_status check_tables(const struct app_file *file)
 
 static const struct app_rule rules[] = {
     {"app.name", APP_RULE_VALUE, NULL, "a name in quotes"},
-    {"app.version", APP_RULE_UNSUPPORTED, NULL, "not used: releases are numbered automatically"},
-    {"app.author", APP_RULE_UNSUPPORTED, NULL, "not used: the app belongs to the user who deploys"},
-    {"app.endpoint", APP_RULE_UNSUPPORTED, NULL, "not used: the source is the argument of deploy"},
+    {"app.version", APP_RULE_HARMLESS, NULL, "not used: releases are numbered automatically"},
+    {"app.author", APP_RULE_HARMLESS, NULL, "not used: the app belongs to the user who deploys"},
+    {"app.endpoint", APP_RULE_HARMLESS, NULL, "not used: the source is the argument of deploy"},
     {"config.lang", APP_RULE_UNSUPPORTED, "python3, node",
      "not used: the language is detected from the app's files"},
-    {"config.test", APP_RULE_UNSUPPORTED, NULL, "a deploy runs no tests"},
+    {"config.test", APP_RULE_HARMLESS, NULL, "a deploy runs no tests"},
     {"config.run", APP_RULE_VALUE, NULL, "a command of at most 4095 bytes"},
     {"config.port", APP_RULE_VALUE, NULL, "1 to 65535"},
     {"env-vars.*", APP_RULE_VALUE, NULL, "a string, a number or a boolean"},

@@ -4,11 +4,13 @@
 #include <regex.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "client/source/detect/app_parts.h"
 #include "client/source/detect/sources.h"
 #include "proto/base/check.h"
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define SCRIPTS ".php .phtml .inc"
 #define XML_INCLUDE                                                                                \
     "\\<(include|require)(_once)?[ (]+[\"'$_A-Za-z][^;\n]*[.](svg|xml|rss|atom)[\"'][ )]*(;|[?]>)"
@@ -16,8 +18,25 @@
 struct search {
     char short_tag[APP_WORD_SIZE];   /* the first file with one; "": none */
     char xml_include[APP_WORD_SIZE]; /* the same */
+    bool as_in_0_15; /* which also took a tag within a string, and fewer tags at the start */
     regex_t pattern;
 };
+
+/* "<?php/" is a short tag too, because a long one ends with white space. */
+static bool begins_with_short_tag(const char *text)
+{
+    text += strspn(text, BYTE_ORDER_MARK " \t\r\n");
+    if (strncasecmp(text, "<?php", strlen("<?php")) == 0) {
+        return strchr(" \t\r\n", text[strlen("<?php")]) == NULL;
+    }
+    return strncmp(text, "<?", 2) == 0 && text[2] != '=' && strncasecmp(text + 2, "xml", 3) != 0;
+}
+
+static bool has_tag_of_0_15(const char *text)
+{
+    return (strncmp(text, "<?", 2) == 0 && isspace((unsigned char)text[2])) ||
+           strstr(text, "<?php/") != NULL;
+}
 
 static void find_short_tag(void *user, const char *path, const char *text)
 {
@@ -26,9 +45,7 @@ static void find_short_tag(void *user, const char *path, const char *text)
     if (text == NULL || s->short_tag[0] != '\0') {
         return;
     }
-    /* Some apps guard their data files with the latter, which is no long tag without a space. */
-    if ((strncmp(text, "<?", 2) == 0 && isspace((unsigned char)text[2])) ||
-        strstr(text, "<?php/") != NULL) {
+    if (s->as_in_0_15 ? has_tag_of_0_15(text) : begins_with_short_tag(text)) {
         (void)snprintf(s->short_tag, sizeof s->short_tag, "%s", path);
     }
 }
@@ -66,23 +83,39 @@ static void search(const char *folder, struct search *s)
     }
 }
 
-bool short_tags_are_on(const char *folder)
+static bool detect(const char *folder, bool as_in_0_15)
 {
-    struct search s;
+    struct search s = {.as_in_0_15 = as_in_0_15};
 
     search(folder, &s);
     return s.short_tag[0] != '\0' && s.xml_include[0] == '\0';
 }
 
-void short_tags_note(struct app *app, const char *folder)
+bool short_tags_are_needed(const char *folder)
 {
-    struct search s;
+    return detect(folder, false);
+}
+
+bool short_tags_were_detected(const char *folder)
+{
+    return detect(folder, true);
+}
+
+void short_tags_note_off(struct app *app, const char *folder)
+{
+    const struct app_file warning = {.app = app, .name = "warning"};
+    struct search s = {.as_in_0_15 = false};
 
     search(folder, &s);
     if (s.xml_include[0] != '\0') {
-        app_note(&(struct app_file){.app = app, .name = "warning"}, 0,
+        app_note(&warning, 0,
                  "visitors may get the source of %.60s, because short tags stay off for the XML "
                  "in %.60s: begin all code with `<?php `, including the space",
                  s.short_tag, s.xml_include);
+    } else if (s.short_tag[0] != '\0') {
+        app_note(&warning, 0,
+                 "visitors may get the source of %.60s, because short tags are off: begin all code "
+                 "with `<?php `, or set `" APP_SHORT_TAGS " = true` under [build] in flylight.toml",
+                 s.short_tag);
     }
 }

@@ -4,9 +4,11 @@
 
 #include "client/source/detect/app.h"
 
-/* Whether the app's image turns short_open_tag on. */
-bool short_tags_are_on(const char *folder);
-/* Warns if the app has a short tag, but the setting must stay off. */
-void short_tags_note(struct app *app, const char *folder);
+/* Whether a script begins with a short tag, and no included XML would break. */
+bool short_tags_are_needed(const char *folder);
+/* Whether 0.15.0 turned short tags on for these files. */
+bool short_tags_were_detected(const char *folder);
+/* For an image without short tags: warns if a script begins with one. */
+void short_tags_note_off(struct app *app, const char *folder);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/source/detect/detect.h"
+#include "client/source/runtime/mise.h"
 #include "proto/base/check.h"
 
 #define HUB "docker.io/library/"
@@ -163,6 +164,16 @@ static void each_line(const struct reader *r, const char *name,
     }
 }
 
+static void add_mise(const struct reader *r)
+{
+    char range[VERSION_TEXT_SIZE];
+    const char *file = mise_find_version(r->app, r->folder, r->language, range);
+
+    if (file != NULL) {
+        add(r, file, range);
+    }
+}
+
 /* --- Node.js and Bun --- */
 
 static void add_node_pin(const struct reader *r, const char *name, const char *key)
@@ -295,6 +306,7 @@ static void read_python(const struct reader *r)
     add_python_pin(r, ".python-version", "");
     add_python_pin(r, "runtime.txt", "");
     add_python_pin(r, ".tool-versions", "python ");
+    add(r, "Django", r->app->django_major >= 6 ? ">=3.12" : "");
     if (app_read(r->folder, "pyproject.toml", r->text, &ignored) == FLY_OK &&
         toml_read(&toml, r->text, &ignored) == FLY_OK) {
         const json_t *poetry = json_object_get(json_object_get(toml.root, "tool"), "poetry");
@@ -338,6 +350,21 @@ static void add_gemfile(const struct reader *r)
         line += strspn(line, ", \t");
     }
     add(r, "Gemfile", range);
+}
+
+/* "   ruby 3.3.5p100" follows the heading RUBY VERSION. */
+static void add_locked_ruby(const struct reader *r)
+{
+    char *version = find_word(r, "Gemfile.lock", "ruby ", "");
+
+    version[strspn(version, DIGITS ".")] = '\0';
+    if (app_follows(r->app, "Gemfile.lock")) {
+        add(r, "Gemfile.lock", version);
+    } else if (version[0] != '\0' && r->needs->count == 0) {
+        app_note(&(struct app_file){.app = r->app, .name = "Gemfile.lock"}, 0,
+                 "Ruby %.20s is ignored: the app keeps its version until .ruby-version names one",
+                 version);
+    }
 }
 
 static void read_ruby(const struct reader *r)
@@ -439,6 +466,10 @@ void runtime_read_needs(struct app *app, const char *folder, enum app_language l
     needs->count = 0;
     if (readers[language] != NULL) {
         readers[language](&r);
+    }
+    add_mise(&r);
+    if (language == APP_RUBY || language == APP_JEKYLL) {
+        add_locked_ruby(&r);
     }
     free(r.text);
 }

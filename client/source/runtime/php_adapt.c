@@ -1,6 +1,6 @@
 #include "client/source/runtime/php_adapt.h"
 
-#include "client/source/detect/short_tags.h"
+#include "client/source/runtime/php_rules.h"
 
 /* With short tags, "<?xml" outside PHP code is a syntax error, so the template gets code that
  * prints the "<". PHP's own tokenizer tells such a declaration from one in a string. */
@@ -26,7 +26,7 @@ static const char trust_edge_for_https[] =
 
 void php_adapt_files(const struct recipe *r, FILE *out)
 {
-    if (short_tags_are_on(r->folder)) {
+    if (php_rules_have(r->app, APP_SHORT_TAGS)) {
         recipe_run(out, print_xml_declarations);
     }
     recipe_run(out, trust_edge_for_https);

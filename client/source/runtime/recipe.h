@@ -20,6 +20,7 @@ struct recipe {
     json_t *arguments;                          /* object: its keys are declared with ARG */
     const char *setup; /* shell commands that run before the steps; NULL: none */
     json_t *volumes;   /* array: the paths of the app's volumes; may be NULL */
+    bool has_redis;    /* a variable or a link gives the app a Redis server */
 };
 
 /* The caller frees the text. */

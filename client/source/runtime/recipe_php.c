@@ -2,10 +2,9 @@
 #include <string.h>
 
 #include "client/source/detect/detect.h"
-#include "client/source/detect/setup_notes.h"
-#include "client/source/detect/short_tags.h"
 #include "client/source/detect/sources.h"
 #include "client/source/runtime/php_adapt.h"
+#include "client/source/runtime/php_rules.h"
 #include "client/source/runtime/recipe_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -34,13 +33,10 @@ static const struct {
     {"zip", " libzip-dev", "ZipArchive|zip_open("}};
 
 #define UPLOAD_BYTES 104857600
-#define SEARCHED_BYTES 1000000
 #define QUOTE(text) #text
 #define DECIMAL(number) QUOTE(number)
 #define SEEDS "/usr/local/share/volumes"
 #define ENTRYPOINT "/usr/local/bin/fill-volumes"
-#define PECL_REDIS(version)                                                                        \
-    "pecl install redis" version " </dev/null && docker-php-ext-enable redis"
 #define APT_INSTALL "apt-get update && apt-get install -y --no-install-recommends"
 #define APT_FROM_ARCHIVE                                                                           \
     ". /etc/os-release && echo \"deb http://archive.debian.org/debian $VERSION_CODENAME main\" "   \
@@ -100,6 +96,29 @@ static void find_uses(void *user, const char *path, const char *text)
     }
 }
 
+static void find_redis(void *user, const char *path, const char *text)
+{
+    bool *is_used = user;
+
+    (void)path;
+    *is_used |= text != NULL && sources_contain(text, "new Redis(|new \\Redis(|new Redis;");
+}
+
+/* pecl takes the newest release, and fails once that no longer supports the image's PHP. */
+static void put_redis(const struct recipe *r, FILE *out, bool is_required)
+{
+    char command[APP_WORD_SIZE];
+
+    sources_walk(r->folder, ".php .inc .module", find_redis, &is_required);
+    (void)snprintf(command, sizeof command,
+                   "pecl install redis%s </dev/null && docker-php-ext-enable redis%s",
+                   is_retired(r) ? "-6.1.0" : "",
+                   is_required ? ""
+                               : " || echo 'warning: the image lacks the extension redis; "
+                                 "ext-redis in composer.json requires it' >&2");
+    recipe_run(out, command);
+}
+
 static void put_extensions(const struct recipe *r, FILE *out)
 {
     json_t *required = list_required(r);
@@ -126,8 +145,7 @@ static void put_extensions(const struct recipe *r, FILE *out)
     }
     /* Frameworks do not declare the drivers for the databases of `flyrpc add`. */
     (void)fprintf(out, "RUN docker-php-ext-install pgsql pdo_pgsql mysqli pdo_mysql%s\n", names);
-    /* pecl takes the newest release, and fails once that no longer supports the image's PHP. */
-    recipe_run(out, is_retired(r) ? PECL_REDIS("-6.1.0") : PECL_REDIS(""));
+    put_redis(r, out, r->has_redis || json_object_get(required, "ext-redis") != NULL);
     if (json_object_get(required, "ext-zend-opcache") != NULL) { /* newer images include it */
         recipe_run(out, "php -m | grep OPcache || docker-php-ext-install opcache");
     }
@@ -161,7 +179,7 @@ static bool serves_own_files(const struct app *app)
 #define IS_SMALL_FILE                                                                              \
     "-s %{REQUEST_FILENAME} && filesize(%{REQUEST_FILENAME}) -le " DECIMAL(SEARCHED_BYTES)
 static const char if_has_password_hash[] =
-    "<If \"%{REQUEST_FILENAME} =~ /[.](csv|dat|json|txt|xml)$/i && " IS_SMALL_FILE
+    "<If \"%{REQUEST_FILENAME} =~ /[.](" SEARCHED_ENDINGS ")$/i && " IS_SMALL_FILE
     " && ! -f \\\"%{REQUEST_FILENAME}.public\\\""
     " && file(%{REQUEST_FILENAME}) =~ /" PASSWORD_HASH_PATTERN "/i\">";
 
@@ -170,6 +188,7 @@ static void put_site(const struct recipe *r, FILE *out)
 {
     const char *root = r->app->document_root;
     const bool exposed = serves_own_files(r->app);
+    const bool denies = php_rules_have(r->app, APP_DENY_HASHES);
     char document_root[2 * APP_WORD_SIZE];
     char directory[2 * APP_WORD_SIZE];
 
@@ -197,11 +216,12 @@ static void put_site(const struct recipe *r, FILE *out)
         "Require all granted",
         exposed ? NULL : "FallbackResource /index.php",
         "</Directory>",
-        if_has_password_hash,
-        "Require all denied",
-        ("ErrorDocument 403 \"Flylight refuses a file with a password hash: " PASSWORD_HASH_ADVICE
-         "\""),
-        "</If>"};
+        denies ? if_has_password_hash : NULL,
+        denies ? "Require all denied" : NULL,
+        denies ? "ErrorDocument 403 \"Flylight refuses a file with a password "
+                 "hash: " PASSWORD_HASH_ADVICE "\""
+               : NULL,
+        denies ? "</If>" : NULL};
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "/etc/apache2/sites-available/000-default.conf");
 }
 
@@ -209,10 +229,10 @@ static void put_site(const struct recipe *r, FILE *out)
  * that begins with "<?". */
 static void put_settings(const struct recipe *r, FILE *out)
 {
-    const char *const lines[] = {"variables_order=EGPCS",
-                                 ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),
-                                 ("post_max_size=" DECIMAL(UPLOAD_BYTES)),
-                                 short_tags_are_on(r->folder) ? "short_open_tag=On" : NULL};
+    const char *const lines[] = {
+        "variables_order=EGPCS", ("upload_max_filesize=" DECIMAL(UPLOAD_BYTES)),
+        ("post_max_size=" DECIMAL(UPLOAD_BYTES)),
+        php_rules_have(r->app, APP_SHORT_TAGS) ? "short_open_tag=On" : NULL};
     put_lines(out, lines, FLY_ARRAY_COUNT(lines), "\"$PHP_INI_DIR/conf.d/environment.ini\"");
 }
 

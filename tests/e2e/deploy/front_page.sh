@@ -43,7 +43,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
             "loop/": (302, {"Location": "/"}, ""),
             "unbuilt/": (200, {"Set-Cookie": "a=1; Secure"}, "<script src=/a.js></script>"),
             "leaky/.env": (200, {}, "KEY=hidden\n"),
-            "leaky/.git/HEAD": (200, {}, "ref: refs/heads/main\n"),
             "fallback/.env": (200, {}, "PAGE=1\n"),
             "cms/": (200, {}, "") if os.path.exists("store/settings") else (302, {"Location": "/install"}, ""),
             "cms/install": (200, {}, ""),
@@ -94,10 +93,9 @@ expect_text "$err" "if you had completed it, bring the app's files back now"
 step "a private file of the source is named only if the app serves its content"
 git init -q -b main "$app"
 echo KEY=hidden >"$app/.env"
-printf '!.env\n!.git\n' >"$app/.flylightignore"
 deploy leaky --health-cmd true
 expect_text "$err" "/.env: keep .env out of the web server's directory"
-expect_text "$err" "/.git/HEAD: keep .git out"
+expect_exit 1 was_asked leaky /.git/HEAD
 refuse_text "$err" hidden
 deploy fallback
 expect_exit 0 was_asked fallback /.env

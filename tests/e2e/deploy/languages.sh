@@ -82,6 +82,7 @@ export APACHE_RUN_USER=www-data APACHE_RUN_GROUP=www-data APACHE_RUN_DIR=/var/ru
 exec apache2 -DFOREGROUND
 SH
     echo '#!/bin/sh' | tee "$tree"/usr/local/bin/{unzip,apt-get,pecl,docker-php-ext-{install,enable}} >/dev/null
+    echo 'echo PECL is down; exit 1' >>"$tree/usr/local/bin/pecl"
     chmod +x "$tree"/usr/local/bin/* "$tree/usr/sbin/a2enmod"
     ROOT=$tree "$tree/usr/sbin/a2enmod" mpm_prefork alias authz_core dir mime setenvif 'php*'
     echo 'DirectoryIndex index.php' >"$tree/etc/apache2/conf-enabled/docker-php.conf"
@@ -125,6 +126,40 @@ PHP
     expect_exit 0 flyrpc exec shop -- php -r 'readfile("http://127.0.0.1:8080/safe/", false,
         stream_context_create(["http" => ["header" => "X-Forwarded-Proto: https", "follow_location" => 0]]));'
     expect_text "$out" inside
+
+    step "a live app keeps both rules whatever its files are, and each deploy names the refused files"
+    rm "$apps/shop/short.php"
+    echo 'tags <? echo "are on";' | file shop/tags.php
+    deploys "$apps/shop"
+    expect_text "$err" "users.xml: Apache answers 403"
+    says shop "tags are on" tags.php
+
+    step "the project overrides both rules"
+    printf '[build]\nphp_short_tags = false\nphp_deny_password_hashes = false\n' | file shop/flylight.toml
+    deploys "$apps/shop"
+    says shop CDATA users.xml
+    says shop "tags <? echo" tags.php
+    rm "$apps/shop/flylight.toml"
+    echo '<? echo 1;' | file shop/short.php
+    expect_exit 0 flyrpc deploy "$apps/shop" --plan --json
+    expect_json '.runtime.dockerfile | test("short_open_tag|password hash") | not'
+    expect_text "$err" "visitors may get the source of short.php"
+
+    step "an outage of PECL fails only an app with Redis"
+    expect_exit 64 flyrpc deploy "$apps/shop" --env REDIS_URL=redis://cache
+    expect_text "$err" "PECL is down"
+
+    step "a deploy sees that a server gives away .git or .env"
+    git init -q "$apps/leaky"
+    printf 'FROM docker.io/library/php:8.2-apache\nCOPY . /srv\nCMD ["php", "-S", "0.0.0.0:80", "-t", "/srv"]\n' |
+        file leaky/Dockerfile
+    deploys "$apps/leaky"
+    expect_text "$err" "/.git/HEAD: keep .git out"
+    echo KEY=1 | file mounted/www/.env
+    echo 'services: {web: {image: "php:8.2-apache", command: "php -S 0.0.0.0:80 -t /srv", ports: ["80:80"],
+        volumes: ["./www:/srv:ro"]}}' | file mounted/compose.yaml
+    deploys "$apps/mounted"
+    expect_text "$err" "/.env: keep .env out"
 
     step "a framework's public directory answers all paths"
     echo '<?php echo "routed ", $_SERVER["REQUEST_URI"];' | file shop/public/index.php
@@ -233,6 +268,7 @@ conda_image() {
     cp -L "$from/bin/$1" "$tree/usr/local/bin"
     mkdir "$tree"/{usr/local/lib,deno-dir}
     ldd "$from/bin/$1" | grep -oP "\s\K$from/\S+" | xargs -r cp -L -t "$tree/usr/local/lib"
+    add_libraries "$tree" /usr/bin/node # which a recipe may copy into the image
     complete_tree "$tree"
     push_tree "$tree" "${@:2}"
 }
@@ -245,6 +281,20 @@ try_bun() {
     echo 'Bun.serve({fetch: () => new Response(`Bun in ${process.env.NODE_ENV}`)})' | file buns/main.ts
     deploys "$apps/buns"
     says buns "Bun in production"
+
+    step "Bun installs the packages of its lock file for an app that runs in Node.js"
+    debian_tree "$tmp/runner"
+    cp /usr/bin/node "$tmp/runner/usr/local/bin"
+    push_tree "$tmp/runner" library/node:22
+    echo '{"name": "word", "version": "1.0.0"}' | file locked/word/package.json
+    echo '{"scripts": {"start": "node a.js"}, "dependencies": {"word": "file:word"}}' | file locked/package.json
+    echo 'require("http").createServer((_, r) => r.end(require("word/package.json").version)).listen(8080)' |
+        file locked/a.js
+    expect_exit 0 "$from/bin/bun" install --cwd "$apps/locked"
+    deploys "$apps/locked"
+    says locked 1.0.0
+    expect_exit 0 flyrpc deploy "$apps/locked" --plan --json
+    expect_json '.runtime.dockerfile | contains("bun install --frozen-lockfile")'
 }
 
 try_deno() {

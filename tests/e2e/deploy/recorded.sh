@@ -18,6 +18,29 @@ write() { mkdir -p "$(dirname "$project/$1")" && printf '%b\n' "$2" >"$project/$
 worker() { write Procfile 'web: sleep 1000'; }
 services() { write compose.yaml "services:\n$1"; }
 
+# compare NAME - $tmp/result with its record
+compare() {
+    local name=$1
+    if [ -n "${FLY_RECORD:-}" ]; then
+        cat "$tmp/result" >>"$FLY_RECORD"
+    else
+        jq --arg name "$name" 'select(.name == $name)' "$recorded" >"$tmp/expected"
+        jq --slurpfile old "$tmp/expected" '.plan |= with_entries(select(.key | in($old[0].plan)))' "$tmp/result" |
+            diff -u "$tmp/expected" - >"$out" || fail "$name differs from its record"
+    fi
+}
+
+# check_recipe NAME - only plans, because a built image differs each time. Whether a failure of PECL ends the build does
+# not count.
+check_recipe() {
+    step "$1"
+    expect_exit 0 flyrpc deploy "$project" --json --name "app-$1" --plan
+    jq -c --arg name "$1" '{name: $name, plan: {found, start, port, health, runtime}} |
+        .plan.runtime.dockerfile |= sub("enable redis [|][|] echo .*"; "enable redis")' "$out" >"$tmp/result"
+    compare "$1"
+    rm -r "$project"
+}
+
 # check NAME [ARGUMENT...] - plans and deploys the app that NAME names up to a dot. Fields that a later version adds to
 # a plan do not count. NAME.1 waits until the app is live, and leaves it and the project for a further check.
 check() {
@@ -35,13 +58,7 @@ check() {
         del(.release.time_ms, (.release.processes[].workload | .release.time_ms, .env_commitment, .owner),
             (.release.processes[].record | .slice, .open), .plan.audiences)' "$tmp/plan" "$out" |
         sed "s,$tmp,TMP,g" >"$tmp/result"
-    if [ -n "${FLY_RECORD:-}" ]; then
-        cat "$tmp/result" >>"$FLY_RECORD"
-    else
-        jq --arg name "$name" 'select(.name == $name)' "$recorded" >"$tmp/expected"
-        jq --slurpfile old "$tmp/expected" '.plan |= with_entries(select(.key | in($old[0].plan)))' "$tmp/result" |
-            diff -u "$tmp/expected" - >"$out" || fail "$name differs from its record"
-    fi
+    compare "$name"
     [[ $name != *.1 ]] || return 0
     expect_exit 0 flyrpc apps destroy "$app" --yes
     cd "$tmp" && rm -r "$project"
@@ -88,6 +105,15 @@ write flylight.toml "$toml" && check overrides --port 4000 --health /up --sleep 
 write fly.toml '[processes]\napp = "sleep 1000"\n[mounts]\nsource = "my_data"\ndestination = "/store"' && check fly
 worker && check kept.1 --worker --disk 20MB --link db --link cache --volume k:/k:10MB --stop-signal INT --secret S=1
 check kept.2 --unset disk --unlink cache --stop-timeout 3s
+
+# --- PHP ---
+
+write index.php '<?php echo 1;' && check_recipe php
+write index.php '<? echo 1;' && write feed.php '<?xml version="1.0"?>' && check_recipe php-short-tags
+write index.php '<?php' && write users.php '<?php/* hidden' && check_recipe php-guarded-data
+write public/index.php '<?php' && write artisan '' &&
+    write composer.json '{"require": {"php": "^8.2", "ext-intl": "*", "ext-redis": "*"}}' && check_recipe php-composer
+write index.php '<?php' && write composer.json '{"require": {"php": "^7.4"}}' && check_recipe php-retired
 
 # --- images, with a memory limit, because the default is that of the host ---
 

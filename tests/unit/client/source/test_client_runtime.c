@@ -13,6 +13,7 @@
 #include "client/lib/scratch.h"
 #include "client/source/detect/setup_notes.h"
 #include "client/source/files/context.h"
+#include "client/source/runtime/php_rules.h"
 #include "client/source/runtime/recipe.h"
 #include "proto/base/check.h"
 
@@ -192,7 +193,10 @@ static char *generate(const struct row *row, struct app *app)
 
     find(row, app, folder);
     assert_int_equal(context_load(&context, &error), FLY_OK);
+    app->is_new = true;
+    python_supply_django(app, folder);
     app_set_generated(app, folder);
+    php_rules_choose(app, &context);
     for (enum app_language l = APP_PYTHON; l < APP_LANGUAGES; l++) {
         if (runtime_is_used(app, l)) {
             runtime_read_needs(app, folder, l, &needs);
@@ -278,7 +282,41 @@ static void test_dockerfiles(void **state)
         {{{"index.php", "foreach (['zip', 'ftp'] as $a) extension_loaded($a);"}}, " ftp zip\n"},
         {{{"index.php", "$address['zip']"}}, "pdo_mysql\n"},
         {{{"index.php", "extension_loaded('intl')"}}, "pdo_mysql intl"},
-        {{{"index.php", "<?php $guard = '<?php/*|';"}}, "short_open_tag=On"},
+        {{{"index.php", "<?php $guard = '<?php/*|';"}}, "104857600' \\\n    >"},
+        {{{"index.php", ""}, {"users.php", "<?php/*|"}}, "short_open_tag=On"},
+        {{{"index.php", "\n<?echo 1;"}}, "short_open_tag=On"},
+        {{{"index.php", "<?PHP\n"}, {"a.php", "<?= 1 ?>"}, {"b.php", "<?php"}},
+         "104857600' \\\n    >"},
+        {{{"index.php", ""}, {"flylight.toml", "build.php_short_tags = true"}},
+         "short_open_tag=On"},
+        {{{"index.php", "<? "}, {"flylight.toml", "build.php_short_tags = false"}}, "tags are off"},
+        {{{"index.php", ""}, {"flylight.toml", "build.php_short_tags = 1"}},
+         "must be true or false"},
+        {{PYTHON, {"flylight.toml", "build.php_short_tags = true"}}, "applies only to a PHP image"},
+        {{{"index.php", ""}, {"flylight.toml", "build.php_deny_password_hashes = false"}},
+         "'</Directory>' \\\n    >"},
+        {{{"index.php", ""}, {"docs/a b.JSON", "$argon2id$v=19"}},
+         "docs/a b.JSON: Apache answers 403"},
+        {{{"index.php", ""}, {"a/b.txt", "$argon2id$v=19"}}, "a/b.txt: Apache answers 403"},
+        {{{"index.php", ""}, {"b.txt", "$argon2id$v=19"}, {"b.txt.public", ""}}, "[]"},
+        {{{"public/index.php", ""}, {"b.txt", "$argon2id$v=19"}}, "[]"},
+        {{{"index.php", ""}}, "enable redis || echo"},
+        {{{"index.php", "new Redis()"}}, "enable redis\n"},
+        {{{"index.php", ""}, {"composer.json", "{\"require\": {\"ext-redis\": \"*\"}}"}},
+         "enable redis\n"},
+        {{NODE(""), {"mise.toml", "[tools]\nnode = 'lts'"}}, "/node:24 AS"},
+        {{NODE(""), {".mise.toml", "[tools]\nnode = ['18.1.2', '20']"}}, "/node:18.1.2 AS"},
+        {{NODE(""), {"mise.toml", "tools.node = 20"}, {".nvmrc", "18"}}, "because .nvmrc requires"},
+        {{PYTHON, {"mise.toml", "[tools]\npython = {version = '3.10.4'}"}}, "/python:3.10 AS"},
+        {{PYTHON, {"mise.toml", "[tools]\npython = 'pypy3'"}}, "mise.toml:2: python is ignored"},
+        {{GO, {"go.mod", ""}, {"mise.toml", "tools.go = '1.25.3'"}}, "/golang:1.25-trixie AS"},
+        {{GO, {"go.mod", ""}, {"mise.toml", "tools.go = '1.20'"}}, "/golang:1-trixie AS"},
+        {{{"pom.xml", ""}, {"mise.toml", "tools.java = 'temurin-17.0.2'"}}, "temurin:17-jre"},
+        {{{"config.ru", ""}, {"Gemfile.lock", "RUBY VERSION\n   ruby 3.2.2p53\n"}},
+         "/ruby:3.2.2 AS"},
+        {{{"manage.py", "'DJANGO_SETTINGS_MODULE', 'a'"},
+          {"a.py", "'django-admin startproject' using Django 6.0.\nDEBUG = True"}},
+         " 'Django==6.0.*' "},
         {{{"index.php", "imagecreatefrompng($a)"}}, "docker-php-ext-configure gd"},
         {{{"index.php", ""}, {"composer.json", "{\"require\": {\"ext-zend-opcache\": \"*\"}}"}},
          "docker-php-ext-install opcache"},
@@ -346,9 +384,6 @@ static void test_dockerfiles(void **state)
 static void test_setup_notes(void **state)
 {
     static const struct row rows[] = {
-        {{{"index.php", ""}, {"a/b.txt", "$argon2id$v=19"}}, "a/b.txt: Apache answers 403"},
-        {{{"index.php", ""}, {"b.txt", "$argon2id$v=19"}, {"b.txt.public", ""}}, "[]"},
-        {{{"public/index.php", ""}, {"b.txt", "$argon2id$v=19"}}, "[]"},
         {{{"Dockerfile", ""}, {".env.example", "A_SESSION_SECRET="}}, "without A_SESSION_SECRET,"},
         {{{"index.html", ""}, {"docker/dockerfile", ""}}, "docker/dockerfile: this file"},
         {{{"Dockerfile", ""}, {"example.env", "JWT_SECRET="}}, "without JWT_SECRET,"},
