@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/apps/app_argument.h"
+#include "client/apps/app_databases.h"
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
@@ -157,6 +158,7 @@ static int check_app(struct addition *a)
         code = app_fail_not_shared(t->command, t->view.app);
     }
     code = code == EXIT_DONE ? deploy_target_require(t) : code;
+    code = code == EXIT_DONE ? app_databases_require_stop_is_kept(t->command, t->view.app) : code;
     return code == EXIT_DONE ? load_app(a) : code;
 }
 

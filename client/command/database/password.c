@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "client/apps/app_databases.h"
 #include "client/apps/database_secrets.h"
 #include "client/cli/print.h"
 #include "client/command/database/commands.h"
@@ -74,6 +75,7 @@ static int roll_out(struct rotation *r, const char *name,
     struct deploy_target *t = deploy_allocate(sizeof *t);
 
     deploy_target_init(t, &r->command, name);
+    (void)fly_copy_string(t->owner, sizeof t->owner, r->database.app.owner);
     t->secrets_change = t->hides_result = t->stays_stopped = true;
     t->preset_use = DEPLOY_PRESET_AFTER_FAILURE;
     t->allow_single_host = r->allow_single_host;
@@ -251,6 +253,20 @@ static int list_users(struct rotation *r, json_t *names)
     return code;
 }
 
+static int check_users(struct rotation *r, const json_t *names)
+{
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < json_array_size(names) && code == EXIT_DONE; i++) {
+        struct app_view view = {0};
+        code = app_get(&r->command, r->database.app.owner,
+                       json_string_value(json_array_get(names, i)), &view);
+        code = code == EXIT_DONE ? app_databases_require_stop_is_kept(&r->command, view.app) : code;
+        app_view_fini(&view);
+    }
+    return code;
+}
+
 /* An app that fails does not keep the others from getting the password. */
 static int change_apps(struct rotation *r, const json_t *users, json_t *changed)
 {
@@ -322,6 +338,7 @@ static int rotate(struct rotation *r)
     int code = check(r);
 
     code = code == EXIT_DONE ? list_users(r, users) : code;
+    code = code == EXIT_DONE ? check_users(r, users) : code;
     if (code != EXIT_DONE) {
         return code;
     }

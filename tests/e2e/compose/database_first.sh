@@ -55,7 +55,8 @@ expect_exit 1 flyrpc deploy "$tmp/api"
 expect_exit 0 flyrpc add postgres --to api --name db --image "$image"
 expect_exit 0 flyrpc secrets list api --json
 expect_json '. == ["DATABASE_URL", "KEY"]'
-expect_exit 0 flyrpc database password db --json
+FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --subject boss --scope "$scopes,admin") \
+    expect_exit 0 flyrpc database password db --json
 expect_json '.apps == ["api"]'
 expect_exit 0 flyrpc deploy "$tmp/api" --stop-timeout 1s --min-uptime 1s
 expect_output "$(url_of_db) one one none" api 'echo $DATABASE_URL $KEY $MODE ${GONE-none}'
