@@ -1,6 +1,8 @@
 #include "client/apps/first_deploy.h"
 
+#include "client/apps/app_databases.h"
 #include "client/apps/app_directory.h"
+#include "client/cli/print.h"
 
 bool first_deploy_was_tried(const struct command *command, const Fly__V1__App *app)
 {
@@ -15,4 +17,15 @@ bool first_deploy_was_tried(const struct command *command, const Fly__V1__App *a
     const bool is_marked = mark != NULL && app_directory_is_marked(mark, app);
     json_decref(mark);
     return is_marked;
+}
+
+void first_deploy_say_awaited(const struct command *command, const Fly__V1__App *app)
+{
+    char names[RPC_TEXT_SIZE];
+
+    if (app->preset != NULL) {
+        command_say(command, "%s awaits its first good release%s%s: deploy it again", app->name,
+                    app->preset->n_links > 0 ? ", with the database " : "",
+                    app_databases_join(app->preset->links, app->preset->n_links, names));
+    }
 }

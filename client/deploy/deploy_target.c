@@ -217,6 +217,13 @@ static int read_preset(struct deploy_target *t, const Fly__V1__AppPreset *preset
     for (size_t i = 0; i < t->releases.other_count; i++) {
         t->has_preset = t->has_preset || t->releases.others[i].number == preset->number;
     }
+    if (!t->has_preset && !t->edits_preset) {
+        return deploy_refuse(
+            t->command, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
+            "no host stores the variables, secrets and links that were saved for %s any more: "
+            "set them all again, or drop them with `flyrpc apps destroy %s`",
+            t->name, t->name);
+    }
     return t->has_preset ? deploy_release_read(t->previous, t->command, t->owner, t->name,
                                                preset->number, preset->digest, &t->fetched)
                          : EXIT_DONE;

@@ -20,7 +20,7 @@ struct database_kind {
     const char *user;
     uint32_t port;
     const char *path;
-    const char *query;            /* of the databases of 0.15.0, with its "?"; may be "" */
+    const char *query;            /* of a database without TLS, with its "?"; may be "" */
     const char *query_variable;   /* a database that has it was created with `query`; or NULL */
     const char *version_variable; /* in which the official image states its version */
     bool needs_dump;              /* another major version cannot read its files */

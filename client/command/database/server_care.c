@@ -47,15 +47,18 @@ void server_care_offer_tls(const struct database *d)
 {
     const struct deploy_target *t = &d->app;
 
-    if (d->kind->tls_script == NULL || d->has_query || database_is_stopped(t)) {
+    if (d->kind->tls_script == NULL || d->has_query) {
         return;
     }
-    const char *pem = make_pem(t->name);
+    const bool can_ask =
+        !database_is_stopped(t) && (deploy_claims(t->command).scopes & TOKEN_SCOPE_EXEC) != 0;
+    const char *pem = can_ask ? make_pem(t->name) : NULL;
     if (pem == NULL || database_run_script(t, stack_format("pem='%s'\n%s", pem,
                                                            d->kind->tls_script)) != EXIT_DONE) {
         command_say(t->command,
                     "warning: %s may not offer TLS, which drivers such as Go's lib/pq demand: "
-                    "repeat this command, or append %s to the URL",
+                    "repeat this command with the scope exec while the server runs, or append %s "
+                    "to the URL",
                     t->name, d->kind->query);
     }
 }

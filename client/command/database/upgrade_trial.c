@@ -8,6 +8,7 @@
 #include "client/deploy/builder/side.h"
 #include "client/deploy/compose/stack.h"
 #include "client/lib/scratch.h"
+#include "client/workload/vm_size.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/disk_space.h"
 
@@ -123,10 +124,12 @@ static int restore_schema(const struct database *d, const struct deploy_target *
         words[3 + i] = live->command[i];
     }
     input.program = *server->program;
-    input.cores = server->cores;
+    input.cores = 1;
     input.memory = "";
     input.memory_bytes = server->memory_bytes;
-    input.reserved = server->reserved;
+    /* The running server may have reserved most of its host. */
+    input.reserved = vm_size_reserved((struct reservation){.memory_bytes = VM_SIZE_RESERVED},
+                                      input.memory_bytes);
     (void)fly_copy_string(input.region, sizeof input.region, next->of.region);
     mount_live_volumes(d, &input.program.workload);
     provide_work_directory(&input.program.workload);

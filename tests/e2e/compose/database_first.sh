@@ -53,6 +53,8 @@ expect_json '. == []'
 step "the next good deploy has everything, also after another failure and a new password"
 expect_exit 1 flyrpc deploy "$tmp/api"
 expect_exit 0 flyrpc add postgres --to api --name db --image "$image"
+run flyrpc status api
+expect_text "$err" "api awaits its first good release, with the database db"
 expect_exit 0 flyrpc secrets list api --json
 expect_json '. == ["DATABASE_URL", "KEY"]'
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --subject boss --scope "$scopes,admin") \
@@ -113,7 +115,15 @@ expect_exit 0 flyrpc start db --wait
 expect_output 17.2 db 'cat /version'
 is api '.state == "running"' || fail "the problem remains"
 
-step "so is a database that fails its health check"
+step "a database that was scaled to 0 gets no replica, and a token without exec gets the URL with the query"
+for _ in 1 2; do
+    FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --subject ci --scope "${scopes%,exec}") \
+        expect_exit 0 sh -ec 'flyrpc add postgres --name plain --image "$0" --print-url; flyrpc scale plain 0' "$image"
+    expect_text "$out" "/app?sslmode=disable"
+done
+expect_text "$err" "plain stays stopped"
+
+step "a database that fails its health check is a problem of its apps"
 expect_exit 0 flyrpc exec db -- sh -c 'echo exit 1 >>/bin/pg_isready'
 wait_for 120 "the app's problem" is api '.cause == "its database db is down"'
 for app in api shop db; do expect_exit 0 flyrpc apps destroy "$app"; done

@@ -87,19 +87,28 @@ expect_text "$err" 'database "closed" is not currently accepting connections'
 expect_text "$err" "collation mismatch"
 expect_sql "select count(*) from words where word = md5('1') and 'b' < 'a'::text" 1
 sql 'alter database closed allow_connections true'
+sql "update pg_database set datcollversion = null where datname = 'postgres'" # as under musl
 expect_exit 0 fly database update db
 expect_text "$err" "the database closed has changed"
+expect_text "$err" "the database postgres has changed"
+refuse_text "$err" "collation mismatch"
 refuse_text "$err" "the database app has changed"
 sql 'create database reports'
 refuse_text "$err" mismatch
 
-step "an upgrade stops nothing if the space or an extension is missing"
+step "an upgrade stops nothing if the space, an extension or a file is missing"
 expect_exit 0 fly exec db -- sh -c 'truncate -s 15T $PGDATA/base/1/large'
 upgrade_is_refused "MB left for volumes"
 expect_exit 0 fly exec db -- sh -c 'rm $PGDATA/base/1/large'
 sql 'create extension citext'
 upgrade_is_refused 'ERROR:  extension "citext" is not available'
 sql 'drop extension citext'
+sql 'create table damaged as select 1'
+sql checkpoint
+sql "select pg_relation_filepath('damaged')"
+expect_exit 0 fly exec db -- sh -c 'rm "$PGDATA/$0"' "$(cat "$out")"
+upgrade_is_refused 'ERROR:  could not open file'
+sql 'drop table damaged'
 
 step "rows that cannot be restored show the server's error"
 sql 'create function one() returns int return 1;

@@ -9,7 +9,7 @@ stale='collprovider <> $$d$$ and collversion <> pg_collation_actual_version(c.oi
     and collencoding in (-1, pg_char_to_encoding(getdatabaseencoding()))'
 version=$(echo 'show server_version_num' | sql) || exit 1
 if [ "${version:-0}" -ge 150000 ]; then
-    default_is_stale='datcollversion <> pg_database_collation_actual_version(d.oid)'
+    default_is_stale='datcollversion is distinct from pg_database_collation_actual_version(d.oid)'
     records_default=true
 else # only the named collation of the same locale has a version
     default_is_stale="exists (select from pg_collation c where $stale
@@ -27,6 +27,11 @@ repair() {
     fi
     sql <<SQL
 begin;
+-- The server refuses to refresh a version from or to a C library without versions, such as musl.
+\if $records_default
+update pg_database set datcollversion = pg_database_collation_actual_version(oid)
+    where datname = current_database() and (datcollversion is null) <> (pg_database_collation_actual_version(oid) is null);
+\endif
 select format('alter database %I refresh collation version', datname) from pg_database d
     where datname = current_database() and $records_default and $default_is_stale \gexec
 select format('alter collation %s.%I refresh version', collnamespace::regnamespace, collname) from pg_collation c
@@ -37,7 +42,7 @@ SQL
 
 # A database that allows no connections is listed only if it needs the repair, which then fails.
 databases=$(echo "select datname from pg_database d
-    where datallowconn or (datname <> 'template0' and $default_is_stale)" | sql) || exit 1
+    where datname <> 'template0' and (datallowconn or $default_is_stale)" | sql) || exit 1
 code=0
 while IFS= read -r PGDATABASE; do
     [ -z "$PGDATABASE" ] || repair </dev/null || code=3

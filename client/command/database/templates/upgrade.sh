@@ -130,8 +130,14 @@ run_survey() {
     files=$(sql -d postgres -c "select (bytes + greatest((select sum(size) from pg_ls_waldir()),
         least(bytes, pg_size_bytes(current_setting('max_wal_size')))))::bigint
         from (select sum(pg_database_size(oid)) as bytes from pg_database) as total") || exit 1
-    dump=$(pg_dumpall -w --lock-wait-timeout 60000 | cksum) || exit 1
-    echo $((files + ${dump#* }))
+    said=$({ { pg_dumpall -w --lock-wait-timeout 60000 || echo 'the dump has failed' >&2; } | cksum; } 2>&1) || exit 1
+    case $said in
+    *'the dump has failed'*)
+        printf '%s\n' "$said" | sed '$d' >&2
+        case $said in *'LOCK TABLE'*) exit 1 ;; *ERROR:*) exit 3 ;; *) exit 1 ;; esac
+        ;;
+    esac
+    echo $((files + ${said##* }))
     print_locale && pg_dumpall -w --lock-wait-timeout 60000 --schema-only --no-role-passwords || exit 1
 }
 
@@ -194,7 +200,7 @@ create_target() {
     [ "$version" = "$NEW_VERSION" ] || fail "the image has PostgreSQL $version, not $NEW_VERSION"
     as_owner cp /old/postgresql.conf /old/postgresql.auto.conf /old/pg_ident.conf "$PGDATA" ||
         fail "cannot copy the settings"
-    for file in /old/flylight-tls.pem /old/server.crt /old/server.key; do
+    for file in /old/flylight-tls.pem /old/flylight-tls.conf /old/server.crt /old/server.key; do
         [ ! -e "$file" ] || as_owner cp "$file" "$PGDATA" || fail "cannot copy $file"
     done
 }
