@@ -197,9 +197,25 @@ int database_require_owner(const struct database *d)
         "only %s, who owns %s, or an admin can do this", d->app.owner, d->app.name);
 }
 
+/* A new database also has no replica, but nobody has scaled it yet. */
+static bool was_scaled_to_zero(const struct deploy_target *database)
+{
+    const Fly__V1__App *app = database->view.app;
+
+    for (size_t i = 0; database->live->processes[0]->count == 0 && i < app->n_history &&
+                       app->history[i]->kind != FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED;
+         i++) {
+        if (app->history[i]->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_SCALED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool database_is_stopped(const struct deploy_target *database)
 {
-    return database->view.app->stopped || database->live->processes[0]->stopped;
+    return database->view.app->stopped || database->live->processes[0]->stopped ||
+           was_scaled_to_zero(database);
 }
 
 /* A change of the standby restarts the server, which is unhealthy meanwhile. */
@@ -376,11 +392,30 @@ static int run_step(const struct command *command, const char *argv[static DATAB
     return code == EXIT_DONE && session_interrupted() ? EXIT_INTERRUPTED : code;
 }
 
+/* Turning TLS on needs the scope exec. Without TLS, lib/pq needs the query. */
+static const char *choose_template(const struct database *d)
+{
+    static const char key[] = "    environment:\n";
+    const char *text = d->kind->template;
+    const char *at = strstr(text, key);
+
+    if (d->kind->tls_script == NULL || at == NULL ||
+        (deploy_claims(d->app.command).scopes & TOKEN_SCOPE_EXEC) != 0) {
+        return text;
+    }
+    command_say(
+        d->app.command,
+        "warning: the token lacks the scope exec, so %s gets no TLS, and its URL ends in %s",
+        d->app.name, d->kind->query);
+    return stack_format("%.*s%s      %s: disable\n%s", (int)(at - text), text, key,
+                        d->kind->query_variable, at + strlen(key));
+}
+
 static bool write_project(const struct database *d, const char *path)
 {
     FILE *file = fopen(stack_format("%s/compose.yaml", path), "we");
     const bool ok =
-        file != NULL && fputs(database_kind_file(d->kind->template, d->image), file) >= 0;
+        file != NULL && fputs(database_kind_file(choose_template(d), d->image), file) >= 0;
 
     return (file == NULL || fclose(file) == 0) && ok;
 }
@@ -433,7 +468,7 @@ static int start(const struct database *d)
         return EXIT_DONE;
     }
     if (database_is_stopped(&d->app)) {
-        command_say(d->app.command, "warning: %s stays stopped: `flyrpc start %s` starts it",
+        command_say(d->app.command, "warning: %s stays stopped: `flyrpc scale %s 1` starts it",
                     d->app.name, d->app.name);
         return EXIT_DONE;
     }
