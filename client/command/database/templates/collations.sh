@@ -3,7 +3,13 @@
 # shellcheck shell=sh
 export PGUSER="${POSTGRES_USER:-postgres}" PGDATABASE=postgres
 export PGOPTIONS='-c client_min_messages=error -c statement_timeout=0 -c lock_timeout=5min -c default_transaction_read_only=off'
-sql() { psql -XqwAt -v ON_ERROR_STOP=1 "$@"; }
+
+# Each connection gets the server's advice to do what this script is doing.
+sql() {
+    { said=$(psql -XqwAt -v ON_ERROR_STOP=1 "$@" 2>&1 >&3); status=$?; } 3>&1
+    [ -z "$said" ] || printf '%s\n' "$said" | sed '/^WARNING: .* version mismatch$/,/^HINT:/d' >&2
+    return "$status"
+}
 
 stale='collprovider <> $$d$$ and collversion <> pg_collation_actual_version(c.oid)
     and collencoding in (-1, pg_char_to_encoding(getdatabaseencoding()))'
