@@ -218,14 +218,11 @@ bool database_is_stopped(const struct deploy_target *database)
            was_scaled_to_zero(database);
 }
 
+enum { RESTART_MS = 30000 };
+
 /* A change of the standby restarts the server, which is unhealthy meanwhile. */
-static bool is_restarting(const Fly__V1__AppStatus *status)
+static bool may_be_restarting(const Fly__V1__AppStatus *status)
 {
-    for (size_t i = 0; i < status->n_replicas; i++) {
-        if (status->replicas[i]->failed_check || status->replicas[i]->restart_loop) {
-            return false;
-        }
-    }
     return strcmp(status->state, "unhealthy") == 0;
 }
 
@@ -233,14 +230,16 @@ static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
 {
     (void)user;
     return status->healthy > 0 ||
-           (strcmp(status->state, "starting") != 0 && !is_restarting(status));
+           (strcmp(status->state, "starting") != 0 && !may_be_restarting(status));
 }
 
 int database_require_running(const struct database *d)
 {
     const struct deploy_target *t = &d->app;
     const struct app_wait wait = {.done = start_has_ended,
-                                  .timeout_ms = app_start_limit_ms(t->view.app)};
+                                  .timeout_ms = may_be_restarting(t->view.status)
+                                                    ? RESTART_MS
+                                                    : app_start_limit_ms(t->view.app)};
     struct app_view view = {0};
     int code = EXIT_DONE;
 
