@@ -219,6 +219,8 @@ def drain(c, w):
 def database_upgrade(c, w):
     if c.attempt(*upgrade_words(w)) and c.column != "upgraded":
         w.server_version, c.spent = (major(), 1), w.subject == w.database
+        c.rest()  # a standby for the new volume restarts the server
+        c.check()
         check_server_version(c, w)
 
 
