@@ -8,7 +8,7 @@
 
 #include "node/cluster/join/founding.h"
 #include "node/config/config.h"
-#include "node/loop/node_probe.h"
+#include "node/inventory/host_probe.h"
 #include "node/net/private/control.h"
 #include "node/net/private/daemon.h"
 #include "node/node.h"

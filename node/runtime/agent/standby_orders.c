@@ -10,9 +10,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "node/runtime/agent/failed_syncs.h"
 #include "node/runtime/agent/standby_parts.h"
 #include "node/runtime/agent/standbys.h"
-#include "node/runtime/agent/volume/failed_syncs.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/standby/ballast.h"
 #include "proto/base/check.h"

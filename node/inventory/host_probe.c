@@ -1,4 +1,4 @@
-#include "node/loop/node_probe.h"
+#include "node/inventory/host_probe.h"
 
 #include "node/runtime/agent/agent.h"
 #include "proto/base/check.h"

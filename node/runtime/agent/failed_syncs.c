@@ -1,4 +1,4 @@
-#include "node/runtime/agent/volume/failed_syncs.h"
+#include "node/runtime/agent/failed_syncs.h"
 
 #include <dirent.h>
 #include <fcntl.h>

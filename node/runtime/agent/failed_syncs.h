@@ -1,6 +1,6 @@
 /* failed_syncs - reads and removes the notes of node/runtime/keeper/fs/sync_note.h. Shell. */
-#ifndef FLY_NODE_RUNTIME_AGENT_VOLUME_FAILED_SYNCS_H
-#define FLY_NODE_RUNTIME_AGENT_VOLUME_FAILED_SYNCS_H
+#ifndef FLY_NODE_RUNTIME_AGENT_FAILED_SYNCS_H
+#define FLY_NODE_RUNTIME_AGENT_FAILED_SYNCS_H
 
 #include <limits.h>
 

@@ -1,6 +1,6 @@
-/* node_probe - whether a node with certain settings can run containers on this machine. */
-#ifndef FLY_NODE_LOOP_NODE_PROBE_H
-#define FLY_NODE_LOOP_NODE_PROBE_H
+/* host_probe - whether a node with certain settings can run containers on this machine. */
+#ifndef FLY_NODE_INVENTORY_HOST_PROBE_H
+#define FLY_NODE_INVENTORY_HOST_PROBE_H
 
 #include "node/config/config.h"
 #include "proto/model/runtime_obstacle.h"
