@@ -1,4 +1,4 @@
-#include "client/command/apps/rollback_data.h"
+#include "client/command/rollback/rollback_data.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "client/command/apps/rollback_keeps.h"
+#include "client/command/rollback/rollback_keeps.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* rollback_data - the automatic snapshots that a rollback restores with --with-data, or offers. */
-#ifndef FLY_CLIENT_COMMAND_APPS_ROLLBACK_DATA_H
-#define FLY_CLIENT_COMMAND_APPS_ROLLBACK_DATA_H
+#ifndef FLY_CLIENT_COMMAND_ROLLBACK_ROLLBACK_DATA_H
+#define FLY_CLIENT_COMMAND_ROLLBACK_ROLLBACK_DATA_H
 
 #include "client/deploy/deploy_target.h"
 

@@ -1,6 +1,6 @@
 /* rollback_keeps - what a rollback takes from the live release: secrets, and one-shot services. */
-#ifndef FLY_CLIENT_COMMAND_APPS_ROLLBACK_KEEPS_H
-#define FLY_CLIENT_COMMAND_APPS_ROLLBACK_KEEPS_H
+#ifndef FLY_CLIENT_COMMAND_ROLLBACK_ROLLBACK_KEEPS_H
+#define FLY_CLIENT_COMMAND_ROLLBACK_ROLLBACK_KEEPS_H
 
 #include "client/deploy/deploy_target.h"
 
