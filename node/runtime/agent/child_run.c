@@ -28,6 +28,7 @@ static int spawn(pid_t *pid, const char *const *argv, const char *words, int str
 {
     const struct fly_process process = {
         .argv = argv,
+        .directory = "/", /* a shell complains if the node's working directory has been removed */
         .files = {stream >= 0 ? FLY_FILE_COPY(stream) : FLY_FILE_NULL(O_RDWR),
                   FLY_FILE_COPY(STDIN_FILENO), FLY_FILE_OPEN(words, O_WRONLY | O_CREAT | O_TRUNC)},
         .closes_others = true,

@@ -40,11 +40,15 @@ destroyed() {
 # where - the folder of the volume, on the host that has it
 where() { echo "$tmp/$host/state/volumes"/*/data; }
 
-step "two hosts"
+step "two hosts, whose working directory is then removed"
+mkdir "$tmp/removed"
+cd "$tmp/removed" || fail "cannot enter the directory"
 cluster_init a --region SIN --roles-for-join peer,edge,admit
 start_member a --host
 cluster_join b --region SIN --roles peer,edge,admit
 start_member b --host
+cd "$OLDPWD" || fail "cannot return"
+rmdir "$tmp/removed"
 use_edges regions,launch,run,read,destroy,exec,admin a
 wait_for 30 "the edge to know both" knows_all
 
