@@ -61,6 +61,14 @@ NF > 1 {
     sub(/^.*libfly_/, "", file)
     sub(/\.a:/, ":", file)
     sub(/\.o$/, "", file)
+    # Files of different directories can share a name, and an archive keeps only that name.
+    if (file != previous) {
+        previous = file
+        namesakes[file]++
+    }
+    if (namesakes[file] > 1) {
+        file = file "(" namesakes[file] ")"
+    }
     if ($(NF - 1) == "T") {
         home[$NF] = file
     } else if ($(NF - 1) == "U") {

@@ -6,7 +6,7 @@
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/prepare/build_arguments.h"
-#include "client/source/detect/detect.h"
+#include "client/source/detect/laravel.h"
 #include "client/source/dockerfile/build.h"
 
 static bool has_own_dockerfile(const struct app *app)
@@ -75,12 +75,11 @@ static void note_laravel_key(const struct deploy *d, const json_t *variables, js
     const json_t *key = json_object_get(variables, "APP_KEY");
 
     if (!d->plan.app.generated || json_is_null(key) || json_string_length(key) > 0 ||
-        !detect_contains(context->root, "artisan", "Illuminate")) {
+        !laravel_is_project(context->root)) {
         return;
     }
     if (json_object_get(context->withheld, ".env") != NULL ||
-        ignore_excludes(&context->ignore, ".env") ||
-        !detect_contains(context->root, ".env", "APP_KEY=base64:")) {
+        ignore_excludes(&context->ignore, ".env") || !laravel_env_has_key(context->root)) {
         (void)json_array_append_new(
             notes,
             json_string("warning: Laravel needs APP_KEY, which the app lacks: add it to the "

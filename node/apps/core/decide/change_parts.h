@@ -22,7 +22,6 @@ bool change_plan_snapshots(const struct change *c);              /* likewise, af
 bool change_rehome(const struct change *c);                      /* a move that names processes */
 bool change_may_number(const struct change *c, uint32_t number); /* the name and number are free */
 bool change_preset(const struct change *c);
-bool change_includes_preset(const struct change *c); /* of a deploy */
 bool change_scale(const struct change *c);
 bool change_start(const struct change *c);
 bool change_move(const struct change *c);

@@ -46,18 +46,3 @@ bool change_preset(const struct change *c)
                 "saved variables, secrets or links for the next deploy");
     return true;
 }
-
-bool change_includes_preset(const struct change *c)
-{
-    const Fly__V1__AppPreset *stored = c->d->app.preset;
-
-    if (stored == NULL || c->q->restore != NULL || c->q->dry_run ||
-        (c->q->preset != NULL && c->q->preset->number == stored->number)) {
-        return true;
-    }
-    return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                      "deploy with flyrpc 0.16.0 or later",
-                      "this deploy would drop the variables, secrets and links that were saved "
-                      "for %s",
-                      c->d->app.name);
-}

@@ -245,13 +245,28 @@ bool change_may_number(const struct change *c, uint32_t number)
     return true;
 }
 
+static bool includes_preset(const struct change *c)
+{
+    const Fly__V1__AppPreset *stored = c->d->app.preset;
+
+    if (stored == NULL || c->q->restore != NULL || c->q->dry_run ||
+        (c->q->preset != NULL && c->q->preset->number == stored->number)) {
+        return true;
+    }
+    return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
+                      "deploy with flyrpc 0.16.0 or later",
+                      "this deploy would drop the variables, secrets and links that were saved "
+                      "for %s",
+                      c->d->app.name);
+}
+
 bool change_deploy(const struct change *c)
 {
     struct app_draft *d = c->d;
     const uint32_t number = c->q->rollout->release->number;
     bool selected[APP_PROCESSES_MAX];
 
-    if (!change_may_number(c, number) || !change_includes_preset(c)) {
+    if (!change_may_number(c, number) || !includes_preset(c)) {
         return false;
     }
     take_rollout(c);

@@ -59,8 +59,10 @@ static void on_cleaned(struct child_run *child, int status)
 void volumes_begin(struct agent *a)
 {
     const char *const none[] = {NULL};
+    char tool[PATH_MAX];
 
-    volume_usage_watch(a);
+    volumes_find_tool(tool);
+    volume_usage_watch(a, tool);
     if (a->volumes.cleans.watch.fd < 0) {
         a->volumes.cleans.ended = on_cleaned;
         (void)volume_script_run(a, &a->volumes.cleans, "clean", "", none, "/dev/null", -1);

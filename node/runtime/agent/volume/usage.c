@@ -23,6 +23,7 @@ enum {
 
 struct volume_usage {
     struct agent *agent;
+    char tool[PATH_MAX]; /* flylayer */
     struct loop_timer timer;
     struct child_run child;
     int output;
@@ -56,10 +57,8 @@ static void on_measured(struct child_run *child, int status)
 static void measure(struct loop_timer *timer)
 {
     struct volume_usage *u = FLY_CONTAINER(timer, struct volume_usage, timer);
-    char tool[PATH_MAX];
-    const char *const argv[] = {tool, "volume", "measure", u->agent->dir, NULL};
+    const char *const argv[] = {u->tool, "volume", "measure", u->agent->dir, NULL};
 
-    volumes_find_tool(tool);
     u->began_ms = fly_clock_boot_ms();
     if (ftruncate(u->output, 0) != 0 || lseek(u->output, 0, SEEK_SET) != 0 ||
         !child_run_stream(&u->child, argv, "/dev/null", u->output)) {
@@ -67,7 +66,7 @@ static void measure(struct loop_timer *timer)
     }
 }
 
-void volume_usage_watch(struct agent *a)
+void volume_usage_watch(struct agent *a, const char *tool)
 {
     struct statfs fs;
 
@@ -85,6 +84,7 @@ void volume_usage_watch(struct agent *a)
                                .timer.due = measure,
                                .child = {.loop = &a->loop, .watch.fd = -1, .ended = on_measured},
                                .output = output};
+    (void)fly_copy_string(u->tool, sizeof u->tool, tool);
     a->volumes.usage = u;
     measure(&u->timer);
 }

@@ -131,7 +131,7 @@ void volume_tell_page(struct agent *a, const char *owner, uint64_t cursor, uint6
 /* --- usage.c --- */
 
 /* Measures the volumes regularly from now on, if they are on btrfs. */
-void volume_usage_watch(struct agent *a);
+void volume_usage_watch(struct agent *a, const char *tool);
 /* The bytes that the image with this inode took at the last measurement; 0: unknown. */
 uint64_t volume_usage_of(const struct agent *a, uint64_t inode);
 void volume_usage_close(struct agent *a);
