@@ -9,7 +9,7 @@ run_isolated unpacked postgresql "$@"
 . "$(dirname "$0")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/servers.sh"
 
-conda=$root/build/conda/postgresql
+conda=$(realpath -m "$root/build/conda/postgresql") # its programs know only this path
 needs "$postgres_bin/psql" "$conda/bin/postgres"
 old=$postgres_version
 new=$("$conda/bin/postgres" -V | grep -oP ' \K\d+')
