@@ -33,7 +33,8 @@ options=("${size[@]}" --name shop --port 8080 --link journal:8080 --stop-timeout
 recorded() { flyrpc logs journal >"$tmp/journal" && grep -q -- "$vm-$1" "$tmp/journal"; }
 expect_recorded() { wait_for 60 "the program to record $1" recorded "$1"; }
 not_routed() { ! comes_to shop.localhost "$vm"; }
-keeper_is_stopping() { grep -qs '"stopping"' "$tmp"/*/state/vms/"$vm"/state.json; }
+# Turn 0 is `flykeeper --clean`, which also reports "stopping" while it cleans up after the VM's keeper has exited.
+keeper_is_stopping() { grep -hs '"stopping"' "$tmp"/*/state/vms/"$vm"/state.json | grep -q '"turn":[1-9]'; }
 launch_shop() {
     expect_exit 0 flyrpc launch --region SIN "${options[@]}" --dir "$tmp/app" --wait --json "$@"
     vm=$(json_get .id)
