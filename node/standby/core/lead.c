@@ -16,12 +16,14 @@ static bool is_bounded(const Fly__V1__StandbyPromotion *promotion)
     return !promotion->unleased && !promotion->loss_estimated;
 }
 
-/* The bound applies to the lag. The writes under the last lease come on top of it. */
+/* A failover applies the bound to the lag, and the writes under the last lease come on top of it.
+ * A user's promotion is judged by its whole loss. */
 static struct lead judge_recorded(const Fly__V1__StandbyPromotion *promotion)
 {
     struct lead lead = judge(promotion, promotion->loss_ms);
 
-    if (!promotion->shutting_down && promotion->lag_ms <= promotion->max_loss_ms) {
+    if (promotion->by[0] == '\0' && !promotion->shutting_down &&
+        promotion->lag_ms <= promotion->max_loss_ms) {
         lead.verdict = LEAD_WITHIN;
     }
     return lead;

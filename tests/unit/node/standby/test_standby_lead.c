@@ -70,6 +70,9 @@ static void test_a_copy_within_the_bound_expires(void **state)
     promotion.loss_ms = BOUND_MS + 11250; /* the last lease is not part of the bound */
     expect_lead(LEAD_WITHIN, BOUND_MS + 11250);
     expect_kept();
+    promotion.by = "ada";
+    expect_lead(LEAD_AHEAD, BOUND_MS + 11250);
+    promotion.by = "";
     promotion.loss_ms = BOUND_MS;
     expect_lead(LEAD_WITHIN, BOUND_MS);
     assert_int_equal(expiry_ms(2), later.retired_ms);
