@@ -105,7 +105,7 @@ struct gossip_meta {
     bool unconfined;    /* its kernel has no Landlock, so its workers run without a sandbox */
     uint8_t clock_jump; /* enum timeline_jump */
     struct gossip_keys keys;
-    uint16_t store_choice; /* the latest `flyrpc store local` or `together`; 0: none */
+    uint16_t store_choice;    /* the latest `flyrpc store local` or `together`; 0: none */
     uint8_t runtime_obstacle; /* of a peer: enum runtime_obstacle */
 };
 
