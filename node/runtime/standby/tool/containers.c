@@ -6,11 +6,24 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/pidfd.h>
 #include <unistd.h>
 
 #include "proto/base/check.h"
+
+/* `out` stays as it is if the file cannot be opened. */
+static void read_text(int dir, const char *path, char *out, size_t max)
+{
+    const int fd = openat(dir, path, O_RDONLY | O_CLOEXEC);
+
+    if (fd >= 0) {
+        const ssize_t size = read(fd, out, max - 1);
+        out[size > 0 ? size : 0] = '\0';
+        (void)close(fd);
+    }
+}
 
 /* `process` is a directory in /proc. node/runtime/keeper/oci/cgroup.c chooses the cgroups. */
 static bool is_in_vm(int process, const char *vm)
@@ -18,14 +31,9 @@ static bool is_in_vm(int process, const char *vm)
     static const char *const endings[] = {"\n", "/vm", ".scope/vm"};
     char cgroups[4096] = "";
     char wanted[NAME_MAX + 32];
-    const int fd = openat(process, "cgroup", O_RDONLY | O_CLOEXEC);
 
-    if (fd < 0) {
-        return false;
-    }
-    const ssize_t size = read(fd, cgroups, sizeof cgroups - 1);
-    (void)close(fd);
-    for (size_t i = 0; size > 0 && i < FLY_ARRAY_COUNT(endings); i++) {
+    read_text(process, "cgroup", cgroups, sizeof cgroups);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(endings); i++) {
         (void)snprintf(wanted, sizeof wanted, "/fly-%s%s", vm, endings[i]);
         if (strstr(cgroups, wanted) != NULL) {
             return true;
@@ -34,7 +42,57 @@ static bool is_in_vm(int process, const char *vm)
     return false;
 }
 
-void containers_kill(const char *vm)
+static bool is_in_any_vm(int process)
+{
+    char cgroups[4096] = "";
+    char vm[NAME_MAX + 1];
+
+    read_text(process, "cgroup", cgroups, sizeof cgroups);
+    for (const char *at = strstr(cgroups, "/fly-"); at != NULL; at = strstr(at + 1, "/fly-")) {
+        if (sscanf(at, "/fly-%255[^./\n]", vm) == 1 && is_in_vm(process, vm)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `mount` is a line of mountinfo. Loop devices have the major number 7. */
+static bool is_mount_of(const char *mount, const char *image)
+{
+    char minor[16];
+    char path[64];
+    char backing[PATH_MAX + 1] = "";
+
+    if (sscanf(mount, "%*s %*s 7:%15[0-9]", minor) != 1) {
+        return false;
+    }
+    (void)snprintf(path, sizeof path, "/sys/dev/block/7:%s/loop/backing_file", minor);
+    read_text(AT_FDCWD, path, backing, sizeof backing);
+    backing[strcspn(backing, "\n")] = '\0';
+    return strcmp(backing, image) == 0;
+}
+
+static bool uses_image(int process, const char *image)
+{
+    const int fd = is_in_any_vm(process) ? openat(process, "mountinfo", O_RDONLY | O_CLOEXEC) : -1;
+    char *line = NULL;
+    size_t capacity = 0;
+    bool uses = false;
+
+    if (fd < 0) {
+        return false;
+    }
+    FILE *mounts = fdopen(fd, "r");
+    FLY_CHECK(mounts != NULL);
+    while (!uses && getline(&line, &capacity, mounts) > 0) {
+        uses = is_mount_of(line, image);
+    }
+    free(line);
+    (void)fclose(mounts);
+    return uses;
+}
+
+static void kill_matching(bool (*matches)(int process, const char *name), const char *name)
 {
     glob_t processes;
 
@@ -46,10 +104,20 @@ void containers_kill(const char *vm)
         if (process < 0) {
             continue;
         }
-        if (is_in_vm(process, vm)) {
+        if (matches(process, name)) {
             (void)pidfd_send_signal(process, SIGKILL, NULL, 0);
         }
         (void)close(process);
     }
     globfree(&processes);
+}
+
+void containers_kill(const char *vm)
+{
+    kill_matching(is_in_vm, vm);
+}
+
+void containers_kill_users(const char *image)
+{
+    kill_matching(uses_image, image);
 }

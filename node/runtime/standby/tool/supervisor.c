@@ -14,11 +14,16 @@
 
 #include "node/runtime/keeper/base/lease.h"
 #include "node/runtime/keeper/fs/sync_note.h"
+#include "node/runtime/standby/tool/containers.h"
 #include "node/runtime/standby/tool/keepers.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 enum { RESCAN_MS = 200, DAEMON_EXIT_MS = 20000 };
+enum { KILL_AGAIN_MS = 1000 }; /* a lease has a margin of at least 2.5 s */
+
+/* The group's images, as the kernel names them. */
+static char images[STANDBY_VOLUMES_MAX][PATH_MAX];
 
 struct supervisor {
     struct loop loop;
@@ -94,6 +99,34 @@ static void unmount_volumes(const struct group *g, bool exported)
     }
 }
 
+static void resolve_images(const struct group *g)
+{
+    char path[PATH_MAX];
+
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        if (realpath(group_path(g, i, PLACE_LIVE, "disk", path), images[i]) == NULL) {
+            (void)group_path(g, i, PLACE_LIVE, "disk", images[i]);
+        }
+    }
+}
+
+/* The child reads the disk to find the keepers, so it may hang before it has killed anything. A
+ * keeper that it has not reached restarts its program. False: the child has not exited in time. */
+static bool kill_programs_until_exit(const struct group *g, int child_pidfd)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + SYNC_LIMIT_MS;
+
+    while (!exits_within(child_pidfd, KILL_AGAIN_MS)) {
+        for (size_t i = 0; i < g->copy->n_volumes; i++) {
+            containers_kill_users(images[i]);
+        }
+        if (fly_clock_boot_ms() >= until_ms) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* A child does the work, because no signal interrupts a sync that waits for the daemon.
  * False: it has not finished. */
 static bool unmount_within_limit(const struct group *g, bool exported)
@@ -108,7 +141,7 @@ static bool unmount_within_limit(const struct group *g, bool exported)
     }
     if (child < 0) {
         keepers_end(g, false); /* each keeper syncs its own volumes */
-    } else if (exits_within(pidfd_open(child, 0), SYNC_LIMIT_MS)) {
+    } else if (kill_programs_until_exit(g, pidfd_open(child, 0))) {
         (void)waitpid(child, NULL, 0);
     } else {
         (void)kill(child, SIGKILL);
@@ -165,6 +198,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
         dprintf(lock, "%d\n", self) < 0 || mkfifo("lease", 0600) != 0 || !loop_init(&s.loop)) {
         give_up("flyvolume");
     }
+    resolve_images(&g);
     s.lease = (struct lease){.loop = &s.loop, .over = on_over};
     s.renewals.ready = on_renewal;
     s.daemon.ready = on_exited;

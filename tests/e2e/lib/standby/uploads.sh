@@ -35,6 +35,8 @@ expect_all_uploads() {
     expect_equal "$(sort "$tmp/stored" | comm -13 - "$tmp/expected" | wc -l)" 0 "the number of lost uploads"
 }
 
+is_gone() { ! process_mark "$1" >/dev/null; }
+is_killed() { is_gone "$1" || grep -qE '^(Sig|Shd)Pnd:.*[13579bdf]..$' "/proc/$1/status"; }
 tracker_has_ended() { flock -n "$tmp/home$1"/state/standby/[0-9a-f]*/tracker true; }
 history_has() { fly history shop >"$out" 2>"$err" </dev/null && grep -qE "$1" "$out"; }
 # heard EVENT STATUS
