@@ -70,11 +70,13 @@ static void observe_lease(struct duty *d, const struct duty_facts *f, bool new_e
     if (f->now_ms - d->read_ms > DUTY_FRESH_MS && f->now_ms - d->fence_ms > DUTY_FRESH_MS) {
         d->fence_count_ms = 0;
     }
-    if (new_epoch || !e->armed || !has_role(f, ROLE_PRIMARY)) {
+    if (new_epoch || entry_failover_s(e) == 0 || !has_role(f, ROLE_PRIMARY)) {
         d->lapses = (struct lapses){.count = 0};
+    } else if (!e->armed) { /* the lease that arms the failover may be the first to be lost */
+        d->lapses = (struct lapses){.lease_end_ms = d->lapses.lease_end_ms};
     }
     lapses_observe(&d->lapses, duty_renews(d, f), failover_lease_ms(e->failover_s), f->now_ms);
-    quorum_watch_observe(&d->quorum_watch, f->now_ms);
+    quorum_watch_observe(&d->quorum_watch, failover_lease_ms(e->failover_s), f->now_ms);
 }
 
 static bool shows_stamp(const Fly__V1__StandbyCopy *copy, struct duty_stamp stamp)

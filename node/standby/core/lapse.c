@@ -48,9 +48,12 @@ void lapses_observe(struct lapses *lapses, bool renews, int64_t lease_ms, int64_
     }
 }
 
-void quorum_watch_observe(struct quorum_watch *watch, int64_t now_ms)
+void quorum_watch_observe(struct quorum_watch *watch, int64_t lease_ms, int64_t now_ms)
 {
-    if (now_ms - watch->proof_ms > OUTAGE_MS || now_ms - watch->observed_ms > STALL_MS) {
+    const int64_t outage_ms = lease_ms / 3 > OUTAGE_MS ? lease_ms / 3 : OUTAGE_MS;
+    const int64_t stall_ms = lease_ms / 5 > STALL_MS ? lease_ms / 5 : STALL_MS;
+
+    if (now_ms - watch->proof_ms > outage_ms || now_ms - watch->observed_ms > stall_ms) {
         watch->since_ms = now_ms;
     }
     watch->observed_ms = now_ms;

@@ -43,8 +43,9 @@ struct quorum_watch {
     int64_t observed_ms;
 };
 
-/* A pause between two calls shows that this host stalls, and counts like a lost quorum. */
-void quorum_watch_observe(struct quorum_watch *watch, int64_t now_ms);
+/* A pause between two calls shows that this host stalls, and counts like a lost quorum. A long
+ * lease tolerates longer pauses and outages. */
+void quorum_watch_observe(struct quorum_watch *watch, int64_t lease_ms, int64_t now_ms);
 bool quorum_watch_needs_read(const struct quorum_watch *watch, int64_t now_ms);
 
 enum lapse_verdict {

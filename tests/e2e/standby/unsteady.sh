@@ -5,8 +5,6 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/standby/uploads.sh"
 
-is_gone() { ! process_mark "$1" >/dev/null; }
-is_killed() { is_gone "$1" || grep -qE '^(Sig|Shd)Pnd:.*[13579bdf]..$' "/proc/$1/status"; }
 has_left() { grep -qsE "app.event.*(moved volume data .* from host$1|promoted .* because host$1)" "$tmp"/h?/log; }
 
 uploads_up
@@ -25,7 +23,8 @@ wait_for 180 "the end of the alert" heard standby_behind resolved
 expect_all_uploads
 
 step "the primary's node hangs twice, each time until just after the end of its lease"
-expect_exit 0 fly protect shop --failover 30s --max-loss 5m
+# On a busy machine, a long lease leaves time to thaw before a failover, and lets the standby sit out an election.
+expect_exit 0 fly protect shop --failover 60s --max-loss 5m
 former=$primary
 for _ in 1 2; do
     expect_all_uploads

@@ -203,6 +203,41 @@ static void test_a_stale_date_understates_no_loss(void **state)
     assert_false(report().age_estimated);
 }
 
+static void test_the_lease_that_arms_can_be_lost(void **state)
+{
+    (void)state;
+    begin(PRIMARY);
+    entry.armed = false;
+    lapses_grant(&duty.lapses, facts.now_ms + LEASE_MS, facts.now_ms);
+    pass(STEP_MS, true);
+    entry.armed = true;
+    pass(LEASE_MS, false);
+    assert_int_equal(report().n_lapse_ages_ms, 1);
+}
+
+static bool standby_tolerates(uint32_t failover_s, int64_t stall_ms, int64_t outage_ms)
+{
+    begin(STANDBY);
+    entry.failover_s = failover_s;
+    pass(60000, true);
+    const int64_t before_ms = report().quorum_ms;
+    facts.now_ms += stall_ms;
+    pass(outage_ms, false);
+    pass(STEP_MS, true);
+    return report().quorum_ms > before_ms;
+}
+
+static void test_a_long_lease_tolerates_longer_pauses(void **state)
+{
+    (void)state;
+    assert_false(standby_tolerates(15, 3000, 0));
+    assert_false(standby_tolerates(15, 0, 6000));
+    assert_true(standby_tolerates(60, 8000, 0));
+    assert_true(standby_tolerates(60, 0, 12000));
+    assert_false(standby_tolerates(60, 10000, 0));
+    assert_false(standby_tolerates(60, 0, 16000));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +247,8 @@ int main(void)
         cmocka_unit_test(test_failover_time_needs_a_quorum),
         cmocka_unit_test(test_a_step_of_the_clock_changes_no_verdict),
         cmocka_unit_test(test_a_stale_date_understates_no_loss),
+        cmocka_unit_test(test_the_lease_that_arms_can_be_lost),
+        cmocka_unit_test(test_a_long_lease_tolerates_longer_pauses),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
