@@ -19,6 +19,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
 #include "proto/base/id.h"
+#include "proto/model/databases.h"
 #include "proto/model/mounts.h"
 #include "proto/model/software.h"
 
@@ -119,6 +120,12 @@ static int load_app(struct addition *a)
         return deploy_refuse(t->command, FLY_PERMISSION_DENIED,
                              FLY__V1__REASON__REASON_SCOPE_MISSING,
                              "only %s, who owns %s, can add a database to it", t->owner, t->name);
+    }
+    if (t->view.app != NULL && databases_kind(t->view.app) != NULL) {
+        return deploy_refuse(t->command, REFUSED,
+                             "%s is a database itself, and with a link it would no longer be "
+                             "restored or fail over with an app: give --to the name of the app",
+                             t->name);
     }
     if (t->service != NULL && !app_service_is_project(t->live)) {
         command_usage("only the services of a Compose project have variables of their own");

@@ -2,7 +2,7 @@
 from table.columns import add_words, next_server_version, note_database, upgrade_words
 from table.images import major, postgres_image
 from table.rows.apps import check_server_version, deploy_next
-from table.rows.row import ALL, NO_ADDED_DATABASE, NO_REPLICA, NO_VOLUME, require, row
+from table.rows.row import ALL, DATABASES, NO_ADDED_DATABASE, NO_REPLICA, NO_VOLUME, require, row
 
 HOME = "host"  # the first node
 
@@ -224,12 +224,11 @@ def database_upgrade(c, w):
         check_server_version(c, w)
 
 
-@row("add", refused={"compose"}, restarts="unit")
+@row("add", refused=DATABASES | {"compose"}, restarts="unit")
 def add_database(c, w):
     if w.subject == w.database:
         c.attempt(*add_words(w))
-        c.do("apps", "set", w.subject, "--unlink", f"{w.subject}-postgres")
-        destroy_with_volumes(c, f"{w.subject}-postgres")
+        require(w.database in c.app(w.web)["databases"], "the database no longer belongs to its app")
     elif w.database:
         c.attempt("add", "postgres", "--to", w.subject)
     elif c.attempt(*add_words(w)):
