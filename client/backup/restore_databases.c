@@ -82,12 +82,12 @@ static void note_left(struct restoring *r, const Fly__V1__App *database)
 {
     (void)json_array_append_new(json_object_get(r->job->result, "databases_left"),
                                 json_string(database->name));
-    restore_note(r, backup_text(r->job,
-                                "the database %s is not restored, and %s: --with-databases "
-                                "restores it with the app",
-                                database->name,
-                                find_status(r, database) != NULL ? "keeps its newer data"
-                                                                 : "does not exist now"));
+    restore_note(r,
+                 backup_text(r->job,
+                             "the database %s is not restored%s: --with-databases "
+                             "restores it with the app",
+                             database->name,
+                             find_status(r, database) != NULL ? "" : ", and does not exist now"));
 }
 
 /* What the cluster has, and the backup does not know. */
@@ -102,14 +102,14 @@ static void note_present(struct restoring *r, const Fly__V1__App *app,
                                                  : live->shared_databases[i - live->n_databases];
         if (!database_list_has(&saved->own, name) && !database_list_has(&saved->shared, name)) {
             restore_note(r, backup_text(r->job,
-                                        "the database %s keeps its data, because the backup does "
+                                        "the database %s is not restored, because the backup does "
                                         "not have it as a database of %s",
                                         name, app->name));
         }
     }
     if (live != NULL && live->database_of[0] != '\0') {
         restore_note(r, backup_text(r->job,
-                                    "the app %s keeps its newer data: --app %s --with-databases "
+                                    "the app %s is not restored: --app %s --with-databases "
                                     "restores both",
                                     live->database_of, live->database_of));
     }

@@ -87,7 +87,7 @@ expect_words two two
 await_unit
 write four
 expect_exit 0 fly backup restore --app blog-postgres --yes
-expect_text "$err" "the app blog keeps its newer data"
+expect_text "$err" "the app blog is not restored"
 expect_words four two
 await_unit
 
