@@ -17,6 +17,7 @@
 #include "proto/base/clock.h"
 
 enum { STEADY_MS = 1000 }; /* a worker that crashes at once is healthy for a moment */
+enum { BEGIN_MS = 3000 };  /* for the hosts to act on a start */
 
 struct watch {
     struct app_progress progress;
@@ -59,6 +60,14 @@ static bool has_failed(const Fly__V1__AppStatus *status)
         }
     }
     return strcmp(status->state, "failed") == 0;
+}
+
+static bool start_has_begun(void *user, const Fly__V1__AppStatus *whole)
+{
+    const char *service = ((const struct watch *)user)->service;
+    const Fly__V1__AppStatus own = app_service_status(whole, service);
+
+    return own.desired == 0 || strcmp(own.state, "stopped") != 0;
 }
 
 static bool start_has_ended(void *user, const Fly__V1__AppStatus *whole)
@@ -131,11 +140,17 @@ static int report(struct command *command, const Fly__V1__App *app, const char *
                             .timeout_ms = command->timeout_given_ms};
     struct app_view view = {0};
 
-    if (runs && wait.timeout_ms == 0) {
+    if (runs && !waits) {
+        wait.done = start_has_begun;
+        wait.timeout_ms = BEGIN_MS;
+    } else if (runs && wait.timeout_ms == 0) {
         wait.timeout_ms = app_start_limit_ms(app);
     }
-    int code = waits ? app_wait(command, app->owner, app->name, &wait, &view)
-                     : app_get(command, app->owner, app->name, &view);
+    int code = waits || runs ? app_wait(command, app->owner, app->name, &wait, &view)
+                             : app_get(command, app->owner, app->name, &view);
+    if (runs && !waits && view.status != NULL && code == EXIT_DEADLINE) {
+        code = EXIT_DONE;
+    }
     if (view.status != NULL && (code == EXIT_DONE || code == EXIT_DEADLINE)) {
         const Fly__V1__AppStatus own = app_service_status(view.status, service);
         put_result(command, &own, service);
