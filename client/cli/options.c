@@ -1,4 +1,5 @@
 /* options - the command line of a subcommand: its own options beside the shared ones, by argp. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -278,13 +279,22 @@ void command_begin_for_node(struct command *command, const char *name, const cha
     prepare_session(command, false);
 }
 
+/* A command that runs another as one of its steps passes its own name as the program's name. */
+static const char *name_in_messages(const struct command_spec *spec)
+{
+    static const char prefix[] = "flyrpc ";
+
+    return strncmp(program_invocation_name, prefix, strlen(prefix)) == 0 ? program_invocation_name
+                                                                         : spec->name;
+}
+
 void command_begin(struct command *command, const struct command_spec *spec, int argc, char **argv)
 {
     const struct argp_option *const tables[] = {spec->options,
                                                 spec->app != NULL ? app_options : NULL,
                                                 spec->local ? NULL : edge_options, print_options};
 
-    *command = (struct command){.name = spec->name, .timeout_ms = TIMEOUT_DEFAULT_MS};
+    *command = (struct command){.name = name_in_messages(spec), .timeout_ms = TIMEOUT_DEFAULT_MS};
     int end = usage_check(spec, tables, FLY_ARRAY_COUNT(tables), argc, argv);
     if (spec->program && end < argc) {
         const int first = strcmp(argv[end], "--") == 0 ? end + 1 : end;

@@ -460,7 +460,7 @@ static int create(const struct database *d)
 
 static int start(const struct database *d)
 {
-    const char *argv[DATABASE_ARGUMENTS_MAX] = {"flyrpc", "scale", d->app.name, "1"};
+    const char *argv[DATABASE_ARGUMENTS_MAX] = {d->app.command->name, "scale", d->app.name, "1"};
     const Fly__V1__AppStatus *status = d->app.view.status;
 
     if (status->healthy > 0 && strcmp(status->state, "running") == 0) {
