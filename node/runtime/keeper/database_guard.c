@@ -252,7 +252,7 @@ static void check_server(struct database_guard *guard, pid_t pid, int cwd)
         const struct database_server *server = database_server_of(cwd);
         if (server != NULL) {
             add(guard, server, cwd, pid);
-        } else if (database_server_saves_later(pid)) {
+        } else if (database_server_saves_later(pid, guard->vm->command)) {
             guard->found(guard);
         }
     }

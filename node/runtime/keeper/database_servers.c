@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -63,11 +64,55 @@ bool database_server_runs_as(const struct database_server *server, pid_t pid)
     return has_program(server, name);
 }
 
-bool database_server_saves_later(pid_t pid)
+static const char *word_at(const json_t *command, size_t index)
+{
+    const char *word = json_string_value(json_array_get(command, index));
+
+    return word != NULL ? word : "";
+}
+
+static bool is_value(const json_t *command, size_t index)
+{
+    return index < json_array_size(command) && strncmp(word_at(command, index), "--", 2) != 0;
+}
+
+static bool has_only_value(const json_t *command, size_t option, const char *value)
+{
+    return is_value(command, option + 1) && !is_value(command, option + 2) &&
+           strcasecmp(word_at(command, option + 1), value) == 0;
+}
+
+/* Whether the command turns off both snapshots and the append-only file. A configuration file may
+ * turn on either, and later options override it. */
+static bool starts_cache(const struct database_server *redis, const json_t *command)
+{
+    const size_t count = json_array_size(command);
+    size_t program = 0;
+
+    while (program < count && !has_program(redis, basename(word_at(command, program)))) {
+        program++;
+    }
+    bool may_save = true;
+    bool may_append = is_value(command, program + 1);
+    for (size_t i = program + 1; i < count; i++) {
+        const char *word = word_at(command, i);
+        if (strcasecmp(word, "--save") == 0) {
+            may_save = !has_only_value(command, i, "");
+        } else if (strcasecmp(word, "--appendonly") == 0) {
+            may_append = !has_only_value(command, i, "no");
+        } else if (strcasecmp(word, "--include") == 0 ||
+                   (!is_value(command, i) && strchr(word, ' ') != NULL)) { /* "--save 60 1" */
+            may_save = may_append = true;
+        }
+    }
+    return !may_save && !may_append;
+}
+
+bool database_server_saves_later(pid_t pid, const json_t *command)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
         if (strcmp(servers[i].marker, REDIS_DUMP) == 0) {
-            return database_server_runs_as(&servers[i], pid);
+            return database_server_runs_as(&servers[i], pid) && !starts_cache(&servers[i], command);
         }
     }
     return false;

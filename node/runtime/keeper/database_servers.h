@@ -6,6 +6,7 @@
 #ifndef FLY_NODE_RUNTIME_KEEPER_DATABASE_SERVERS_H
 #define FLY_NODE_RUNTIME_KEEPER_DATABASE_SERVERS_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -23,8 +24,9 @@ typedef void database_visit(void *user, const struct database_server *server, in
                             pid_t pid);
 
 bool database_server_runs_as(const struct database_server *server, pid_t pid);
-/* Whether the process is a server whose data directory may have no marker for minutes. */
-bool database_server_saves_later(pid_t pid);
+/* Whether the process is a server whose data directory may have no marker for minutes.
+ * `command` is that of its VM, because Redis overwrites its own arguments. */
+bool database_server_saves_later(pid_t pid, const json_t *command);
 /* Opens the working directory with O_PATH, which reads nothing from its disk. -1: the process is
  * not a server. */
 int database_server_open_cwd(pid_t pid);

@@ -14,13 +14,22 @@ write_project() {
     local name
     {
         cat <<YAML
-volumes: {data: {}, cache: {}}
+volumes: {data: {}, cache: {}, memory: {}, late: {}}
 services:
   tools: {image: "servers:1", entrypoint: [sleep, "1000"], init: true, volumes: ["data:$data", "cache:/cache"]}
   cache:
     image: servers:1
     entrypoint: [redis-server, --dir, /cache]
     volumes: ["cache:/cache"]
+  memory:
+    image: servers:1
+    entrypoint: [/usr/bin/redis-server]
+    command: --dir /cache --save "" --appendonly no
+    volumes: ["memory:/cache"]
+  late:
+    image: servers:1
+    entrypoint: [redis-server, --dir, /cache, --save, "", --save, "3600", "1"]
+    volumes: ["late:/cache"]
 YAML
         for name; do
             cat <<YAML
@@ -53,7 +62,7 @@ expect_exit 0 fly exec shop/db -- psql -c 'create table t (n int)'
 
 step "the cluster refuses a second replica of a server, also after it has had none"
 wait_for 30 "the host to recognize the servers" stack_is shop \
-    '[.replicas[] | select(.runsDatabase // .runs_database) | .process] | sort == ["cache", "db"]'
+    '[.replicas[] | select(.runsDatabase // .runs_database) | .process] | sort == ["cache", "db", "late"]'
 expect_exit 64 fly scale shop cache=2
 expect_text "$err" "shop/cache is limited to one replica"
 expect_exit 0 fly scale shop db=0
@@ -79,6 +88,16 @@ done
 step "replicas of another service share the volumes"
 expect_exit 0 fly scale shop tools=2
 expect_text "$err" "from 1 to 2, which share the volume shop_data"
+
+step "a Redis that saves nothing can have several replicas"
+expect_exit 0 fly scale shop memory=2
+expect_exit 0 fly restart shop/memory --wait
+expect_exit 0 fly scale shop memory=1
+
+step "a start without --wait does not report the earlier stop"
+expect_exit 0 fly stop shop/memory --wait
+expect_exit 0 fly start shop/memory --json
+expect_json '.app.state == "starting" or .app.state == "running"'
 
 step "a second service on the same files fails its deploy"
 write_project db twin
