@@ -2,18 +2,23 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "client/apps/trash/calls.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/summary_print.h"
 #include "client/lib/output/shape_summary.h"
+#include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
+#include "proto/model/app_volumes.h"
 #include "proto/model/placement.h"
 
 enum { LOOK_MS = 6000, PATH_SIZE = 512, SHOWN_MAX = 10 };
+enum { KEPT_MERGE_SOFTWARE = 16 << 8 };
 
 struct look {
     struct rpc_reply reply;
@@ -273,6 +278,49 @@ static void note_outdated_hosts(const struct merges_target *t, json_t *summary)
     rpc_reply_fini(&reply);
 }
 
+static void note_unmerged_on(const Fly__V1__Member *host, const struct merges_process *p,
+                             json_t *summary)
+{
+    const Fly__V1__Workload *w = p->workload;
+    bool has_volumes = false;
+
+    for (size_t i = 0; i < host->n_slices; i++) {
+        has_volumes =
+            has_volumes || (p->slice != 0 && strtoul(host->slices[i]->slice, NULL, 16) == p->slice);
+    }
+    if (!has_volumes || host->state == FLY__V1__MEMBER_STATE__MEMBER_LEFT ||
+        !version_is_below(host->version_text, KEPT_MERGE_SOFTWARE) ||
+        app_volumes_has_pulled_image(w)) {
+        return;
+    }
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        const Fly__V1__Volume *v = w->volumes[i];
+        if (v->seed[0] == '\0' && v->n_linked_files == 0 && may_cover_release(w, v)) {
+            shape_summary_limit(summary,
+                                "host %s is older than 0.16.0, so any edits of the project in %s "
+                                "(volume %s) are neither merged nor named",
+                                host->name, v->path, v->name);
+        }
+    }
+}
+
+/* An older host cannot tell which of its volumes are kept directories. */
+static void note_unmerged(const struct merges_target *t, json_t *summary)
+{
+    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    if (command_try(t->command, &rpc_admin_members, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__MembersReply *told = (const Fly__V1__MembersReply *)reply.message;
+        for (size_t i = 0; i < told->n_members; i++) {
+            for (size_t k = 0; k < t->process_count; k++) {
+                note_unmerged_on(told->members[i], &t->processes[k], summary);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+}
+
 static void report_volume(const struct merges_target *t, const char *volume, int64_t before_ms,
                           json_t *summary, json_t *unknown)
 {
@@ -322,6 +370,9 @@ void merges_report(const struct merges_target *t, json_t *before, bool detached,
     json_object_foreach(waited ? before : NULL, volume, time)
     {
         report_volume(t, volume, json_integer_value(time), summary, unknown);
+    }
+    if (json_object_size(before) > 0 && !t->is_new && !session_interrupted()) {
+        note_unmerged(t, unknown);
     }
     if (may_remove && waited) {
         note_outdated_hosts(t, unknown);
