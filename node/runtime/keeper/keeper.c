@@ -1,10 +1,8 @@
 #include "node/runtime/keeper/keeper.h"
 
 #include <errno.h>
-#include <sched.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -63,7 +61,7 @@ static void on_tick(struct loop_timer *timer)
     if (step == LIFE_TERM) {
         output_say(&k->output,
                    "connections are still open after the stop timeout: sending the stop signal");
-    } else if (step == LIFE_KILL) {
+    } else if (step == LIFE_KILL && k->run.stage != RUN_NONE) {
         output_say(&k->output, "the program did not exit within its stop timeout: sending SIGKILL");
     }
     obey(k, step);
@@ -225,7 +223,7 @@ static void on_running(struct run *run)
     const bool wakes = k->sleep.phase == SLEEP_WAKING;
 
     disk_watch(&k->disk);
-    volume_links_watch(&k->root.links);
+    link_saver_watch(&k->root.saver);
     memory_watch_begin(&k->memory);
     if (!vm_container_borrows_network(&k->vm.container)) {
         private_links_open(&k->links);
@@ -260,16 +258,27 @@ static void on_refused(struct run *run, const char *words)
     refuse(k, words);
 }
 
-static void on_ended(struct run *run, struct life_end end, const char *words)
+static void on_saved(struct link_saver *saver)
+{
+    struct keeper *k = FLY_CONTAINER(saver, struct keeper, root.saver);
+    const char *words = k->run.words[0] != '\0' ? k->run.words : NULL;
+
+    disk_rest(&k->disk);
+    obey(k, life_ended(&k->life, k->run.end, words, fly_clock_boot_ms()));
+}
+
+static void on_ended(struct run *run)
 {
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
 
     k->stats.started_ms = 0;
     links_shut(&k->links);
-    status_run_ended(k, end);
-    root_finish(&k->root, end);
-    disk_rest(&k->disk);
-    obey(k, life_ended(&k->life, end, words, fly_clock_boot_ms()));
+    status_run_ended(k, run->end);
+    if (root_finish(&k->root, run->end)) {
+        on_saved(&k->root.saver);
+    } else {
+        status_saving(k);
+    }
 }
 
 static void on_health(struct health *health, bool restart)
@@ -283,14 +292,6 @@ static void on_health(struct health *health, bool restart)
     if (restart) {
         obey(k, life_unhealthy(&k->life, k->vm.stop_timeout_ms, fly_clock_boot_ms()));
     }
-}
-
-static void on_grown(struct output *output)
-{
-    struct keeper *k = FLY_CONTAINER(output, struct keeper, output);
-
-    ctl_grown(&k->ctl);
-    status_check_limits_soon(k);
 }
 
 static void dial_in(struct relay *relay, struct dial *dial, int caller)
@@ -379,7 +380,7 @@ static bool open_parts(struct keeper *k)
     const uint32_t kept_for_links = json_array_size(vm->links) > 0 ? files / 8 : 0;
 
     descriptors_keep(files, RELAY_SPARE / 2);
-    k->output = (struct output){.loop = &k->loop, .ring = &k->ring, .grown = on_grown};
+    k->output = (struct output){.loop = &k->loop, .ring = &k->ring, .grown = status_output_grown};
     k->disk = (struct disk){.loop = &k->loop,
                             .children = &k->children,
                             .vm = vm,
@@ -434,10 +435,8 @@ static bool open_parts(struct keeper *k)
         (vm->lease_ms != 0 && !k->ending && !lease_open(&k->lease, vm->lease_ms))) {
         return false;
     }
-    if (!k->ending) { /* what is mounted from now on goes with the keeper and its VM */
-        if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
-            /* crun 1.21 looks for the mount that holds the root, but only as far as the VM may */
-            mount("bundle/root", "bundle/root", NULL, MS_BIND, NULL) != 0) {
+    if (!k->ending) {
+        if (!root_isolate()) {
             return false;
         }
         disk_init(&k->disk);
@@ -461,6 +460,7 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
 {
     fly_list_init(&k->children);
     k->tick.due = on_tick;
+    k->root.saver.finished = on_saved;
     k->sleep_tick.due = on_sleep_tick;
     status_init(k);
     service_check_port(&k->vm);

@@ -118,6 +118,21 @@ void status_check_limits_soon(struct keeper *k)
     }
 }
 
+void status_output_grown(struct output *output)
+{
+    struct keeper *k = FLY_CONTAINER(output, struct keeper, output);
+
+    ctl_grown(&k->ctl);
+    status_check_limits_soon(k);
+}
+
+void status_saving(struct keeper *k)
+{
+    health_stop(&k->health);
+    life_health(&k->life, false, LINK_SAVER_WAITING);
+    status_publish(k);
+}
+
 static bool may_restart(const struct keeper *k)
 {
     return k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER;

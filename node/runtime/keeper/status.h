@@ -20,5 +20,8 @@ void status_disk_blocked(struct disk *disk, bool restart);
 void status_run_ended(struct keeper *k, struct life_end end);
 /* The present state, for the keeper that has this `ctl`. */
 const char *status_line(struct ctl *ctl);
+/* The program has ended, but its volumes do not have the linked files yet. */
+void status_saving(struct keeper *k);
+void status_output_grown(struct output *output);
 
 #endif

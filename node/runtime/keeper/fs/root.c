@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -135,16 +136,23 @@ static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error
     return status;
 }
 
-void root_finish(struct root *root, struct life_end end)
+bool root_isolate(void)
 {
-    volume_links_finish(&root->links);
+    return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
+           /* crun 1.21 looks for the mount that holds the root, but only as far as the VM may */
+           mount("bundle/root", "bundle/root", NULL, MS_BIND, NULL) == 0;
+}
+
+bool root_finish(struct root *root, struct life_end end)
+{
     volume_loan_finish(&root->loan, end.known && end.signal == 0 && end.code == 0);
+    return link_saver_finish(&root->saver);
 }
 
 void root_close(struct root *root)
 {
     volume_loan_stop(&root->loan);
-    volume_links_stop(&root->links);
+    link_saver_stop(&root->saver);
     volume_mounts_flush(&root->volumes);
     (void)umount2(MOUNTS, MNT_DETACH);
     volume_mounts_release(&root->volumes);
@@ -215,12 +223,28 @@ static enum fly_status expose_volumes(struct root *root, const struct vm *vm,
     return status;
 }
 
+static enum fly_status link_files(struct root *root, const struct vm *vm, const char *overlay,
+                                  struct fly_error *error)
+{
+    if (volume_links_make(&root->saver.links, vm, &root->volumes, overlay, error) != FLY_OK) {
+        return error->status;
+    }
+    if (!link_saver_recover(&root->saver)) {
+        return fly_error_set(error, FLY_ABORTED, LINK_SAVER_WAITING);
+    }
+    volume_links_copy_scripts(&root->saver.links);
+    return FLY_OK;
+}
+
 enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error)
 {
     const bool shared_app = app_share_is_chosen(vm);
     const bool volumes = json_array_size(vm->volumes) > 0;
     enum fly_status status = FLY_OK;
 
+    if (!link_saver_rest(&root->saver)) {
+        return fly_error_set(error, FLY_ABORTED, LINK_SAVER_WAITING);
+    }
     if (volume_mounts_need_remount(&root->volumes)) { /* a new mount replays the journal */
         root_close(root);
     }
@@ -235,7 +259,6 @@ enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_err
         return refuse_app(error);
     }
     const char *overlay = vm->layers != NULL ? "bundle/" ROOT_FOLDER : NULL;
-    return status == FLY_OK ? volume_links_make(&root->links, vm, &root->volumes,
-                                                shared_app ? APP_SHARE_APP : overlay, error)
+    return status == FLY_OK ? link_files(root, vm, shared_app ? APP_SHARE_APP : overlay, error)
                             : status;
 }

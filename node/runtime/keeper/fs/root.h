@@ -15,7 +15,7 @@
 #define FLY_NODE_RUNTIME_KEEPER_FS_ROOT_H
 
 #include "node/runtime/keeper/base/vm.h"
-#include "node/runtime/keeper/fs/volume_links.h"
+#include "node/runtime/keeper/fs/link_saver.h"
 #include "node/runtime/keeper/fs/volume_loan.h"
 #include "node/runtime/keeper/fs/volume_mounts.h"
 #include "proto/base/status.h"
@@ -27,17 +27,19 @@
 /* Zero at first, and then volume_mounts_init. */
 struct root {
     struct volume_mounts volumes;
-    struct volume_links links;
+    struct link_saver saver;
     struct volume_loan loan;
     bool exposed; /* the VM can have them */
 };
 
+/* What is mounted from now on goes with the keeper and its VM. False: errno. */
+bool root_isolate(void);
 /* In the keeper's folder, when `data` is there (disk.h). Call it before each start: it mounts the
  * image, the volumes and the app's directory (app_share.h), unless they are mounted. The error says
  * what is missing. ABORTED: a volume is still in use, or is being filled. */
 enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error);
-/* When the program has ended. */
-void root_finish(struct root *root, struct life_end end);
+/* When the program has ended. False: `saver.finished` follows. */
+bool root_finish(struct root *root, struct life_end end);
 /* Flushes and unmounts the volumes, and then lets the next VM have them. */
 void root_close(struct root *root);
 

@@ -57,9 +57,19 @@ int volume_open_in_image(int image_root, const char *path, int flags)
     return open_resolved(image_root, path, flags | O_RDONLY, RESOLVE_IN_ROOT);
 }
 
-/* Each new directory gets its parent's owner. On a frozen volume, mkdirat would wait even if
- * the directory exists. */
-static void make_subpath(const char *root, const char *subpath)
+bool volume_lacks_subpath(const json_t *entry, const char *root)
+{
+    const char *subpath = json_string_value(json_object_get(entry, "subpath"));
+
+    if (subpath == NULL || json_is_true(json_object_get(entry, "project"))) {
+        return false;
+    }
+    const int fd = volume_open_beneath(root, subpath, O_PATH);
+    close_quietly(fd);
+    return fd < 0;
+}
+
+void volume_make_subpath(const char *root, const char *subpath)
 {
     char parent[PATH_MAX];
     char name[NAME_MAX + 1];
@@ -127,9 +137,6 @@ enum fly_status volume_bind(const struct vm *vm, const json_t *entry, const char
     char source[PATH_SIZE];
     struct stat info = {0};
 
-    if (subpath != NULL && !project) {
-        make_subpath(root, subpath);
-    }
     const int fd = volume_open_beneath(root, subpath != NULL ? subpath : ".", O_PATH);
     (void)snprintf(source, sizeof source, "/proc/self/fd/%d", fd);
     bool ok = fd >= 0 && fstat(fd, &info) == 0;
@@ -171,22 +178,21 @@ static bool has_owner_and_mode(const char *path, const struct stat *wanted)
            info.st_gid == wanted->st_gid && info.st_mode == wanted->st_mode;
 }
 
-void volume_adopt(const struct vm *vm, const json_t *entry, int image_root, const char *target)
+bool volume_needs_owner(const struct vm *vm, const json_t *entry, int image_root,
+                        const char *target, struct stat *wanted)
 {
     struct stat info;
 
     if (json_object_get(entry, "project") != NULL || json_object_get(entry, "seed") != NULL) {
-        return;
+        return false;
     }
     const int covered = volume_open_in_image(
         image_root, json_string_value(json_object_get(entry, "path")), O_DIRECTORY);
     /* beside another VM, it keeps an owner which that VM has set */
     const bool owned = json_is_true(json_object_get(entry, "shared")) && stat(target, &info) == 0 &&
                        info.st_uid != vm->ids;
-    if (!owned && covered >= 0 && fstat(covered, &info) == 0 &&
-        !has_owner_and_mode(target, &info) && is_empty(target)) {
-        (void)chown(target, info.st_uid, info.st_gid);
-        (void)chmod(target, info.st_mode & ALLPERMS);
-    }
+    const bool needs = !owned && covered >= 0 && fstat(covered, wanted) == 0 &&
+                       !has_owner_and_mode(target, wanted) && is_empty(target);
     close_quietly(covered);
+    return needs;
 }

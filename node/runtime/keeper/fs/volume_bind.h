@@ -7,17 +7,23 @@
 #ifndef FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_BIND_H
 #define FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_BIND_H
 
+#include <sys/stat.h>
+
 #include "node/runtime/keeper/base/vm.h"
 
 /* Both return -1 with errno. */
 int volume_open_beneath(const char *directory, const char *path, int flags);
 int volume_open_in_image(int image_root, const char *path, int flags);
 
+bool volume_lacks_subpath(const json_t *entry, const char *root);
+/* Each new directory gets its parent's owner. Waits while the volume is frozen. */
+void volume_make_subpath(const char *root, const char *subpath);
 /* Mounts the entry's subpath of the directory `root` at `target`, which it creates. */
 enum fly_status volume_bind(const struct vm *vm, const json_t *entry, const char *root,
                             const char *target, int ids, struct fly_error *error);
-/* An empty volume at `target` gets the owner and the mode of the image's directory that it covers:
+/* An empty volume at `target` needs the owner and the mode of the image's directory that it covers:
  * a program that is not root could not write to it otherwise. */
-void volume_adopt(const struct vm *vm, const json_t *entry, int image_root, const char *target);
+bool volume_needs_owner(const struct vm *vm, const json_t *entry, int image_root,
+                        const char *target, struct stat *wanted);
 
 #endif

@@ -4,31 +4,21 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/runtime/keeper/fs/file_copy.h"
 #include "node/runtime/keeper/fs/volume_bind.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
 #include "proto/base/kept_volume.h"
 #include "proto/base/start_script.h"
 
 #define UPPER "data/upper"
 #define RECORD "copied-%zu-%zu"
 
-enum {
-    VOLUME_LINKS_CHECK_MS = 1000,
-    PAUSE_FACTOR = 10, /* a large file is copied less often */
-    PAUSE_MAX_MS = 60000,
-    VERSION_SIZE = 64,
-    TEXT_SIZE = 256
-};
+enum { VERSION_SIZE = 64, TEXT_SIZE = 256 };
 
 static const char *text_of(const json_t *volume, const char *key)
 {
@@ -160,7 +150,7 @@ static bool update_copy(const struct volume_link *link, const struct file_copy *
     return true;
 }
 
-static bool has_outdated_copy(const struct volume_links *links)
+bool volume_links_have_outdated_copy(const struct volume_links *links)
 {
     struct volume_link link = {0};
     struct file_copy copy;
@@ -176,8 +166,7 @@ static bool has_outdated_copy(const struct volume_links *links)
     return found;
 }
 
-/* Returns 0, or an errno as in file_copy_run. */
-static int update_copies(const struct volume_links *links)
+int volume_links_update_copies(const struct volume_links *links)
 {
     struct volume_link link = {0};
     struct file_copy copy;
@@ -193,76 +182,6 @@ static int update_copies(const struct volume_links *links)
         close_replacement(&copy);
     }
     return cause;
-}
-
-/* `cause` is an errno, or 0. */
-static void record_result(const struct volume_links *links, int cause)
-{
-    char text[TEXT_SIZE];
-
-    if (cause == 0) {
-        (void)unlink(VOLUME_LINKS_FAILED);
-    } else if (mknod(VOLUME_LINKS_FAILED, S_IFREG | 0600, 0) == 0) {
-        (void)snprintf(text, sizeof text, "cannot copy a kept file into its volume: %s",
-                       strerror(cause));
-        output_say(links->mounts->setup.output, text);
-    }
-}
-
-static void on_copied(struct child *child, int status)
-{
-    struct volume_links *links = FLY_CONTAINER(child, struct volume_links, copier);
-    const int cause = WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
-    const int64_t pause_ms = PAUSE_FACTOR * (fly_clock_boot_ms() - links->copy_began_ms);
-
-    if (cause != EAGAIN) {
-        record_result(links, cause);
-    }
-    loop_set(links->mounts->loop, &links->check,
-             pause_ms < VOLUME_LINKS_CHECK_MS ? VOLUME_LINKS_CHECK_MS
-             : pause_ms > PAUSE_MAX_MS        ? PAUSE_MAX_MS
-                                              : pause_ms);
-}
-
-/* The copy may block, for example while a backup has frozen the volume. */
-static void on_check(struct loop_timer *timer)
-{
-    struct volume_links *links = FLY_CONTAINER(timer, struct volume_links, check);
-    const pid_t pid = has_outdated_copy(links) ? fork() : -1;
-
-    if (pid == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        (void)close_range(STDERR_FILENO + 1, ~0U, 0);
-        _exit(update_copies(links));
-    }
-    links->copy_began_ms = fly_clock_boot_ms();
-    links->copier.ended = on_copied;
-    if (!child_adopt(links->mounts->setup.children, &links->copier, pid)) {
-        loop_set(links->mounts->loop, timer, VOLUME_LINKS_CHECK_MS);
-    }
-}
-
-void volume_links_watch(struct volume_links *links)
-{
-    struct volume_link link = {0};
-
-    if (links->vm != NULL && !links->is_watching && volume_links_next(links->vm, &link)) {
-        links->is_watching = true;
-        links->check.due = on_check;
-        loop_set(links->mounts->loop, &links->check, VOLUME_LINKS_CHECK_MS);
-    }
-}
-
-void volume_links_stop(struct volume_links *links)
-{
-    links->is_watching = false;
-    loop_unset(&links->check);
-    if (links->copier.pid != 0) {
-        (void)kill(links->copier.pid, SIGKILL);
-        (void)waitpid(links->copier.pid, NULL, 0);
-        fly_list_drop(&links->copier.link);
-        links->copier.pid = 0;
-    }
 }
 
 /* --- linking --- */
@@ -336,7 +255,7 @@ static bool is_deleted(const struct volume_links *links, const struct volume_lin
 
 /* The absence of a lock file or an empty file has a meaning. Any other file stays in the volume,
  * because the program may only have renamed its link. */
-static void follow_deletion(const struct volume_links *links, const struct volume_link *link)
+static bool is_deleted_marker(const struct volume_links *links, const struct volume_link *link)
 {
     const char *name = strrchr(link->file, '/') + 1;
     const char *extension = strrchr(name, '.');
@@ -346,19 +265,40 @@ static void follow_deletion(const struct volume_links *links, const struct volum
     struct stat info;
 
     (void)snprintf(record, sizeof record, RECORD, link->volume_index, link->file_index);
-    if (faccessat(parent, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT &&
+    const bool deleted =
+        !link->is_read_only && faccessat(parent, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
+        errno == ENOENT &&
         faccessat(volume, "../" KEPT_VOLUME_ORIGIN, F_OK, AT_SYMLINK_NOFOLLOW) == 0 &&
         fstatat(volume, name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
         (info.st_size == 0 || (extension != NULL && strcmp(extension, ".lock") == 0)) &&
-        unlink(record) == 0) { /* without a record, this VM never had the file */
-        (void)unlinkat(volume, name, 0);
-    }
+        lstat(record, &info) == 0; /* without a record, this VM never had the file */
     close_keeping_errno(volume);
     close_keeping_errno(parent);
+    return deleted;
 }
 
-/* No program may be running. */
-static void move_replacements(const struct volume_links *links)
+static void delete_marker(const struct volume_links *links, const struct volume_link *link)
+{
+    const int volume = open_volume(links->mounts, link->volume);
+    char record[VERSION_SIZE];
+
+    (void)snprintf(record, sizeof record, RECORD, link->volume_index, link->file_index);
+    (void)unlinkat(volume, strrchr(link->file, '/') + 1, 0);
+    (void)unlink(record);
+    close_keeping_errno(volume);
+}
+
+bool volume_links_have_deleted_marker(const struct volume_links *links)
+{
+    for (struct volume_link link = {0}; volume_links_next(links->vm, &link);) {
+        if (is_deleted_marker(links, &link)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int volume_links_move_replacements(const struct volume_links *links)
 {
     struct volume_link link = {0};
     struct file_copy copy;
@@ -368,19 +308,11 @@ static void move_replacements(const struct volume_links *links)
         if (open_replacement(links, &link, &copy)) {
             cause = update_copy(&link, &copy) && put_link(links, &link) ? cause : errno;
             close_replacement(&copy);
-        } else if (!link.is_read_only) {
-            follow_deletion(links, &link);
+        } else if (is_deleted_marker(links, &link)) {
+            delete_marker(links, &link);
         }
     }
-    record_result(links, cause);
-}
-
-void volume_links_finish(struct volume_links *links)
-{
-    if (links->is_watching) {
-        volume_links_stop(links);
-        move_replacements(links);
-    }
+    return cause;
 }
 
 static bool is_script(const char *file)
@@ -450,7 +382,6 @@ enum fly_status volume_links_make(struct volume_links *links, const struct vm *v
 {
     struct volume_link link = {0};
 
-    volume_links_stop(links); /* after a refused start */
     links->vm = vm;
     links->mounts = mounts;
     links->overlay = overlay;
@@ -459,11 +390,14 @@ enum fly_status volume_links_make(struct volume_links *links, const struct vm *v
             return error->status;
         }
     }
-    move_replacements(links); /* the previous keeper may have been killed */
-    for (link = (struct volume_link){0}; volume_links_next(vm, &link);) {
+    return FLY_OK;
+}
+
+void volume_links_copy_scripts(const struct volume_links *links)
+{
+    for (struct volume_link link = {0}; volume_links_next(links->vm, &link);) {
         if (is_script(link.file) && !link.is_read_only) {
             replace_link_by_copy(links, &link);
         }
     }
-    return FLY_OK;
 }

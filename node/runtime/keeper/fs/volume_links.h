@@ -11,7 +11,6 @@
 #ifndef FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_LINKS_H
 #define FLY_NODE_RUNTIME_KEEPER_FS_VOLUME_LINKS_H
 
-#include "node/runtime/keeper/base/child.h"
 #include "node/runtime/keeper/base/vm.h"
 #include "node/runtime/keeper/fs/volume_mounts.h"
 
@@ -23,10 +22,6 @@ struct volume_links {
     const struct vm *vm;
     const struct volume_mounts *mounts;
     const char *overlay;
-    bool is_watching;
-    struct loop_timer check;
-    struct child copier;
-    int64_t copy_began_ms;
 };
 
 struct volume_link {
@@ -39,16 +34,18 @@ struct volume_link {
 /* Iterates over the linked files. *link begins as zero. False: there are no more. */
 bool volume_links_next(const struct vm *vm, struct volume_link *link);
 /* Before each start. `overlay` is the mount of the image, or of the app's directory; NULL: the VM
- * has neither. A file that cannot be copied stays in the place of its link. */
+ * has neither. */
 enum fly_status volume_links_make(struct volume_links *links, const struct vm *vm,
                                   const struct volume_mounts *mounts, const char *overlay,
                                   struct fly_error *error);
-/* When the program starts. */
-void volume_links_watch(struct volume_links *links);
-/* When the program has ended. Blocks until the volume has the files, so that no snapshot or
- * successor sees an earlier version. */
-void volume_links_finish(struct volume_links *links);
-/* Before the volumes are unmounted. */
-void volume_links_stop(struct volume_links *links);
+/* The last step before a start. */
+void volume_links_copy_scripts(const struct volume_links *links);
+bool volume_links_have_outdated_copy(const struct volume_links *links);
+bool volume_links_have_deleted_marker(const struct volume_links *links);
+
+/* Both write to the volumes (link_saver.h), and return 0 or an errno as in file_copy_run. */
+int volume_links_update_copies(const struct volume_links *links);
+/* No program may be running. A file that cannot be copied stays in the place of its link. */
+int volume_links_move_replacements(const struct volume_links *links);
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/runtime/keeper/base/state.h"
@@ -336,32 +337,94 @@ struct volume_place volume_mounts_place(const struct volume_mounts *m, const jso
     return place;
 }
 
+static void on_written(struct child *child, int status)
+{
+    (void)child;
+    (void)status; /* volume_bind names a subpath that is still missing */
+}
+
+/* A write waits while the volume is frozen. Returns as fork(2) does. */
+static pid_t fork_writer(struct volume_mounts *m)
+{
+    const pid_t pid = fork();
+
+    if (pid == 0) {
+        (void)close_range(0, ~0U, 0);
+    } else {
+        m->writer.ended = on_written;
+        (void)child_adopt(m->setup.children, &m->writer, pid);
+    }
+    return pid;
+}
+
+/* A killed writer could leave a new directory without its owner. */
+static void forget_writer(struct volume_mounts *m)
+{
+    if (m->writer.pid != 0) {
+        (void)waitpid(m->writer.pid, NULL, m->loop->ended ? 0 : WNOHANG);
+        fly_list_drop(&m->writer.link);
+        m->writer.pid = 0;
+    }
+}
+
+/* Takes one step with the entry m->bound, which may leave the writer running. */
+static enum fly_status bind_next(struct volume_mounts *m, const struct vm *vm, int image_root,
+                                 int ids, struct fly_error *error)
+{
+    const struct volume_place place = volume_mounts_place(m, json_array_get(vm->volumes, m->bound));
+    const bool is_filled = place.nested && json_object_get(place.entry, "fill") != NULL;
+    char data[PATH_SIZE + 8];
+    char target[PATH_SIZE];
+    struct stat wanted;
+    pid_t writer = 0;
+
+    (void)snprintf(data, sizeof data, "%s%s", place.disk, place.nested ? "/data" : "");
+    (void)snprintf(target, sizeof target, "bundle/" VOLUME_MOUNT, m->bound);
+    const char *root = data[0] != '\0' ? data : place.image;
+    if (!m->tried_subpath && volume_lacks_subpath(place.entry, root)) {
+        m->tried_subpath = true;
+        if (fork_writer(m) == 0) {
+            volume_make_subpath(root, text_of(place.entry, "subpath"));
+            _exit(EXIT_SUCCESS);
+        }
+        return FLY_OK;
+    }
+    if (volume_bind(vm, place.entry, root, target, ids, error) != FLY_OK) {
+        return error->status;
+    }
+    m->bound++;
+    m->tried_subpath = false;
+    /* a fill has given the volume its owner already */
+    if (image_root >= 0 && !is_filled &&
+        volume_needs_owner(vm, place.entry, image_root, target, &wanted)) {
+        writer = fork_writer(m);
+        if (writer == 0) {
+            (void)!chown(target, wanted.st_uid, wanted.st_gid);
+            (void)chmod(target, wanted.st_mode & ALLPERMS);
+            _exit(EXIT_SUCCESS);
+        }
+    }
+    return writer >= 0
+               ? FLY_OK
+               : fly_error_set(error, FLY_UNAVAILABLE, "cannot prepare the volume at %s: %s",
+                               text_of(place.entry, "path"), strerror(errno));
+}
+
 enum fly_status volume_mounts_expose(struct volume_mounts *m, const struct vm *vm, int image_root,
                                      int ids, struct fly_error *error)
 {
     const size_t entries = json_array_size(vm->volumes);
     enum fly_status status = FLY_OK;
-    char root[PATH_SIZE + 8];
-    char target[PATH_SIZE];
 
     while (status == FLY_OK && m->setup.entry < entries) {
         const struct volume_place place =
             volume_mounts_place(m, json_array_get(vm->volumes, m->setup.entry));
         status = volume_setup_advance(&m->setup, vm, &place, image_root, ids, error);
     }
-    for (size_t i = 0; i < entries && status == FLY_OK; i++) {
-        const struct volume_place place = volume_mounts_place(m, json_array_get(vm->volumes, i));
-        (void)snprintf(root, sizeof root, "%s%s", place.disk, place.nested ? "/data" : "");
-        (void)snprintf(target, sizeof target, "bundle/" VOLUME_MOUNT, i);
-        status =
-            volume_bind(vm, place.entry, root[0] != '\0' ? root : place.image, target, ids, error);
-        /* a fill has given the volume its owner already */
-        if (status == FLY_OK && image_root >= 0 &&
-            !(place.nested && json_object_get(place.entry, "fill") != NULL)) {
-            volume_adopt(vm, place.entry, image_root, target);
-        }
+    while (status == FLY_OK && m->writer.pid == 0 && m->bound < entries) {
+        status = bind_next(m, vm, image_root, ids, error);
     }
-    return status;
+    return m->writer.pid != 0 ? fly_error_set(error, FLY_ABORTED, "preparing its volumes") : status;
 }
 
 /* --- their life --- */
@@ -381,6 +444,9 @@ void volume_mounts_flush(struct volume_mounts *m)
 
     loop_unset(&m->check);
     volume_setup_cancel(&m->setup);
+    forget_writer(m);
+    m->bound = 0;
+    m->tried_subpath = false;
     for (size_t i = 0; i < m->count; i++) {
         volume_probe_cancel(&m->list[i].probe, m->loop->ended);
         disk_path(m, &m->list[i], path);

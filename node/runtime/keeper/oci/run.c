@@ -301,7 +301,7 @@ static void finish(struct run *run)
     if (refused) {
         run->refused(run, run->words);
     } else {
-        run->ended(run, run->end, run->words[0] != '\0' ? run->words : NULL);
+        run->ended(run);
     }
 }
 

@@ -52,8 +52,8 @@ struct run {
     void (*ending)(struct run *run);
     /* `words`: why there are none, in the runtime's own */
     void (*refused)(struct run *run, const char *words);
-    /* `words`: a better reason than the number, or NULL */
-    void (*ended)(struct run *run, struct life_end end, const char *words);
+    /* `end` says how, and `words` may have a better reason than the number */
+    void (*ended)(struct run *run);
     void (*cleaned)(struct run *run);
 
     char root[PATH_MAX + 16]; /* where the runtime keeps its own notes */
