@@ -94,6 +94,45 @@ step "a volume at another path is not merged"
 expect_exit 0 flyrpc apps set cms --volume cms-db:/app/elsewhere
 expect_files cms four elsewhere/migrate.sql
 
+step "hard links, user attributes, exact times and names in any encoding are kept"
+mkdir -p "$tmp/wiki/site/inner"
+cd "$tmp/wiki" || exit
+echo 'worker: sleep 100000' >Procfile
+echo one | tee site/{a,inner/b}.php >/dev/null
+cat >facts.py <<'END'
+import glob, os, sys
+for path in sorted(glob.glob(b"site/inner/**", recursive=True)):
+    if sys.argv[1:]:
+        os.setxattr(path, b"user.a=\xff", b"\0" + path)
+    info = os.stat(path)
+    links = info.st_nlink if os.path.isfile(path) else None
+    print(path, links, info.st_mtime_ns, [(name.encode(errors="surrogateescape"), os.getxattr(path, name)) for name in os.listxattr(path)])
+END
+deploy .
+# shellcheck disable=SC2016
+inside wiki 'mkdir other; echo both >other/x; cd site/inner; mkdir sub; echo page >page; ln page sub/twin
+    echo odd >"$(printf "\377%0150d" 0)"; echo odd >é; cd ../..; mkdir third; ln other/x third/x; python3 facts.py set >/dev/null; python3 facts.py'
+facts=$(cat "$out")
+expect_text "$out" "twin' 2"
+expect_exit 0 flyrpc apps keep wiki
+inside wiki 'python3 facts.py; echo more >>site/inner/page'
+expect_equal "$(cat "$out")" "$facts" "the files' metadata"
+expect_files wiki "page more both both" site/inner/sub/twin other/x third/x
+
+step "a directory around a kept directory is kept, and both follow deploys and rollbacks"
+inside wiki 'echo note >site/note'
+expect_exit 0 flyrpc apps keep wiki --json
+expect_json '[.new_volumes[].path] == ["/app/site"]'
+echo two | tee site/{a,inner/b}.php >/dev/null
+deploy .
+expect_unused
+expect_files wiki "two two note page more" site/{a.php,inner/b.php,note,inner/page}
+rm -r site/inner
+deploy .
+inside wiki 'test ! -e site/inner/b.php; test -e site/inner/page'
+expect_exit 0 flyrpc rollback wiki
+expect_files wiki "two two note page more" site/{a.php,inner/b.php,note,inner/page}
+
 step "the files of a built image are merged, and those of a pulled image are named"
 shell_tree "$tmp/base" sleep stat
 mkdir -p "$tmp"/base/opt/shop/public "$tmp/shop"

@@ -13,6 +13,7 @@
 #include "fly/v1/trash.pb-c.h"
 #include "node/runtime/layer/volume/beneath.h"
 #include "node/runtime/layer/volume/clerk.h"
+#include "node/runtime/layer/volume/kept_metadata.h"
 #include "node/runtime/layer/volume/manifest.h"
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_rules.h"
@@ -37,6 +38,8 @@ static struct {
     size_t source_count;
     size_t applied;
     bool has_root; /* an archive has given the volume's root its owner */
+    struct timespec root_time;
+    int target;
     bool is_mergeable;
     const char *origin;
     FILE *base; /* CLERK_BASE, or NULL */
@@ -186,6 +189,9 @@ static void extract(struct archive *in, struct archive_entry *entry, int top, ch
 
     if (is_root && archive_entry_filetype(entry) == AE_IFDIR) {
         tool_check(fchmod(top, archive_entry_perm(entry)) == 0, "cannot set the volume's mode");
+        kept_metadata_set_attributes(entry, awaited.target);
+        awaited.root_time =
+            (struct timespec){archive_entry_mtime(entry), archive_entry_mtime_nsec(entry)};
     }
     if (archive_entry_filetype(entry) != AE_IFCHR && (is_root || !awaited.has_root)) {
         tool_check(fchown(top, (uid_t)archive_entry_uid(entry), (gid_t)archive_entry_gid(entry)) ==
@@ -198,10 +204,17 @@ static void extract(struct archive *in, struct archive_entry *entry, int top, ch
     }
     archive_entry_copy_pathname(entry, path);
     anchor_link(entry);
+    kept_metadata_link(entry);
     if (!is_root && archive_entry_filetype(entry) != AE_IFCHR &&
         archive_read_extract(in, entry, flags) != ARCHIVE_OK) {
         const char *cause = archive_error_string(in);
         tool_fail("cannot write %.60s: %s", path, cause != NULL ? cause : "the volume may be full");
+    }
+    if (!is_root && archive_entry_xattr_count(entry) > 0) {
+        const int fd = beneath_open(top, path, O_RDONLY | O_NONBLOCK);
+        tool_check(fd >= 0, path);
+        kept_metadata_set_attributes(entry, fd);
+        (void)close(fd);
     }
 }
 
@@ -243,7 +256,7 @@ static void record_base(void)
     manifest_fini(&base);
 }
 
-void awaited_apply(const char *directory)
+void awaited_apply(const char *directory, int target)
 {
     if (awaited.line_count == 0) {
         return;
@@ -251,9 +264,12 @@ void awaited_apply(const char *directory)
     const int before = beneath_open_directory(".");
     const int top = beneath_open_directory(directory);
     tool_check(fchdir(top) == 0, "cannot fill the volume");
+    awaited.target = target;
+    awaited.root_time.tv_nsec = UTIME_OMIT;
     for (size_t i = 0; i < awaited.source_count; i++) {
         apply(&awaited.sources[i], top);
     }
+    (void)futimens(top, (const struct timespec[]){{.tv_nsec = UTIME_OMIT}, awaited.root_time});
     const bool has_names = awaited.line_count > FIRST_NAME;
     /* A program deletes its lock files when it stops. */
     if (awaited.applied == 0 && !(has_names && awaited_is_whole())) {

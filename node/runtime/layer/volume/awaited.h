@@ -18,7 +18,7 @@ void awaited_open(const char *image, const char *origin);
 bool awaited_is_whole(void);
 /* Applies the archives to a directory of our own, and records the base for later merges. Does
  * nothing unless awaited_open was called. Exits on failure, and if the archives have none of the
- * files. */
-void awaited_apply(const char *directory);
+ * files. `target`, to which the files move later, gets the extended attributes of their root. */
+void awaited_apply(const char *directory, int target);
 
 #endif

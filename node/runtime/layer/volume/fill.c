@@ -72,6 +72,7 @@ static void move_entries(const char *ready, int target)
                        errno == EEXIST,
                    "cannot move the image's files into the volume");
     }
+    (void)futimens(target, (const struct timespec[]){info.st_atim, info.st_mtim});
     (void)closedir(list);
 }
 
@@ -93,7 +94,7 @@ static void fill(const char *subpath)
             return;
         }
         copy_source();
-        awaited_apply(COPY);
+        awaited_apply(COPY, target);
         beneath_sync();
         tool_check(rename(COPY, ready) == 0, "cannot fill the volume");
     }

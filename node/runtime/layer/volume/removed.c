@@ -46,17 +46,18 @@ static void check(struct archive *out, la_ssize_t result)
     }
 }
 
-void removed_archive_add(struct archive *out, int data, const char *path, const char *name,
-                         const struct stat *info)
+void removed_archive_add(struct archive *out, struct archive_entry *entry, int data,
+                         const char *path, const char *name, const struct stat *info)
 {
     static uint8_t buffer[CLERK_PACKET_BYTES];
     const bool is_file = S_ISREG(info->st_mode);
     const int fd = beneath_open(data, path, is_file ? O_RDONLY | O_NONBLOCK : O_PATH | O_NOFOLLOW);
-    struct archive_entry *entry = archive_entry_new();
     char target[PATH_MAX] = "";
 
     tool_check(fd >= 0 && entry != NULL, path);
     archive_entry_copy_stat(entry, info);
+    archive_entry_unset_atime(entry);
+    archive_entry_unset_ctime(entry);
     archive_entry_copy_pathname(entry, name);
     if (S_ISLNK(info->st_mode)) {
         tool_check(readlinkat(fd, "", target, sizeof target - 1) > 0, path);
@@ -75,7 +76,9 @@ struct archive *removed_archive_open(void)
     struct archive *out = archive_write_new();
 
     tool_check(out != NULL, "cannot archive the removed files");
-    check(out, archive_write_set_format_gnutar(out)); /* stores names in any encoding */
+    check(out, archive_write_set_format_pax(out));
+    /* for names in any encoding */
+    check(out, archive_write_set_options(out, "hdrcharset=BINARY,xattrheader=LIBARCHIVE"));
     check(out, archive_write_set_bytes_per_block(out, CLERK_PACKET_BYTES));
     check(out, archive_write_set_bytes_in_last_block(out, TAR_BLOCK_BYTES));
     check(out, archive_write_open(out, NULL, NULL, send_block, NULL));
@@ -97,7 +100,7 @@ static void archive_all(int data, const struct manifest *plan)
     for (size_t i = plan->count; i-- > 0;) {
         const char *path = plan->entries[i].path;
         if (is_removed(data, &plan->entries[i], &info)) {
-            removed_archive_add(out, data, path, path, &info);
+            removed_archive_add(out, archive_entry_new(), data, path, path, &info);
         }
     }
     removed_archive_close(out);
@@ -113,7 +116,7 @@ void removed_save(int data, const struct manifest *plan, struct report *report)
         if (!is_removed(data, &plan->entries[i], &info)) {
             continue;
         }
-        bytes += 2 * TAR_BLOCK_BYTES + (S_ISREG(info.st_mode) ? (uint64_t)info.st_size : 0);
+        bytes += 4 * TAR_BLOCK_BYTES + (S_ISREG(info.st_mode) ? (uint64_t)info.st_size : 0);
         if (!S_ISDIR(info.st_mode)) {
             report_removed(report, plan->entries[i].path);
         }

@@ -13,10 +13,12 @@ void removed_save(int data, const struct manifest *plan, struct report *report);
 
 /* An archive that goes to the clerk, between clerk_begin and clerk_commit. All exit on failure. */
 struct archive;
+struct archive_entry;
 struct archive *removed_archive_open(void);
-/* Adds `path` below the directory `data`, as `name` and with the attributes in `info`. */
-void removed_archive_add(struct archive *out, int data, const char *path, const char *name,
-                         const struct stat *info);
+/* Adds `path` below the directory `data`, as `name` and with the attributes in `info`. Frees
+ * `entry`, which may have extended attributes. */
+void removed_archive_add(struct archive *out, struct archive_entry *entry, int data,
+                         const char *path, const char *name, const struct stat *info);
 void removed_archive_close(struct archive *out);
 
 #endif

@@ -19,6 +19,7 @@
 
 #include "fly/v1/trash.pb-c.h"
 #include "node/runtime/layer/volume/clerk.h"
+#include "node/runtime/layer/volume/kept_metadata.h"
 #include "node/runtime/layer/volume/removed.h"
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_disk.h"
@@ -33,7 +34,7 @@
 enum { DATABASE_ID, FILES_ID, VM, OWNER, APP, PROCESS, FACTS }; /* the arguments */
 enum { DATABASES, FILES, ENTRIES };
 enum { DIRECTORIES_MAX = 64, EXAMPLES = 4, TEXT_SIZE = 300, BACKGROUND_NICENESS = 10 };
-enum { HEADER_BYTES = 1024 };
+enum { HEADER_BYTES = 2048 };
 
 static struct {
     struct archive *out;
@@ -227,6 +228,23 @@ static void save_deletion(const char *visible)
     archive_entry_free(entry);
 }
 
+/* Hard links of the release do not count, because a write to one name never changed the others. */
+static struct archive_entry *new_entry(const char *stored, const char *visible,
+                                       const struct stat *info)
+{
+    struct archive_entry *entry = archive_entry_new();
+    char path[PATH_MAX];
+    struct stat own;
+
+    tool_check(entry != NULL, "cannot archive the written files");
+    kept_metadata_add_attributes(entry, stored);
+    if (S_ISREG(info->st_mode) && info->st_nlink > 1 && written_disk_stored(visible, path) &&
+        lstat(path, &own) == 0 && S_ISREG(own.st_mode)) {
+        kept_metadata_add_inode(entry, own.st_ino);
+    }
+    return entry;
+}
+
 static void save_file(const char *stored, const char *visible, const struct stat *info)
 {
     struct stat own = *info;
@@ -235,8 +253,8 @@ static void save_file(const char *stored, const char *visible, const struct stat
     own.st_gid = written_disk_id_in_vm(info->st_gid);
     if (S_ISREG(own.st_mode) || S_ISDIR(own.st_mode) || S_ISLNK(own.st_mode) ||
         S_ISFIFO(own.st_mode)) {
-        removed_archive_add(saving.out, AT_FDCWD, stored + strspn(stored, "/"),
-                            name_in_archive(visible), &own);
+        removed_archive_add(saving.out, new_entry(stored, visible, info), AT_FDCWD,
+                            stored + strspn(stored, "/"), name_in_archive(visible), &own);
     }
 }
 
