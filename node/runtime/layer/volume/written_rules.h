@@ -6,6 +6,7 @@
 #define FLY_NODE_RUNTIME_LAYER_VOLUME_WRITTEN_RULES_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum written_class {
