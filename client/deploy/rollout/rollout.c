@@ -392,6 +392,22 @@ static bool is_live(struct deploy_target *t)
            !deploy_volumes_need_release(t);
 }
 
+/* An app with a link of its own is no database (proto/model/databases.h). */
+static void warn_if_database_leaves_app(const struct deploy_target *t)
+{
+    const char *app = t->view.status != NULL ? t->view.status->database_of : "";
+
+    for (size_t i = 0; app[0] != '\0' && i < t->process_count; i++) {
+        if (t->processes[i].program != NULL && t->processes[i].program->workload.n_links > 0) {
+            command_say(t->command,
+                        "warning: with a link of its own, %s is an ordinary app, and is no longer "
+                        "restored or protected with %s",
+                        t->name, app);
+            return;
+        }
+    }
+}
+
 int deploy_rollout_run(struct deploy_target *t)
 {
     if (t->only_new && t->live != NULL) {
@@ -424,6 +440,7 @@ int deploy_rollout_run(struct deploy_target *t)
         return fitted;
     }
     refuse_volume_conflicts(t);
+    warn_if_database_leaves_app(t);
     t->command->session.patient = true; /* an edge that is gone may be restarting */
     t->summary = NULL;
     const int code = is_live(t) ? scale(t) : deploy(t);

@@ -74,6 +74,12 @@ expect_exit 0 flyrpc rollback api "$first"
 expect_text "$err" "these variables: MODE;"
 expect_text "$err" "these secrets: KEY"
 
+step "a link that separates the database from its app says so"
+expect_exit 0 flyrpc apps set db --link api
+expect_text "$err" "no longer restored or protected with api"
+expect_exit 0 flyrpc apps set db --unlink api
+refuse_text "$err" "no longer restored"
+
 step "a project that is refused for lack of its variable gets the database too"
 service="{image: '$image', environment: {URL: '\${DATABASE_URL:?}'}}"
 printf 'services:\n  web: %s\n  other: %s\n' "$service" "$service" >"$tmp/shop/compose.yaml"
