@@ -119,15 +119,15 @@ add_service() {
 }
 add_service first /plain old
 expect_exit 0 flyrpc deploy "$tmp/pair"
-files=$(basename "$tmp"/one/state/volumes/*/pair*)
+pair_volume=$(basename "$tmp"/one/state/volumes/*/pair*)
 for subpath in new old; do
-    freeze "$files"
+    freeze "$pair_volume"
     add_service "$subpath" /own "$subpath"
     flyrpc deploy "$tmp/pair" >"$tmp/deploy" 2>&1 </dev/null &
     deployer=$!
     wait_for 60 "the keeper to say what it waits for" logged "pair/$subpath" "preparing its volumes"
     expect_only_children_wait
-    thaw "$files"
+    thaw "$pair_volume"
     wait "$deployer" || fail "the deploy failed: $(cat "$tmp/deploy")"
     holds "pair/$subpath" 'stat -c %u:%a /own' 33:755 || fail "the subpath $subpath lacks its owner"
 done
