@@ -221,7 +221,7 @@ struct node {
     char name[NODE_NAME_SIZE];
     char region[GOSSIP_REGION_SIZE];
 
-    /* node_cluster.c */
+    /* cluster/ */
     atomic_uint_fast64_t beat; /* turns: gossip watches it */
     atomic_bool members_posted;
     atomic_bool settled;
@@ -327,7 +327,7 @@ void node_network_open(struct node *n, const struct tunnels_config *tunnels, boo
 void node_network_serve(void *user, struct rpc_call *call, struct fly_bytes key);
 void node_network_turn(struct node *n, int64_t now_ms);
 
-/* node_cluster.c. The feed's sockets are made before any thread of the node's own, gossip last. */
+/* cluster/. The feed's sockets are made before any thread of the node's own, gossip last. */
 void node_make_streams(struct node *n);
 enum fly_status node_open_feed(struct node *n, struct fly_error *error);
 enum fly_status node_open_peers(struct node *n, struct fly_error *error);

@@ -41,7 +41,7 @@ enum mail_kind {
 struct mail {
     enum mail_kind kind;
     void *what; /* as its kind says: rpc_hello, rpc_call (held for CANCEL and WRITABLE), peer,
-                   links.c's, node_cluster.c's, node_agent.c's; AGENT_LINK: a descriptor; EXECS:
+                   links.c's, event_feed.c's, node_agent.c's; AGENT_LINK: a descriptor; EXECS:
                    NULL */
 };
 

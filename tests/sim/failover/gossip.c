@@ -51,7 +51,7 @@ static void miss(struct cluster *c, int node, int absent)
     }
 }
 
-/* Sends one datagram, as node/loop/node_fallback.c does. Returns whether it arrives. */
+/* Sends one datagram, as node_fallback.c does. Returns whether it arrives. */
 static bool deliver(struct cluster *c, int from, int to)
 {
     struct fallback *sender = &c->peers[from].m.fallbacks[to];

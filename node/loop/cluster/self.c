@@ -1,0 +1,124 @@
+/* self - what this node says about itself. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "gossip/packet.h"
+#include "node/loop/cluster/parts.h"
+#include "node/loop/node_clock.h"
+#include "proto/model/removal_note.h"
+
+uint64_t node_random_u64(void)
+{
+    uint64_t value = 0;
+
+    randombytes_buf(&value, sizeof value);
+    return value;
+}
+
+/* FLY_VERSION as a number: major << 16 | minor << 8 | patch. */
+uint32_t node_software(void)
+{
+    unsigned part[3] = {0};
+
+    (void)sscanf(FLY_VERSION, "%u.%u.%u", &part[0], &part[1], &part[2]);
+    return part[0] << 16 | (part[1] & 0xff) << 8 | (part[2] & 0xff);
+}
+
+static void say_leads(struct gossip_meta *meta, uint32_t tag, struct owner *owner)
+{
+    if (owner != NULL && meta->slice_count < GOSSIP_SLICES_MAX) {
+        meta->slices[meta->slice_count++] =
+            (struct gossip_slice){.tag = tag, .epoch = slice_totals(owner_state(owner))->term};
+    }
+}
+
+void node_tell(struct node *n)
+{
+    struct gossip_meta meta = n->meta;
+    struct owner *owner = n->host != NULL ? host_owner(n->host) : NULL;
+
+    if (n->gossip == NULL) {
+        return;
+    }
+    /* All logs move at once, and the cluster would seem to have no host for a moment. */
+    meta.serving = atomic_load(&n->serving) || (n->told.serving && n->phase == SERVING &&
+                                                n->host != NULL && host_is_moving(n->host));
+    meta.keys = n->keys.view.digests;
+    meta.runs = n->agent.agent != NULL;
+    meta.runtime_obstacle = (uint8_t)n->agent.obstacle;
+    meta.disk_failed = n->disk.failed;
+    meta.disk_full = n->disk.full;
+    meta.clock_jump = (uint8_t)node_clock_last_jump();
+    memcpy(meta.env_key, node_agent_env_key(n), sizeof meta.env_key);
+    meta.names_port = ingress_hosts_port(n->ingress);
+    meta.serves_routes = ingress_serves_routes(n->ingress);
+    meta.shares = n->seating != NULL ? n->host != NULL && host_shares(n->host) : n->etcd != NULL;
+    if (n->seating != NULL) {
+        seating_tell(n->seating, &meta);
+    }
+    meta.slice_count = 0;
+    say_leads(&meta, n->tag, owner);
+    for (size_t i = 0; i < STANDBYS_MAX; i++) {
+        const struct standby *s = &n->standbys[i];
+        say_leads(&meta, s->tag, s->leads && meta.shares ? host_owner(s->host) : NULL);
+    }
+    (void)fly_copy_string(meta.note, sizeof meta.note,
+                          n->note[0] != '\0' ? n->note : lan_problem(n->lan));
+    if (meta.note[0] == '\0' && n->directory.member_count > 1) {
+        (void)fly_copy_string(meta.note, sizeof meta.note, ingress_hosts_problem(n->ingress));
+    }
+    if (n->leaves_for_good) {
+        (void)fly_copy_string(meta.note, sizeof meta.note, REMOVAL_NOTE);
+    }
+    if (!packet_meta_same(&meta, &n->told)) {
+        n->told = meta;
+        gossip_thread_set_meta(n->gossip, &meta);
+    }
+}
+
+uint16_t node_url_port(const char *url)
+{
+    const char *colon = strrchr(url, ':');
+
+    return colon != NULL ? (uint16_t)strtoul(colon + 1, NULL, 10) : 0;
+}
+
+/* 0 also when it listens elsewhere than RPC: members have one address, and one way to speak. */
+uint16_t node_nng_port(const struct node *n)
+{
+    const char *url = n->door != NULL ? door_url(n->door) : "";
+    const char *rpc = n->server != NULL ? rpc_server_url(n->server, 0) : "";
+    bool everywhere = strstr(url, "//0.0.0.0:") != NULL || strstr(url, "//[::]:") != NULL;
+    const char *end = everywhere ? strchr(url, ':') : strrchr(url, ':');
+
+    return end != NULL && strncmp(url, rpc, (size_t)(end + 1 - url)) == 0 ? node_url_port(url) : 0;
+}
+
+void node_self_member(const struct node *n, struct gossip_member *out)
+{
+    struct owner *owner = n->host != NULL ? host_owner(n->host) : NULL;
+
+    *out = (struct gossip_member){.credential = n->identity.credential,
+                                  .meta = {.roles = n->roles,
+                                           .serving = atomic_load(&n->serving),
+                                           .runs = n->agent.agent != NULL,
+                                           .disk_failed = n->disk.failed,
+                                           .runtime_obstacle = (uint8_t)n->agent.obstacle,
+                                           .software = node_software()},
+                                  .state = GOSSIP_ALIVE,
+                                  .generation = n->identity.generation,
+                                  .since_ms = n->began_ms,
+                                  .self = true};
+    out->credential.roles = n->roles;
+    (void)fly_copy_string(out->credential.name, sizeof out->credential.name, n->name);
+    (void)fly_copy_string(out->meta.region, sizeof out->meta.region, n->region);
+    (void)gossip_address_parse("127.0.0.1:0", 0, &out->meta.address);
+    if (n->server != NULL) {
+        out->meta.rpc_port = node_url_port(rpc_server_url(n->server, 0));
+    }
+    out->meta.nng_port = node_nng_port(n);
+    say_leads(&out->meta, n->tag, owner);
+}

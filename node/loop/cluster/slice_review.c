@@ -1,0 +1,131 @@
+/* slice_review - judges the known slices, and cordons machines that two slices contain. */
+#include <stdio.h>
+
+#include "node/admin/admin.h"
+#include "node/loop/cluster/parts.h"
+#include "node/server/handler.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+#include "proto/model/software.h"
+
+enum { DUPLICATE_CHANGES_MAX = 64 };
+
+/* An owner changes its machines before it serves. What it has is known once it was heard after
+ * that, and it is asked at once. */
+static bool may_be_changing(struct stream *st, const struct gossip_member *owner, int64_t now_ms)
+{
+    if (owner == NULL || (owner->state != GOSSIP_ALIVE && owner->state != GOSSIP_SUSPECT)) {
+        return false;
+    }
+    if (owner->meta.serving && owner->generation != st->served) {
+        if (st->served != 0 || !st->follow.asking) {
+            follow_moved(&st->follow, now_ms);
+        }
+        st->served = owner->generation;
+        st->served_ms = now_ms;
+    }
+    return owner->generation != st->served ||
+           follow_stale_ms(&st->follow, now_ms) > now_ms - st->served_ms;
+}
+
+/* What the catalog should think of each slice. */
+void node_judge_slices(struct node *n, struct owner_now now)
+{
+    for (uint32_t i = 0; i < streams_count(n->streams); i++) {
+        struct stream *st = streams_at(n->streams, i);
+        const struct gossip_member *owner = directory_owner(&n->directory, st->tag);
+        bool forgotten = false;
+        struct catalog_slice_state state = {.founded_ms = st->founded_ms};
+        if (seen_find(n->seen, st->tag, NULL, NULL, &forgotten) && forgotten) {
+            streams_forget(n->streams, st->tag);
+            continue;
+        }
+        if (st->local && st->tag != n->tag) {
+            state.stale_ms = 0; /* its machines' node is gone */
+        } else if (st->local) {
+            state.placeable = atomic_load(&n->serving);
+            state.changing = !n->inventory_applied;
+            state.stale_ms = host_owner(n->host) == NULL ? INT64_MAX : 0;
+        } else {
+            state.placeable = owner != NULL && owner->meta.serving &&
+                              owner->credential.slice_tag == st->tag &&
+                              (owner->state == GOSSIP_ALIVE || owner->state == GOSSIP_SUSPECT);
+            state.doubtful = owner != NULL && owner->state == GOSSIP_SUSPECT;
+            state.changing = may_be_changing(st, owner, now.boot_ms);
+            state.stale_ms = follow_stale_ms(&st->follow, now.boot_ms);
+        }
+        catalog_set_slice(n->catalog, st->tag, &state);
+    }
+}
+
+/* Lets the slice's log use the commands that every member reads. */
+void node_bound_slice(struct node *n)
+{
+    if (n->host != NULL) {
+        host_bound_memory(n->host);
+        host_allow_series(n->host);
+        const bool reads_clock = front_older_than(n->front, SOFTWARE_CLOCKS) == NULL;
+        host_allow_clock(n->host, reads_clock);
+        for (size_t i = 0; i < STANDBYS_MAX; i++) {
+            if (n->standbys[i].leads) {
+                host_allow_clock(n->standbys[i].host, reads_clock);
+            }
+        }
+    }
+}
+
+bool node_knows_cluster(const struct node *n, int64_t now_ms)
+{
+    bool awaits = n->phase == STARTING;
+
+    for (uint32_t i = 0; i < streams_count(n->streams) && now_ms < n->await_until_ms; i++) {
+        const struct stream *st = streams_at(n->streams, i);
+        const struct gossip_member *owner = directory_owner(&n->directory, st->tag);
+        awaits |= !stream_told(st) && !st->forgotten && owner != NULL &&
+                  owner->state == GOSSIP_ALIVE &&
+                  (owner->meta.serving || owner->meta.note[0] == '\0');
+    }
+    return streams_complete(n->streams) && (!awaits || now_ms >= n->await_until_ms);
+}
+
+/* --- the same machine brought twice: the older slice keeps it --- */
+
+static bool inventory_open(void *user, const char *name)
+{
+    struct node *n = user;
+
+    return reconcile_has_open(&n->reconcile, name) && !front_cordoned(n->front, name);
+}
+
+void node_cordon_duplicates(struct node *n, struct owner_now now)
+{
+    struct duplicate_change changes[DUPLICATE_CHANGES_MAX];
+
+    if (n->tag == 0 || !n->inventory_applied || n->reconcile.active || !atomic_load(&n->serving)) {
+        return;
+    }
+    uint32_t count =
+        duplicate_step(&n->duplicate, n->catalog, n->tag, duplicate_settled(n->catalog, n->seen),
+                       inventory_open, n, changes, FLY_ARRAY_COUNT(changes));
+    for (uint32_t i = 0; i < count; i++) {
+        const struct duplicate_change *c = &changes[i];
+        char elder[SLICE_TEXT_SIZE];
+        slice_format(c->elder, elder);
+        if (reconcile_set_cordon(&n->reconcile, c->name, c->cordon, now) && c->cordon) {
+            fly_log_warn(
+                "machine.twice", F_STR("machine", c->name), F_STR("older_slice", elder),
+                F_STR("effect", "cordoned on this node: the older slice keeps the machine"));
+        } else {
+            fly_log_info("machine.once", F_STR("machine", c->name),
+                         F_STR("effect", "uncordoned on this node"));
+        }
+    }
+    if (n->standing_applied == STANDING_SERVE) {
+        n->note[0] = '\0';
+        if (n->duplicate.count > 0) {
+            (void)snprintf(n->note, sizeof n->note,
+                           "%u machines cordoned: also in slice %06x (%.24s)", n->duplicate.count,
+                           n->duplicate.elder, n->duplicate.name);
+        }
+    }
+}
