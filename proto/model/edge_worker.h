@@ -23,6 +23,7 @@ enum {
     EDGE_WORKER_ARCHIVE_FD = 5,       /* empty: there is no archive, or it receives a download */
     EDGE_WORKER_ARGUMENTS_MAX = 2048, /* variables, volumes, words of a command, and options */
     EDGE_WORKER_ARGUMENT_BYTES_MAX = 640 << 10,
+    EDGE_WORKER_LANDLOCK_MIN = 2,  /* older versions forbid moving files between directories */
     EDGE_WORKER_OMITTED_MAX = 256, /* ImageFetch.omitted */
     /* What a deploy from a git URL needs, because a VM clones the repository. */
     EDGE_WORKER_GIT_SCOPES = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ |
