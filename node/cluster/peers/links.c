@@ -334,6 +334,29 @@ static void cut_unknown(struct links *l, const struct directory *d)
     }
 }
 
+static void link_set_target(struct link *k, const struct gossip_member *m)
+{
+    char hex[2 * TLS_NAME_BYTES + 1];
+
+    directory_rpc_url(m, k->url);
+    k->tls = m->meta.tls;
+    fly_hex_encode(m->credential.tls_hash, TLS_NAME_BYTES, hex);
+    (void)snprintf(k->server_name, sizeof k->server_name, "%s.node.flylight", hex);
+}
+
+void links_add_unlisted(struct links *l, const struct directory *d, const struct gossip_member *m)
+{
+    struct link *k = link_find(l, &m->credential.id);
+
+    if (k == NULL) {
+        k = link_make(l, d, &m->credential.id);
+    }
+    if (k != NULL && k->url[0] == '\0') {
+        link_set_target(k, m);
+        k->retry_ms = 0;
+    }
+}
+
 void links_update(struct links *l, const struct directory *d)
 {
     bool back = anybody_back(l, d);
@@ -357,11 +380,7 @@ void links_update(struct links *l, const struct directory *d)
         if (strcmp(url, k->url) != 0 || m->meta.serving) {
             k->retry_ms = k->state == LINK_DOWN && strcmp(url, k->url) != 0 ? 0 : k->retry_ms;
         }
-        (void)fly_copy_string(k->url, sizeof k->url, url);
-        k->tls = m->meta.tls;
-        char hex[2 * TLS_NAME_BYTES + 1];
-        fly_hex_encode(m->credential.tls_hash, TLS_NAME_BYTES, hex);
-        (void)snprintf(k->server_name, sizeof k->server_name, "%s.node.flylight", hex);
+        link_set_target(k, m);
     }
 }
 

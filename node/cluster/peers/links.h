@@ -53,6 +53,8 @@ void links_destroy(struct links *l);
 
 /* The directory changed: addresses are taken over, links to members that are gone are cut. */
 void links_update(struct links *l, const struct directory *d);
+/* Allows calls to a node that the directory does not list, until the next update. */
+void links_add_unlisted(struct links *l, const struct directory *d, const struct gossip_member *m);
 /* Opens a link if there is none, so that it is there when it is needed. */
 void links_want(struct links *l, const struct node_id *id, int64_t now_ms);
 /* There is a link now. */
