@@ -14,6 +14,18 @@ const struct app_setting app_settings[] = {
 };
 const size_t app_setting_count = FLY_ARRAY_COUNT(app_settings);
 
+const struct app_setting_group app_setting_groups[SETTING_GROUP_COUNT] = {
+    [SETTING_GROUP_GENERAL] = {"general", "Name and placement"},
+    [SETTING_GROUP_RESOURCES] = {"resources", "Resources"},
+    [SETTING_GROUP_PROGRAM] = {"program", "Program"},
+    [SETTING_GROUP_HEALTH] = {"health", "Health checks"},
+    [SETTING_GROUP_NETWORK] = {"network", "Network"},
+    [SETTING_GROUP_STORAGE] = {"storage", "Storage"},
+    [SETTING_GROUP_BUILD] = {"build", "Source and build"},
+    [SETTING_GROUP_REMOVAL] = {"removal", "Removals"},
+    [SETTING_GROUP_ROLLOUT] = {"rollout", "Rollout"},
+};
+
 _Static_assert(FLY_ARRAY_COUNT(app_settings) <= APP_SETTINGS_MAX, "lists have room for each row");
 
 const struct app_setting *app_setting_find(const char *name)

@@ -51,8 +51,29 @@ enum setting_entry {
     SETTING_IN_API,
 };
 
+/* The sections of a form or a help text, in their order. */
+enum setting_group {
+    SETTING_GROUP_GENERAL,
+    SETTING_GROUP_RESOURCES,
+    SETTING_GROUP_PROGRAM,
+    SETTING_GROUP_HEALTH,
+    SETTING_GROUP_NETWORK,
+    SETTING_GROUP_STORAGE,
+    SETTING_GROUP_BUILD,
+    SETTING_GROUP_REMOVAL,
+    SETTING_GROUP_ROLLOUT,
+    SETTING_GROUP_COUNT,
+};
+
+struct app_setting_group {
+    const char *name; /* for programs */
+    const char *title;
+};
+
 struct app_setting {
-    const char *name; /* of the option; files and the API write _ for - */
+    const char *name;  /* of the option; files and the API write _ for - */
+    const char *label; /* of its field in a form */
+    enum setting_group group;
     const char *value_name;
     const char *help;
     const char *example;
@@ -67,6 +88,13 @@ struct app_setting {
     bool needs_port;   /* it means nothing for a process without a port */
     bool needs_source; /* `apps set` can only record it for the next deploy */
     bool detected;     /* without it, a deploy finds a value in the source */
+
+    /* The field of a Workload that holds it, alone or with other settings; NULL: there is none.
+     * client/lib/setting_field.h copies and clears that field. */
+    const char *field;
+    bool only_replicas;      /* a temporary VM beside the app does not get the field */
+    bool from_image;         /* the image may complete the field, and a plan reads no image */
+    bool records_file_value; /* commands without the source need the value that a file gave */
 
     /* The option is a short form of another one with this value. */
     const char *alias_of;
@@ -92,6 +120,7 @@ struct app_setting {
 
 extern const struct app_setting app_settings[];
 extern const size_t app_setting_count;
+extern const struct app_setting_group app_setting_groups[SETTING_GROUP_COUNT];
 
 /* NULL: there is no such setting. */
 const struct app_setting *app_setting_find(const char *name);

@@ -42,7 +42,8 @@ static json_t *setting_json(const struct app_setting *setting)
     char field[SETTING_KEY_SIZE];
 
     return json_pack(
-        "{s:s,s:s,s:s,s:s?,s:s,s:s?,s:o,s:b,s:b,s:o,s:o}", "name", setting->name, "field",
+        "{s:s,s:s,s:s,s:s,s:s,s:s?,s:s,s:s?,s:o,s:b,s:b,s:o,s:o}", "name", setting->name, "label",
+        setting->label, "group", app_setting_groups[setting->group].name, "field",
         app_setting_api_name(setting, field), "type", types[type], "value_name",
         setting->value_name, "help", setting->help, "example", setting->example, "max",
         setting->max != 0 ? json_integer(setting->max) : json_null(), "kept",
@@ -65,7 +66,12 @@ void api_describe_settings(struct api *api, struct http_call *call, const char *
             api_append(&settings, setting_json(&app_settings[i]));
         }
     }
-    api_reply(call, 200, NULL, json_pack("{s:o}", "settings", settings));
+    json_t *groups = json_array();
+    for (size_t i = 0; i < SETTING_GROUP_COUNT; i++) {
+        api_append(&groups, json_pack("{s:s,s:s}", "name", app_setting_groups[i].name, "title",
+                                      app_setting_groups[i].title));
+    }
+    api_reply(call, 200, NULL, json_pack("{s:o,s:o}", "settings", settings, "groups", groups));
 }
 
 static json_t *audience_json(const ProtobufCMessage *message)

@@ -108,7 +108,10 @@ static void test_names_are_unique(void **state)
     for (size_t i = 0; i < app_setting_count; i++) {
         assert_ptr_equal(app_setting_find(app_settings[i].name), &app_settings[i]);
         assert_true(strlen(app_settings[i].name) < SETTING_KEY_SIZE);
+        assert_non_null(app_settings[i].label);
+        assert_in_range(strlen(app_settings[i].label), 1, 24);
         for (size_t k = 0; k < i; k++) {
+            assert_string_not_equal(app_settings[i].label, app_settings[k].label);
             assert_string_not_equal(app_setting_api_name(&app_settings[i], keys[0]),
                                     app_setting_api_name(&app_settings[k], keys[1]));
         }
