@@ -203,5 +203,6 @@ Fly__V1__ChangeAppReply *decide(struct reconciler *r, const struct app_view *vie
         return make_reply(app, view, &planned);
     }
     refusal_set(refusal, why.status, why.reason, why.retryable, why.hint, "%s", why.text);
+    refusal->advice = why.advice;
     return NULL;
 }

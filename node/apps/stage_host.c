@@ -96,6 +96,8 @@ static void explain(struct staging *s, const struct fly_error *error, bool fetch
         refusal_set(r, status, FLY__V1__REASON__REASON_REGION_FULL, false,
                     "request less with --disk, or free disk space on a host", "machine %s: %s",
                     facts.machine, error->text);
+        r->advice =
+            (struct setting_advice){"free disk space on a host, or request less with", "disk", ""};
     } else {
         refusal_set(r, status, FLY__V1__REASON__REASON_NONE, status == FLY_UNAVAILABLE, NULL,
                     "machine %s cannot store the release: %s", facts.machine, error->text);

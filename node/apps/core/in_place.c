@@ -156,11 +156,14 @@ static bool make_room(const struct search *s, Fly__V1__AppProcess *p, struct app
         return refuse_capacity(s, refusal);
     }
     if (least.down != NULL && !s->d->rollout.allow_downtime) {
-        return app_refuse(refusal, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
-                          "repeat the command with --allow-downtime, or free capacity first",
-                          "the cluster has no spare capacity, so this change needs downtime: the "
-                          "last replica of %s must stop first (--allow-downtime permits that)",
-                          least.down->name);
+        (void)app_refuse(refusal, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
+                         "repeat the command with --allow-downtime, or free capacity first",
+                         "the cluster has no spare capacity, so this change needs downtime: the "
+                         "last replica of %s must stop first (--allow-downtime permits that)",
+                         least.down->name);
+        refusal->advice = (struct setting_advice){"free capacity first, or repeat the change with",
+                                                  "allow-downtime", ""};
+        return false;
     }
     (void)clear_host(s, best, &least);
     (void)draft_add_slot(s->d, p, best->slice);

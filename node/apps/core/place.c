@@ -18,14 +18,12 @@ bool app_refuse(struct app_refusal *out, enum fly_status status, Fly__V1__Reason
     char text[2 * APP_TEXT_SIZE];
     va_list arguments;
 
-    out->status = status;
-    out->reason = reason;
-    out->retryable =
-        status == FLY_UNAVAILABLE || status == FLY_ABORTED || status == FLY_RESOURCE_EXHAUSTED;
-    out->hint = hint;
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    *out = (struct app_refusal){.status = status, .reason = reason, .hint = hint};
+    out->retryable =
+        status == FLY_UNAVAILABLE || status == FLY_ABORTED || status == FLY_RESOURCE_EXHAUSTED;
     fly_text_copy(text, out->text, sizeof out->text, FLY_TEXT_LINE);
     return false;
 }
@@ -421,11 +419,14 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
                           "`flyrpc machines` shows each host's architecture",
                           "machine %s is %s, not %s", host->name, host->up->arch, p->arch);
     case OBSTACLE_RUNTIME:
-        return app_refuse(out, FLY_FAILED_PRECONDITION, full,
-                          "install it on the hosts, or deploy with --runtime image",
-                          "machine %s%s has no %s, which %s needs", host->name,
-                          p->slice != 0 ? ", which has the app's volume," : "",
-                          place_missing_runtime(v, p, host), p->name);
+        (void)app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                         "install it on the hosts, or deploy with --runtime image",
+                         "machine %s%s has no %s, which %s needs", host->name,
+                         p->slice != 0 ? ", which has the app's volume," : "",
+                         place_missing_runtime(v, p, host), p->name);
+        out->advice =
+            (struct setting_advice){"install it on the hosts, or deploy with", "runtime", "image"};
+        return false;
     case OBSTACLE_ACCESS:
         return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_HOST_ACCESS, NULL,
                           "machine %s%s does not allow the host access that %s needs", host->name,

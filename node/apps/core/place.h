@@ -6,6 +6,7 @@
 
 #include "node/apps/core/view.h"
 #include "proto/base/status.h"
+#include "proto/model/setting_advice.h"
 
 /* Why a change is not made. */
 struct app_refusal {
@@ -14,6 +15,7 @@ struct app_refusal {
     bool retryable;
     const char *hint; /* static; may be NULL */
     char text[APP_TEXT_SIZE];
+    struct setting_advice advice; /* what the hint recommends */
 };
 
 /* Returns false. */

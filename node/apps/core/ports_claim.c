@@ -8,10 +8,18 @@ enum { LOW_FIRST = 30000, LOW_COUNT = 2768, HIGH_FIRST = 61000 };
     app_refuse(refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, NULL,          \
                __VA_ARGS__)
 #define TAKEN(refusal, ...)                                                                        \
-    app_refuse(                                                                                    \
-        refusal, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN,                           \
-        "publish another port, as in --publish OTHER:PORT, or under ports in a Compose file",      \
-        __VA_ARGS__)
+    (app_refuse(                                                                                   \
+         refusal, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN,                          \
+         "publish another port, as in --publish OTHER:PORT, or under ports in a Compose file",     \
+         __VA_ARGS__),                                                                             \
+     advise_other_port(refusal))
+
+/* Returns false. */
+static bool advise_other_port(struct app_refusal *refusal)
+{
+    refusal->advice = (struct setting_advice){"publish another port with", "publish", "OTHER:PORT"};
+    return false;
+}
 
 /* One bit for each port and protocol. */
 struct port_set {

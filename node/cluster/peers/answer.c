@@ -180,6 +180,7 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     r->reason = reason;
     r->retryable = retryable;
     (void)fly_copy_string(r->hint, sizeof r->hint, hint != NULL ? hint : "");
+    r->advice = (struct setting_advice){0};
     r->tags = NULL;
     r->leader[0] = '\0';
     r->slice = 0;
@@ -192,6 +193,7 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
 size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
 {
     Fly__V1__Refusal pb = FLY__V1__REFUSAL__INIT;
+    Fly__V1__SettingAdvice advice = FLY__V1__SETTING_ADVICE__INIT;
 
     pb.reason = r->reason;
     pb.message = (char *)r->message;
@@ -200,6 +202,12 @@ size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
     pb.leader = (char *)r->leader;
     pb.slice = r->slice;
     pb.settled = r->settled;
+    if (r->advice.setting != NULL) {
+        advice.setting = (char *)r->advice.setting;
+        advice.value = (char *)r->advice.value;
+        advice.lead = (char *)r->advice.lead;
+        pb.advice = &advice;
+    }
     if (r->tags != NULL) {
         pb.n_tags = r->tags->count;
         pb.tags = (Fly__V1__RegionTag **)r->tags->pointers;

@@ -16,6 +16,7 @@
 #include "proto/base/log.h"
 #include "proto/events/event.h"
 #include "proto/model/placement.h"
+#include "proto/model/setting_advice.h"
 #include "proto/model/vmid.h"
 #include "proto/rpc/server.h"
 
@@ -52,6 +53,7 @@ struct refusal {
     bool retryable;
     char message[REFUSAL_TEXT_SIZE];
     char hint[REFUSAL_TEXT_SIZE];   /* what the caller can do; may be empty */
+    struct setting_advice advice;   /* what the hint recommends */
     const struct region_tags *tags; /* may be NULL */
     char leader[33];                /* NOT_LEADER: who does lead; empty: not known */
     uint32_t slice;                 /* FOLDER_MISSING */
