@@ -44,6 +44,7 @@ enum {
     SOFTWARE_MACHINE_REMOVAL = 15 << 8, /* one command removes a machine */
     SOFTWARE_NETWORK_FAULTS = 16 << 8,  /* gossip over TCP, and reports of failed syncs */
     SOFTWARE_PRESETS = 16 << 8,         /* changes that start no app: AppPreset, `stays_stopped` */
+    SOFTWARE_RELEASE_EVENTS = 16 << 8,  /* AppEvent.source, `attempted` and `what` */
     SOFTWARE_SYNC_STANDBY = 16 << 8,    /* synchronous standbys */
 };
 

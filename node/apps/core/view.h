@@ -55,7 +55,8 @@ struct app_view {
     uint32_t etcd_peers;                  /* those of them that can run an etcd member */
     char without_etcd[APP_TEXT_SIZE / 2]; /* the names of the first others */
     bool records_entrances;               /* no member predates SOFTWARE_ENTRANCES */
-    bool knows_names; /* `name_use` has heard of all apps and VMs since the node started */
+    bool knows_names;        /* `name_use` has heard of all apps and VMs since the node started */
+    bool describes_releases; /* no member predates SOFTWARE_RELEASE_EVENTS */
     struct name_use (*name_use)(const void *user, const char *owner,
                                 const char *name); /* or NULL */
     const void *user;
