@@ -34,7 +34,7 @@ target_include_directories(fly_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_D
 target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sanitize)
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
-fly_library(fly_trash GLOB runtime/trash/*.c LINK fly_base)
+fly_library(fly_trash GLOB runtime/trash/*.c LINK fly_log)
 set(standby_files runtime/standby/ballast.c runtime/standby/layout.c)
 # What flynode with root and flyagent have both.
 fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c ${standby_files} statedir/folder.c

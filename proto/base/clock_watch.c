@@ -10,6 +10,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 
 #define FILE_NAME "clock"
@@ -65,33 +66,17 @@ static void advance(void)
 
 static bool read_text(int at, const char *path, char *out, size_t max)
 {
-    const int fd = openat(at, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    const ssize_t size = fd >= 0 ? read(fd, out, max - 1) : -1;
-
-    out[size > 0 ? size : 0] = '\0';
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return size >= 0;
+    return fly_file_read_text(at, path, FILE_NOFOLLOW | FILE_NONBLOCK, out, max) >= 0;
 }
 
 static bool save(const struct timeline *t)
 {
     char text[TIMELINE_TEXT_SIZE];
     const size_t size = timeline_encode(t, text);
-    const int fd = openat(watch.directory, UNFINISHED_NAME,
-                          O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    const struct fly_replacement how = {
+        .temporary = UNFINISHED_NAME, .mode = 0600, .durability = FILE_SYNC_CONTENT};
 
-    if (fd < 0) {
-        return false;
-    }
-    const bool saved = write(fd, text, size) == (ssize_t)size && fdatasync(fd) == 0 &&
-                       renameat(watch.directory, UNFINISHED_NAME, watch.directory, FILE_NAME) == 0;
-    (void)close(fd);
-    if (!saved) {
-        (void)unlinkat(watch.directory, UNFINISHED_NAME, 0);
-    }
-    return saved;
+    return fly_file_replace(watch.directory, FILE_NAME, text, size, &how);
 }
 
 static void load(void)

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/file.h"
 #include "proto/base/text.h"
 
 static enum fly_status from_errno(const char *path, struct fly_error *error)
@@ -40,21 +41,12 @@ static enum fly_status check_kind(int fd, const char *path, enum small_file_secr
 static enum fly_status read_all(int fd, const char *path, char *out, size_t max,
                                 struct fly_error *error)
 {
-    size_t size = 0;
+    const ssize_t got = fly_read_all(fd, out, max);
 
-    while (size < max) {
-        ssize_t got = read(fd, out + size, max - size);
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        if (got < 0) {
-            return from_errno(path, error);
-        }
-        if (got == 0) {
-            break;
-        }
-        size += (size_t)got;
+    if (got < 0) {
+        return from_errno(path, error);
     }
+    size_t size = (size_t)got;
     bool fits = size < max && fly_text_decode(out, &size, max - 1);
     if (size == 0 || !fits || memchr(out, '\0', size) != NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: %s", path,

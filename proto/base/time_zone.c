@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+
+#include "proto/base/file.h"
 
 enum { FILE_MAX = 16384 };
 
@@ -27,12 +28,8 @@ bool time_zone_offsets(const char *name, int64_t wall_ms, struct zone_offsets *o
         snprintf(path, sizeof path, "%s/%s", directory, name) >= (int)sizeof path) {
         return false;
     }
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0) {
-        return false;
-    }
-    const ssize_t size = read(fd, file, sizeof file);
-    (void)close(fd);
+    const ssize_t size =
+        fly_file_read(AT_FDCWD, path, FILE_FOLLOW | FILE_NONBLOCK, file, sizeof file);
     return size > 0 &&
            zone_data_offsets((struct fly_bytes){file, (size_t)size}, from_s > 0 ? from_s : 0, out);
 }
