@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "node/loop/node_parts.h"
-#include "node/statedir/cache_file.h"
+#include "node/statedir/late_file.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"
@@ -44,7 +44,9 @@ static void save(struct node *n)
     struct node_cache *c = &n->cache;
 
     if (c->changed && c->file == NULL) {
-        c->file = cache_file_create(n->config->state, CACHE_FILE);
+        const struct late_file_options options = {
+            .name = CACHE_FILE, .failure_event = "cache.not_written", .is_cache = true};
+        c->file = late_file_open(n->config->state, options);
     }
     if (!c->changed || c->file == NULL) {
         return;
@@ -52,15 +54,14 @@ static void save(struct node *n)
     uint8_t *bytes = malloc(AGENT_CACHE_BYTES_MAX);
     FLY_CHECK(bytes != NULL);
     const size_t size = c->records->count > 0 ? agent_cache_encode(c->records, bytes) : 0;
-    cache_file_set(c->file, (struct fly_bytes){bytes, size});
-    free(bytes);
+    late_file_put(c->file, bytes, size, 0);
     c->changed = false;
 }
 
 void node_cache_close(struct node *n)
 {
     save(n);
-    cache_file_destroy(n->cache.file);
+    late_file_destroy(n->cache.file);
     free(n->cache.records);
 }
 

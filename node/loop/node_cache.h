@@ -12,7 +12,7 @@ struct node;
 
 struct node_cache {
     struct agent_cache *records; /* NULL: this node runs no programs, or is `dev` */
-    struct cache_file *file;     /* NULL until the first write */
+    struct late_file *file;      /* NULL until the first write */
     bool current;                /* `records` follow the log's events */
     bool changed;                /* since the last write */
     bool in_use;                 /* the table of names has cached records */

@@ -13,6 +13,7 @@
 
 #include "proto/auth/cluster.h"
 #include "proto/base/bytes.h"
+#include "proto/base/file.h"
 
 enum { PID_SIZE = 16, ORPHAN_MS = 10000, ORPHAN_POLL_MS = 20 };
 
@@ -236,7 +237,7 @@ enum fly_status folder_read(const struct folder *folder, const char *name, char 
         status = check_owner(&info, path, "600", error);
     }
     if (status == FLY_OK) {
-        *out_size = read(fd, out, max);
+        *out_size = fly_read_all(fd, out, max);
         if (*out_size < 0) {
             status = system_error(error, folder->dir, name, "cannot read");
         } else if ((size_t)*out_size == max) {
@@ -251,23 +252,13 @@ enum fly_status folder_write(const struct folder *folder, const char *name, cons
                              size_t size, struct fly_error *error)
 {
     char beside[NAME_MAX + 1];
+    const struct fly_replacement how = {
+        .temporary = beside, .mode = 0600, .ignore_umask = true, .durability = FILE_SYNC_ALL};
 
     (void)snprintf(beside, sizeof beside, "%s.tmp", name);
-    (void)unlinkat(folder->fd, beside, 0); /* of an interrupted start: the lock is ours */
-    int fd = openat(folder->fd, beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return system_error(error, folder->dir, beside, "cannot create");
-    }
-    bool ok = fchmod(fd, 0600) == 0 && write(fd, text, size) == (ssize_t)size && fsync(fd) == 0;
-    int kept = errno;
-    (void)close(fd);
-    errno = kept;
-    if (!ok || renameat(folder->fd, beside, folder->fd, name) != 0 || fsync(folder->fd) != 0) {
-        enum fly_status status = system_error(error, folder->dir, name, "cannot write");
-        (void)unlinkat(folder->fd, beside, 0);
-        return status;
-    }
-    return FLY_OK;
+    return fly_file_replace(folder->fd, name, text, size, &how)
+               ? FLY_OK
+               : system_error(error, folder->dir, name, "cannot write");
 }
 
 enum fly_status folder_remove(const struct folder *folder, const char *name,

@@ -1,10 +1,8 @@
 /*
  * peers_file - the file `peers` of the state folder: read at the start, written beside the loop.
  *
- * A disk may take seconds for a sync, and libraft needs libuv's thread pool (DESIGN 8):
- * so one small thread of its own takes the latest text and writes it, beside, synced, renamed. The
- * loop only makes the text, at most once a second, and never waits: what changes while a write is
- * under way goes with the next one, and a failed write is tried again. A crash loses the last
+ * The loop encodes the text at most once a second, and late_file writes it. A crash loses the last
+ * second or so of what was seen, never the file. Shell.
  * second or so of what was seen, never the file. Shell.
  */
 #ifndef FLY_NODE_STATEDIR_PEERS_FILE_H
@@ -16,7 +14,7 @@
 #include "node/cluster/core/catalog/peers.h"
 #include "proto/base/status.h"
 
-enum { PEERS_FILE_INTERVAL_MS = 1000, PEERS_FILE_CLOSE_MS = 2000 };
+enum { PEERS_FILE_INTERVAL_MS = 1000 };
 
 struct peers_file;
 
@@ -35,7 +33,7 @@ void peers_file_tick(struct peers_file *f, const struct peers *p, const struct s
                      int64_t now_ms, bool urgent);
 /* All that p and s hold now is on the disk. */
 bool peers_file_saved(struct peers_file *f, const struct peers *p, const struct seen *s);
-/* Writes what changed and ends the writer; waits for the disk PEERS_FILE_CLOSE_MS at the most, then
+/* Writes what changed and ends the writer; waits for the disk LATE_FILE_CLOSE_S at the most, then
  * leaves thread and memory behind: the process is about to end. */
 void peers_file_destroy(struct peers_file *f, const struct peers *p, const struct seen *s);
 

@@ -1,4 +1,5 @@
 /* peers_file: what was handed over is there after a restart; a damaged file is named, not read. */
+#include <poll.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -116,7 +117,7 @@ static void test_a_disk_that_fails(void **state)
     assert_int_equal(rmdir(path), 0);
     for (int64_t now_ms = 100000; !peers_file_saved(f, p, s); now_ms += PEERS_FILE_INTERVAL_MS) {
         peers_file_tick(f, p, s, now_ms, false); /* nothing changed: it is tried again */
-        (void)sched_yield();
+        (void)poll(NULL, 0, 1);
     }
     peers_file_destroy(f, p, s);
     assert_int_equal(peers_file_create(&f, "/nonexistent", p, s, &error), FLY_UNAVAILABLE);
