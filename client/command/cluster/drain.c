@@ -84,6 +84,47 @@ static bool is_there(const struct drain *d, const Fly__V1__Vm *vm)
                                 : strcmp(vm->machine, d->machine) == 0);
 }
 
+/* Whether the slice has the drained machines. True if the edge cannot tell. */
+static bool is_drained_slice(const struct drain *d, const char *slice)
+{
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+    bool is_drained = true;
+
+    if (d->slice[0] != '\0') {
+        return strcmp(d->slice, slice) == 0;
+    }
+    request.name_prefix = (char *)(uintptr_t)d->machine;
+    if (command_call(d->command, &rpc_edge_machines, &request.base, false, &reply, &code) ==
+        FLY_OK) {
+        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
+        for (size_t i = 0; i < list->n_machines; i++) {
+            if (strcmp(list->machines[i]->name, d->machine) == 0) {
+                is_drained = strcmp(list->machines[i]->slice, slice) == 0;
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+    return is_drained;
+}
+
+/* A node that falls silent after the cordon must not look empty. */
+static int check_complete(const struct drain *d, const Fly__V1__ListReply *page)
+{
+    struct failure failure = {.status = FLY_UNAVAILABLE};
+
+    for (size_t i = 0; i < page->n_unreachable; i++) {
+        if (is_drained_slice(d, page->unreachable[i])) {
+            (void)snprintf(failure.message, sizeof failure.message,
+                           "%s is cordoned, but its node does not list its VMs; try again",
+                           d->machine);
+            return command_fail_as(d->command, &failure, EXIT_TRY_AGAIN);
+        }
+    }
+    return EXIT_DONE;
+}
+
 /* --- in their owners' names --- */
 
 /* A session of the owner; false: there is none. */
@@ -233,6 +274,7 @@ static int move_all(struct drain *d)
     } while (((const Fly__V1__ListReply *)pages[count - 1].message)->next != 0);
     for (size_t i = 0; i < count && code == EXIT_DONE; i++) {
         const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)pages[i].message;
+        code = check_complete(d, page);
         for (size_t j = 0; j < page->n_vms && code == EXIT_DONE && !session_interrupted(); j++) {
             if (is_there(d, page->vms[j])) {
                 code = move(d, page->vms[j]);
