@@ -16,6 +16,8 @@ expect_exit 0 fly deploy "$tmp/app" --name other --memory 100MB --volume files:/
 await_uploads
 daemon=$(daemon_of "$primary")
 program=$(pgrep -xf '[^ ]*python3 uploads.py')
+expect_exit 0 fly ps shop --json
+keeper=$(<"$tmp/home$primary/state/vms/$(json_get '.[0].id')/lock")
 bystander=$(pgrep -xf '[^ ]*python3 uploads.py other')
 
 step "the lease ends while a VM's file cannot be read"
@@ -25,6 +27,7 @@ netns_isolate 2
 mkdir "$hung"
 mkfifo "$hung/vm.json"
 wait_for 60 "the program to be killed" is_killed "$program"
+wait_for 30 "its keeper to exit" is_killed "$keeper"
 [ -p "$hung/vm.json" ] || fail "the read did not hang"
 ! is_gone "$daemon" || fail "the daemon got no time for the sync"
 

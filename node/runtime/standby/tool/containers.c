@@ -72,9 +72,9 @@ static bool is_mount_of(const char *mount, const char *image)
     return strcmp(backing, image) == 0;
 }
 
-static bool uses_image(int process, const char *image)
+static bool has_mounted(int process, const char *image)
 {
-    const int fd = is_in_any_vm(process) ? openat(process, "mountinfo", O_RDONLY | O_CLOEXEC) : -1;
+    const int fd = openat(process, "mountinfo", O_RDONLY | O_CLOEXEC);
     char *line = NULL;
     size_t capacity = 0;
     bool uses = false;
@@ -92,7 +92,21 @@ static bool uses_image(int process, const char *image)
     return uses;
 }
 
-static void kill_matching(bool (*matches)(int process, const char *name), const char *name)
+static bool uses_image(int process, const char *image)
+{
+    return is_in_any_vm(process) && has_mounted(process, image);
+}
+
+static bool keeps_image(int process, const char *image)
+{
+    char name[32] = "";
+
+    read_text(process, "comm", name, sizeof name);
+    return strcmp(name, "flykeeper\n") == 0 && has_mounted(process, image);
+}
+
+static void signal_matching(bool (*matches)(int process, const char *name), const char *name,
+                            int signal)
 {
     glob_t processes;
 
@@ -105,7 +119,7 @@ static void kill_matching(bool (*matches)(int process, const char *name), const 
             continue;
         }
         if (matches(process, name)) {
-            (void)pidfd_send_signal(process, SIGKILL, NULL, 0);
+            (void)pidfd_send_signal(process, signal, NULL, 0);
         }
         (void)close(process);
     }
@@ -114,10 +128,11 @@ static void kill_matching(bool (*matches)(int process, const char *name), const 
 
 void containers_kill(const char *vm)
 {
-    kill_matching(is_in_vm, vm);
+    signal_matching(is_in_vm, vm, SIGKILL);
 }
 
 void containers_kill_users(const char *image)
 {
-    kill_matching(uses_image, image);
+    signal_matching(keeps_image, image, SIGTERM); /* or the keeper would restart its program */
+    signal_matching(uses_image, image, SIGKILL);
 }

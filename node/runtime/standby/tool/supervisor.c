@@ -110,8 +110,8 @@ static void resolve_images(const struct group *g)
     }
 }
 
-/* The child reads the disk to find the keepers, so it may hang before it has killed anything. A
- * keeper that it has not reached restarts its program. False: the child has not exited in time. */
+/* The child reads the disk to find the keepers, so it may hang before it has killed anything.
+ * False: the child has not exited in time. */
 static bool kill_programs_until_exit(const struct group *g, int child_pidfd)
 {
     const int64_t until_ms = fly_clock_boot_ms() + SYNC_LIMIT_MS;
