@@ -7,6 +7,7 @@
 #include "gossip/udp_tap.h"
 #include "node/cluster/core/fallback.h"
 #include "node/cluster/core/mandate.h"
+#include "node/loop/cluster/unlisted.h"
 #include "node/loop/node_parts.h"
 #include "node/server/feature.h"
 #include "node/server/forward.h"
@@ -32,6 +33,7 @@ struct routes {
     size_t count;
     int64_t review_ms;
     bool has_new_loss;
+    struct unlisted unlisted;
 };
 
 struct pending_call {
@@ -45,6 +47,13 @@ extern const struct feature fallback_feature;
 static struct routes *routes_of(const struct node *n)
 {
     return feature_state(n->front, &fallback_feature);
+}
+
+static const struct gossip_member *find_member(const struct node *n, const struct node_id *id)
+{
+    const struct gossip_member *listed = directory_member(&n->directory, id);
+
+    return listed != NULL ? listed : unlisted_find(&routes_of(n)->unlisted, id);
 }
 
 static struct route *find_route(const struct routes *routes, const struct node_id *id)
@@ -77,7 +86,7 @@ static void take_reply(const struct pending_call *call, const struct rpc_reply *
 {
     struct node *n = call->node;
     struct route *route = find_route(routes_of(n), &call->id);
-    const struct gossip_member *m = directory_member(&n->directory, &call->id);
+    const struct gossip_member *m = find_member(n, &call->id);
     const int64_t now_ms = fly_clock_boot_ms();
 
     if (route == NULL || m == NULL || n->gossip == NULL) {
@@ -137,7 +146,7 @@ static void send_copies(struct node *n, int64_t now_ms)
 
     while (udp_tap_take(gossip_thread_tap(n->gossip), &copy)) {
         for (size_t i = 0; i < routes->count; i++) {
-            const struct gossip_member *m = directory_member(&n->directory, &routes->list[i].id);
+            const struct gossip_member *m = find_member(n, &routes->list[i].id);
             if (m != NULL && udp_address_equal(&m->meta.address, &copy.to)) {
                 call_member(n, &routes->list[i], m, &copy, now_ms);
             }
@@ -162,12 +171,12 @@ static void note_loss(struct routes *routes, struct route *route, const struct g
 static void review_routes(struct node *n, int64_t now_ms)
 {
     struct routes *routes = routes_of(n);
-    struct udp_tap_target targets[DIRECTORY_MEMBERS_MAX];
+    struct udp_tap_target targets[DIRECTORY_MEMBERS_MAX + UNLISTED_MAX];
     size_t kept = 0;
 
     for (size_t i = 0; i < routes->count; i++) {
         struct route route = routes->list[i];
-        const struct gossip_member *m = directory_member(&n->directory, &route.id);
+        const struct gossip_member *m = find_member(n, &route.id);
         if (m == NULL ||
             !fallback_sends_copies(&route.fallback, m->state == GOSSIP_ALIVE, now_ms)) {
             continue;
@@ -213,24 +222,36 @@ static void survey_members(struct node *n, int64_t now_ms)
     }
 }
 
+static void count_member(struct node *n, const struct gossip_member *m,
+                         struct mandate_census *census, int64_t now_ms)
+{
+    struct mandate_peer peer = {.slice = m->credential.slice_tag,
+                                .alive = m->self || m->state == GOSSIP_ALIVE,
+                                .suspected = m->state == GOSSIP_SUSPECT,
+                                .state_age_ms = now_ms - m->since_ms};
+
+    if (!peer.alive) {
+        peer.answers = answers_unheard(n, m, now_ms);
+    }
+    if (m->state != GOSSIP_LEFT && (m->credential.roles & m->meta.roles & NODE_ROLE_PEER) != 0) {
+        mandate_count(census, &peer);
+    }
+}
+
 void node_fallback_review(struct node *n, int64_t now_ms)
 {
     struct routes *routes = routes_of(n);
     struct mandate_census census = {0};
 
     for (uint32_t i = 0; i < n->directory.member_count; i++) {
-        const struct gossip_member *m = &n->directory.members[i];
-        struct mandate_peer peer = {.slice = m->credential.slice_tag,
-                                    .alive = m->self || m->state == GOSSIP_ALIVE,
-                                    .suspected = m->state == GOSSIP_SUSPECT,
-                                    .state_age_ms = now_ms - m->since_ms};
-        if (!peer.alive) {
-            peer.answers = answers_unheard(n, m, now_ms);
-        }
-        if (m->state != GOSSIP_LEFT &&
-            (m->credential.roles & m->meta.roles & NODE_ROLE_PEER) != 0) {
-            mandate_count(&census, &peer);
-        }
+        count_member(n, &n->directory.members[i], &census, now_ms);
+    }
+    if (atomic_load(&n->settled)) { /* before, UDP may still find them */
+        unlisted_collect(n, &routes->unlisted);
+    }
+    for (size_t i = 0; i < routes->unlisted.count; i++) {
+        links_add_unlisted(n->links, &n->directory, &routes->unlisted.members[i]);
+        count_member(n, &routes->unlisted.members[i], &census, now_ms);
     }
     n->directory.in_minority = n->told.shares && mandate_is_minority(&census);
     if (routes->has_new_loss) {

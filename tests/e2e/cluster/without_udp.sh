@@ -54,6 +54,17 @@ kill -KILL "${node_pid[h3]}"
 start_host 3
 wait_for 60 "all nodes to be alive" all_are_alive
 
+step "all nodes restart"
+for i in 1 2 3; do
+    kill -KILL "${node_pid[h$i]}"
+    wait "${node_pid[h$i]}" 2>/dev/null
+done
+for i in 3 1 2; do
+    launch_host "$i"
+done
+wait_for 90 "all nodes to be alive" all_are_alive
+wait_for 60 "doctor's finding" udp_is_lost 3 1
+
 step "it rejects incoming UDP"
 expect_exit 0 at 3 nft delete table inet wall
 wait_for 60 "the end of the finding" udp_works
