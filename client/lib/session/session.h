@@ -72,6 +72,11 @@ struct failure {
     bool moved;     /* the next call goes to another edge */
     char message[RPC_TEXT_SIZE];
     char hint[RPC_TEXT_SIZE];
+    struct {
+        char setting[32]; /* "": the hint recommends no setting */
+        char value[64];
+        char lead[128];
+    } advice;                  /* as fly.v1.SettingAdvice */
     Fly__V1__Refusal *refusal; /* for its tags; NULL: none came */
 };
 
