@@ -90,6 +90,8 @@ static enum fly_status listen_all(struct rpc_server *server, struct fly_error *e
     transport.budget = &server->budget;
     transport.divert_marker = config->divert_marker;
     transport.divert = config->on_divert;
+    transport.divert_prefix = config->divert_prefix;
+    transport.divert_prefixed = config->on_divert_prefix;
     transport.divert_user = config->user;
     for (size_t i = 0; i < config->url_count && status == FLY_OK; i++) {
         status = transport_listen(&server->listeners[i], config->urls[i], config->tls, &transport,

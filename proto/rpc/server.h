@@ -114,6 +114,9 @@ struct rpc_server_config {
      * Without TLS, the server also sends its preface. The text is borrowed, and may be NULL. */
     const char *divert_marker;
     void (*on_divert)(void *user, int fd);
+    /* The same for a protocol whose first text only begins with this prefix. */
+    const char *divert_prefix;
+    void (*on_divert_prefix)(void *user, int fd, const char *rest);
 };
 
 /* Since the start; `connections` and `calls_active` are now. */

@@ -89,6 +89,8 @@ struct transport_config {
     /* As in struct rpc_server_config. `closed` follows `divert`. */
     const char *divert_marker;
     void (*divert)(void *user, int fd);
+    const char *divert_prefix;
+    void (*divert_prefixed)(void *user, int fd, const char *rest);
     void *divert_user;
 };
 

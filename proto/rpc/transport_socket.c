@@ -70,7 +70,8 @@ struct plain {
     size_t kept_max;
     size_t wanted; /* of it, to go on */
     bool has_read;
-    bool diverts; /* the first bytes were the divert_marker */
+    bool diverts; /* the first bytes were the divert_marker, or began with the divert_prefix */
+    char divert_rest[32]; /* after the prefix */
 };
 
 static struct plain *plain_of(struct transport *t)
@@ -302,6 +303,23 @@ static bool is_divert_marker(const struct plain *p, const uint8_t *data, size_t 
            memcmp(data, marker, size) == 0;
 }
 
+static bool take_divert_prefix(struct plain *p, const uint8_t *data, size_t size)
+{
+    const char *prefix = p->base.config.divert_prefix;
+
+    if (p->has_read || p->side != NULL || prefix == NULL) {
+        return false;
+    }
+    const size_t length = strlen(prefix);
+    if (size <= length || size - length >= sizeof p->divert_rest ||
+        memcmp(data, prefix, length) != 0 || data[length] == '\0') {
+        return false;
+    }
+    memcpy(p->divert_rest, data + length, size - length);
+    p->divert_rest[size - length] = '\0';
+    return true;
+}
+
 /* An unconnected socket takes over the descriptor, because other threads may still shut it down. */
 static void divert(struct plain *p)
 {
@@ -309,7 +327,11 @@ static void divert(struct plain *p)
     const int substitute = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     if (connection >= 0 && substitute >= 0 && dup3(substitute, p->fd, O_CLOEXEC) >= 0) {
-        p->base.config.divert(p->base.config.divert_user, connection);
+        if (p->divert_rest[0] != '\0') {
+            p->base.config.divert_prefixed(p->base.config.divert_user, connection, p->divert_rest);
+        } else {
+            p->base.config.divert(p->base.config.divert_user, connection);
+        }
     } else if (connection >= 0) {
         (void)close(connection);
     }
@@ -331,7 +353,7 @@ static bool read_some(struct plain *p, uint8_t *room, size_t room_size, int flag
     if (count <= 0) {
         return count < 0 && (errno == EAGAIN || errno == EINTR);
     }
-    if (is_divert_marker(p, place, (size_t)count)) {
+    if (is_divert_marker(p, place, (size_t)count) || take_divert_prefix(p, place, (size_t)count)) {
         p->diverts = true;
         return false;
     }
