@@ -14,6 +14,15 @@ extern const struct command_app app_argument;
 /* The app is the argument or -a. For commands that destroy an app, or for which it is optional. */
 extern const struct command_app app_argument_explicit;
 
+/* Like app_argument, and then app_argument_find_service. Not for commands that delete anything. */
+extern const struct command_app app_argument_or_service;
+
+/* Replaces a first argument SERVICE with APP/SERVICE, if the app of the current directory has that
+ * service, and the word means no app or VM. */
+void app_argument_find_service(struct command *command);
+/* Whether an app has or had this name. True also if the cluster does not tell. */
+bool app_argument_may_be_app(struct command *command, const char *word);
+
 /* For `follows_app`: a release number or a count. */
 bool app_argument_is_number(const char *word);
 

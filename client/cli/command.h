@@ -32,12 +32,13 @@ struct command_app {
 };
 
 struct command_spec {
-    const char *name;     /* "flyrpc launch" */
-    const char *args_doc; /* "VM", NULL: no arguments */
-    const char *doc;      /* what it does, then \v, then the rest */
-    const char *example;  /* as in proto/base/help.h; NULL: that of its command_entry */
-    const char *usual;    /* likewise */
-    int words_min;        /* arguments that are not options */
+    const char *name;          /* "flyrpc launch" */
+    const char *args_doc;      /* "VM", NULL: no arguments */
+    const char *doc;           /* what it does, then \v, then the rest */
+    const char *example;       /* as in proto/base/help.h; NULL: that of its command_entry */
+    const char *usual;         /* likewise */
+    const char *const *groups; /* likewise */
+    int words_min;             /* arguments that are not options */
     int words_max;
     bool local;        /* talks to no edge: no --addr, --token, --timeout */
     bool program;      /* takes a program with its arguments behind -- */

@@ -12,6 +12,8 @@ const char *command_vm_word(struct command *command, int index, char out[static 
 /* The same, but a name that also begins another VM's id means several VMs. */
 const char *command_vm_word_strict(struct command *command, int index,
                                    char out[static VMID_TEXT_SIZE]);
+/* Whether that word is, or may be, the name of a VM or the beginning of its id. */
+bool command_word_may_be_vm(struct command *command, int index);
 /* Whether that word is the full id of a VM, and therefore not a name. */
 bool command_word_is_id(struct command *command, int index);
 

@@ -27,6 +27,7 @@ enum request_trust {
  * covers the values of variables. */
 struct deploy_request {
     const char *source; /* a directory, git URL or image; NULL: none is named */
+    bool is_image;      /* the user has said so, with --image */
     enum request_trust trust;
     struct request_value *values; /* in the order in which they were given */
     size_t value_count;

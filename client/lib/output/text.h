@@ -2,7 +2,7 @@
  * text - what is shown to a person: safe strings, columns that line up, near misses.
  *
  * Strings from a server never reach a terminal as they are: control characters and bytes that are
- * not UTF-8 become '?'. Pure but for the table, which uses the heap.
+ * not UTF-8 become '?'. The table is in table.c.
  */
 #ifndef FLY_CLIENT_TEXT_H
 #define FLY_CLIENT_TEXT_H
@@ -33,6 +33,13 @@ size_t text_distance(const char *a, const char *b);
 /* The nearest of `count` words to `text`, if it is near enough to be meant; else NULL. */
 const char *text_nearest(const char *text, const char *const *words, size_t count);
 
+/* The columns of the terminal; SIZE_MAX: `out` is no terminal. */
+size_t text_terminal_width(FILE *out);
+/* Continues a line that has `indent` columns, and ends it. Further lines get that indentation. */
+void text_put_wrapped(const char *text, size_t indent, size_t width, FILE *out);
+/* The bytes of the first words of a clean text that fit the width; at least those of one word. */
+size_t text_line_size(const char *text, size_t width);
+
 struct table_column {
     const char *title;
     bool right; /* numbers */
@@ -46,8 +53,19 @@ struct table *table_create(const struct table_column *columns, size_t count);
 bool table_add(struct table *table, const char *const *cells);
 /* A line below the last row, which no column has to fit. False: no memory. */
 bool table_add_note(struct table *table, const char *text);
-/* Title row, then the rows; two spaces between columns, none at the end of a line. */
+/* What the cells of a column hold. It matters only where the table is too wide. */
+enum table_content {
+    TABLE_VALUES,
+    TABLE_STATES,       /* "state" or "state: explanation" */
+    TABLE_EXPLANATIONS, /* the whole cell is one */
+};
+/* Does nothing if no column has the title. */
+void table_set_content(struct table *table, const char *title, enum table_content content);
+/* Title row, then the rows; two spaces between columns, none at the end of a line. In a terminal,
+ * the table is fitted to the width. */
 void table_print(const struct table *table, FILE *out);
+/* The same for this width. Nothing is omitted and no word is split, so a longer word exceeds it. */
+void table_print_within(const struct table *table, size_t width, FILE *out);
 void table_destroy(struct table *table);
 /* Prints it, and destroys it. */
 void table_finish(struct table *table, FILE *out);
