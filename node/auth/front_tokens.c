@@ -69,8 +69,10 @@ bool front_tokens_idle(const struct front *f)
 
 bool front_token_made(struct front *f, const struct token_claims *claims)
 {
-    struct token_note note = {
-        .kind = TOKEN_NOTE_ID, .scopes = claims->scopes, .expires_ms = claims->expires_ms};
+    struct token_note note = {.kind = TOKEN_NOTE_ID,
+                              .scopes = claims->scopes,
+                              .expires_ms = claims->expires_ms,
+                              .issued_ms = claims->issued_ms};
 
     (void)fly_copy_string(note.value, sizeof note.value, claims->id);
     (void)fly_copy_string(note.subject, sizeof note.subject, claims->subject);
@@ -87,12 +89,15 @@ void token_note_use(struct front *f, const struct gate_peer *user, int64_t wall_
     const struct token_note *known = token_book_find(t->book, TOKEN_NOTE_ID, user->id);
     /* A narrowed token does not tell when its original expires, and a job's needs no successor. */
     const bool is_unlisted = user->narrowed || strcmp(user->subject, TOKEN_BACKUP_SUBJECT) == 0;
-    if (known != NULL ? known->used_ms > wall_ms - DAY_MS : is_unlisted) {
+    const int64_t issued_ms = user->narrowed ? 0 : user->issued_ms;
+    if (known != NULL ? known->used_ms > wall_ms - DAY_MS && known->issued_ms >= issued_ms
+                      : is_unlisted) {
         return;
     }
     struct token_note note = {.kind = TOKEN_NOTE_ID,
                               .scopes = user->scopes,
                               .expires_ms = user->expires_ms,
+                              .issued_ms = issued_ms,
                               .used_ms = wall_ms};
     (void)fly_copy_string(note.value, sizeof note.value, user->id);
     (void)fly_copy_string(note.subject, sizeof note.subject, user->subject);

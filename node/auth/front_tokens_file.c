@@ -24,6 +24,7 @@ void token_note_fill(struct note_message *m, const struct token_note *note)
     m->pb.expires_at_ms = note->expires_ms;
     m->pb.revoked_at_ms = note->revoked_ms;
     m->pb.used_at_ms = note->used_ms;
+    m->pb.issued_at_ms = note->issued_ms;
     m->pb.set_at_ms = note->set_ms;
     m->pb.setting = (ProtobufCBinaryData){note->setting_size, (uint8_t *)note->setting};
 }
@@ -34,6 +35,7 @@ bool token_note_read(const Fly__V1__TokenNote *pb, struct token_note *out)
                                .expires_ms = pb->expires_at_ms,
                                .revoked_ms = pb->revoked_at_ms,
                                .used_ms = pb->used_at_ms,
+                               .issued_ms = pb->issued_at_ms > 0 ? pb->issued_at_ms : 0,
                                .set_ms = pb->set_at_ms};
     if (pb->setting.len > TOKEN_SETTING_MAX) {
         return false;

@@ -182,6 +182,7 @@ static bool merge_into(struct token_book *book, struct token_note *have,
     both.expires_ms = later(have->expires_ms, note->expires_ms);
     both.revoked_ms = later(have->revoked_ms, note->revoked_ms);
     both.used_ms = later(have->used_ms, note->used_ms);
+    both.issued_ms = later(have->issued_ms, note->issued_ms);
     if (have->subject[0] == '\0') {
         memcpy(both.subject, note->subject, sizeof both.subject);
         both.scopes = note->scopes;
@@ -190,8 +191,8 @@ static bool merge_into(struct token_book *book, struct token_note *have,
         both = *note;
     } else if (have->set_ms != 0 ||
                (both.expires_ms == have->expires_ms && both.revoked_ms == have->revoked_ms &&
-                both.used_ms == have->used_ms && both.scopes == have->scopes &&
-                strcmp(both.subject, have->subject) == 0)) {
+                both.used_ms == have->used_ms && both.issued_ms == have->issued_ms &&
+                both.scopes == have->scopes && strcmp(both.subject, have->subject) == 0)) {
         return false;
     }
     count_note(book, have, false);
@@ -208,6 +209,7 @@ bool token_book_merge(struct token_book *book, const struct token_note *note, bo
                                .expires_ms = note->expires_ms,
                                .revoked_ms = note->revoked_ms,
                                .used_ms = note->used_ms,
+                               .issued_ms = note->issued_ms,
                                .set_ms = note->set_ms,
                                .setting_size = note->setting_size};
 

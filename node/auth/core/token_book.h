@@ -47,6 +47,7 @@ struct token_note {
     int64_t expires_ms;               /* the note means nothing afterwards */
     int64_t revoked_ms;               /* what was issued until then is void; 0: nothing is */
     int64_t used_ms;                  /* ID: as in fly.v1.TokenNote; not in the digest */
+    int64_t issued_ms;                /* likewise */
     int64_t set_ms;                   /* of a setting; 0: it is about tokens */
     uint8_t setting_size;             /* 0: it was taken back */
     uint8_t setting[TOKEN_SETTING_MAX];
