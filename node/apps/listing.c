@@ -113,8 +113,11 @@ static void add_link(const struct reconciler *r, const Fly__V1__App *via,
                      struct app_survival *survival)
 {
     const Fly__V1__App judged = with_protection(r, target);
+    const struct app_catalog catalog = table_catalog(&r->table);
+    const Fly__V1__App *owner = databases_owner(&catalog, target);
 
-    survival_add_link(survival, via == target ? &judged : via, &judged, verdict);
+    survival_add_link(survival, via == target ? &judged : via, &judged,
+                      owner != NULL ? owner->name : target->name, verdict);
     if (via == target && judged.protection != target->protection && !verdict->survives) {
         survival->pb.activity = verdict->activity;
         survival->pb.percent = verdict->percent;

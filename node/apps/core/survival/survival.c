@@ -475,7 +475,8 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_r
 /* --- links --- */
 
 void survival_add_link(struct app_survival *out, const Fly__V1__App *via,
-                       const Fly__V1__App *target, const Fly__V1__AppSurvival *verdict)
+                       const Fly__V1__App *target, const char *to_protect,
+                       const Fly__V1__AppSurvival *verdict)
 {
     const bool advises = target->protection == NULL && verdict->has_spare_host;
 
@@ -483,7 +484,7 @@ void survival_add_link(struct app_survival *out, const Fly__V1__App *via,
         object(out, RANK_LINK, "it links %s%s%sto %s, which would not survive: %s%s%s%s",
                via != target ? "through " : "", via != target ? via->name : "",
                via != target ? " " : "", target->name, verdict->cause,
-               advises ? "; `flyrpc protect " : "", advises ? target->name : "",
+               advises ? "; `flyrpc protect " : "", advises ? to_protect : "",
                advises ? "` adds one" : "");
     }
 }

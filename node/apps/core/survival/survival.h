@@ -33,9 +33,10 @@ void survival_begin(struct survival_round *round, const Fly__V1__App *const *app
 Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_round *round,
                                      const Fly__V1__App *app, const struct app_view *v);
 /* Adds to a result of survival_judge the verdict on `target`, which the app reaches through its
- * link to `via`. */
+ * link to `via`. `to_protect` names the target, or the app whose own database it is. */
 void survival_add_link(struct app_survival *out, const Fly__V1__App *via,
-                       const Fly__V1__App *target, const Fly__V1__AppSurvival *verdict);
+                       const Fly__V1__App *target, const char *to_protect,
+                       const Fly__V1__AppSurvival *verdict);
 /* Adds that the app reaches a VM that belongs to no app. */
 void survival_add_linked_vm(struct app_survival *out, const char *name);
 /* Adds that there is no verdict on some of the apps that the app reaches. */

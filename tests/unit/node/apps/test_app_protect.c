@@ -145,7 +145,7 @@ static void expect_link(const Fly__V1__AppSurvival *target, const char *cause)
     struct app_survival caller = {.pb = FLY__V1__APP_SURVIVAL__INIT};
 
     caller.pb.survives = true;
-    survival_add_link(&caller, x.app, x.app, target);
+    survival_add_link(&caller, x.app, x.app, x.app->name, target);
     assert_int_equal(caller.pb.survives, cause == NULL);
     assert_non_null(strstr(caller.cause, cause != NULL ? cause : ""));
 }

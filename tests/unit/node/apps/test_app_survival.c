@@ -304,11 +304,11 @@ static void test_links_are_transitive(void **state)
     deploy();
     expect_survival(NULL);
     verdict.survives = true;
-    survival_add_link(&survival, linked.via[0], linked.apps[0], &verdict);
+    survival_add_link(&survival, linked.via[0], linked.apps[0], linked.apps[0]->name, &verdict);
     assert_true(survival.pb.survives);
     verdict.survives = false;
     verdict.cause = TEXT("why");
-    survival_add_link(&survival, linked.via[1], linked.apps[1], &verdict);
+    survival_add_link(&survival, linked.via[1], linked.apps[1], linked.apps[1]->name, &verdict);
     assert_false(survival.pb.survives);
     assert_string_equal(survival.pb.cause,
                         "it links through app1 to app2, which would not survive: why");
