@@ -38,7 +38,13 @@ static void report_replicas(const Fly__V1__AppStatus *status, app_finding *repor
             (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s: %s", vm->id, vm->name,
                            words);
             (void)snprintf(fix, sizeof fix, "flyrpc logs %.12s", vm->id);
-            report(user, problem, fix, NULL);
+            report(user,
+                   &(struct finding){.code = FINDING_REPLICA_UNHEALTHY,
+                                     .subject = status->app->name,
+                                     .target = vm->id,
+                                     .summary = problem,
+                                     .fix = fix},
+                   NULL);
         }
     }
 }
@@ -60,7 +66,12 @@ static void report_full_disks(const Fly__V1__AppStatus *status, const Fly__V1__A
                            "if its host is full, free space there; otherwise delete files with "
                            "'flyrpc exec %.12s', or deploy with a larger --disk",
                            vm->id);
-            report(user, problem, fix, judged);
+            report(user,
+                   &(struct finding){.code = FINDING_APP_DISK_FULL,
+                                     .subject = status->app->name,
+                                     .summary = problem,
+                                     .fix = fix},
+                   judged);
         }
     }
 }
@@ -175,6 +186,41 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__Me
     }
 }
 
+/* A problem of replicas or of a path alerts only if no replica serves. */
+static enum finding_code code_of(const Fly__V1__AppStatus *status,
+                                 const Fly__V1__AppProblem *judged)
+{
+    switch (judged->kind) {
+    case KIND(REPLICAS):
+        if (status->n_unreachable > 0) {
+            return judged->alerts ? FINDING_APP_HOSTS_LOST : FINDING_REPLICA_HOST_LOST;
+        }
+        return judged->alerts ? FINDING_APP_DOWN : FINDING_APP_DEGRADED;
+    case KIND(PATH):
+        return judged->alerts ? FINDING_APP_UNREACHABLE : FINDING_APP_PATH_BLOCKED;
+    case KIND(RESTARTS):
+        return FINDING_APP_RESTARTS;
+    case KIND(DISK):
+        return FINDING_VOLUME_READ_ONLY;
+    case KIND(MEMORY):
+        return FINDING_APP_OUT_OF_MEMORY;
+    case KIND(SCHEDULE):
+        return FINDING_SCHEDULE_FAULT;
+    case KIND(STOPPED):
+        return FINDING_SERVICE_STOPPED;
+    case KIND(FLAPPING):
+        return FINDING_APP_FLAPS;
+    case KIND(REQUESTS):
+        return FINDING_APP_FAILS_REQUESTS;
+    case KIND(MACHINE):
+        return FINDING_APP_MISPLACED;
+    case KIND(DATABASE):
+        return FINDING_DATABASE_UNAVAILABLE;
+    default:
+        return FINDING_APP_DEGRADED;
+    }
+}
+
 static void report_problem(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *members,
                            const Fly__V1__AppProblem *judged, app_finding *report, void *user)
 {
@@ -193,11 +239,21 @@ static void report_problem(const Fly__V1__AppStatus *status, const Fly__V1__Memb
         } else {
             (void)snprintf(fix, sizeof fix, "flyrpc apps show %.64s", name);
         }
-        report(user, problem, fix, judged);
+        report(
+            user,
+            &(struct finding){
+                .code = code_of(status, judged), .subject = name, .summary = problem, .fix = fix},
+            judged);
         report_replicas(status, report, user);
     } else {
         (void)snprintf(problem, sizeof problem, "%.64s: %s", name, judged->text);
-        report(user, problem, judged->fix, judged);
+        report(user,
+               &(struct finding){.code = code_of(status, judged),
+                                 .subject = name,
+                                 .target = judged->database[0] != '\0' ? judged->database : name,
+                                 .summary = problem,
+                                 .fix = judged->fix},
+               judged);
     }
 }
 
@@ -241,7 +297,12 @@ void app_findings(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply 
         (void)snprintf(fix, sizeof fix,
                        "unless it is running: flyrpc backup restore --app %.64s --skip-existing",
                        app->name);
-        report(user, problem, fix, NULL);
+        report(user,
+               &(struct finding){.code = FINDING_RESTORE_UNFINISHED,
+                                 .subject = app->name,
+                                 .summary = problem,
+                                 .fix = fix},
+               NULL);
     }
     for (size_t i = 0; i < app->n_superseded; i++) {
         if (app->superseded[i]->revision >= app->revision) {
@@ -252,7 +313,12 @@ void app_findings(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply 
                            "check 'flyrpc apps show %.64s' and repeat the change if you need it; "
                            "the app's next change clears this report",
                            app->name);
-            report(user, problem, fix, NULL);
+            report(user,
+                   &(struct finding){.code = FINDING_CHANGE_LOST,
+                                     .subject = app->name,
+                                     .summary = problem,
+                                     .fix = fix},
+                   NULL);
         }
     }
 }
@@ -268,13 +334,23 @@ void app_branch_findings(const Fly__V1__App *app, app_finding *report, void *use
                        app->name, app->follow->branch);
         (void)snprintf(fix, sizeof fix,
                        "deploy with --follow again, or run: flyrpc follow stop %.64s", app->name);
-        report(user, problem, fix, NULL);
+        report(user,
+               &(struct finding){.code = FINDING_BRANCH_NOT_DEPLOYED,
+                                 .subject = app->name,
+                                 .summary = problem,
+                                 .fix = fix},
+               NULL);
     } else if (app->follow != NULL && app->follow->failure[0] != '\0') {
         (void)snprintf(problem, sizeof problem,
                        "%.64s follows the branch %.64s, whose latest commit was not deployed: %s",
                        app->name, app->follow->branch, app->follow->failure);
         (void)snprintf(fix, sizeof fix, "push a fix; for details: flyrpc apps show %.64s",
                        app->name);
-        report(user, problem, fix, NULL);
+        report(user,
+               &(struct finding){.code = FINDING_BRANCH_NOT_DEPLOYED,
+                                 .subject = app->name,
+                                 .summary = problem,
+                                 .fix = fix},
+               NULL);
     }
 }

@@ -4,12 +4,13 @@
 
 #include <stdbool.h>
 
+#include "client/lib/output/finding.h"
 #include "fly/v1/admin.pb-c.h"
 #include "fly/v1/apps.pb-c.h"
 
 /* `judged` is the problem of the app's health that the finding words; NULL: it only adds detail, or
  * is not about health. */
-typedef void app_finding(void *user, const char *problem, const char *fix,
+typedef void app_finding(void *user, const struct finding *finding,
                          const Fly__V1__AppProblem *judged);
 
 /* Whether a process that should run has no healthy replica, even if only for a moment. */

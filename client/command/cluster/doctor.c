@@ -16,8 +16,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
-#include "client/command/auth/key_findings.h"
-#include "client/command/backup/backup_findings.h"
+#include "client/command/cluster/backup_findings.h"
 #include "client/command/cluster/doctor_addresses.h"
 #include "client/command/cluster/doctor_disks.h"
 #include "client/command/cluster/doctor_network.h"
@@ -25,13 +24,17 @@
 #include "client/command/cluster/doctor_notify.h"
 #include "client/command/cluster/doctor_standby.h"
 #include "client/command/cluster/doctor_trash.h"
+#include "client/command/cluster/domain_findings.h"
+#include "client/command/cluster/key_findings.h"
 #include "client/command/cluster/token_findings.h"
-#include "client/command/domains/domain_findings.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/check_worker.h"
+
+/* A worker's findings must fit into one reply. Its alerts are complete. */
+enum { WORKER_FINDINGS_MAX = 300 };
 
 static void report_missing_runtime(struct doctor *d, const char *machine, const char *obstacle)
 {
@@ -45,8 +48,8 @@ static void report_missing_runtime(struct doctor *d, const char *machine, const 
                        "systemctl restart flyagent flynode",
                        machine);
     }
-    doctor_put(d, "runtimes", doctor_text(d, "%s accepts VMs but cannot run programs", machine),
-               fix);
+    doctor_put(d, FINDING_RUNTIME_MISSING, machine,
+               doctor_text(d, "%s accepts VMs but cannot run programs", machine), fix);
 }
 
 static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
@@ -70,13 +73,15 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
     }
     if (d->wrong == before && hosts == 0) {
         const Fly__V1__Member *peer = cluster_without_runtime(all);
-        doctor_warn(
-            d, "runtimes",
-            doctor_text(d, "no reachable machine runs programs, so apps cannot be deployed: %s",
-                        peer != NULL ? peer->runtime_obstacle
-                                     : "a host needs `flynode run --host` as root"));
+        doctor_add(
+            d, &(struct finding){
+                   .code = FINDING_NO_HOST,
+                   .summary = doctor_text(
+                       d, "no reachable machine runs programs, so apps cannot be deployed%s%s",
+                       peer != NULL ? ": " : "", peer != NULL ? peer->runtime_obstacle : ""),
+                   .hint = peer != NULL ? NULL : ": a host needs `flynode run --host` as root"});
     } else if (d->wrong == before) {
-        doctor_put(d, "runtimes", doctor_text(d, "machines that run programs: %zu", hosts), NULL);
+        doctor_pass(d, "runtimes", doctor_text(d, "machines that run programs: %zu", hosts));
     }
     doctor_omit_failed_hosts(all, &list);
     doctor_check_disk_space(d, all, &list);
@@ -84,44 +89,17 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
     machine_list_fini(&list);
 }
 
-static void put_key_finding(void *user, const char *text, const char *fix)
-{
-    doctor_put(user, "keys", text, fix);
-}
-
-/* `key` is an alert's, or NULL. If it begins with ?, that alert could not be checked. */
-static void put_keyed(struct doctor *d, const char *about, const char *text, const char *fix,
-                      const char *key)
-{
-    doctor_put(d, about, text, fix);
-    if (key != NULL && key[0] == '?') {
-        doctor_unknown(d, "%s", key + 1);
-    } else if (key != NULL) {
-        doctor_alert(d, "%s", key);
-    }
-}
-
-static void put_domain_finding(void *user, const char *text, const char *fix, const char *key)
-{
-    put_keyed(user, "domains", text, fix, key);
-}
-
-static void put_backup_finding(void *user, const char *text, const char *fix, const char *key)
-{
-    put_keyed(user, "backups", text, fix, key);
-}
-
 struct app_check {
     struct doctor *d;
     const Fly__V1__App *app;
 };
 
-static void put_app_finding(void *user, const char *problem, const char *fix,
+static void put_app_finding(void *user, const struct finding *finding,
                             const Fly__V1__AppProblem *judged)
 {
     const struct app_check *check = user;
 
-    doctor_put(check->d, "apps", problem, fix);
+    doctor_add(check->d, finding);
     if (judged == NULL || !judged->alerts) {
         return;
     }
@@ -136,13 +114,13 @@ static void put_app_finding(void *user, const char *problem, const char *fix,
     }
 }
 
-static void put_branch_finding(void *user, const char *problem, const char *fix,
+static void put_branch_finding(void *user, const struct finding *finding,
                                const Fly__V1__AppProblem *judged)
 {
     const struct app_check *check = user;
 
     (void)judged;
-    doctor_put(check->d, "apps", problem, fix);
+    doctor_add(check->d, finding);
     doctor_alert(check->d, "branch:%s/%s", check->app->owner, check->app->name);
 }
 
@@ -179,11 +157,15 @@ static void leave_apps_unknown(struct doctor *d)
 static void look_at_audience(struct doctor *d, const Fly__V1__AppStatus *status)
 {
     if (app_is_exposed(status)) {
-        doctor_warn(d, "audience",
-                    doctor_text(d,
-                                "the automatic ports of %.63s accept everyone at the public "
-                                "address %.63s; to limit them: flyrpc audience lan",
-                                status->app->name, status->address->public_address));
+        doctor_add(
+            d,
+            &(struct finding){
+                .code = FINDING_APP_EXPOSED,
+                .subject = status->app->name,
+                .summary = doctor_text(
+                    d, "the automatic ports of %.63s accept everyone at the public address %.63s",
+                    status->app->name, status->address->public_address),
+                .hint = "; to limit them: flyrpc audience lan"});
     }
 }
 
@@ -203,11 +185,16 @@ static void look_at_link_owners(struct doctor *d, const struct app_list *list,
     for (size_t i = 0; status->address != NULL && i < status->address->n_neighbors; i++) {
         const Fly__V1__AppNeighbor *n = status->address->neighbors[i];
         if (n->is_target && !n->outbound && has_app(list, n->name)) {
-            doctor_warn(d, "links",
-                        doctor_text(d,
-                                    "%.63s links to %.63s's %.63s, which does not exist or lacks "
-                                    "--open: see 'flyrpc apps show %.63s'",
-                                    status->app->name, n->owner, n->name, status->app->name));
+            char hint[DOCTOR_TEXT_SIZE];
+            (void)snprintf(hint, sizeof hint, ": see 'flyrpc apps show %.63s'", status->app->name);
+            doctor_add(
+                d, &(struct finding){
+                       .code = FINDING_LINK_REFUSED,
+                       .subject = status->app->name,
+                       .summary = doctor_text(
+                           d, "%.63s links to %.63s's %.63s, which does not exist or lacks --open",
+                           status->app->name, n->owner, n->name),
+                       .hint = hint});
         }
     }
 }
@@ -221,11 +208,15 @@ static void look_at_links(struct doctor *d, const struct app_list *list, const F
     for (size_t i = 0; p != NULL && i < p->n_links; i++) {
         char *name = p->links[i];
         if (!has_app(list, name) && app_link_is_dangling(d->command, name, NULL)) {
-            doctor_warn(d, "links",
-                        doctor_text(d,
-                                    "%.63s links to %.63s, which does not exist: restore it from "
-                                    "the trash, or deploy with --unlink %.63s",
-                                    app->name, name, name));
+            char hint[DOCTOR_TEXT_SIZE];
+            (void)snprintf(hint, sizeof hint,
+                           ": restore it from the trash, or deploy with --unlink %.63s", name);
+            doctor_add(d, &(struct finding){
+                              .code = FINDING_LINK_DANGLING,
+                              .subject = app->name,
+                              .summary = doctor_text(
+                                  d, "%.63s links to %.63s, which does not exist", app->name, name),
+                              .hint = hint});
         }
     }
 }
@@ -237,18 +228,20 @@ static void look_at_apps(struct doctor *d, const Fly__V1__MembersReply *all)
     const size_t before = d->wrong;
 
     if (app_list_all(d->command, &list, &failure) != FLY_OK) {
-        doctor_put(d, "apps", doctor_text(d, "cannot list the apps: %s", failure.message),
-                   "fix any unreachable nodes, then run flyrpc apps");
+        doctor_put_incomplete(d, "apps",
+                              doctor_text(d, "cannot list the apps: %s", failure.message),
+                              "fix any unreachable nodes, then run flyrpc apps");
     }
     if (d->wrong > before || list.missing[0] != '\0') {
         leave_apps_unknown(d);
         doctor_unknown(d, "standby:");
     }
     if (list.missing[0] != '\0') {
-        doctor_put(d, "apps",
-                   doctor_text(d, "some apps could not be checked: slice %s does not answer",
-                               list.missing),
-                   "flyrpc slice list");
+        doctor_put_incomplete(
+            d, "apps",
+            doctor_text(d, "some apps could not be checked: slice %s does not answer",
+                        list.missing),
+            "flyrpc slice list");
     }
     for (size_t i = 0; i < list.count; i++) {
         look_at_app(d, all, list.apps[i]);
@@ -260,9 +253,8 @@ static void look_at_apps(struct doctor *d, const Fly__V1__MembersReply *all)
         }
     }
     if (d->wrong == before) {
-        doctor_put(d, "apps",
-                   doctor_text(d, "no app is degraded or has failed: %zu checked", list.count),
-                   NULL);
+        doctor_pass(d, "apps",
+                    doctor_text(d, "no app is degraded or has failed: %zu checked", list.count));
     }
     if (!d->is_worker) {
         doctor_check_addresses(d, all, &list);
@@ -315,7 +307,7 @@ static void look_at_apps_without_quorum(struct doctor *d, const Fly__V1__Members
             (!leased && has_live_host(status, all))) {
             continue;
         }
-        doctor_put(d, "apps",
+        doctor_put(d, FINDING_APP_HOSTS_LOST, status->app->name,
                    doctor_text(d, "%s is down, as %s sees it: %s", status->app->name, viewer,
                                leased ? "it has failover, and etcd has no quorum"
                                       : "its hosts are unreachable, and etcd has no quorum"),
@@ -333,7 +325,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
 
     doctor_check_failed_disks(d, all);
     doctor_check_nodes(d, all, now_ms);
-    key_findings(d->command, put_key_finding, d);
+    doctor_check_keys(d);
     doctor_check_versions(d, all);
     if (doctor_lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
         look_at_apps_without_quorum(d, all);
@@ -347,28 +339,12 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         doctor_check_volumes(d, all);
         doctor_check_trash(d, now_ms);
         doctor_check_standbys(d);
-        backup_findings(d->command, put_backup_finding, d);
+        doctor_check_backups(d);
     }
-    domain_findings(d->command, put_domain_finding, d);
+    doctor_check_domains(d);
     doctor_check_notifications(d);
     doctor_check_local_disk(d, all);
     doctor_check_tokens(d, now_ms);
-}
-
-/* A worker's findings must fit into one reply. Its alerts are complete. */
-static void limit_findings(struct doctor *d)
-{
-    enum { FINDINGS_MAX = 300 };
-    const size_t count = json_array_size(d->findings);
-
-    if (count > FINDINGS_MAX) {
-        while (json_array_size(d->findings) > FINDINGS_MAX) {
-            (void)json_array_remove(d->findings, json_array_size(d->findings) - 1);
-        }
-        doctor_put(d, "checks",
-                   doctor_text(d, "%zu more findings are not shown here", count - FINDINGS_MAX),
-                   "flyrpc doctor");
-    }
 }
 
 static int run(int argc, char **argv, bool as_worker)
@@ -387,10 +363,13 @@ static int run(int argc, char **argv, bool as_worker)
     Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct command command;
-    struct doctor d = {&command, json_array(), json_array(), json_array(), .is_worker = as_worker};
+    struct doctor d = {.command = &command,
+                       .alerts = json_array(),
+                       .unknown = json_array(),
+                       .is_worker = as_worker};
     int code = EXIT_DONE;
 
-    FLY_CHECK(d.findings != NULL && d.alerts != NULL && d.unknown != NULL);
+    FLY_CHECK(d.alerts != NULL && d.unknown != NULL);
     command_begin(&command, &spec, argc, argv);
     if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {
         if (!as_worker) {
@@ -398,18 +377,18 @@ static int run(int argc, char **argv, bool as_worker)
         }
         look_at_all(&d, (const Fly__V1__MembersReply *)reply.message);
         if (as_worker) {
-            limit_findings(&d);
-            command_put_json(json_pack("{s:O,s:O,s:O}", "findings", d.findings, "alerts", d.alerts,
+            command_put_json(json_pack("{s:o,s:O,s:O}", "findings",
+                                       doctor_json(&d, WORKER_FINDINGS_MAX), "alerts", d.alerts,
                                        "unknown", d.unknown));
         } else if (command.json) {
-            command_put_json_lines(json_incref(d.findings));
+            command_put_json_lines(doctor_json(&d, SIZE_MAX));
+        } else {
+            doctor_print(&d);
         }
         code = d.wrong > 0 ? EXIT_ERROR : EXIT_DONE;
     }
     rpc_reply_fini(&reply);
-    json_decref(d.findings);
-    json_decref(d.alerts);
-    json_decref(d.unknown);
+    doctor_fini(&d);
     return command_end(&command, code);
 }
 

@@ -115,9 +115,10 @@ static void report_closed(struct doctor *d, const struct survey *survey, size_t 
         const size_t used = strlen(list);
         (void)snprintf(list + used, sizeof list - used, " and %zu more", closed - named);
     }
-    doctor_warn(d, "addresses",
-                doctor_text(d, "this machine cannot reach these ports of apps on %s at %s: %s",
-                            node, host, list));
+    doctor_put(d, FINDING_APP_PORTS_BLOCKED, node,
+               doctor_text(d, "this machine cannot reach these ports of apps on %s at %s: %s", node,
+                           host, list),
+               NULL);
 }
 
 static void advise(struct doctor *d, const char *node, const char *firewall,
@@ -126,8 +127,8 @@ static void advise(struct doctor *d, const char *node, const char *firewall,
     char advice[FIREWALL_ADVICE_SIZE];
 
     firewall_advise(firewall, ports, advice);
-    doctor_warn(d, "addresses",
-                doctor_text(d, "if everyone may reach them, on %s: %s", node, advice));
+    doctor_put(d, FINDING_APP_PORTS_BLOCKED, node,
+               doctor_text(d, "if everyone may reach them, on %s: %s", node, advice), NULL);
 }
 
 /* A published port is usually not among the node's own ports. */
@@ -184,10 +185,9 @@ void doctor_check_addresses(struct doctor *d, const Fly__V1__MembersReply *all,
         }
     }
     if (edges > 0 && are_open) {
-        doctor_put(
+        doctor_pass(
             d, "addresses",
             doctor_text(d, "no firewall blocks the ports of apps from this machine: %zu checked",
-                        survey.count),
-            NULL);
+                        survey.count));
     }
 }

@@ -32,7 +32,7 @@ static void report_kind(struct doctor *d, const char *name, Fly__V1__ClockJumpKi
             d, "the clock of %s has jumped; for expiry, the new time counts after a day of uptime",
             name);
     }
-    doctor_warn(d, "clocks", text);
+    doctor_put(d, FINDING_CLOCK_JUMPED, name, text, NULL);
 }
 
 static void report_step(struct doctor *d, const char *name, const Fly__V1__ClockJump *jump,
@@ -50,36 +50,39 @@ static void report_step(struct doctor *d, const char *name, const Fly__V1__Clock
     fly_time_format(jump->wall_ms, shown);
     (void)snprintf(fix, sizeof fix, "on %s: sudo timedatectl set-ntp true", name);
     if (!timeline_is_possible(jump->wall_ms)) {
-        doctor_put(d, "clocks",
+        doctor_put(d, FINDING_CLOCK_WRONG, name,
                    doctor_text(d, "the clock of %s has jumped to %.10s, which cannot be right",
                                name, shown),
                    fix);
     } else if (timeline_is_ahead(jump->wall_ms, own_ms) ||
                timeline_is_ahead(own_ms, jump->wall_ms)) {
         doctor_put(
-            d, "clocks",
+            d, FINDING_CLOCK_WRONG, name,
             doctor_text(
                 d,
                 "the clock of %s has jumped %s by %s to %.10s, but this computer has another date",
                 name, direction, step, shown),
             fix);
     } else if (jump->kind == JUMP(CORRECTION)) {
-        doctor_warn(
-            d, "clocks",
+        doctor_put(
+            d, FINDING_CLOCK_JUMPED, name,
             doctor_text(d, "the clock of %s was wrong, and has been corrected: it jumped %s by %s",
-                        name, direction, step));
+                        name, direction, step),
+            NULL);
     } else if (jump->kind == JUMP(DOWNTIME)) {
-        doctor_warn(d, "clocks",
-                    doctor_text(d,
-                                "%s was down for %s, or its clock has jumped to %.10s; for expiry, "
-                                "that time counts in %s",
-                                name, step, shown, left));
+        doctor_put(d, FINDING_CLOCK_JUMPED, name,
+                   doctor_text(d,
+                               "%s was down for %s, or its clock has jumped to %.10s; for expiry, "
+                               "that time counts in %s",
+                               name, step, shown, left),
+                   NULL);
     } else {
-        doctor_warn(d, "clocks",
-                    doctor_text(d,
-                                "the clock of %s has jumped %s by %s to %.16s UTC; for expiry, the "
-                                "new time counts in %s",
-                                name, direction, step, shown, left));
+        doctor_put(d, FINDING_CLOCK_JUMPED, name,
+                   doctor_text(d,
+                               "the clock of %s has jumped %s by %s to %.16s UTC; for expiry, the "
+                               "new time counts in %s",
+                               name, direction, step, shown, left),
+                   NULL);
     }
 }
 
@@ -91,11 +94,12 @@ static void report_pause(struct doctor *d, const char *name, const Fly__V1__Cloc
 
     if (left_ms > 0 && jump->step_ms >= -TIMELINE_AHEAD_MS) {
         span_text(left_ms, left);
-        doctor_warn(d, "schedules",
-                    doctor_text(d,
-                                "schedules that ran before the clock of %s was set back repeat no "
-                                "run, so they pause for up to %s",
-                                name, left));
+        doctor_put(d, FINDING_SCHEDULES_PAUSED, name,
+                   doctor_text(d,
+                               "schedules that ran before the clock of %s was set back repeat no "
+                               "run, so they pause for up to %s",
+                               name, left),
+                   NULL);
     }
 }
 

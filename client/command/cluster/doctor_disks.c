@@ -40,7 +40,7 @@ void doctor_check_failed_disks(struct doctor *d, const Fly__V1__MembersReply *al
                        "repair or replace its disk",
                        m->name);
         doctor_put(
-            d, "host disks",
+            d, FINDING_DISK_FAILED, m->name,
             doctor_text(d,
                         "the disk of %s has failed: it returns I/O errors, hangs, or has "
                         "turned read-only, so the host renews no leases and takes no replicas",
@@ -198,7 +198,7 @@ static void report_shortage(struct doctor *d, const Fly__V1__Machine *m,
                           (unsigned long long)m->host->disk_bytes / MB,
                           (unsigned long long)disk_space_reserve(m->host->disk_bytes) / MB);
     }
-    doctor_put(d, "host disks", d->text, fix);
+    doctor_put(d, FINDING_HOST_DISK_LOW, m->name, d->text, fix);
     doctor_alert(d, "disk:host/%s", m->name);
 }
 
@@ -229,8 +229,8 @@ void doctor_check_disk_space(struct doctor *d, const Fly__V1__MembersReply *all,
         }
     }
     if (hosts > 0 && d->wrong == before) {
-        doctor_put(d, "host disks", doctor_text(d, "hosts with enough free disk space: %zu", hosts),
-                   NULL);
+        doctor_pass(d, "host disks",
+                    doctor_text(d, "hosts with enough free disk space: %zu", hosts));
     }
 }
 
@@ -253,9 +253,12 @@ void doctor_check_local_disk(struct doctor *d, const Fly__V1__MembersReply *all)
     (void)doctor_text(d, "%u %% free%s on the disk that stores the local node's log (%.200s)",
                       (unsigned)(disk.f_bavail * 100 / disk.f_blocks),
                       lacks_inodes ? ", but too few inodes," : "", folder);
-    doctor_put(d, "disk", d->text,
-               is_low || lacks_inodes ? "free up disk space, or move the directory to another disk"
-                                      : NULL);
+    if (is_low || lacks_inodes) {
+        doctor_put(d, FINDING_LOCAL_DISK_LOW, NULL, d->text,
+                   "free up disk space, or move the directory to another disk");
+    } else {
+        doctor_pass(d, "disk", d->text);
+    }
 }
 
 /* --- volumes --- */
@@ -268,11 +271,15 @@ static void check_volume(struct doctor *d, const Fly__V1__HostVolume *v)
 
     if (v->size_bytes > 0 && v->used_bytes >= v->size_bytes / 100 * percent) {
         (void)snprintf(fix, sizeof fix, "delete files, or run flyrpc volume grow %s SIZE", v->name);
-        doctor_put(d, "volumes",
-                   doctor_text(d, "volume %s of %s is nearly full: %llu MB of %llu MB are used",
-                               v->name, v->subject, (unsigned long long)v->used_bytes / MB,
-                               (unsigned long long)v->size_bytes / MB),
-                   fix);
+        doctor_add(d, &(struct finding){
+                          .code = FINDING_VOLUME_NEARLY_FULL,
+                          .subject = v->name,
+                          .target = v->n_apps > 0 ? v->apps[0] : "",
+                          .summary = doctor_text(
+                              d, "volume %s of %s is nearly full: %llu MB of %llu MB are used",
+                              v->name, v->subject, (unsigned long long)v->used_bytes / MB,
+                              (unsigned long long)v->size_bytes / MB),
+                          .fix = fix});
         doctor_alert(d, "disk:volume/%s/%s", v->subject, v->name);
     }
 }
@@ -291,7 +298,7 @@ static void check_reservation(struct doctor *d, const Fly__V1__HostVolume *v)
         "flyrpc volume import %s %s.image --image --subject %s; then delete that file, and the "
         "old data with flyrpc trash empty ID",
         v->name, v->name, v->subject, v->name, v->name, v->subject);
-    doctor_put(d, "volumes",
+    doctor_put(d, FINDING_VOLUME_OUTGROWN, v->name,
                doctor_text(d,
                            "volume %s of %s has outgrown its size of %llu MB: it takes %llu MB on "
                            "%s, where btrfs keeps its overwritten data",

@@ -13,7 +13,7 @@ static void report_loss(struct doctor *d, const Fly__V1__Member *from, const Fly
                    "allow UDP port %.5s into %.63s and out of %.63s, in every firewall between "
                    "them; gossip uses TCP meanwhile",
                    port, to->name, from->name);
-    doctor_put(d, "ports",
+    doctor_put(d, FINDING_GOSSIP_BLOCKED, to->name,
                doctor_text(d, "TCP works from %.63s to %.63s, but UDP to port %.5s does not",
                            from->name, to->name, port),
                fix);

@@ -77,16 +77,17 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 
     if (doctor_lacks_quorum(all)) {
         doctor_put(
-            d, "store", doctor_text(d, "etcd has no quorum. %s", all->copies),
+            d, FINDING_QUORUM_LOST, NULL, doctor_text(d, "etcd has no quorum. %s", all->copies),
             "start the unreachable nodes; running programs continue, unless they have a failover "
             "time; if those nodes are permanently lost: flyrpc store rescue --addr ADDRESS, with "
             "the address of a member that flyrpc store lists");
     } else if (refused != NULL) {
-        doctor_put(d, "store", doctor_text(d, "%.*s", (int)strcspn(refused + 1, ":"), refused + 1),
+        doctor_put(d, FINDING_STORE_MEMBER_REFUSED, NULL,
+                   doctor_text(d, "%.*s", (int)strcspn(refused + 1, ":"), refused + 1),
                    "install Flylight's package there, which contains a newer etcd, or put the "
                    "other members' version of etcd first in that node's PATH");
     } else if (alone != NULL && has_absent(all)) {
-        doctor_put(d, "store", alone + 1,
+        doctor_put(d, FINDING_QUORUM_FRAGILE, NULL, alone + 1,
                    "start the other nodes; if you shut this one down too, start it first");
     }
 }
@@ -110,7 +111,7 @@ static bool report_stray(struct doctor *d, const Fly__V1__MembersReply *all, con
                            "give %s its former address again; or there, set \"advertise\" to the "
                            "new one in /etc/flylight/flynode.json, and restart flynode",
                            name);
-            doctor_put(d, "nodes",
+            doctor_put(d, FINDING_NODE_ADDRESS_CHANGED, name,
                        doctor_text(d,
                                    "%s cannot start, because its machine has come back with "
                                    "another address, %.64s",
@@ -143,7 +144,7 @@ static void report_missing(struct doctor *d, const Fly__V1__MembersReply *all, c
         (void)snprintf(fix, sizeof fix, "start %s, which may hold the cluster's signing keys",
                        name);
     }
-    doctor_put(d, "nodes",
+    doctor_put(d, FINDING_NODE_MISSING, name,
                doctor_text(d, "%s is missing: it was a member, and has not come back", name), fix);
     doctor_alert(d, "host:%s", name);
     leave_node_unknown(d, name);
@@ -186,17 +187,19 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
             m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
             advise_on_loss(all, m, fix);
-            doctor_put(d, "nodes", doctor_text(d, "%s is unreachable", m->name), fix);
+            doctor_put(d, FINDING_NODE_DOWN, m->name, doctor_text(d, "%s is unreachable", m->name),
+                       fix);
             if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD) {
                 doctor_alert(d, "host:%s", m->name);
             }
         } else if (m->state == FLY__V1__MEMBER_STATE__MEMBER_LEFT && !has_successor(all, m)) {
             advise_on_loss(all, m, fix);
-            doctor_put(d, "nodes", doctor_text(d, "%s is shut down", m->name), fix);
+            doctor_put(d, FINDING_NODE_DOWN, m->name, doctor_text(d, "%s is shut down", m->name),
+                       fix);
             doctor_alert(d, "host:%s", m->name);
         } else if (lives(m) && !m->serving && !m->disk_failed && !doctor_lacks_quorum(all)) {
             (void)snprintf(fix, sizeof fix, "on %s: journalctl -u flynode", m->name);
-            doctor_put(d, "nodes",
+            doctor_put(d, FINDING_NODE_NOT_SERVING, m->name,
                        doctor_text(d, "%s is alive but does not serve requests", m->name), fix);
         }
         if (lives(m) ? !m->serving : !has_successor(all, m)) {
@@ -204,7 +207,8 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         }
         for (size_t j = 0; j < m->n_notes && !(lives(m) && m->disk_failed); j++) {
             advise_on_note(m, m->notes[j], fix);
-            doctor_put(d, "nodes", doctor_text(d, "%s: %s", m->name, m->notes[j]), fix);
+            doctor_put(d, FINDING_NODE_FAULT, m->name,
+                       doctor_text(d, "%s: %s", m->name, m->notes[j]), fix);
         }
     }
     for (size_t i = 0; i < all->n_missing; i++) {
@@ -213,9 +217,8 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         }
     }
     if (d->wrong == before) {
-        doctor_put(d, "nodes",
-                   doctor_text(d, "all nodes are reachable and serving: %zu", all->n_members),
-                   NULL);
+        doctor_pass(d, "nodes",
+                    doctor_text(d, "all nodes are reachable and serving: %zu", all->n_members));
     }
 }
 
@@ -264,7 +267,7 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         session.ca_pem = d->command->session.ca_pem;
         if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
             advise_on_firewall(d, m, fix);
-            doctor_put(d, "ports",
+            doctor_put(d, FINDING_EDGE_UNREACHABLE, m->name,
                        doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
                                    failure.message),
                        fix);
@@ -273,8 +276,8 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         session_fini(&session);
     }
     if (d->wrong == before) {
-        doctor_put(d, "ports",
-                   doctor_text(d, "all edges are reachable from this machine: %zu", edges), NULL);
+        doctor_pass(d, "ports",
+                    doctor_text(d, "all edges are reachable from this machine: %zu", edges));
     }
 }
 
@@ -282,20 +285,21 @@ static void look_at_sandboxes(struct doctor *d, const Fly__V1__MembersReply *all
 {
     for (size_t i = 0; i < all->n_members; i++) {
         if (lives(all->members[i]) && all->members[i]->unconfined) {
-            doctor_warn(d, "sandbox",
-                        doctor_text(d,
-                                    "%s has no Landlock, so it processes uploads, pushes and "
-                                    "followed branches without a sandbox, beside its keys; boot a "
-                                    "kernel with Landlock there, or let only people whom you trust "
-                                    "deploy",
-                                    all->members[i]->name));
+            doctor_put(d, FINDING_NO_SANDBOX, all->members[i]->name,
+                       doctor_text(d,
+                                   "%s has no Landlock, so it processes uploads, pushes and "
+                                   "followed branches without a sandbox, beside its keys; boot a "
+                                   "kernel with Landlock there, or let only people whom you trust "
+                                   "deploy",
+                                   all->members[i]->name),
+                       NULL);
         }
     }
 }
 
 static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
 {
-    const size_t before = json_array_size(d->findings);
+    const size_t before = d->count;
     char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
@@ -304,7 +308,7 @@ static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
             (m->clock_ahead_ms > CLOCK_MS || m->clock_ahead_ms < -CLOCK_MS)) {
             (void)snprintf(fix, sizeof fix, "on %s: sudo timedatectl set-ntp true", m->name);
             doctor_put(
-                d, "clocks",
+                d, FINDING_CLOCK_WRONG, m->name,
                 doctor_text(
                     d, "the clock of %s is %.1f s %s the other nodes", m->name,
                     (double)(m->clock_ahead_ms < 0 ? -m->clock_ahead_ms : m->clock_ahead_ms) / 1000,
@@ -315,8 +319,8 @@ static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
             doctor_report_clock_jump(d, m, fly_clock_wall_ms());
         }
     }
-    if (json_array_size(d->findings) == before) {
-        doctor_put(d, "clocks", "all clocks are in sync", NULL);
+    if (d->count == before) {
+        doctor_pass(d, "clocks", "all clocks are in sync");
     }
 }
 
@@ -338,7 +342,7 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
                            "start a key holder that has the CA keys (see flyrpc keys), and check "
                            "that %s can reach it",
                            m->name);
-            doctor_put(d, "certificates",
+            doctor_put(d, FINDING_NODE_CERTIFICATE_EXPIRING, m->name,
                        doctor_text(d,
                                    "the certificate of %s expires in %lld days and was not renewed",
                                    m->name, (long long)((until_ms - now_ms) / DAY_MS)),
@@ -347,12 +351,11 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
         }
     }
     if (first_ms == INT64_MAX) {
-        doctor_put(d, "certificates", "no reachable node has a certificate that expires", NULL);
+        doctor_pass(d, "certificates", "no reachable node has a certificate that expires");
     } else if (d->wrong == before) {
-        doctor_put(d, "certificates",
-                   doctor_text(d, "the next expiry is in %lld days; renewal is automatic",
-                               (long long)((first_ms - now_ms) / DAY_MS)),
-                   NULL);
+        doctor_pass(d, "certificates",
+                    doctor_text(d, "the next expiry is in %lld days; renewal is automatic",
+                                (long long)((first_ms - now_ms) / DAY_MS)));
     }
 }
 
@@ -365,12 +368,13 @@ static void look_at_ca_copies(struct doctor *d, int64_t expires_ms, int64_t now_
         return;
     }
     fly_time_format(expires_ms, date);
-    doctor_warn(
-        d, "certificates",
+    doctor_put(
+        d, FINDING_CA_EXPIRING, NULL,
         doctor_text(d,
                     "an earlier certificate of the cluster's CA expires on %.10s: replace its "
                     "copies in browsers and CI systems with a node's present tls-ca.pem",
-                    date));
+                    date),
+        NULL);
     doctor_alert(d, "certificate:ca");
 }
 
@@ -387,24 +391,25 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
         if (m->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT && old_member_version(m->version_text)) {
-            doctor_put(d, "versions", doctor_text(d, OLD_MEMBER_FORMAT, m->name, m->version_text),
+            doctor_put(d, FINDING_NODE_OUTDATED, m->name,
+                       doctor_text(d, OLD_MEMBER_FORMAT, m->name, m->version_text),
                        OLD_MEMBER_STEPS);
         } else if (lives(m) && strcmp(m->version_text, newest) != 0) {
             (void)snprintf(fix, sizeof fix, "flyrpc machines upgrade, or on %s: ./deploy/install",
                            m->name);
-            doctor_put(d, "versions",
+            doctor_put(d, FINDING_NODE_OUTDATED, m->name,
                        doctor_text(d, "%s runs %s, but the newest node runs %s", m->name,
                                    m->version_text, newest),
                        fix);
         }
     }
     if (strcmp(newest, FLY_VERSION) != 0) {
-        doctor_put(d, "versions",
+        doctor_put(d, FINDING_CLIENT_OUTDATED, NULL,
                    doctor_text(d, "this flyrpc is %s, but nodes run %s", FLY_VERSION, newest),
                    "download the client from the dashboard, or on this machine: ./deploy/install");
     }
     if (d->wrong == before) {
-        doctor_put(d, "versions", doctor_text(d, "all nodes run %s", newest), NULL);
+        doctor_pass(d, "versions", doctor_text(d, "all nodes run %s", newest));
     }
 }
 

@@ -13,7 +13,7 @@ static void look_at_alerts(struct doctor *d, const Fly__V1__WebhookStatus *s)
     for (size_t i = 0; i < s->n_alerts; i++) {
         const Fly__V1__Alert *a = s->alerts[i];
         if (a->sent < a->decided && (failed || s->now_ms - a->changed_ms >= UNDELIVERED_MS)) {
-            doctor_put(d, "alerts",
+            doctor_put(d, FINDING_ALERTS_FAILING, NULL,
                        doctor_text(d, "not delivered to %.100s%s%.150s%s: %s%.250s", s->origin,
                                    failed ? " (" : "", failed ? s->last->error : "",
                                    failed ? ")" : "", a->sent % 2 == 1 ? "Resolved: " : "",
@@ -22,16 +22,17 @@ static void look_at_alerts(struct doctor *d, const Fly__V1__WebhookStatus *s)
         }
     }
     if (s->check_error[0] != '\0') {
-        doctor_put(d, "alerts",
+        doctor_put(d, FINDING_ALERTS_FAILING, NULL,
                    doctor_text(d, "the checks for alerts cannot run: %.400s", s->check_error),
                    "flyrpc notify show");
     }
     if (s->full) {
-        doctor_put(d, "alerts", "too many alerts are open, so new problems cause none",
+        doctor_put(d, FINDING_ALERTS_FAILING, NULL,
+                   "too many alerts are open, so new problems cause none",
                    "fix the problems that flyrpc notify show lists");
     }
     if (d->wrong == before) {
-        doctor_put(d, "alerts", doctor_text(d, "no alert is overdue at %.200s", s->origin), NULL);
+        doctor_pass(d, "alerts", doctor_text(d, "no alert is overdue at %.200s", s->origin));
     }
 }
 
@@ -52,7 +53,7 @@ void doctor_check_notifications(struct doctor *d)
             look_at_alerts(d, s);
         }
         if (s->heartbeat != NULL && s->heartbeat->error[0] != '\0') {
-            doctor_put(d, "alerts",
+            doctor_put(d, FINDING_ALERTS_FAILING, NULL,
                        doctor_text(d, "the last heartbeat from %.64s failed: %.400s",
                                    s->heartbeat->node, s->heartbeat->error),
                        "repair the service, or flyrpc notify heartbeat URL");

@@ -28,7 +28,7 @@ static void look_at_lead(struct doctor *d, const Fly__V1__VolumeGroup *g,
         return;
     }
     advise_on_rescue(g, copy, fix);
-    doctor_put(d, "volumes",
+    doctor_put(d, FINDING_OLD_COPY_AHEAD, g->volumes[0],
                doctor_text(d, "the old copy of volume %.63s of %.63s on %.63s %s", g->volumes[0],
                            g->owner, copy->machine, old_copy_describe(copy, lead)),
                fix);
@@ -58,7 +58,7 @@ static void look_at_space(struct doctor *d, const Fly__V1__VolumeGroup *g,
                    "choose another host: flyrpc volume standby %.63s --to MACHINE; or delete the "
                    "old copy for good: flyrpc volume remove %.63s --old --machine %.63s --purge",
                    g->volumes[0], g->volumes[0], copy->machine);
-    doctor_put(d, "volumes",
+    doctor_put(d, FINDING_STANDBY_BLOCKED, g->volumes[0],
                doctor_text(d,
                            "an old copy of %s blocks the standby of volume %.63s of %.63s: %.63s "
                            "has too little disk space for both",
@@ -78,7 +78,7 @@ static void look_at_last_resort(struct doctor *d, const Fly__V1__VolumeGroup *g,
     }
     fly_time_format(copy->written_ms != 0 ? copy->written_ms : copy->time_ms, time);
     advise_on_rescue(g, copy, fix);
-    doctor_put(d, "volumes",
+    doctor_put(d, FINDING_ONLY_OLD_COPY_LEFT, g->volumes[0],
                doctor_text(d,
                            "volume %.63s of %.63s is unreachable and has no usable standby, but "
                            "%.63s has an old copy, %s at %s, which may be newer than your backup",

@@ -2,9 +2,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "client/lib/output/shape.h"
-#include "client/lib/output/text.h"
 #include "proto/base/check.h"
 
 const char *doctor_text(struct doctor *d, const char *format, ...)
@@ -17,60 +18,66 @@ const char *doctor_text(struct doctor *d, const char *format, ...)
     return d->text;
 }
 
-enum level { LEVEL_OK, LEVEL_WARNING, LEVEL_PROBLEM };
-
-static const struct {
-    const char *name;  /* in JSON */
-    const char *label; /* in the table */
-} levels[] = {[LEVEL_OK] = {"ok", "ok"},
-              [LEVEL_WARNING] = {"warning", "warn"},
-              [LEVEL_PROBLEM] = {"problem", "WRONG"}};
-
-/* The fields `ok` and `warning` follow from the level. Released programs read them. */
-static void add_finding(struct doctor *d, enum level level, const char *about, const char *what,
-                        const char *fix)
+static const char *copy(const char *text)
 {
-    json_t *finding =
-        json_pack("{s:s,s:s,s:b,s:o,s:o,s:o*}", "about", about, "level", levels[level].name, "ok",
-                  level != LEVEL_PROBLEM, "what", shape_text(what), "mend",
-                  fix != NULL ? shape_text(fix) : json_null(), "warning",
-                  level == LEVEL_WARNING ? json_true() : NULL);
-    char clean[DOCTOR_TEXT_SIZE];
+    const char *result = text != NULL ? strdup(text) : NULL;
 
-    FLY_CHECK(json_array_append_new(d->findings, finding) == 0);
-    if (level == LEVEL_PROBLEM) {
+    FLY_CHECK(text == NULL || result != NULL);
+    return result;
+}
+
+void doctor_add(struct doctor *d, const struct finding *finding)
+{
+    struct finding *all = reallocarray(d->findings, d->count + 1, sizeof *all);
+    size_t at = d->count++;
+
+    FLY_CHECK(all != NULL);
+    for (; at > 0 && finding_compare(finding->code, all[at - 1].code) < 0; at--) {
+        all[at] = all[at - 1];
+    }
+    all[at] = *finding;
+    all[at].subject = copy(finding->subject);
+    all[at].target = copy(finding->target);
+    all[at].summary = copy(finding->summary);
+    all[at].hint = copy(finding->hint);
+    all[at].fix = copy(finding->fix);
+    d->findings = all;
+    d->last = at;
+    if (finding_level(finding->code) == FINDING_LEVEL_PROBLEM) {
         d->wrong++;
     }
-    if (d->command->json) {
-        return;
-    }
-    text_clean(what, clean, sizeof clean);
-    (void)printf("%-5s  %-12s  %s\n", levels[level].label, about, clean);
-    if (fix != NULL) {
-        text_clean(fix, clean, sizeof clean);
-        (void)printf("       %-12s  %s\n", "", clean);
-    }
 }
 
-void doctor_put(struct doctor *d, const char *about, const char *what, const char *fix)
+void doctor_put(struct doctor *d, enum finding_code code, const char *subject, const char *summary,
+                const char *fix)
 {
-    add_finding(d, fix == NULL ? LEVEL_OK : LEVEL_PROBLEM, about, what, fix);
+    doctor_add(d,
+               &(struct finding){.code = code, .subject = subject, .summary = summary, .fix = fix});
 }
 
-void doctor_warn(struct doctor *d, const char *about, const char *what)
+void doctor_put_incomplete(struct doctor *d, const char *about, const char *summary,
+                           const char *fix)
 {
-    add_finding(d, LEVEL_WARNING, about, what, NULL);
+    doctor_add(
+        d, &(struct finding){
+               .code = FINDING_CHECK_INCOMPLETE, .about = about, .summary = summary, .fix = fix});
+}
+
+void doctor_pass(struct doctor *d, const char *about, const char *summary)
+{
+    doctor_add(d, &(struct finding){.code = FINDING_PASSED, .about = about, .summary = summary});
 }
 
 void doctor_alert(struct doctor *d, const char *key, ...)
 {
-    const json_t *last = json_array_get(d->findings, json_array_size(d->findings) - 1);
+    const struct finding *last = &d->findings[d->last];
     va_list values;
 
     va_start(values, key);
-    (void)json_array_append_new(
-        d->alerts, json_pack("{s:o,s:O,s:O}", "key", json_vsprintf(key, values), "summary",
-                             json_object_get(last, "what"), "fix", json_object_get(last, "mend")));
+    (void)json_array_append_new(d->alerts,
+                                json_pack("{s:o,s:o,s:o?}", "key", json_vsprintf(key, values),
+                                          "summary", shape_text(last->summary), "fix",
+                                          last->fix != NULL ? shape_text(last->fix) : NULL));
     va_end(values);
 }
 
@@ -87,4 +94,42 @@ void doctor_mark_overdue(struct doctor *d)
 {
     (void)json_object_set_new(json_array_get(d->alerts, json_array_size(d->alerts) - 1), "overdue",
                               json_true());
+}
+
+json_t *doctor_json(struct doctor *d, size_t max)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < d->count && i < max; i++) {
+        FLY_CHECK(json_array_append_new(all, finding_json(&d->findings[i])) == 0);
+    }
+    if (d->count > max) {
+        const struct finding rest = {
+            .code = FINDING_CHECK_INCOMPLETE,
+            .summary = doctor_text(d, "%zu more findings are not shown here", d->count - max),
+            .fix = "flyrpc doctor"};
+        FLY_CHECK(json_array_append_new(all, finding_json(&rest)) == 0);
+    }
+    return all;
+}
+
+void doctor_print(const struct doctor *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        finding_print(stdout, &d->findings[i]);
+    }
+}
+
+void doctor_fini(struct doctor *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        const struct finding *f = &d->findings[i];
+        const char *const texts[] = {f->subject, f->target, f->summary, f->hint, f->fix};
+        for (size_t k = 0; k < FLY_ARRAY_COUNT(texts); k++) {
+            free((void *)(uintptr_t)texts[k]);
+        }
+    }
+    free(d->findings);
+    json_decref(d->alerts);
+    json_decref(d->unknown);
 }

@@ -52,11 +52,14 @@ static void look_at_group(struct doctor *d, const Fly__V1__VolumeGroup *g)
     const char *state = is_behind ? "behind" : "incomplete";
     const char *cause = is_silent ? "" : g->cause;
     advise(g, is_silent, fix);
-    doctor_put(d, "volumes",
-               doctor_text(d, "the standby of volume %.63s of %.63s is %s%s%.200s", g->volumes[0],
-                           g->owner, is_silent ? "unreachable" : state,
-                           cause[0] != '\0' ? ": " : "", cause),
-               fix);
+    doctor_add(d, &(struct finding){.code = FINDING_STANDBY_FAULT,
+                                    .subject = g->volumes[0],
+                                    .target = g->app,
+                                    .summary = doctor_text(
+                                        d, "the standby of volume %.63s of %.63s is %s%s%.200s",
+                                        g->volumes[0], g->owner, is_silent ? "unreachable" : state,
+                                        cause[0] != '\0' ? ": " : "", cause),
+                                    .fix = fix});
     doctor_alert(d, ALERT_KEY, g->owner, g->app);
 }
 
@@ -89,7 +92,7 @@ static void check_waiting(struct doctor *d, const Fly__V1__App *app,
         const Fly__V1__AppStandby *entry = app->standbys[i];
         if (entry->failover_s != 0 && entry->fence != 0 && entry->leader[0] == '\0' &&
             strcmp(entry->volumes[0], survival->promotable) == 0) {
-            doctor_put(d, "protection",
+            doctor_put(d, FINDING_FAILOVER_WAITS, app->name,
                        doctor_text(d, "%.63s waits: %s", app->name, survival->cause),
                        "start or repair the volume's host to lose nothing, or run that command");
             doctor_alert(d, "app:%s/%s/%s", app->owner, app->name, survival->promotable);
@@ -114,7 +117,7 @@ static void check_lag(struct doctor *d, const Fly__V1__App *app,
         doctor_unknown(d, BEHIND_KEY, app->owner, app->name);
         return;
     }
-    doctor_put(d, "protection",
+    doctor_put(d, FINDING_STANDBY_BEHIND, app->name,
                doctor_text(d,
                            "%.63s would not survive the loss of its host, because the standby of "
                            "volume %.63s is behind",
@@ -140,12 +143,14 @@ void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
         return;
     }
     if (!is_protected && survival->has_spare_host) {
-        doctor_put(d, "protection",
-                   doctor_text(d,
-                               "volume %.63s of %.63s is on one host only; to keep a copy on "
-                               "another: flyrpc protect %.63s",
-                               survival->unprotected, app->name, unit),
-                   NULL);
+        (void)snprintf(fix, sizeof fix, "; to keep a copy on another: flyrpc protect %.63s", unit);
+        doctor_add(d, &(struct finding){
+                          .code = FINDING_VOLUME_UNPROTECTED,
+                          .subject = survival->unprotected,
+                          .target = unit,
+                          .summary = doctor_text(d, "volume %.63s of %.63s is on one host only",
+                                                 survival->unprotected, app->name),
+                          .hint = fix});
     } else if (is_protected &&
                (app->stopped || app->rollout != NULL ||
                 (survival->activity[0] != '\0' && status->healthy >= status->desired))) {
@@ -154,7 +159,7 @@ void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
         (void)snprintf(fix, sizeof fix, "%sflyrpc protect %.63s",
                        survival->has_spare_host ? "" : "add or start a host, or see why with ",
                        status->inherited_protection != NULL ? unit : app->name);
-        doctor_put(d, "protection",
+        doctor_put(d, FINDING_STANDBY_MISSING, app->name,
                    doctor_text(d, "%.63s is protected, but its volume %.63s has no standby",
                                app->name, survival->unprotected),
                    fix);

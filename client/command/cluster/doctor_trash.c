@@ -22,7 +22,7 @@ static size_t count_evicted(const Fly__V1__TrashReply *told, size_t count, const
 
 static void put_machine(struct doctor *d, const Fly__V1__TrashEntry *example, size_t count)
 {
-    doctor_put(d, "trash",
+    doctor_put(d, FINDING_TRASH_EVICTED, example->machine,
                doctor_text(d,
                            "%.63s needed disk space, and has deleted %zu entr%s of its trash early "
                            "in the last hour, such as %s %.63s of %.63s",

@@ -15,9 +15,13 @@ enum {
 
 #define DAY_MS INT64_C(86400000)
 
-static bool expires_soon(int64_t expires_ms, int64_t now_ms)
+/* In the last quarter of its life, and within WARNING_DAYS. `issued_ms` is 0 if it is unknown. */
+static bool expires_soon(int64_t issued_ms, int64_t expires_ms, int64_t now_ms)
 {
-    return expires_ms > now_ms && expires_ms - now_ms <= WARNING_DAYS * DAY_MS;
+    const int64_t left_ms = expires_ms - now_ms;
+
+    return left_ms > 0 && left_ms <= WARNING_DAYS * DAY_MS &&
+           left_ms <= (expires_ms - issued_ms) / 4;
 }
 
 static void report(struct doctor *d, const Fly__V1__TokenNote *note, int64_t now_ms)
@@ -34,7 +38,7 @@ static void report(struct doctor *d, const Fly__V1__TokenNote *note, int64_t now
                    "replace it with one from flyrpc token create --subject %.63s --scope %s --ttl "
                    "90d, then run flyrpc token revoke %.64s",
                    note->subject, scope, note->value);
-    doctor_put(d, "token",
+    doctor_put(d, FINDING_TOKEN_EXPIRING, note->value,
                doctor_text(d, "the token %.64s of %.63s is in use and expires in %s", note->value,
                            note->subject, left),
                fix);
@@ -60,7 +64,8 @@ static bool check_tokens_in_use(struct doctor *d, const char *own_id, int64_t no
         const Fly__V1__TokenNote *note = all->tokens[i];
         const bool in_use =
             note->used_at_ms != 0 && note->used_at_ms > now_ms - IN_USE_DAYS * DAY_MS;
-        if (in_use && note->revoked_at_ms == 0 && expires_soon(note->expires_at_ms, now_ms)) {
+        if (in_use && note->revoked_at_ms == 0 &&
+            expires_soon(note->issued_at_ms, note->expires_at_ms, now_ms)) {
             report(d, note, now_ms);
             reported_own = reported_own || strcmp(note->value, own_id) == 0;
         }
@@ -80,12 +85,16 @@ void doctor_check_tokens(struct doctor *d, int64_t now_ms)
     if ((own.scopes & TOKEN_SCOPE_ADMIN) != 0 && check_tokens_in_use(d, own.id, now_ms)) {
         return;
     }
-    const bool needs_successor = own.renew_s == 0 && expires_soon(own.expires_ms, now_ms) &&
+    const bool needs_successor = own.renew_s == 0 &&
+                                 expires_soon(own.issued_ms, own.expires_ms, now_ms) &&
                                  own.expires_ms - own.issued_ms > DAY_MS;
     command_age_text(own.expires_ms > now_ms ? (uint64_t)(own.expires_ms - now_ms) : 0, left);
-    doctor_put(d, "token",
-               doctor_text(d, "your token belongs to %s and expires in %s%s", own.subject, left,
-                           own.renew_s != 0 ? " if unused" : ""),
-               needs_successor ? "ask an admin for flyrpc token create --scope LIST --ttl 90d"
-                               : NULL);
+    (void)doctor_text(d, "your token belongs to %s and expires in %s%s", own.subject, left,
+                      own.renew_s != 0 ? " if unused" : "");
+    if (needs_successor) {
+        doctor_put(d, FINDING_TOKEN_EXPIRING, own.id, d->text,
+                   "ask an admin for flyrpc token create --scope LIST --ttl 90d");
+    } else {
+        doctor_pass(d, "token", d->text);
+    }
 }

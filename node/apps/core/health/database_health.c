@@ -57,6 +57,7 @@ void database_health_add(struct app_health *out, Fly__V1__AppStatus *status,
     if (problem->count++ == 0) {
         (void)snprintf(problem->fix, sizeof problem->fix, "flyrpc %s %s%s", fault.command,
                        database->app->name, fault.argument);
+        problem->pb.database = database->app->name;
         out->pointers[out->pb.n_problems++] = &problem->pb;
     }
     if (status->cause[0] == '\0') {

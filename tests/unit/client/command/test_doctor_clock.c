@@ -39,7 +39,7 @@ static void test_findings(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct doctor d = {.command = &command, .findings = json_array()};
+        struct doctor d = {.command = &command};
         Fly__V1__ClockJump jump = FLY__V1__CLOCK_JUMP__INIT;
         jump.step_ms = rows[i].step_ms;
         jump.kind = rows[i].kind;
@@ -50,14 +50,13 @@ static void test_findings(void **state)
         member.self = true;
         member.clock_jump = &jump;
         doctor_report_clock_jump(&d, &member, rows[i].own_ms);
-        assert_int_equal(json_array_size(d.findings), 1);
-        const char *what =
-            json_string_value(json_object_get(json_array_get(d.findings, 0), "what"));
+        assert_int_equal(d.count, 1);
+        const char *what = d.findings[0].summary;
         if (d.wrong != rows[i].faults || strstr(what, "the clock of beta") == NULL ||
             strstr(what, rows[i].text) == NULL) {
             fail_msg("row %zu: %zu faults, '%s'", i, d.wrong, what);
         }
-        json_decref(d.findings);
+        doctor_fini(&d);
     }
 }
 

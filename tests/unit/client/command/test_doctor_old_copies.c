@@ -43,19 +43,14 @@ static int set_up(void **state)
     group.standby_machine = "two";
     group.others = others;
     group.n_others = 1;
-    doctor = (struct doctor){.command = &command,
-                             .findings = json_array(),
-                             .alerts = json_array(),
-                             .unknown = json_array()};
+    doctor = (struct doctor){.command = &command, .alerts = json_array(), .unknown = json_array()};
     return 0;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    json_decref(doctor.findings);
-    json_decref(doctor.alerts);
-    json_decref(doctor.unknown);
+    doctor_fini(&doctor);
     return 0;
 }
 
@@ -67,20 +62,24 @@ static size_t check(void)
 
     list.groups = groups;
     list.n_groups = 1;
-    doctor.wrong = 0;
-    assert_int_equal(json_array_clear(doctor.findings), 0);
+    const struct doctor next = {.command = doctor.command,
+                                .alerts = json_incref(doctor.alerts),
+                                .unknown = json_incref(doctor.unknown)};
+    doctor_fini(&doctor);
+    doctor = next;
     doctor_check_old_copies(&doctor, &list);
     return doctor.wrong;
 }
 
 static void expect_words(const char *field, const char *words)
 {
-    const char *text =
-        json_string_value(json_object_get(json_array_get(doctor.findings, 0), field));
+    json_t *first = finding_json(&doctor.findings[0]);
+    const char *text = json_string_value(json_object_get(first, field));
 
     if (strstr(text, words) == NULL) {
         fail_msg("'%s' lacks '%s'", text, words);
     }
+    json_decref(first);
 }
 
 static void test_an_old_copy_blocks_a_new_standby(void **state)

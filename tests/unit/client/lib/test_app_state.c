@@ -91,14 +91,13 @@ static void test_vms_are_grouped_by_name_and_owner(void **state)
     app_groups_fini(&groups);
 }
 
-static void collect(void *user, const char *problem, const char *fix,
-                    const Fly__V1__AppProblem *judged)
+static void collect(void *user, const struct finding *finding, const Fly__V1__AppProblem *judged)
 {
     char *text = user;
     const size_t used = strlen(text);
 
     (void)judged;
-    (void)snprintf(text + used, FINDINGS_SIZE - used, "%s (%s)\n", problem, fix);
+    (void)snprintf(text + used, FINDINGS_SIZE - used, "%s (%s)\n", finding->summary, finding->fix);
 }
 
 static void test_doctor_reports_problems_and_nothing_else(void **state)

@@ -1,6 +1,6 @@
-#include "client/command/domains/domain_findings.h"
+#include "client/command/cluster/domain_findings.h"
 
-#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "client/command/domains/domain_list.h"
@@ -8,25 +8,15 @@
 enum { TEXT_SIZE = 512 };
 #define WARNING_MS (INT64_C(14) * 24 * 3600 * 1000)
 
-struct findings {
-    domain_finding *report;
-    void *user;
-    size_t problems;
-    char key[TEXT_SIZE]; /* of the next problem; "": none */
-};
-
-__attribute__((format(printf, 3, 4))) static void problem(struct findings *f, const char *fix,
-                                                          const char *format, ...)
+/* The summary is the last doctor_text(). */
+static void report(struct doctor *doctor, enum finding_code code, const Fly__V1__Domain *d,
+                   const char *fix)
 {
-    char text[TEXT_SIZE];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    f->problems++;
-    f->report(f->user, text, fix, f->key[0] != '\0' ? f->key : NULL);
-    f->key[0] = '\0';
+    doctor_add(doctor, &(struct finding){.code = code,
+                                         .subject = d->name,
+                                         .target = d->dashboard ? "" : d->app,
+                                         .summary = doctor->text,
+                                         .fix = fix});
 }
 
 /* Within 14 days, or in the last quarter of a short lifetime. An ACME certificate should have been
@@ -38,7 +28,7 @@ static bool expires_soon(const Fly__V1__DomainCertificate *c, int64_t now_ms)
     return c->not_after_ms < now_ms + (quarter_ms < WARNING_MS ? quarter_ms : WARNING_MS);
 }
 
-static void check_routes(struct findings *f, const Fly__V1__Domain *d)
+static void check_routes(struct doctor *doctor, const Fly__V1__Domain *d)
 {
     char fix[TEXT_SIZE];
 
@@ -48,12 +38,14 @@ static void check_routes(struct findings *f, const Fly__V1__Domain *d)
             (void)snprintf(fix, sizeof fix,
                            "flyrpc domains add %s/SERVICE:PORT '%s%s', or remove it", d->app,
                            d->name, route->path);
-            problem(f, fix, "%s%s leads nowhere, because %s", d->name, route->path, route->problem);
+            (void)doctor_text(doctor, "%s%s leads nowhere, because %s", d->name, route->path,
+                              route->problem);
+            report(doctor, FINDING_DOMAIN_NOT_SERVED, d, fix);
         }
     }
 }
 
-static void check_domain(struct findings *f, const Fly__V1__Domain *d, int64_t now_ms)
+static void check_domain(struct doctor *doctor, const Fly__V1__Domain *d, int64_t now_ms)
 {
     const bool custom = d->method == FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_CUSTOM;
     const char *app = d->dashboard ? "--dashboard" : d->app;
@@ -62,10 +54,11 @@ static void check_domain(struct findings *f, const Fly__V1__Domain *d, int64_t n
 
     if (strcmp(d->state, "conflict") == 0) {
         (void)snprintf(fix, sizeof fix, "flyrpc domains remove %s '%s'", app, d->name);
-        problem(f, fix, "%s is not served for %s: %s", d->name, d->app, d->error);
+        (void)doctor_text(doctor, "%s is not served for %s: %s", d->name, d->app, d->error);
+        report(doctor, FINDING_DOMAIN_NOT_SERVED, d, fix);
         return;
     }
-    check_routes(f, d);
+    check_routes(doctor, d);
     /* Adding the bare name would add the path "/" too. */
     const char *path =
         custom && d->n_routes > 0 && strcmp(d->routes[0]->path, "/") != 0 ? d->routes[0]->path : "";
@@ -74,49 +67,60 @@ static void check_domain(struct findings *f, const Fly__V1__Domain *d, int64_t n
                           : "fix the cause, then run flyrpc domains renew %s '%s%s'",
                    app, d->name, path);
     if (d->certificate == NULL && d->error[0] != '\0') {
-        problem(f, fix, "%s has no certificate: %s", d->name, d->error);
+        (void)doctor_text(doctor, "%s has no certificate: %s", d->name, d->error);
+        report(doctor, FINDING_CERTIFICATE_MISSING, d, fix);
     } else if (d->certificate != NULL &&
                (d->error[0] != '\0' || expires_soon(d->certificate, now_ms))) {
         domain_when(d->certificate->not_after_ms, now_ms, when);
+        (void)doctor_text(doctor, "the certificate of %s %s %s%s%s", d->name,
+                          d->certificate->not_after_ms > now_ms ? "expires" : "expired", when,
+                          d->error[0] != '\0' ? ", and its renewal failed: " : "", d->error);
+        report(doctor,
+               d->certificate->not_after_ms > now_ms ? FINDING_CERTIFICATE_EXPIRING
+                                                     : FINDING_CERTIFICATE_EXPIRED,
+               d, fix);
         if (expires_soon(d->certificate, now_ms)) {
-            (void)snprintf(f->key, sizeof f->key, "certificate:domain/%s", d->name);
+            doctor_alert(doctor, "certificate:domain/%s", d->name);
         }
-        problem(f, fix, "the certificate of %s %s %s%s%s", d->name,
-                d->certificate->not_after_ms > now_ms ? "expires" : "expired", when,
-                d->error[0] != '\0' ? ", and its renewal failed: " : "", d->error);
     } else if (d->n_pending_edges > 0) {
-        problem(f, "run flyrpc doctor again, and see the log of that node",
-                "edge %s does not serve the latest version of %s", d->pending_edges[0], d->name);
+        doctor_put(doctor, FINDING_DOMAIN_EDGE_FAULT, d->pending_edges[0],
+                   doctor_text(doctor, "edge %s does not serve the latest version of %s",
+                               d->pending_edges[0], d->name),
+                   "run flyrpc doctor again, and see the log of that node");
     }
 }
 
-static void check_edges(struct findings *f, const Fly__V1__ListDomainsReply *page)
+static void check_edges(struct doctor *doctor, const Fly__V1__ListDomainsReply *page)
 {
     for (size_t i = 0; i < page->n_edges; i++) {
         const Fly__V1__DomainEdge *edge = page->edges[i];
         if (!edge->reachable) {
-            problem(f, "see flyrpc members", "edge %s does not report its domains", edge->node);
+            doctor_put(doctor, FINDING_DOMAIN_EDGE_FAULT, edge->node,
+                       doctor_text(doctor, "edge %s does not report its domains", edge->node),
+                       "see flyrpc members");
         } else if (edge->problem[0] != '\0') {
-            problem(f, "see the guide Domains and HTTPS", "on edge %s, %s", edge->node,
-                    edge->problem);
+            doctor_put(doctor, FINDING_DOMAIN_EDGE_FAULT, edge->node,
+                       doctor_text(doctor, "on edge %s, %s", edge->node, edge->problem),
+                       "see the guide Domains and HTTPS");
         }
     }
 }
 
-static void check_all(struct findings *f, const struct domain_list *list)
+static void check_all(struct doctor *doctor, const struct domain_list *list)
 {
     const Fly__V1__Domain *first = NULL; /* to expire */
     char when[DOMAIN_WHEN_SIZE];
     char text[TEXT_SIZE];
+    const size_t before = doctor->wrong;
     size_t count = 0;
     size_t pending = 0;
 
-    check_edges(f, domain_list_page(list, 0));
+    check_edges(doctor, domain_list_page(list, 0));
     for (size_t i = 0; i < list->count; i++) {
         const Fly__V1__ListDomainsReply *page = domain_list_page(list, i);
         for (size_t k = 0; k < page->n_domains; k++, count++) {
             const Fly__V1__Domain *d = page->domains[k];
-            check_domain(f, d, page->now_ms);
+            check_domain(doctor, d, page->now_ms);
             pending += strcmp(d->state, "pending") == 0;
             if (d->certificate != NULL && (first == NULL || d->certificate->not_after_ms <
                                                                 first->certificate->not_after_ms)) {
@@ -124,7 +128,7 @@ static void check_all(struct findings *f, const struct domain_list *list)
             }
         }
     }
-    if (count == 0 || f->problems > 0) {
+    if (count == 0 || doctor->wrong > before) {
         return;
     }
     size_t used = (size_t)snprintf(text, sizeof text, "domains checked: %zu", count);
@@ -137,22 +141,22 @@ static void check_all(struct findings *f, const struct domain_list *list)
         (void)snprintf(text + used, sizeof text - used, "; the first certificate expires %s (%s)",
                        when, first->name);
     }
-    f->report(f->user, text, NULL, NULL);
+    doctor_pass(doctor, "domains", text);
 }
 
-void domain_findings(struct command *command, domain_finding *report, void *user)
+void doctor_check_domains(struct doctor *doctor)
 {
-    struct findings f = {.report = report, .user = user};
     struct domain_list list = {.count = 0};
     struct failure failure = {0};
-    const enum fly_status status = domain_list_read(command, "", "", &list, &failure);
+    const enum fly_status status = domain_list_read(doctor->command, "", "", &list, &failure);
 
     if (status == FLY_OK) {
-        check_all(&f, &list);
+        check_all(doctor, &list);
     } else if (status != FLY_UNIMPLEMENTED) { /* an older edge has no domains */
-        (void)snprintf(f.key, sizeof f.key, "?certificate:domain/");
-        problem(&f, "fix any unreachable nodes, then run flyrpc domains list",
-                "cannot list the domains: %s", failure.message);
+        doctor_put_incomplete(doctor, "domains",
+                              doctor_text(doctor, "cannot list the domains: %s", failure.message),
+                              "fix any unreachable nodes, then run flyrpc domains list");
+        doctor_unknown(doctor, "certificate:domain/");
     }
     failure_fini(&failure);
     domain_list_fini(&list);

@@ -1,4 +1,4 @@
-#include "client/command/auth/key_findings.h"
+#include "client/command/cluster/key_findings.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -38,15 +38,16 @@ static struct census count_holders(const Fly__V1__ListKeysReply *list)
     return c;
 }
 
-static void report_few_holders(const struct census *c, key_finding *report, void *user)
+static void report_few_holders(const struct census *c, struct doctor *d)
 {
     char fix[TEXT_SIZE];
 
     if (c->admitters == 0) {
-        report(user,
-               "no live node holds the cluster's keys: nobody can admit nodes or renew credentials",
-               "start a key holder, which flyrpc keys lists; if all are lost, restore the cluster "
-               "from a backup");
+        doctor_put(
+            d, FINDING_NO_KEY_HOLDER, NULL,
+            "no live node holds the cluster's keys: nobody can admit nodes or renew credentials",
+            "start a key holder, which flyrpc keys lists; if all are lost, restore the cluster "
+            "from a backup");
         return;
     }
     if (c->candidates[0] != '\0') {
@@ -56,81 +57,85 @@ static void report_few_holders(const struct census *c, key_finding *report, void
                        "start another node, or add one with a token from flyrpc join-token create "
                        "--roles peer,edge,dash,admit");
     }
-    report(user,
-           "only one live node holds the cluster's keys: without it, nobody can sign in, admit "
-           "nodes or renew credentials",
-           fix);
+    doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL,
+               "only one live node holds the cluster's keys: without it, nobody can sign in, admit "
+               "nodes or renew credentials",
+               fix);
 }
 
-static void look_at_holders(const Fly__V1__ListKeysReply *list, key_finding *report, void *user)
+static void look_at_holders(const Fly__V1__ListKeysReply *list, struct doctor *d)
 {
     const struct census c = count_holders(list);
     char text[TEXT_SIZE];
 
     if (list->n_nodes == 1 && c.admitters == 1) {
-        report(user,
-               "only one node holds the cluster's keys, because there is no other: keep a backup",
-               NULL);
+        doctor_pass(
+            d, "keys",
+            "only one node holds the cluster's keys, because there is no other: keep a backup");
     } else if (c.admitters < 2) {
-        report_few_holders(&c, report, user);
+        report_few_holders(&c, d);
     } else if (c.outdated) {
-        report(user, "a key holder is too old to share the cluster's keys",
-               "upgrade all nodes with the role admit");
+        doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL,
+                   "a key holder is too old to share the cluster's keys",
+                   "upgrade all nodes with the role admit");
     } else if (c.token_keys < 2) {
         (void)snprintf(text, sizeof text, "live nodes that hold the token key: %zu", c.token_keys);
-        report(user, text, "flyrpc keys rotate token");
+        doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL, text, "flyrpc keys rotate token");
     } else if (c.ca_keys < 2) {
         (void)snprintf(text, sizeof text,
                        "live nodes that hold the CA keys, which new key holders need: %zu",
                        c.ca_keys);
-        report(user, text,
-               "put ca.key and tls-ca.key back into a key holder's state directory, and restart "
-               "that node");
+        doctor_put(
+            d, FINDING_FEW_KEY_HOLDERS, NULL, text,
+            "put ca.key and tls-ca.key back into a key holder's state directory, and restart "
+            "that node");
     } else {
         (void)snprintf(text, sizeof text, "live nodes that hold the cluster's keys: %zu",
                        c.admitters);
-        report(user, text, NULL);
+        doctor_pass(d, "keys", text);
     }
 }
 
-static void look_at_exposure(const Fly__V1__ListKeysReply *list, key_finding *report, void *user)
+static void look_at_exposure(const Fly__V1__ListKeysReply *list, struct doctor *d)
 {
     const Fly__V1__ClusterKey *gossip = key_active(list->gossip_keys, list->n_gossip_keys);
     const Fly__V1__ClusterKey *token = key_active(list->token_keys, list->n_token_keys);
 
     if (gossip != NULL && gossip->exposed) {
-        report(user, "a revoked node knows the gossip key", "flyrpc keys rotate gossip");
+        doctor_put(d, FINDING_KEY_EXPOSED, NULL, "a revoked node knows the gossip key",
+                   "flyrpc keys rotate gossip");
     }
     if (token != NULL && token->exposed) {
-        report(user, "a revoked node knows the token key",
-               "flyrpc keys rotate token; add --retire if someone else may have that node's disk");
+        doctor_put(
+            d, FINDING_KEY_EXPOSED, NULL, "a revoked node knows the token key",
+            "flyrpc keys rotate token; add --retire if someone else may have that node's disk");
     } else if (token != NULL && list->token_keys[list->n_token_keys - 1]->exposed) {
-        report(
-            user,
+        doctor_pass(
+            d, "keys",
             "the token key was rotated; the previous key, which a revoked node knows, is accepted "
-            "until you run flyrpc keys retire",
-            NULL);
+            "until you run flyrpc keys retire");
     }
 }
 
-void key_findings(struct command *command, key_finding *report, void *user)
+void doctor_check_keys(struct doctor *d)
 {
     const Fly__V1__ListKeysRequest request = FLY__V1__LIST_KEYS_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     char text[TEXT_SIZE];
     const enum fly_status status =
-        command_try(command, &rpc_keys_list, &request.base, &reply, &failure);
+        command_try(d->command, &rpc_keys_list, &request.base, &reply, &failure);
 
     if (status == FLY_OK) {
-        look_at_holders((const Fly__V1__ListKeysReply *)reply.message, report, user);
-        look_at_exposure((const Fly__V1__ListKeysReply *)reply.message, report, user);
+        look_at_holders((const Fly__V1__ListKeysReply *)reply.message, d);
+        look_at_exposure((const Fly__V1__ListKeysReply *)reply.message, d);
     } else if (status == FLY_UNIMPLEMENTED) {
-        report(user, "this edge is too old to report which nodes hold the cluster's keys",
-               "upgrade all nodes, then run flyrpc doctor again");
+        doctor_put_incomplete(d, "keys",
+                              "this edge is too old to report which nodes hold the cluster's keys",
+                              "upgrade all nodes, then run flyrpc doctor again");
     } else {
         (void)snprintf(text, sizeof text, "cannot list the keys: %.300s", failure.message);
-        report(user, text, "fix any unreachable nodes, then run flyrpc keys");
+        doctor_put_incomplete(d, "keys", text, "fix any unreachable nodes, then run flyrpc keys");
     }
     failure_fini(&failure);
     rpc_reply_fini(&reply);

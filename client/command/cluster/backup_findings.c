@@ -1,8 +1,9 @@
-#include "client/command/backup/backup_findings.h"
+#include "client/command/cluster/backup_findings.h"
 
 #include <string.h>
 
 #include "client/cli/print.h"
+#include "client/lib/output/action.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/timeline.h"
@@ -11,8 +12,7 @@ enum { TEXT_SIZE = 512, OVERDUE_MS = 3600000 };
 
 struct findings {
     const Fly__V1__BackupStatus *status;
-    backup_finding *report;
-    void *user;
+    struct doctor *doctor;
     size_t problems;
 };
 
@@ -22,12 +22,15 @@ static void check_volume(struct findings *f, const char *owner, const char *name
     const char *state = backup != NULL ? backup->state : "missing";
     char age[COMMAND_AGE_TEXT] = "";
     char text[TEXT_SIZE];
+    struct finding finding = {
+        .code = FINDING_BACKUP_OLD, .subject = name, .summary = text, .fix = "flyrpc backup now"};
 
     if (strcmp(state, "ok") == 0) {
         return;
     }
     if (backup == NULL || strcmp(state, "missing") == 0) {
         (void)snprintf(text, sizeof text, "volume %s of %s has no backup", name, owner);
+        finding.code = FINDING_BACKUP_MISSING;
     } else if (strcmp(state, "old") == 0 && backup->time_ms > f->status->now_ms) {
         command_age_text((uint64_t)(backup->time_ms - f->status->now_ms), age);
         (void)snprintf(
@@ -41,13 +44,15 @@ static void check_volume(struct findings *f, const char *owner, const char *name
     } else {
         (void)snprintf(text, sizeof text, "the last backup of volume %s of %s failed: %s", name,
                        owner, backup->error);
+        finding.code = FINDING_BACKUP_FAILED;
+        finding.fix = "fix the cause, then run flyrpc backup now";
     }
     f->problems++;
-    f->report(f->user, text,
-              !f->status->enabled            ? "flyrpc backup setup REPOSITORY"
-              : strcmp(state, "failed") == 0 ? "fix the cause, then run flyrpc backup now"
-                                             : "flyrpc backup now",
-              NULL);
+    if (!f->status->enabled) {
+        finding.action = ACTION_SET_UP_BACKUPS;
+        finding.fix = "flyrpc backup setup REPOSITORY";
+    }
+    doctor_add(f->doctor, &finding);
 }
 
 static const Fly__V1__VolumeBackup *find_backup(const Fly__V1__BackupStatus *status,
@@ -98,11 +103,12 @@ static void report_future_date(struct findings *f)
     command_age_text((uint64_t)(started_ms - f->status->now_ms), ahead);
     (void)snprintf(text, sizeof text, "the last backup is complete, but dated %s in the future",
                    ahead);
-    f->report(f->user, text,
-              timeline_is_ahead(started_ms, f->status->now_ms)
-                  ? "check the nodes' clocks, then run flyrpc backup now"
-                  : NULL,
-              NULL);
+    if (timeline_is_ahead(started_ms, f->status->now_ms)) {
+        doctor_put(f->doctor, FINDING_BACKUP_MISDATED, NULL, text,
+                   "check the nodes' clocks, then run flyrpc backup now");
+    } else {
+        doctor_pass(f->doctor, "backups", text);
+    }
 }
 
 static void check_schedule(struct findings *f)
@@ -113,30 +119,34 @@ static void check_schedule(struct findings *f)
 
     if (s->last != NULL && s->last->failures > 0) {
         (void)snprintf(text, sizeof text, "the last backup failed: %s", s->last->error);
-        f->report(f->user, text, "fix the cause, then run flyrpc backup now", "backup:cluster");
+        doctor_put(f->doctor, FINDING_BACKUP_FAILED, NULL, text,
+                   "fix the cause, then run flyrpc backup now");
+        doctor_alert(f->doctor, "backup:cluster");
     } else if (s->running_on[0] == '\0' && s->now_ms > s->next_ms + OVERDUE_MS) {
         command_age_text((uint64_t)(s->now_ms - s->next_ms), age);
         (void)snprintf(text, sizeof text, "a backup has been due for %s", age);
-        f->report(f->user, text, "start the repository's node, then run flyrpc backup now",
-                  "backup:cluster");
+        doctor_put(f->doctor, FINDING_BACKUP_OVERDUE, NULL, text,
+                   "start the repository's node, then run flyrpc backup now");
+        doctor_alert(f->doctor, "backup:cluster");
     } else if (s->last != NULL && s->last->started_ms > s->now_ms) {
         report_future_date(f);
     } else if (f->problems == 0 && s->last != NULL) {
         command_age_text((uint64_t)(s->now_ms - s->last->started_ms), age);
         (void)snprintf(text, sizeof text, "the last backup is complete, and %s old", age);
-        f->report(f->user, text, NULL, NULL);
+        doctor_pass(f->doctor, "backups", text);
     } else if (f->problems == 0) {
-        f->report(f->user, "the first backup is scheduled", NULL, NULL);
+        doctor_pass(f->doctor, "backups", "the first backup is scheduled");
     }
     if (s->n_skipped > 0) {
         (void)snprintf(text, sizeof text, "backups skip %.400s%s", s->skipped[0]->text,
                        s->n_skipped > 1 ? ", and more: see flyrpc backup status" : "");
-        f->report(f->user, text, NULL, NULL);
+        doctor_pass(f->doctor, "backups", text);
     }
 }
 
-void backup_findings(struct command *command, backup_finding *report, void *user)
+void doctor_check_backups(struct doctor *d)
 {
+    struct command *command = d->command;
     const Fly__V1__VolumesRequest ask_volumes = FLY__V1__VOLUMES_REQUEST__INIT;
     const Fly__V1__BackupStatusRequest ask_status = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
     struct rpc_reply volumes = {0};
@@ -148,7 +158,7 @@ void backup_findings(struct command *command, backup_finding *report, void *user
         command_try(command, &rpc_edge_volumes, &ask_volumes.base, &volumes, NULL) == FLY_OK;
     const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)volumes.message;
     if (command_try(command, &rpc_backups_status, &ask_status.base, &status, &failure) == FLY_OK) {
-        struct findings f = {(const Fly__V1__BackupStatus *)status.message, report, user, 0};
+        struct findings f = {(const Fly__V1__BackupStatus *)status.message, d, 0};
         if (listed) {
             check_volumes(&f, found);
         }
@@ -158,7 +168,8 @@ void backup_findings(struct command *command, backup_finding *report, void *user
     } else if (failure.status != FLY_UNIMPLEMENTED) {
         (void)snprintf(text, sizeof text, "cannot read the state of the backups: %.400s",
                        failure.message);
-        report(user, text, "start a node that holds the cluster's keys", "?backup:");
+        doctor_put_incomplete(d, "backups", text, "start a node that holds the cluster's keys");
+        doctor_unknown(d, "backup:");
     }
     failure_fini(&failure);
     rpc_reply_fini(&status);
