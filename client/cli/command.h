@@ -99,6 +99,7 @@ void command_take_flag(int key, const char *value, void *user);
 
 /* Says what was wrong with the command line and leaves with 64. `hint` may be NULL. */
 _Noreturn __attribute__((format(printf, 1, 2))) void command_usage(const char *format, ...);
+_Noreturn void command_usage_because(Fly__V1__Cause cause, const char *text);
 /* Shows the failure and says the exit code for it. */
 int command_fail(const struct command *command, const struct failure *failure);
 /* For what an edge answered and should not have. */

@@ -96,7 +96,10 @@ struct deploy_target {
     /* Turned on after the deploy, unless the app has it; NULL: it stays as it is. */
     const Fly__V1__AppProtection *protection;
     Fly__V1__AppPublic public_ports;
-    char what[64];        /* for the history: "secrets changed" */
+    char what[64];               /* for the history: "secrets changed" */
+    Fly__V1__AppPurpose purpose; /* this and the next two are as in AppRollout */
+    uint32_t rollback_release;
+    char rollback_service[FLY_NAME_SIZE];
     bool record_changes;  /* the kept options need a release, even if no service changes */
     bool edits_additions; /* the command has recorded them itself (rollout/additions.h) */
     bool replaces_commit; /* a forced push needs a release, which later pushes are compared with */

@@ -231,6 +231,7 @@ struct node {
     struct gossip_meta meta; /* what does not change; see node_tell */
     struct gossip_meta told;
     char note[GOSSIP_NOTE_SIZE];
+    uint8_t note_kind; /* fly.v1.NoteKind */
     struct directory directory;
     struct links *links; /* NULL in dev */
     struct streams *streams;

@@ -46,6 +46,7 @@ enum {
     SOFTWARE_PRESETS = 16 << 8,         /* changes that start no app: AppPreset, `stays_stopped` */
     SOFTWARE_RELEASE_EVENTS = 16 << 8,  /* AppEvent.source, `attempted` and `what` */
     SOFTWARE_SYNC_STANDBY = 16 << 8,    /* synchronous standbys */
+    SOFTWARE_CAUSES = 16 << 8,          /* AppFollow.failure_kind */
 };
 
 /* Names in released headers. Every member has these features, so they gate nothing. */

@@ -65,7 +65,8 @@ struct session {
 /* A refusal as a person and a program need it. */
 struct failure {
     enum fly_status status;
-    uint32_t reason; /* fly.v1.Reason */
+    uint32_t reason;      /* fly.v1.Reason */
+    Fly__V1__Cause cause; /* read it with failure_cause */
     bool retryable;
     bool sent;      /* false: certainly not executed */
     bool connected; /* false: there was no connection */
@@ -143,5 +144,7 @@ void failure_from_reply(struct failure *failure, const struct rpc_reply *reply);
 /* Fills it with one of our own, which is not about reaching an edge. Returns `status`. */
 enum fly_status failure_set(struct failure *failure, enum fly_status status, const char *message);
 void failure_fini(struct failure *failure);
+/* Never UNSTATED, even if an older node has refused. */
+Fly__V1__Cause failure_cause(const struct failure *failure);
 
 #endif

@@ -76,9 +76,21 @@ struct app_check {
     json_t *headers; /* "Name: value" */
 };
 
+/* What has decided how the app starts. */
+enum app_basis {
+    APP_BY_OTHER,
+    APP_BY_PACKAGE, /* package.json, unless one of the next two applies */
+    APP_BY_SVELTEKIT,
+    APP_BY_VITEPRESS,
+    APP_BY_INDEX_PAGE, /* an index.html in the directory `site` */
+    APP_BY_RACK,
+    APP_BY_DJANGO,
+};
+
 struct app {
     enum app_kind kind;
-    char why[APP_WORD_SIZE];       /* "package.json: scripts.start" */
+    enum app_basis basis;
+    char why[APP_WORD_SIZE];       /* the basis for people: "package.json: scripts.start" */
     char start[APP_TEXT_SIZE];     /* for a shell, in the folder; in place of an image's CMD */
     char npm[APP_TEXT_SIZE];       /* likewise, once before it: installs its packages; "": none */
     char build_npm[APP_TEXT_SIZE]; /* then makes of them what runs; "": that is there */
@@ -200,6 +212,11 @@ bool app_installs_without_npm(const struct app *app);
 void app_set_generated(struct app *app, const char *folder);
 /* Whether one of the app's commands has one of these words, which spaces separate. */
 bool app_runs(const struct app *app, const char *words);
+/* Sets `basis` and `why`. */
+__attribute__((format(printf, 3, 4))) void app_set_basis(struct app *app, enum app_basis basis,
+                                                         const char *format, ...);
+/* Whether package.json is the basis. */
+bool app_is_from_package(const struct app *app);
 
 /* After a site's build, writes its output to stdout as a tar archive. The build began when $d/began
  * was written. $1 is from app_site_directory, and $2 is not empty for a single-page app. */

@@ -12,6 +12,7 @@
 struct app_refusal {
     enum fly_status status;
     Fly__V1__Reason reason;
+    Fly__V1__Cause cause;
     bool retryable;
     const char *hint; /* static; may be NULL */
     char text[APP_TEXT_SIZE];
