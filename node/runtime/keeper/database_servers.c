@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 #define REDIS_DUMP "dump.rdb"
 
@@ -38,12 +39,8 @@ static void read_process_file(pid_t pid, const char *name, char *text, size_t si
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const ssize_t length = fd >= 0 ? read(fd, text, size - 1) : 0;
+    const ssize_t length = fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, text, size);
     text[length > 0 ? length - 1 : 0] = '\0'; /* without the last newline */
-    if (fd >= 0) {
-        (void)close(fd);
-    }
 }
 
 static bool has_program(const struct database_server *server, const char *name)

@@ -11,6 +11,7 @@
 #include "node/runtime/keeper/private_net/service_names.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 
 enum {
     LOOK_MS = 250,
@@ -39,13 +40,8 @@ static bool is_of_other_vm(const struct start_watch *w, int32_t pid)
     char groups[BUFFER_SIZE] = "";
 
     (void)snprintf(path, sizeof path, "/proc/%d/cgroup", (int)pid);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return false;
-    }
-    const bool known = read(fd, groups, sizeof groups - 1) > 0;
-    (void)close(fd);
-    return known && strstr(groups, "/fly-") != NULL && strstr(groups, w->vm->id) == NULL;
+    return fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, groups, sizeof groups) > 0 &&
+           strstr(groups, "/fly-") != NULL && strstr(groups, w->vm->id) == NULL;
 }
 
 /* Empties the queue, and returns whether the VM has written. */

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "proto/base/file.h"
+
 #define STATE_FILE "start"
 
 enum { PATH_SIZE = 64 };
@@ -28,11 +30,5 @@ bool start_state_read(int vms_dir, const char *id, struct start_state *out)
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/" STATE_FILE, id);
-    const int fd = openat(vms_dir, path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return false;
-    }
-    const bool whole = read(fd, out, sizeof *out) == (ssize_t)sizeof *out;
-    (void)close(fd);
-    return whole;
+    return fly_file_read(vms_dir, path, FILE_FOLLOW, out, sizeof *out) == (ssize_t)sizeof *out;
 }

@@ -4,9 +4,9 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 void state_reason(const struct state *state, char out[static STATE_REASON_SIZE])
 {
@@ -79,14 +79,13 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
 
 bool state_store(const char *line, bool lasting)
 {
-    int fd = open("state.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const struct fly_replacement how = {.temporary = "state.new",
+                                        .mode = 0600,
+                                        .durability = lasting ? FILE_SYNC_CONTENT : FILE_SYNC_NONE};
+    char text[STATE_SIZE + 1];
 
-    if (fd < 0) {
-        return false;
-    }
-    bool ok = dprintf(fd, "%s\n", line) == (int)strlen(line) + 1 && (!lasting || fsync(fd) == 0);
-    ok = close(fd) == 0 && ok;
-    return ok && rename("state.new", "state.json") == 0;
+    (void)snprintf(text, sizeof text, "%s\n", line);
+    return fly_file_replace(AT_FDCWD, "state.json", text, strlen(text), &how);
 }
 
 bool state_was_sleeping(uint32_t turn, bool at_first)
@@ -112,12 +111,7 @@ bool state_has_turn(uint32_t turn)
 
 void state_read_boot_id(char out[static STATE_BOOT_SIZE])
 {
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? read(fd, out, STATE_BOOT_SIZE - 1) : 0;
-
-    out[size > 0 ? size : 0] = '\0';
+    (void)fly_file_read_text(AT_FDCWD, "/proc/sys/kernel/random/boot_id", FILE_FOLLOW, out,
+                             STATE_BOOT_SIZE);
     out[strcspn(out, "\n")] = '\0';
-    if (fd >= 0) {
-        (void)close(fd);
-    }
 }

@@ -18,6 +18,7 @@
 
 #include "node/runtime/keeper/fs/host_space.h"
 #include "proto/base/disk_space.h"
+#include "proto/base/file.h"
 
 enum {
     PATH_SIZE = 64,
@@ -138,14 +139,8 @@ bool thin_refuses_writes(const struct thin *thin)
 /* The first line of a kernel's file; empty if it cannot be read. */
 static void read_line(const char *path, char out[static LINE_SIZE])
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const ssize_t size = fd >= 0 ? read(fd, out, LINE_SIZE - 1) : 0;
-
-    out[size > 0 ? size : 0] = '\0';
+    (void)fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, out, LINE_SIZE);
     out[strcspn(out, "\n")] = '\0';
-    if (fd >= 0) {
-        (void)close(fd);
-    }
 }
 
 /* The line is "3 transactions (2 requested), ...". */

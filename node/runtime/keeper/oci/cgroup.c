@@ -19,6 +19,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 #define TOP "/sys/fs/cgroup"
 
@@ -51,12 +52,7 @@ __attribute__((format(printf, 3, 4))) static void get(char *out, size_t max, con
     va_start(args, format);
     (void)vsnprintf(path, sizeof path, format, args);
     va_end(args);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? read(fd, out, max - 1) : 0;
-    out[size > 0 ? size : 0] = '\0';
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    (void)fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, out, max);
 }
 
 static bool has_word(const char *list, const char *word)

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/file.h"
+
 #define TOP "/sys/fs/cgroup"
 #define MARK "evicted"
 
@@ -46,12 +48,9 @@ static void read_file(enum cgroup_layout layout, const char *id, const char *nam
                       size_t max)
 {
     const int fd = open_file(layout, id, name);
-    size_t size = 0;
+    const ssize_t size = fd >= 0 ? fly_read_all(fd, out, max - 1) : 0;
 
-    for (ssize_t got = 1; fd >= 0 && got > 0 && size<max - 1; size += got> 0 ? (size_t)got : 0) {
-        got = read(fd, out + size, max - 1 - size);
-    }
-    out[size] = '\0';
+    out[size > 0 ? size : 0] = '\0';
     if (fd >= 0) {
         (void)close(fd);
     }

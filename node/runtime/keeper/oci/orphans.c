@@ -12,6 +12,8 @@
 #include <sys/pidfd.h>
 #include <unistd.h>
 
+#include "proto/base/file.h"
+
 enum { TURNS = 200, WAIT_MS = 10 };
 
 /* Some of a command line, with a NUL after each argument. */
@@ -26,11 +28,7 @@ static bool has_words(const char *pid, const struct words *words)
     char text[2 * PATH_MAX];
 
     (void)snprintf(path, sizeof path, "/proc/%s/cmdline", pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? read(fd, text, sizeof text) : 0;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    const ssize_t size = fly_file_read(AT_FDCWD, path, FILE_FOLLOW, text, sizeof text);
     return size > 0 && memmem(text, (size_t)size, words->text, words->size) != NULL;
 }
 

@@ -13,6 +13,7 @@
 #include "node/runtime/keeper/fs/installed.h"
 #include "node/runtime/keeper/oci/shares.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/start_script.h"
 
 /* The user's own come last: they win. An image may not have the host's language. */
@@ -113,13 +114,10 @@ static const char *const limit_names[] = {[RLIMIT_AS] = "as",
 
 static json_int_t open_files_max(void)
 {
-    FILE *file = fopen("/proc/sys/fs/nr_open", "re");
-    char text[32] = "";
-    const bool known = file != NULL && fgets(text, sizeof text, file) != NULL;
+    char text[32];
+    const bool known =
+        fly_file_read_text(AT_FDCWD, "/proc/sys/fs/nr_open", FILE_FOLLOW, text, sizeof text) > 0;
 
-    if (file != NULL) {
-        (void)fclose(file);
-    }
     return known ? strtoll(text, NULL, 10) : 1 << 20;
 }
 

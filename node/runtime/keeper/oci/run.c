@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -26,6 +27,7 @@
 #include "node/runtime/keeper/oci/verdict.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 enum {
     FOLDERS_OPEN = 8,
@@ -307,16 +309,10 @@ static void finish(struct run *run)
 
 static pid_t read_pid(const struct run *run)
 {
-    FILE *file = fopen(run->pid_file, "re");
-    int pid = 0;
+    char text[16];
 
-    if (file != NULL) {
-        if (fscanf(file, "%d", &pid) != 1) {
-            pid = 0;
-        }
-        (void)fclose(file);
-    }
-    return pid;
+    (void)fly_file_read_text(AT_FDCWD, run->pid_file, FILE_FOLLOW, text, sizeof text);
+    return (pid_t)strtol(text, NULL, 10);
 }
 
 /* Whether it was seen already or not. */

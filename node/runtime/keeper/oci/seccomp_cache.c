@@ -12,6 +12,7 @@
 #include "node/runtime/keeper/oci/process.h"
 #include "node/runtime/keeper/oci/seccomp.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 #define CACHE "/run/flylight-seccomp"
 #define CONFIG "bundle/config.json"
@@ -53,7 +54,7 @@ static char *read_all(const char *path, size_t *size)
     }
     *size = fstat(fd, &info) == 0 ? (size_t)info.st_size : 0;
     char *data = *size > 0 ? calloc(1, *size + 1) : NULL;
-    if (data != NULL && read(fd, data, *size) != (ssize_t)*size) {
+    if (data != NULL && fly_read_all(fd, data, *size) != (ssize_t)*size) {
         free(data);
         data = NULL;
     }
@@ -77,14 +78,6 @@ static void put_base64(FILE *file, const unsigned char *data, size_t size)
     }
 }
 
-/* Closes the file, which becomes `path` only if all of it was written. */
-static void commit(FILE *file, bool ok, const char *temporary, const char *path)
-{
-    if (fclose(file) != 0 || !ok || rename(temporary, path) != 0) {
-        (void)unlink(temporary);
-    }
-}
-
 void seccomp_cache_use(const struct vm *vm)
 {
     char entry[PATH_SIZE];
@@ -92,11 +85,13 @@ void seccomp_cache_use(const struct vm *vm)
     char *config = read_all(CONFIG, &size);
     const bool wanted = config != NULL && strncmp(config, ANNOTATION, strlen(ANNOTATION)) != 0;
     char *filter = wanted && name_entry(vm, entry) ? read_all(entry, &size) : NULL;
-    FILE *file = filter != NULL ? fopen(CONFIG ".new", "we") : NULL;
+    char *text = NULL;
 
-    if (file != NULL) {
-        commit(file, fprintf(file, ANNOTATION "%s\"},%s", filter, config + 1) > 0, CONFIG ".new",
-               CONFIG);
+    if (filter != NULL && asprintf(&text, ANNOTATION "%s\"},%s", filter, config + 1) >= 0) {
+        const struct fly_replacement how = {
+            .temporary = CONFIG ".new", .mode = 0666, .durability = FILE_SYNC_NONE};
+        (void)fly_file_replace(AT_FDCWD, CONFIG, text, strlen(text), &how);
+        free(text);
     }
     free(filter);
     free(config);

@@ -1,41 +1,32 @@
 #include "node/runtime/keeper/private_net/name_files.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/runtime/keeper/host/host_names.h"
 #include "node/runtime/keeper/private_net/host_resolver.h"
 #include "node/runtime/keeper/private_net/link_names.h"
+#include "proto/base/file.h"
 
 #define TEMPORARY "bundle/root/etc/.new" /* bundle/root is a mount of its own */
 
 static bool has_text(const char *path, const char *text)
 {
-    FILE *file = fopen(path, "re");
-    char *old = NULL;
-    size_t room = 0;
-    const bool same =
-        file != NULL && getdelim(&old, &room, '\0', file) > 0 && strcmp(old, text) == 0;
+    char *old = fly_file_load(AT_FDCWD, path, FILE_FOLLOW, strlen(text), NULL);
+    const bool same = old != NULL && strcmp(old, text) == 0;
 
     free(old);
-    if (file != NULL) {
-        (void)fclose(file);
-    }
     return same;
 }
 
 /* Frees `text`. On a full disk the old file stays. */
 static bool replace(const char *path, char *text)
 {
-    bool ok = has_text(path, text);
-    FILE *file = ok ? NULL : fopen(TEMPORARY, "we");
+    const struct fly_replacement how = {
+        .temporary = TEMPORARY, .mode = 0666, .durability = FILE_SYNC_NONE};
+    const bool ok =
+        has_text(path, text) || fly_file_replace(AT_FDCWD, path, text, strlen(text), &how);
 
-    if (file != NULL) {
-        ok = fputs(text, file) >= 0;
-        ok = fclose(file) == 0 && ok;
-        ok = ok && rename(TEMPORARY, path) == 0;
-    }
     free(text);
     return ok;
 }

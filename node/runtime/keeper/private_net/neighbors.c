@@ -2,11 +2,13 @@
 
 #include <dirent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/runtime/keeper/private_net/service_names.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 
 #define FILE_NAME "network.json"
 
@@ -27,8 +29,13 @@ bool neighbors_announce(const struct vm *vm, json_t *identity)
     if (service_of(vm) != NULL) {
         (void)json_object_set(identity, "service", service_of(vm));
     }
-    return json_dump_file(identity, FILE_NAME ".new", JSON_COMPACT) == 0 &&
-           rename(FILE_NAME ".new", FILE_NAME) == 0;
+    const struct fly_replacement how = {
+        .temporary = FILE_NAME ".new", .mode = 0666, .durability = FILE_SYNC_NONE};
+    char *text = json_dumps(identity, JSON_COMPACT);
+    const bool stored =
+        text != NULL && fly_file_replace(AT_FDCWD, FILE_NAME, text, strlen(text), &how);
+    free(text);
+    return stored;
 }
 
 static const char *text_of(const json_t *object, const char *key)
