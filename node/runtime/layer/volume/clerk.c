@@ -14,6 +14,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 
 #define ARCHIVE "archive"
 #define REPORT "merge"
@@ -113,7 +114,7 @@ static void append_base(struct desk *d, const uint8_t *bytes, size_t size)
                                 O_WRONLY | O_CREAT | O_APPEND | O_DSYNC | O_CLOEXEC, 0600)
                        : -1;
 
-    if (fd < 0 || write(fd, bytes, size) != (ssize_t)size) {
+    if (fd < 0 || !fly_write_all(fd, bytes, size)) {
         abandon(d);
     }
     if (fd >= 0) {
@@ -133,15 +134,10 @@ static void commit(struct desk *d)
 
 static void store_report(const uint8_t *bytes, size_t size)
 {
-    const int fd = open(REPORT ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const struct fly_replacement how = {
+        .temporary = REPORT ".new", .mode = 0600, .durability = FILE_SYNC_NONE};
 
-    if (fd < 0) {
-        return;
-    }
-    if (write(fd, bytes, size) != (ssize_t)size || rename(REPORT ".new", REPORT) != 0) {
-        (void)unlink(REPORT ".new");
-    }
-    (void)close(fd);
+    (void)fly_file_replace(AT_FDCWD, REPORT, bytes, size, &how);
 }
 
 static _Noreturn void serve(struct desk *d)
@@ -151,7 +147,7 @@ static _Noreturn void serve(struct desk *d)
 
     while ((size = recv(CLERK_FD, packet, sizeof packet, 0) - 1) >= 0) {
         if (packet[0] == TAG_DATA) {
-            if (d->archive >= 0 && write(d->archive, packet + 1, (size_t)size) != size) {
+            if (d->archive >= 0 && !fly_write_all(d->archive, packet + 1, (size_t)size)) {
                 abandon(d);
             }
             continue;

@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "node/runtime/layer/volume/manifest.h"
 #include "node/runtime/layer/volume/report.h"
 #include "node/runtime/layer/volume/tool.h"
+#include "proto/base/file.h"
 #include "proto/base/kept_volume.h"
 
 enum { IMAGE, LIST, ROOT, SUBPATH, SELECTION, FIRST_PATH }; /* the arguments */
@@ -118,17 +120,21 @@ static void scan_names(struct manifest *m, char *const *names)
 static void store_list(const struct manifest *m, const char *file)
 {
     char temporary[NAME_SIZE];
+    const struct fly_replacement how = {
+        .temporary = temporary, .mode = 0666, .durability = FILE_SYNC_CONTENT};
+    char *bytes = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&bytes, &size);
 
-    (void)snprintf(temporary, sizeof temporary, "%.40s.%d", file, (int)getpid());
-    FILE *out = fopen(temporary, "we");
     if (out == NULL) {
         return;
     }
-    const bool is_written =
-        manifest_write(m, "", out) && fflush(out) == 0 && fsync(fileno(out)) == 0;
-    if (fclose(out) != 0 || !is_written || rename(temporary, file) != 0) {
-        (void)unlink(temporary);
+    (void)snprintf(temporary, sizeof temporary, "%.40s.%d", file, (int)getpid());
+    const bool is_complete = manifest_write(m, "", out);
+    if (fclose(out) == 0 && is_complete) {
+        (void)fly_file_replace(AT_FDCWD, file, bytes, size, &how);
     }
+    free(bytes);
 }
 
 /* An edit without a path tells the deploy that the result is unknown. Storing a report allocates

@@ -14,6 +14,7 @@
 
 #include "node/runtime/layer/volume/beneath.h"
 #include "node/runtime/layer/volume/tool.h"
+#include "proto/base/file.h"
 
 #define PARTIAL ".flylight-partial"
 
@@ -90,7 +91,7 @@ static bool put_file(const struct recovery *r, int directory, const char *name)
     bool written = fd >= 0;
 
     for (size_t size; written && (size = read_block(r)) > 0;) {
-        written = write(fd, buffer, size) == (ssize_t)size;
+        written = fly_write_all(fd, buffer, size);
     }
     if (!written) {
         (void)unlinkat(directory, PARTIAL, 0);

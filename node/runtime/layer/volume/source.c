@@ -22,6 +22,7 @@
 #include "node/runtime/layer/volume/trackers.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 
 /* linux/fs.h conflicts with sys/mount.h */
 #define FREEZE _IOWR('X', 119, int)
@@ -38,14 +39,7 @@ enum {
 
 static bool read_text(int directory, const char *path, char *out, size_t max)
 {
-    const int fd = openat(directory, path, O_RDONLY | O_CLOEXEC);
-    const ssize_t size = fd >= 0 ? read(fd, out, max - 1) : 0;
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    out[size > 0 ? size : 0] = '\0';
-    return size > 0;
+    return fly_file_read_text(directory, path, FILE_FOLLOW, out, max) > 0;
 }
 
 void source_open(struct source *s, const char *name)

@@ -12,6 +12,7 @@
 #include "node/runtime/trash/policy.h"
 #include "node/runtime/trash/store.h"
 #include "proto/base/disk_space.h"
+#include "proto/base/file.h"
 
 void tool_fail(const char *format, ...)
 {
@@ -122,34 +123,18 @@ uint64_t tool_count_data(int fd, uint64_t size)
 
 size_t tool_read(int fd, void *out, size_t size)
 {
-    size_t done = 0;
+    const ssize_t got = fly_read_all(fd, out, size);
 
-    while (done < size) {
-        const ssize_t got = read(fd, (uint8_t *)out + done, size - done);
-        tool_check(got >= 0, "cannot read");
-        if (got == 0) {
-            break;
-        }
-        done += (size_t)got;
-    }
-    return done;
+    tool_check(got >= 0, "cannot read");
+    return (size_t)got;
 }
 
 void tool_write(int fd, const void *bytes, size_t size)
 {
-    for (size_t done = 0; done < size;) {
-        const ssize_t put = write(fd, (const uint8_t *)bytes + done, size - done);
-        tool_check(put > 0, "cannot write");
-        done += (size_t)put;
-    }
+    tool_check(fly_write_all(fd, bytes, size), "cannot write");
 }
 
 void tool_write_at(int fd, const void *bytes, size_t size, uint64_t at)
 {
-    for (size_t done = 0; done < size;) {
-        const ssize_t put =
-            pwrite(fd, (const uint8_t *)bytes + done, size - done, (off_t)(at + done));
-        tool_check(put > 0, "cannot write to the host's disk");
-        done += (size_t)put;
-    }
+    tool_check(fly_write_all_at(fd, bytes, size, (off_t)at), "cannot write to the host's disk");
 }

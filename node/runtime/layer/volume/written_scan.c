@@ -12,6 +12,7 @@
 #include "node/runtime/layer/volume/tool.h"
 #include "node/runtime/layer/volume/written_disk.h"
 #include "node/runtime/layer/volume/written_rules.h"
+#include "proto/base/file.h"
 
 #define SCRIPT_HOME "/data/flylight"
 
@@ -332,12 +333,8 @@ static bool is_database_file(const char *path, const struct stat *info)
     if (info->st_size % SQLITE_PAGE_BYTES != 0 && !merge_is_database_file(path, start, 0)) {
         return false;
     }
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOATIME);
-    if (fd < 0) {
-        return false;
-    }
-    const ssize_t size = read(fd, start, sizeof start);
-    (void)close(fd);
+    const ssize_t size = fly_file_read(AT_FDCWD, path, FILE_NOFOLLOW | FILE_NONBLOCK | FILE_NOATIME,
+                                       start, sizeof start);
     return size >= 0 && merge_is_database_file(path, start, (size_t)size);
 }
 
