@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/text.h"
 
@@ -118,10 +119,10 @@ void trash_delete_gone(int trash)
 
 /* --- writing --- */
 
-static bool publish(int trash, const char *id, const char *from, const char *to)
+bool trash_commit(int trash, const char *id, const char *file)
 {
     const int directory = trash_open(trash, id);
-    const bool ok = directory >= 0 && renameat(directory, from, directory, to) == 0 &&
+    const bool ok = directory >= 0 && renameat(directory, file, directory, TRASH_DATA) == 0 &&
                     fsync(directory) == 0 && fsync(trash) == 0;
     const int error = errno;
 
@@ -132,26 +133,20 @@ static bool publish(int trash, const char *id, const char *from, const char *to)
     return ok;
 }
 
-bool trash_commit(int trash, const char *id, const char *file)
-{
-    return publish(trash, id, file, TRASH_DATA);
-}
-
 bool trash_write(int trash, const char *id, const char *file, const void *bytes, size_t size)
 {
-    char path[TRASH_PATH_SIZE];
-    const int fd = openat(trash, trash_path(id, UNFINISHED, path),
-                          O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const struct fly_replacement how = {
+        .temporary = UNFINISHED, .mode = 0600, .durability = FILE_SYNC_ALL};
+    const int directory = trash_open(trash, id);
 
-    if (fd < 0) {
+    if (directory < 0) {
         return false;
     }
-    const ssize_t written = write(fd, bytes, size);
-    const bool ok = written == (ssize_t)size && fsync(fd) == 0;
-    const int error = written >= 0 && written < (ssize_t)size ? ENOSPC : errno;
-    (void)close(fd);
+    const bool ok = fly_file_replace(directory, file, bytes, size, &how) && fsync(trash) == 0;
+    const int error = errno;
+    (void)close(directory);
     errno = error;
-    return ok && publish(trash, id, UNFINISHED, file);
+    return ok;
 }
 
 bool trash_begin(int trash, struct trash_entry *entry)
@@ -222,7 +217,7 @@ bool trash_read(int trash, const char *id, struct trash_entry *out)
     if (fd < 0) {
         return false;
     }
-    const bool was_read = read(fd, text, sizeof text - 1) >= 0 && fstat(fd, &info) == 0;
+    const bool was_read = fly_read_all(fd, text, sizeof text - 1) >= 0 && fstat(fd, &info) == 0;
     (void)close(fd);
     if (!was_read || !parse(text, out)) {
         errno = was_read ? ENOENT : EIO;
@@ -283,13 +278,9 @@ struct trash_listing trash_list(int trash)
 size_t trash_read_contents(int trash, const char *id, uint8_t out[static TRASH_CONTENTS_BYTES])
 {
     char path[TRASH_PATH_SIZE];
-    const int fd = openat(trash, trash_path(id, TRASH_CONTENTS, path), O_RDONLY | O_CLOEXEC);
+    const ssize_t size = fly_file_read(trash, trash_path(id, TRASH_CONTENTS, path), FILE_FOLLOW,
+                                       out, TRASH_CONTENTS_BYTES);
 
-    if (fd < 0) {
-        return 0;
-    }
-    const ssize_t size = read(fd, out, TRASH_CONTENTS_BYTES);
-    (void)close(fd);
     return size > 0 ? (size_t)size : 0;
 }
 
