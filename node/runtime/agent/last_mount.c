@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/fs/volume.h"
+#include "proto/base/file.h"
 #include "proto/model/mounts.h"
 
 #define RECORD "last-mount"
@@ -30,16 +31,10 @@ static void store(const char *image, const Fly__V1__VolumeLastMount *mount)
         return;
     }
     const size_t size = fly__v1__volume_last_mount__pack(mount, packed);
-    const int fd = open(volume_beside(image, RECORD ".new", temporary),
-                        O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return;
-    }
-    if (write(fd, packed, size) != (ssize_t)size ||
-        rename(temporary, volume_beside(image, RECORD, path)) != 0) {
-        (void)unlink(temporary);
-    }
-    (void)close(fd);
+    const struct fly_replacement how = {.temporary = volume_beside(image, RECORD ".new", temporary),
+                                        .mode = 0600,
+                                        .durability = FILE_SYNC_NONE};
+    (void)fly_file_replace(AT_FDCWD, volume_beside(image, RECORD, path), packed, size, &how);
 }
 
 static void record_volume(const json_t *entry, Fly__V1__VolumeLastMount mount, bool replaces)

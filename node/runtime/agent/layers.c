@@ -23,6 +23,7 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/sibling.h"
 #include "proto/model/archive.h"
@@ -309,19 +310,13 @@ static void refresh(const struct agent *a, const char *hex)
 static enum fly_status append(int fd, uint64_t have, struct fly_bytes bytes,
                               struct fly_error *error)
 {
-    size_t done = 0;
-
-    while (done < bytes.size) {
-        ssize_t size = pwrite(fd, bytes.data + done, bytes.size - done, (off_t)(have + done));
-        if (size <= 0) {
-            int kept = errno;
-            (void)ftruncate(fd, (off_t)have);
-            return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                                 "cannot write the image to the host's disk: %s", strerror(kept));
-        }
-        done += (size_t)size;
+    if (!fly_write_all_at(fd, bytes.data, bytes.size, (off_t)have)) {
+        int kept = errno;
+        (void)ftruncate(fd, (off_t)have);
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                             "cannot write the image to the host's disk: %s", strerror(kept));
     }
-    if (have / WRITE_OUT != (have + done) / WRITE_OUT) {
+    if (have / WRITE_OUT != (have + bytes.size) / WRITE_OUT) {
         (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     }
     return FLY_OK;

@@ -17,6 +17,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/model/workload.h"
 
@@ -39,13 +40,9 @@ static Fly__V1__RetainedLog *read_note(int parent, uint64_t vm)
 {
     char path[PATH_SIZE];
     uint8_t packed[NOTE_MAX];
-    const int fd = openat(parent, path_of(vm, note_name, path), O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    const ssize_t size =
+        fly_file_read(parent, path_of(vm, note_name, path), FILE_NOFOLLOW, packed, sizeof packed);
 
-    if (fd < 0) {
-        return NULL;
-    }
-    const ssize_t size = read(fd, packed, sizeof packed);
-    (void)close(fd);
     return size > 0 ? fly__v1__retained_log__unpack(NULL, (size_t)size, packed) : NULL;
 }
 
@@ -67,7 +64,7 @@ static void write_note(struct agent *a, uint64_t vm, const Fly__V1__RetainedLog 
     const int fd = openat(a->vms.fd, path_of(vm, note_name, path),
                           O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd >= 0) {
-        if (write(fd, packed, size) != (ssize_t)size) {
+        if (!fly_write_all(fd, packed, size)) {
             (void)unlinkat(a->vms.fd, path, 0);
         }
         (void)close(fd);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 /* In or out of a folder. No part of the way is a link: a name that a link has cannot be made. */
 static bool enter(struct unpack *u, int from, const char *name)
@@ -105,20 +106,6 @@ static bool put_entry(struct unpack *u)
     FLY_UNREACHABLE();
 }
 
-static bool put_data(struct unpack *u)
-{
-    struct fly_bytes data = u->reader.data;
-
-    while (data.size > 0) {
-        ssize_t done = write(u->file, data.data, data.size);
-        if (done <= 0) {
-            return false;
-        }
-        data = (struct fly_bytes){data.data + done, data.size - (size_t)done};
-    }
-    return true;
-}
-
 enum fly_status unpack_take(struct unpack *u, struct fly_bytes bytes, struct fly_error *error)
 {
     for (;;) {
@@ -129,7 +116,9 @@ enum fly_status unpack_take(struct unpack *u, struct fly_bytes bytes, struct fly
         if (step == ARCHIVE_WRONG) {
             return error->status;
         }
-        if (!(step == ARCHIVE_DATA ? put_data(u) : put_entry(u))) {
+        if (!(step == ARCHIVE_DATA
+                  ? fly_write_all(u->file, u->reader.data.data, u->reader.data.size)
+                  : put_entry(u))) {
             return errno == EEXIST ? fly_error_set(error, FLY_INVALID_ARGUMENT,
                                                    "duplicate entry '%s' in the directory archive",
                                                    u->reader.name)

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/model/container/capability.h"
 #include "proto/model/container/container.h"
 
@@ -153,20 +153,15 @@ static enum fly_status check_owners(const char *file, struct fly_error *error)
 
 static enum fly_status read_file(const char *path, struct host_access *out, struct fly_error *error)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    size_t size = 0;
+    char *text = fly_file_load(AT_FDCWD, path, FILE_FOLLOW | FILE_NONBLOCK, FILE_MAX - 1, &size);
 
-    if (fd < 0) {
-        return REFUSE("%s", strerror(errno));
+    if (text == NULL) {
+        return errno == EFBIG ? REFUSE("the file is limited to %d KiB", FILE_MAX >> 10)
+                              : REFUSE("%s", strerror(errno));
     }
-    char *text = malloc(FILE_MAX);
-    FLY_CHECK(text != NULL);
-    const ssize_t size = read(fd, text, FILE_MAX);
-    const enum fly_status status = size < 0 ? REFUSE("%s", strerror(errno))
-                                   : size == FILE_MAX
-                                       ? REFUSE("the file is limited to %d KiB", FILE_MAX >> 10)
-                                       : policy_parse(text, (size_t)size, out, error);
+    const enum fly_status status = policy_parse(text, size, out, error);
     free(text);
-    (void)close(fd);
     return status;
 }
 

@@ -17,6 +17,7 @@
 #include "node/runtime/agent/network/nat_probe.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/host_features.h"
 #include "proto/model/host_facts.h"
 
@@ -198,11 +199,8 @@ static void on_loaded(struct child_run *child, int status)
     } else if (status == 0) {
         loop_set(nat->loop, &nat->check, SOON_MS / 10); /* a reload is still in progress */
     } else {
-        FILE *file = fopen(nat->errors, "re");
-        if (file != NULL) {
-            line[fgets(line, sizeof line, file) != NULL ? strcspn(line, "\n") : 0] = '\0';
-            (void)fclose(file);
-        }
+        (void)fly_file_read_text(AT_FDCWD, nat->errors, FILE_FOLLOW, line, sizeof line);
+        line[strcspn(line, "\n")] = '\0';
         give_up(nat, "nft failed: ", line,
                 "use a kernel with the modules nft_masq, nft_ct, nft_socket and nft_dup_ipv4");
     }

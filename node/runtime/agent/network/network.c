@@ -23,6 +23,7 @@
 #include "node/runtime/keeper/net/host_router.h"
 #include "node/runtime/keeper/net/netlink.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/model/ports/subnet.h"
 
 #define COMPLETE "complete" /* a note: the router has had a plan that was not partial */
@@ -209,13 +210,10 @@ static bool start_forwarding(const struct network *n)
 
 static void read_error(const struct network *n, struct fly_error *error)
 {
-    FILE *file = fopen(n->errors, "re");
-    char line[200] = "";
+    char line[200];
 
-    if (file != NULL) {
-        line[fgets(line, sizeof line, file) != NULL ? strcspn(line, "\n") : 0] = '\0';
-        (void)fclose(file);
-    }
+    (void)fly_file_read_text(AT_FDCWD, n->errors, FILE_FOLLOW, line, sizeof line);
+    line[strcspn(line, "\n")] = '\0';
     (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "nft failed: %s", line);
 }
 

@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "node/runtime/agent/pressure/victim.h"
 #include "node/runtime/keeper/oci/cgroup_memory.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"
 
@@ -112,15 +112,12 @@ static uint64_t meminfo_bytes(const char *text, const char *name)
 
 static void read_meminfo(struct victim_host *host)
 {
-    char text[512] = "";
-    const int fd = open("/proc/meminfo", O_RDONLY | O_CLOEXEC);
+    char text[512];
 
-    if (fd >= 0 && read(fd, text, sizeof text - 1) > 0 && strstr(text, "MemAvailable:") != NULL) {
+    (void)fly_file_read_text(AT_FDCWD, "/proc/meminfo", FILE_FOLLOW, text, sizeof text);
+    if (strstr(text, "MemAvailable:") != NULL) {
         host->total_bytes = meminfo_bytes(text, "MemTotal:");
         host->available_bytes = meminfo_bytes(text, "MemAvailable:");
-    }
-    if (fd >= 0) {
-        (void)close(fd);
     }
 }
 

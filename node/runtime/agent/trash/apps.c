@@ -14,6 +14,7 @@
 #include "node/runtime/agent/trash/trash.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/archive.h"
@@ -143,13 +144,9 @@ struct contents {
 static void read_record(struct agent *a, const char *id, struct contents *out)
 {
     char path[TRASH_PATH_SIZE];
-    const int fd = openat(trash_dir(a), trash_path(id, RECORD, path), O_RDONLY | O_CLOEXEC);
+    const ssize_t size = fly_file_read(trash_dir(a), trash_path(id, RECORD, path), FILE_FOLLOW,
+                                       out->record, sizeof out->record);
 
-    if (fd < 0) {
-        return;
-    }
-    const ssize_t size = read(fd, out->record, sizeof out->record);
-    (void)close(fd);
     out->pb.app = size > 0 ? fly__v1__trashed_app__unpack(NULL, (size_t)size, out->record) : NULL;
 }
 

@@ -10,6 +10,7 @@
 
 #include "node/runtime/agent/trash/trash.h"
 #include "node/runtime/keeper/fs/volume.h"
+#include "proto/base/file.h"
 
 enum { TEXT_SIZE = (MOUNTS_LINKED_FILES_MAX + 2) * 2 * (NAME_MAX + 1) };
 
@@ -66,7 +67,7 @@ static enum fly_status mark_replica(struct agent *a, const Fly__V1__KeepFiles *k
     const int fd = openat(a->vms.fd, path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     enum fly_status status = FLY_OK;
     if ((fd < 0 && errno != ENOENT) ||
-        (fd >= 0 && (write(fd, text, size) != (ssize_t)size || fsync(fd) != 0))) {
+        (fd >= 0 && (!fly_write_all(fd, text, size) || fsync(fd) != 0))) {
         status = fly_error_set(error, FLY_UNAVAILABLE, "cannot write to the host's disk: %s",
                                strerror(errno));
     }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/trash/trash.h"
+#include "proto/base/file.h"
 
 #define RELEASE "release" /* in an automatic snapshot's entry: "NUMBER APP" */
 
@@ -145,15 +146,12 @@ void trash_each_held_release(struct agent *a, trash_see_release *see, void *user
         const struct trash_entry *e = &all.entries[i];
         char text[FLY_NAME_SIZE + VOLUME_NUMBER_SIZE] = "";
         char *app = NULL;
-        const int fd = e->state == TRASH_KEPT && strcmp(e->kind, TRASH_UPGRADE) == 0
-                           ? openat(trash, trash_path(e->id, RELEASE, path), O_RDONLY | O_CLOEXEC)
-                           : -1;
-        if (fd < 0) {
+        if (e->state != TRASH_KEPT || strcmp(e->kind, TRASH_UPGRADE) != 0) {
             continue;
         }
-        const unsigned long number =
-            read(fd, text, sizeof text - 1) > 0 ? strtoul(text, &app, 10) : 0;
-        (void)close(fd);
+        (void)fly_file_read_text(trash, trash_path(e->id, RELEASE, path), FILE_FOLLOW, text,
+                                 sizeof text);
+        const unsigned long number = strtoul(text, &app, 10);
         if (number != 0 && app[0] == ' ') {
             see(user, e->owner, app + 1, (uint32_t)number);
         }

@@ -8,6 +8,7 @@
 #include "node/runtime/agent/trash/trash.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 
 #define WORDS "words"
@@ -214,14 +215,10 @@ void trash_restore_error(struct agent *a, const char *id, char out[static VOLUME
 {
     char path[TRASH_PATH_SIZE];
     char words[2 * VOLUME_FAILED_SIZE] = "";
-    const int fd = openat(trash_dir(a), trash_path(id, WORDS, path), O_RDONLY | O_CLOEXEC);
 
     out[0] = '\0';
-    if (fd < 0) {
-        return;
-    }
-    if (read(fd, words, sizeof words - 1) > 0) {
+    if (fly_file_read_text(trash_dir(a), trash_path(id, WORDS, path), FILE_FOLLOW, words,
+                           sizeof words) > 0) {
         volume_script_error(words, out);
     }
-    (void)close(fd);
 }

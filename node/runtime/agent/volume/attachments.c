@@ -12,6 +12,7 @@
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_image.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/model/service.h"
 #include "proto/model/workload.h"
@@ -269,14 +270,12 @@ static enum fly_status end_unserved(struct agent *a, const Fly__V1__Workload *w,
     if (directory == NULL) {
         return FLY_OK;
     }
-    const int fd = openat(dirfd(directory), VOLUME_UNSERVED, O_RDONLY | O_CLOEXEC);
-    bool ok = fd < 0 && errno == ENOENT;
-    if (fd >= 0 && read(fd, text, sizeof text - 1) > 0 && w->release != NULL && !v->shared) {
+    const ssize_t size =
+        fly_file_read_text(dirfd(directory), VOLUME_UNSERVED, FILE_FOLLOW, text, sizeof text);
+    bool ok = size < 0 && errno == ENOENT;
+    if (size > 0 && w->release != NULL && !v->shared) {
         (void)snprintf(own, sizeof own, " %s %u\n", w->release->app, w->release->number);
         ok = strcmp(text + strcspn(text, " "), own) == 0;
-    }
-    if (fd >= 0) {
-        (void)close(fd);
     }
     ok =
         ok || (unlinkat(dirfd(directory), VOLUME_UNSERVED, 0) == 0 && fsync(dirfd(directory)) == 0);

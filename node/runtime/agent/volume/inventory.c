@@ -15,6 +15,7 @@
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_image.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 
 #define SNAPSHOT "snapshot-"
@@ -42,14 +43,7 @@ static bool is_busy(struct agent *a, const struct volume *v, int directory)
 
 static bool read_text(int directory, const char *name, char out[static TEXT_SIZE])
 {
-    const int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
-    const ssize_t size = fd >= 0 ? read(fd, out, TEXT_SIZE - 1) : 0;
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    out[size > 0 ? size : 0] = '\0';
-    return size > 0;
+    return fly_file_read_text(directory, name, FILE_FOLLOW, out, TEXT_SIZE) > 0;
 }
 
 static void add_snapshot(struct volume *v, uint32_t number, const struct stat *info)
