@@ -13,6 +13,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 
@@ -36,34 +37,14 @@ void store_task_free(struct store_task *task)
     free(task);
 }
 
-static bool write_all(int fd, const uint8_t *data, size_t size)
-{
-    for (size_t at = 0; at < size;) {
-        const ssize_t n = write(fd, data + at, size - at);
-        if (n < 0 && errno != EINTR) {
-            return false;
-        }
-        at += n > 0 ? (size_t)n : 0;
-    }
-    return fsync(fd) == 0;
-}
-
-/* Appears whole or not at all: beside, synced, renamed, the folder synced. */
 static bool write_file(int dir, const char *name, const uint8_t *data, size_t size)
 {
     char beside[NAME_SIZE + 4];
+    const struct fly_replacement how = {
+        .temporary = beside, .mode = 0600, .durability = FILE_SYNC_ALL};
 
     (void)snprintf(beside, sizeof beside, "%s.new", name);
-    const int fd = openat(dir, beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    const bool written = fd >= 0 && write_all(fd, data, size);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    if (written && renameat(dir, beside, dir, name) == 0 && fsync(dir) == 0) {
-        return true;
-    }
-    (void)unlinkat(dir, beside, 0);
-    return false;
+    return fly_file_replace(dir, name, data, size, &how);
 }
 
 static void name_of(const uint8_t ref[static WORK_REF_SIZE], char out[static NAME_SIZE])
@@ -89,17 +70,10 @@ static bool fetch(int dir, struct store_task *t)
     char name[NAME_SIZE];
 
     name_of(t->ref, name);
-    const int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || size > WORK_DATA_MAX) {
+    t->data = size <= WORK_DATA_MAX ? fly_file_load(dir, name, FILE_FOLLOW, size, &t->size) : NULL;
+    if (t->data == NULL) {
         return false;
     }
-    t->data = malloc(size + 1);
-    FLY_CHECK(t->data != NULL);
-    ssize_t n = 1;
-    for (t->size = 0; t->size < size && n > 0; t->size += n > 0 ? (size_t)n : 0) {
-        n = read(fd, t->data + t->size, size - t->size);
-    }
-    (void)close(fd);
     (void)crypto_generichash(digest, sizeof digest, t->data, t->size, NULL, 0);
     return t->size == size && memcmp(digest, t->ref, sizeof digest) == 0;
 }
