@@ -17,6 +17,7 @@
 #include "node/server/pool.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/process.h"
 #include "proto/base/small_file.h"
 
@@ -124,8 +125,7 @@ static bool write_account(const struct lego *l, const char *server, const char *
     const int fd = make_parents(path, strlen(l->directory))
                        ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)
                        : -1;
-    const size_t size = strlen(account->key);
-    const bool written = fd >= 0 && write(fd, account->key, size) == (ssize_t)size;
+    const bool written = fd >= 0 && fly_write_all(fd, account->key, strlen(account->key));
     return fd >= 0 && close(fd) == 0 && written;
 }
 

@@ -10,6 +10,7 @@
 #include "proto/auth/credential.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 
 #define MB UINT64_C(1000000)
@@ -99,15 +100,7 @@ static enum fly_status load_part(struct inventory *inventory, const char *path,
 /* A small file of the kernel as text; false: not there. */
 static bool read_text(const char *path, char *out, size_t max)
 {
-    FILE *file = fopen(path, "re");
-
-    if (file == NULL) {
-        return false;
-    }
-    size_t size = fread(out, 1, max - 1, file);
-    (void)fclose(file);
-    out[size] = '\0';
-    return size > 0;
+    return fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, out, max) > 0;
 }
 
 static bool read_number(const char **text, uint64_t *out)

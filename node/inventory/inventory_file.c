@@ -10,6 +10,7 @@
 
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_parts.h"
+#include "proto/base/file.h"
 
 static enum fly_status refuse_errno(const char *path, int number, struct fly_error *error)
 {
@@ -39,10 +40,7 @@ static enum fly_status read_all(int fd, const char *path, uint8_t **data, size_t
             }
             *data = grown;
         }
-        ssize_t got = read(fd, *data + *size, room - *size);
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
+        const ssize_t got = fly_read_all(fd, *data + *size, room - *size);
         if (got < 0) {
             return refuse_errno(path, errno, error);
         }

@@ -12,6 +12,7 @@
 #include "node/inventory/bring.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/host_features.h"
 #include "proto/base/process.h"
 
@@ -36,13 +37,7 @@ static const char ask_versions[] =
 /* A small file of the kernel as text; "" if it is not there. */
 static void read_text(const char *path, char *out, size_t max)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? read(fd, out, max - 1) : 0;
-
-    out[size > 0 ? size : 0] = '\0';
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    (void)fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, out, max);
 }
 
 static void read_processor(struct host_facts *out)

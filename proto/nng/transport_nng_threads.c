@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "proto/base/file.h"
 #include "proto/nng/transport_nng.h"
 
 enum {
@@ -35,13 +36,11 @@ static bool pids_max_is_low(const char *root, char *path)
         char name[2 * PATH_MAX];
         char text[32] = "";
         (void)snprintf(name, sizeof name, "%s%s/pids.max", root, path);
-        FILE *file = fopen(name, "re");
-        if (file != NULL) {
-            const bool limited = fgets(text, sizeof text, file) != NULL && text[0] != 'm'; /* max */
-            (void)fclose(file);
-            if (limited && strtol(text, NULL, 10) < AMPLE_TASKS) {
-                return true;
-            }
+        const bool limited =
+            fly_file_read_text(AT_FDCWD, name, FILE_FOLLOW, text, sizeof text) > 0 &&
+            text[0] != 'm'; /* max */
+        if (limited && strtol(text, NULL, 10) < AMPLE_TASKS) {
+            return true;
         }
         char *slash = strrchr(path, '/');
         if (slash == NULL) {

@@ -13,6 +13,7 @@
 #include "node/server/handler.h"
 #include "node/server/pool.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 
@@ -320,8 +321,7 @@ void deploy_job_receive(struct front *f, struct deploy_job *job, ProtobufCBinary
 {
     struct fly_error error;
 
-    errno = ENOSPC; /* a short write sets none */
-    if (pwrite(job->archive, part.data, part.len, (off_t)job->received) != (ssize_t)part.len) {
+    if (!fly_write_all_at(job->archive, part.data, part.len, (off_t)job->received)) {
         (void)fly_error_set(&error, FLY_UNAVAILABLE, "node %s cannot store the archive: %s",
                             f->config.node_name, strerror(errno));
         end(f, job, EXIT_TRY_AGAIN, error.text, now_ms);

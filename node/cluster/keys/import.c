@@ -15,6 +15,7 @@
 #include "node/statedir/identity_keys.h"
 #include "proto/auth/keyfile.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/rpc/tls_ca.h"
 
 enum { FILE_BYTES_MAX = 4 << 20 };
@@ -55,7 +56,7 @@ static enum fly_status read_file(struct key_import *im, const char *dir, unsigne
         im->files[which].size = (size_t)info.st_size;
         im->files[which].text = calloc(1, (size_t)info.st_size + 1);
         FLY_CHECK(im->files[which].text != NULL);
-        ok = read(fd, im->files[which].text, (size_t)info.st_size) == info.st_size;
+        ok = fly_read_all(fd, im->files[which].text, (size_t)info.st_size) == info.st_size;
     }
     (void)close(fd);
     return ok ? FLY_OK

@@ -15,6 +15,7 @@
 
 #include "node/net/proxy/haproxy_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/process.h"
 
 enum { END_MS = 3000, LOG_MAX = 1 << 20 };
@@ -135,16 +136,11 @@ bool haproxy_ended(struct haproxy_process *p)
 void haproxy_first_alert(int dir, char *out, size_t max)
 {
     char text[4096];
-    int fd = openat(dir, "log", O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? read(fd, text, sizeof text - 1) : 0;
 
-    text[size > 0 ? size : 0] = '\0';
+    (void)fly_file_read_text(dir, "log", FILE_FOLLOW, text, sizeof text);
     const char *alert = strstr(text, "[ALERT]");
     (void)snprintf(out, max, "%.*s", alert != NULL ? (int)strcspn(alert, "\n") : 0,
                    alert != NULL ? alert : "");
-    if (fd >= 0) {
-        (void)close(fd);
-    }
 }
 
 void haproxy_trim_log(int dir)

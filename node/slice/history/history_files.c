@@ -15,6 +15,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
+#include "proto/base/file.h"
 
 enum {
     DAY_S = 24 * 3600,
@@ -172,12 +173,8 @@ bool history_files_append(struct history_writer *w, const char *dir, uint64_t in
 static size_t read_piece(DIR *dir, const struct file *f, uint64_t upto, uint8_t *out,
                          uint64_t *last)
 {
-    const int fd = openat(dirfd(dir), f->name, O_RDONLY | O_CLOEXEC);
-    const ssize_t got = fd >= 0 ? read(fd, out, READ_MAX) : -1;
+    const ssize_t got = fly_file_read(dirfd(dir), f->name, FILE_FOLLOW, out, READ_MAX);
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
     if (got < MAGIC_SIZE || memcmp(out, magic, MAGIC_SIZE) != 0) {
         return 0;
     }
