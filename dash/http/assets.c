@@ -13,6 +13,7 @@
 
 #include "dash/http/assets_table.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 struct assets {
     int folder; /* below 0: the pages in the program */
@@ -98,19 +99,6 @@ static int open_below(int folder, const char *path)
     return (int)syscall(SYS_openat2, folder, path, &how, sizeof how);
 }
 
-static bool read_all(int fd, uint8_t *out, size_t size)
-{
-    size_t done = 0;
-    while (done < size) {
-        ssize_t n = read(fd, out + done, size - done);
-        if (n <= 0) {
-            return false;
-        }
-        done += (size_t)n;
-    }
-    return true;
-}
-
 static bool folder_find(int folder, const char *path, bool gzipped, struct asset *out)
 {
     char name[512];
@@ -122,7 +110,7 @@ static bool folder_find(int folder, const char *path, bool gzipped, struct asset
     struct stat at;
     bool ok = fstat(fd, &at) == 0 && S_ISREG(at.st_mode) && at.st_size <= ASSETS_FILE_BYTES_MAX;
     uint8_t *bytes = ok ? malloc((size_t)at.st_size + 1) : NULL;
-    ok = bytes != NULL && read_all(fd, bytes, (size_t)at.st_size);
+    ok = bytes != NULL && fly_read_all(fd, bytes, (size_t)at.st_size) == at.st_size;
     close(fd);
     if (!ok) {
         free(bytes);
