@@ -16,6 +16,7 @@
 #include "client/backup/restic_failure.h"
 #include "client/lib/session/session.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/parent_death.h"
 
 enum { EXIT_MISSING = 127 };
@@ -27,12 +28,7 @@ int restic_memory_file(const void *data, size_t size)
 {
     const int fd = memfd_create("restic", MFD_CLOEXEC);
 
-    FLY_CHECK(fd >= 0 && fchmod(fd, 0600) == 0);
-    for (size_t done = 0; done < size;) {
-        const ssize_t written = pwrite(fd, (const char *)data + done, size - done, (off_t)done);
-        FLY_CHECK(written > 0);
-        done += (size_t)written;
-    }
+    FLY_CHECK(fd >= 0 && fchmod(fd, 0600) == 0 && fly_write_all_at(fd, data, size, 0));
     return fd;
 }
 

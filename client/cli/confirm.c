@@ -11,6 +11,7 @@
 
 #include "client/lib/output/text.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 
 enum { QUESTION_SIZE = 512, ANSWER_SIZE = 16, WORDS_SIZE = 512, PATIENCE_S = 15, LOOK_MS = 50 };
 
@@ -28,16 +29,11 @@ static const char *base_name(const char *path)
 /* The parent's arguments, each with its NUL. Returns their size, or 0. */
 static size_t read_parent(char words[static WORDS_SIZE])
 {
-    (void)snprintf(words, WORDS_SIZE, "/proc/%d/cmdline", (int)getppid());
-    const int fd = open(words, O_RDONLY | O_CLOEXEC);
-    const ssize_t got = fd >= 0 ? read(fd, words, WORDS_SIZE - 1) : 0;
-    const size_t size = got > 0 ? (size_t)got : 0;
+    char path[32];
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    words[size] = '\0';
-    return size;
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", (int)getppid());
+    const ssize_t size = fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, words, WORDS_SIZE);
+    return size > 0 ? (size_t)size : 0;
 }
 
 /* Whether a shell with these arguments runs a file or the text of -c. */

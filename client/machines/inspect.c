@@ -27,6 +27,7 @@
 #include "proto/auth/keyfile.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/host_features.h"
 #include "proto/base/small_file.h"
 #include "proto/model/ports/firewall.h"
@@ -48,15 +49,8 @@ static bool exists(const char *path)
 
 static void read_first_line(const char *path, char out[static LINE_SIZE])
 {
-    FILE *in = fopen(path, "re");
-
-    if (in == NULL || fgets(out, LINE_SIZE, in) == NULL) {
-        out[0] = '\0';
-    }
+    (void)fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, out, LINE_SIZE);
     out[strcspn(out, "\n")] = '\0';
-    if (in != NULL) {
-        (void)fclose(in);
-    }
 }
 
 static void add_cgroups(json_t *facts)

@@ -15,6 +15,7 @@
 #include "client/lib/scratch.h"
 #include "client/source/image/skopeo.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 #define PART(name) FLY__V1__IMAGE_FETCH__PART__##name
 
@@ -35,9 +36,7 @@ static enum fly_status write_text(struct skopeo *skopeo, const char *source, boo
     if (text == NULL) {
         return error->status;
     }
-    errno = ENOSPC; /* a short write sets none */
-    const enum fly_status status =
-        write(file, text, size) == (ssize_t)size ? FLY_OK : fail_to_store(error);
+    const enum fly_status status = fly_write_all(file, text, size) ? FLY_OK : fail_to_store(error);
     free(text);
     return status;
 }

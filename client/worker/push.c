@@ -13,6 +13,7 @@
 #include "client/source/files/placeholders.h"
 #include "client/worker/unpack.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/process.h"
 #include "proto/base/program.h"
@@ -86,15 +87,9 @@ static int git_run(const char *const *words, int input)
 /* Returns the size of the file's beginning, to which it appends a NUL. */
 static size_t read_beginning(const char *path, char *out, size_t max)
 {
-    const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    const ssize_t got = fd >= 0 ? read(fd, out, max - 1) : 0;
-    const size_t size = got > 0 ? (size_t)got : 0;
+    const ssize_t size = fly_file_read_text(AT_FDCWD, path, FILE_NOFOLLOW, out, max);
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    out[size] = '\0';
-    return size;
+    return size > 0 ? (size_t)size : 0;
 }
 
 static bool git_ask(const char *const *words, char out[static LINE_SIZE])

@@ -9,6 +9,7 @@
 
 #include "client/source/image/libarchive.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/model/archive.h"
 
 enum { BLOCK_SIZE = 64 << 10, PATH_MAX_BYTES = 2048 };
@@ -158,8 +159,7 @@ static enum fly_status put_file(struct unpacking *u, struct archive_entry *entry
             status = size < 0 ? refuse_damaged(u) : FLY_OK;
             break;
         }
-        errno = ENOSPC; /* a short write sets none */
-        status = write(fd, block, (size_t)size) == size ? FLY_OK : refuse_errno(u);
+        status = fly_write_all(fd, block, (size_t)size) ? FLY_OK : refuse_errno(u);
     }
     if (fd >= 0) {
         (void)close(fd);

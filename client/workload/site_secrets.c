@@ -11,6 +11,7 @@
 #include "client/lib/output/text.h"
 #include "client/source/detect/app.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 enum { HEAD_SIZE = 32 << 10, NOTES_MAX = 8, SHOWN_SIZE = 200 };
 
@@ -91,13 +92,8 @@ struct search {
 /* Returns the size that was read. An unreadable file is left to packing, which reports it. */
 static size_t read_head(const char *path, char *out, size_t max)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const ssize_t size = fly_file_read(AT_FDCWD, path, FILE_FOLLOW | FILE_NONBLOCK, out, max);
 
-    if (fd < 0) {
-        return 0;
-    }
-    const ssize_t size = read(fd, out, max);
-    (void)close(fd);
     return size > 0 ? (size_t)size : 0;
 }
 

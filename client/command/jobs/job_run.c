@@ -14,6 +14,7 @@
 #include "client/command/jobs/work.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/process.h"
 
 enum { ERROR_MAX = 1024, LOOK_MS = 200, KILL_MS = 5000 };
@@ -31,13 +32,7 @@ static int file_of(const char *name, const uint8_t *data, size_t size)
 {
     const int fd = memfd_create(name, MFD_CLOEXEC);
 
-    FLY_CHECK(fd >= 0);
-    for (size_t at = 0; at < size;) {
-        const ssize_t n = write(fd, data + at, size - at);
-        FLY_CHECK(n > 0);
-        at += (size_t)n;
-    }
-    FLY_CHECK(lseek(fd, 0, SEEK_SET) == 0);
+    FLY_CHECK(fd >= 0 && fly_write_all_at(fd, data, size, 0));
     return fd;
 }
 

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "client/deploy/compose/local_path.h"
 #include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/values.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 enum {
     TEXT_MAX = 1 << 20, /* a larger file is data, and no configuration */
@@ -79,12 +79,9 @@ static bool is_exempt(const struct search *s, const FTSENT *entry)
 
 static void search_file(struct search *s, const char *path)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    const ssize_t size = fd >= 0 ? read(fd, s->text, TEXT_MAX) : 0;
+    const ssize_t size =
+        fly_file_read(AT_FDCWD, path, FILE_NOFOLLOW | FILE_NONBLOCK, s->text, TEXT_MAX);
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
     if (size > 0 && memchr(s->text, '\0', (size_t)size) == NULL &&
         mentions(s->text, (size_t)size, s->address)) {
         const char *below = mount_path_below(path, s->stack->directory);

@@ -13,6 +13,7 @@
 #include "client/lib/app_source.h"
 #include "client/source/files/context.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 struct collection {
     const struct stack *stack;
@@ -63,12 +64,11 @@ static bool add_entry(struct collection *c, const char *path, json_t *entry, siz
 /* NULL: the file cannot be read. */
 static json_t *read_entry(const char *path, size_t size)
 {
-    char *bytes = malloc(size + 1);
-    FILE *file = fopen(path, "re");
+    size_t loaded = 0;
+    char *bytes = fly_file_load(AT_FDCWD, path, FILE_FOLLOW, size, &loaded);
     json_t *entry = NULL;
 
-    FLY_CHECK(bytes != NULL);
-    if (file != NULL && fread(bytes, 1, size + 1, file) == size) {
+    if (bytes != NULL && loaded == size) {
         json_t *text = memchr(bytes, '\0', size) == NULL ? json_stringn(bytes, size) : NULL;
         const size_t room = sodium_base64_ENCODED_LEN(size, sodium_base64_VARIANT_ORIGINAL);
         entry =
@@ -77,9 +77,6 @@ static json_t *read_entry(const char *path, size_t size)
                 : json_pack("{s:s}", "base64",
                             sodium_bin2base64(deploy_allocate(room), room, (const uint8_t *)bytes,
                                               size, sodium_base64_VARIANT_ORIGINAL));
-    }
-    if (file != NULL) {
-        (void)fclose(file);
     }
     free(bytes);
     return entry;

@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "client/cli/confirm.h"
 #include "client/lib/output/text.h"
+#include "proto/base/file.h"
 
 enum { SAMPLE_SIZE = 512 };
 
@@ -76,13 +76,8 @@ static bool check_missing(struct command *command, const char *word)
 static bool is_text(const char *path)
 {
     unsigned char start[SAMPLE_SIZE];
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t size = fly_file_read(AT_FDCWD, path, FILE_FOLLOW, start, sizeof start);
 
-    if (fd < 0) {
-        return false;
-    }
-    const ssize_t size = read(fd, start, sizeof start);
-    (void)close(fd);
     for (ssize_t i = 0; i < size; i++) {
         if (start[i] < '\t' || (start[i] > '\r' && start[i] < ' ')) {
             return false;

@@ -18,6 +18,7 @@
 #include "client/lib/app_source.h"
 #include "client/lib/scratch.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/model/container/env_names.h"
 #include "proto/model/env.h"
 #include "proto/model/software.h"
@@ -126,8 +127,7 @@ static bool write_entry(char *path, const json_t *entry)
     if (fd < 0) {
         return false;
     }
-    errno = ENOSPC; /* a short write sets none */
-    const bool written = write(fd, bytes, size) == (ssize_t)size;
+    const bool written = fly_write_all(fd, bytes, size);
     return close(fd) == 0 && written;
 }
 

@@ -13,6 +13,7 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/small_file.h"
 #include "proto/base/timeline.h"
@@ -164,22 +165,12 @@ static void make_folders(const char *path)
 enum fly_status context_write_file(const char *path, const char *text, bool durable,
                                    struct fly_error *error)
 {
-    char beside[SETTINGS_PATH_SIZE + sizeof ".XXXXXX"];
-    size_t size = strlen(text);
+    const struct fly_replacement how = {.mode = 0600,
+                                        .durability = durable ? FILE_SYNC_CONTENT : FILE_SYNC_NONE};
 
     make_folders(path);
-    (void)snprintf(beside, sizeof beside, "%s.XXXXXX", path);
-    int fd = mkostemp(beside, O_CLOEXEC); /* 0600 */
-    if (fd < 0) {
-        return cannot(path, error);
-    }
-    bool written = write(fd, text, size) == (ssize_t)size && (!durable || fsync(fd) == 0);
-    if (close(fd) != 0 || !written || rename(beside, path) != 0) {
-        enum fly_status status = cannot(path, error);
-        (void)unlink(beside);
-        return status;
-    }
-    return FLY_OK;
+    return fly_file_replace(AT_FDCWD, path, text, strlen(text), &how) ? FLY_OK
+                                                                      : cannot(path, error);
 }
 
 enum fly_status context_write(const char *name, const struct settings *settings, const char *ca_pem,

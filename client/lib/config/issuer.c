@@ -10,6 +10,7 @@
 #include "fly/v1/edge.pb-c.h"
 #include "proto/auth/token_mark.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/small_file.h"
 
@@ -95,17 +96,15 @@ void issuer_close(struct issuer *issuer)
 /* NULL: the node has no token registry, or it cannot be read. */
 static Fly__V1__TokensReply *read_registry(const struct issuer *issuer)
 {
-    FILE *file = fopen(issuer->registry, "rbe");
+    size_t size = 0;
+    uint8_t *bytes =
+        fly_file_load(AT_FDCWD, issuer->registry, FILE_FOLLOW, REGISTRY_BYTES_MAX, &size);
 
-    if (file == NULL) {
+    if (bytes == NULL) {
         return NULL;
     }
-    uint8_t *bytes = malloc(REGISTRY_BYTES_MAX);
-    FLY_CHECK(bytes != NULL);
-    const size_t size = fread(bytes, 1, REGISTRY_BYTES_MAX, file);
     Fly__V1__TokensReply *registry = fly__v1__tokens_reply__unpack(NULL, size, bytes);
     free(bytes);
-    (void)fclose(file);
     return registry;
 }
 

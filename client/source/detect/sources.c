@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "client/source/detect/detect.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 enum { DIRECTORIES_MAX = 2048, FILES_MAX = 5000, TEXT_SIZE = 256 * 1024, PATH_SIZE = 128 };
 
@@ -34,14 +34,10 @@ struct walk {
 
 static void read_source(struct walk *w, const char *full, const char *path)
 {
-    const int fd = open(full, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-
-    if (fd < 0) {
+    if (fly_file_read_text(AT_FDCWD, full, FILE_NOFOLLOW | FILE_NONBLOCK, w->text, sizeof w->text) <
+        0) {
         return;
     }
-    const ssize_t size = read(fd, w->text, sizeof w->text - 1);
-    (void)close(fd);
-    w->text[size > 0 ? size : 0] = '\0';
     w->files++;
     w->visit(w->user, path, w->text);
 }

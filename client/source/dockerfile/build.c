@@ -24,6 +24,7 @@
 #include "client/source/image/reference.h"
 #include "client/source/toml/toml.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/small_file.h"
 
 enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64 };
@@ -53,22 +54,7 @@ static void remove_directories(void)
 /* The caller frees the text. NULL: see errno. */
 static char *read_text(const char *path)
 {
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return NULL;
-    }
-    char *text = calloc(APP_FILE_MAX + 1, 1);
-    FLY_CHECK(text != NULL);
-    const size_t size = fread(text, 1, APP_FILE_MAX, file);
-    const int problem = ferror(file) != 0 ? errno : size == APP_FILE_MAX ? EFBIG : 0;
-
-    (void)fclose(file);
-    if (problem != 0) {
-        free(text);
-        errno = problem;
-        return NULL;
-    }
-    return text;
+    return fly_file_load(AT_FDCWD, path, FILE_FOLLOW, APP_FILE_MAX - 1, NULL);
 }
 
 char *dockerfile_read(const struct dockerfile_build *build, struct fly_error *error)

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "client/source/detect/app.h"
 #include "client/source/files/context.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/program.h"
 #include "proto/base/text.h"
 
@@ -35,14 +35,9 @@ struct search {
 bool placeholder_is_lfs_pointer(const char *path)
 {
     static const char version[] = "version https://git-lfs.github.com/spec/v1";
-    const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     char text[LFS_POINTER_MAX + 1];
-    const ssize_t size = fd >= 0 ? read(fd, text, LFS_POINTER_MAX) : 0;
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    text[size > 0 ? size : 0] = '\0';
+    (void)fly_file_read_text(AT_FDCWD, path, FILE_NOFOLLOW, text, sizeof text);
     return strncmp(text, version, strlen(version)) == 0 && strstr(text, "\noid sha256:") != NULL;
 }
 

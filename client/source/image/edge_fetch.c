@@ -16,6 +16,7 @@
 #include "fly/v1/deploys.rpc.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/program.h"
 #include "proto/model/edge_worker.h"
 #include "proto/model/placement.h"
@@ -207,8 +208,7 @@ static bool download(struct job *job, int file)
                                 "cannot be fetched: the edge has dropped its copy: try again");
             break;
         }
-        errno = ENOSPC; /* a short write sets none */
-        if (pwrite(file, part.data, part.len, (off_t)done) != (ssize_t)part.len) {
+        if (!fly_write_all_at(file, part.data, part.len, (off_t)done)) {
             (void)skopeo_no_room(job->error);
             break;
         }

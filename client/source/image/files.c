@@ -13,6 +13,7 @@
 #include "client/lib/scratch.h"
 #include "client/source/image/libarchive.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 static const struct libarchive *lib; /* once an archive is opened */
 
@@ -155,7 +156,7 @@ enum fly_status files_decompress(struct files_part *part, struct fly_error *erro
         progress_show("unpacking the image", (uint64_t)lib->archive_filter_bytes(reader, -1),
                       part->size);
         size = lib->archive_read_data(reader, bytes, sizeof bytes);
-        if (size > 0 && write(fd, bytes, (size_t)size) != size) {
+        if (size > 0 && !fly_write_all(fd, bytes, (size_t)size)) {
             status = no_room(error);
         }
         total += size > 0 ? (uint64_t)size : 0;
