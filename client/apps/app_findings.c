@@ -216,6 +216,7 @@ static enum finding_code code_of(const Fly__V1__AppStatus *status,
         return FINDING_APP_MISPLACED;
     case KIND(DATABASE):
         return FINDING_DATABASE_UNAVAILABLE;
+    case KIND(NONE):
     default:
         return FINDING_APP_DEGRADED;
     }
