@@ -4,6 +4,7 @@
   import { logText } from '../lib/format'
   import { Resource } from '../lib/resource.svelte'
   import type { Page } from './page.svelte'
+  import { withoutRepeats } from './releases'
   import type { AppEvent, LogPage } from './types'
 
   let { page, event }: { page: Page; event: AppEvent } = $props()
@@ -15,20 +16,29 @@
     void path
     untrack(() => void log.refresh())
   })
-  const lines = $derived(log.value?.lines.filter((line) => line.vm === event.replica).map((line) => logText(line.text)) ?? [])
+  const all = $derived(log.value?.lines.filter((line) => line.vm === event.replica) ?? [])
+  const lines = $derived(withoutRepeats(all).map((line) => logText(line.text)))
 </script>
 
 {#if lines.length > 0}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <pre class="small" tabindex="0" role="region" aria-label="Log of the failed replica" data-failure-log>{lines.join('\n')}</pre>
+  <pre tabindex="0" role="region" aria-label="Log of the failed replica" data-failure-log>{lines.join('\n')}</pre>
+  {#if lines.length < all.length}<p class="muted small">Repeated output is left out. <a href="/app/{page.name}?tab=logs&release={event.release}">Open the whole log</a></p>{/if}
 {:else if log.error !== ''}
   <p class="muted small">The replica's log could not be read: {log.error}</p>
+{:else if log.value !== null}
+  <p class="muted small">No output of this replica was found. {log.value.warnings.join(' ')}</p>
 {/if}
 
 <style>
   pre {
     max-height: 18rem;
     margin-top: var(--s2);
+    padding: var(--s2) var(--s3);
+    border-radius: var(--r-small);
+    background: var(--raised);
+    font-family: var(--mono);
+    font-size: var(--t-tiny);
     overflow-y: auto;
     white-space: pre-wrap;
   }

@@ -42,6 +42,9 @@
   let error = $state('')
   let paused = $state(false)
   let complete = $state(false)
+  /** On a phone, the fields besides the search are shown. */
+  let unfolded = $state(false)
+  const folded = $derived(['process', 'release', 'since', 'until'].filter((name) => route.get(name) !== '').length)
   let typing = 0
   /** Counts the searches, so that a late answer is not shown for a newer one. */
   let searches = 0
@@ -154,8 +157,9 @@
   {#if denied !== ''}
     <p class="muted">You cannot read the log. {denied}</p>
   {:else}
-    <div class="filters small">
-      <label class="search"><span class="muted">Search</span><input class="field" type="search" maxlength="200" placeholder="Find in the log  /" autocomplete="off" autocapitalize="off" spellcheck="false" data-filter value={search} oninput={(event) => type(event.currentTarget.value)} /></label>
+    <div class="filters small" class:unfolded>
+      <label class="search"><span class="muted">Search</span><input class="field" type="search" aria-label="Search" maxlength="200" placeholder="Find in the log  /" autocomplete="off" autocapitalize="off" spellcheck="false" data-filter value={search} oninput={(event) => type(event.currentTarget.value)} /></label>
+      <button class="button unfold" aria-expanded={unfolded} onclick={() => (unfolded = !unfolded)} data-filters>Filters{folded > 0 ? ` (${folded})` : ''}</button>
       {#if processes.length > 1}
         <label>
           <span class="muted">Process</span>
@@ -210,6 +214,9 @@
   .search {
     flex: 1 1 12rem;
   }
+  .unfold {
+    display: none;
+  }
   .time {
     flex-basis: 14.5rem;
   }
@@ -251,7 +258,14 @@
       flex-grow: 1;
     }
     .search {
-      flex-basis: 100%;
+      flex-basis: 60%;
+    }
+    .unfold {
+      display: inline-flex;
+    }
+    .search > span,
+    .filters:not(.unfolded) > label:not(.search) {
+      display: none;
     }
     .line {
       flex-direction: column;

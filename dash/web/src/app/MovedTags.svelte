@@ -41,7 +41,7 @@
 
 {#if check !== null && check.release === release}
   {#if check.moved.length > 0}
-    <p class="note" data-moved-tags>{movedText(check.moved)} To update the app, <a href="/app/{page.name}?tab=source" data-in-place>redeploy it</a> with newer images.</p>
+    <p class="note" data-moved-tags>{movedText(check.moved)} {#if page.database}To update the database, run <code>flyrpc databases update {page.name}</code>.{:else}To update the app, <a href="/app/{page.name}?tab=source" data-in-place>redeploy it</a> with newer images.{/if}</p>
   {/if}
   {#if withUnknown && check.unknown.length > 0}
     <p class="muted small" data-unknown-tags>

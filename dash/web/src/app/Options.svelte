@@ -1,4 +1,4 @@
-<!-- Options - every setting that `flyrpc apps set` takes: those that the app has, and then the others. -->
+<!-- Options - every setting that `flyrpc apps set` takes, by group. -->
 <script lang="ts">
   import { onMount } from 'svelte'
   import { Resource } from '../lib/resource.svelte'
@@ -6,7 +6,7 @@
   import Question from '../parts/Question.svelte'
   import SettingField from '../parts/SettingField.svelte'
   import type { Page } from './page.svelte'
-  import { appSettings, changeOf, currentOf, helpOf, titleOf, useOf, type Setting } from './settings'
+  import { appSettings, changeOf, currentOf, helpOf, inGroups, useOf, type Setting, type SettingTable } from './settings'
 
   let { page }: { page: Page } = $props()
 
@@ -15,16 +15,12 @@
     readonly value: string | null
   }
 
-  const table = new Resource<{ readonly settings: readonly Setting[] }>(() => '/v1/app-settings')
+  const table = new Resource<SettingTable>(() => '/v1/app-settings')
   const compose = $derived(page.config.value?.compose ?? false)
   const names = $derived(page.detail?.processes.map((one) => one.name) ?? [])
   let wanted = $state('')
   const process = $derived(names.includes(wanted) ? wanted : (names[0] ?? ''))
-  const rows = $derived.by((): Row[] => {
-    const [detail, config] = [page.detail, page.config.value]
-    return detail === null || config === null ? [] : appSettings(table.value?.settings ?? [], compose).map((setting) => ({ setting, value: currentOf(setting, detail, config, process) }))
-  })
-  const others = $derived(rows.filter((row) => row.value === ''))
+  const groups = $derived(inGroups(table.value, appSettings(table.value?.settings ?? [], compose, page.database !== null)))
   let question: Question
   let edited = $state.raw<Row | null>(null)
   let typed = $state('')
@@ -44,36 +40,37 @@
   }
 </script>
 
-{#snippet item(row: Row)}
-  <li data-option={row.setting.name}>
-    <div class="what"><strong>{titleOf(row.setting)}</strong><span class="muted small">{helpOf(row.setting)}</span></div>
-    {#if row.value !== ''}<code class="value" class:muted={row.value === null}>{row.value ?? 'hidden: it contains a secret'}</code>{/if}
-    <div class="acts">
-      <Act class="slim" denied={page.blocked('change')} onpress={() => ask(row)} aria-label="{row.value === '' ? 'Set' : 'Change'} {titleOf(row.setting)}" data-edit>{row.value === '' ? 'Set…' : 'Change…'}</Act>
-    </div>
-  </li>
-{/snippet}
-
 <section class="sect" aria-labelledby="options-title" data-list="options">
   <div class="bar">
-    <h2 id="options-title">Settings</h2>
-    <span class="muted small">later deploys keep them</span>
+    <h2 id="options-title">Options</h2>
+    <span class="muted small">Later deploys keep them. Where none is set, the app's files or the defaults decide.</span>
     {#if compose && names.length > 1}
       <select class="field end" aria-label="Service" value={process} onchange={({ currentTarget }) => (wanted = currentTarget.value)} data-service>
         {#each names as name (name)}<option value={name}>Service {name}</option>{/each}
       </select>
     {/if}
   </div>
-  <ul class="items">
-    {#each rows.filter((row) => row.value !== '') as row (row.setting.name)}{@render item(row)}{:else}
-      <li class="muted">{page.denied('run') || page.config.error || table.error || 'Loading…'}</li>
-    {/each}
-  </ul>
-  {#if others.length > 0}
-    <details class="fold" data-others>
-      <summary>{others.length} more settings, which the app's files or the defaults decide</summary>
-      <ul class="items">{#each others as row (row.setting.name)}{@render item(row)}{/each}</ul>
-    </details>
+  {#if page.detail === null || page.config.value === null || table.value === null}
+    <p class="muted">{page.denied('run') || page.config.error || table.error || 'Loading…'}</p>
+  {:else}
+    <div class="groups">
+      {#each groups as group (group.name)}
+        <div class="group" data-group={group.name}>
+          <h3>{group.title}</h3>
+          <ul class="items">
+            {#each group.settings as setting (setting.name)}
+              {@const value = currentOf(setting, page.detail, page.config.value, process)}
+              {@const verb = value === '' ? 'Set' : 'Change'}
+              <li data-option={setting.name}>
+                <span title={helpOf(setting)} data-label>{setting.label}</span>
+                {#if value}<code>{value}</code>{:else}<span class="muted small">{value === null ? 'hidden: it contains a secret' : 'not set'}</span>{/if}
+                <div class="acts"><Act class="slim" denied={page.blocked('change')} onpress={() => ask({ setting, value })} aria-label="{verb} {setting.label}" data-edit>{verb}…</Act></div>
+              </li>
+            {/each}
+          </ul>
+        </div>
+      {/each}
+    </div>
   {/if}
 </section>
 
@@ -85,25 +82,28 @@
 </Question>
 
 <style>
-  .value {
-    max-width: 40%;
-    padding-top: 5px;
-    white-space: pre-wrap;
+  .groups {
+    columns: 24rem 2;
+    column-gap: var(--s7);
   }
-  @media (max-width: 760px) {
-    li[data-option] {
-      align-items: baseline;
-      row-gap: var(--s1);
-    }
-    li > .what {
-      display: contents;
-    }
-    strong {
-      flex: 1;
-    }
-    .what > span {
-      order: 1;
-      flex-basis: 100%;
-    }
+  .group {
+    padding: var(--s3) 0;
+    break-inside: avoid;
+  }
+  h3 {
+    padding-bottom: var(--s2);
+  }
+  .items > li {
+    display: grid;
+    grid-template-columns: minmax(0, 5fr) minmax(0, 4fr) 5.5rem;
+    align-items: center;
+    gap: var(--s2);
+    padding: 6px 0;
+  }
+  .acts {
+    justify-content: end;
+  }
+  code {
+    white-space: pre-wrap;
   }
 </style>

@@ -14,6 +14,7 @@
   let expanded = $state(false)
   let question: Question
   let chosen = $state('')
+  let single = $state(false)
   let copies = $state(1)
   let memory = $state<number | null>(null)
   let cores = $state<number | null>(null)
@@ -27,6 +28,7 @@
   function ask(process: Process): void {
     chosen = process.name
     copies = process.count
+    single = process.runs_database && process.count <= 1
     memory = cores = null
     question.open()
   }
@@ -75,7 +77,10 @@
 </section>
 
 <Question bind:this={question} title="Scale {chosen}" verb="Scale {chosen}" submit={scale}>
-  <label>Replicas <input class="field" type="number" min="0" max="1000" required bind:value={copies} /></label>
+  <label>
+    Replicas <input class="field" type="number" min="0" max={single ? 1 : 1000} required bind:value={copies} data-copies />
+    {#if single}<span class="muted small">A database has at most one replica, because two servers would destroy its files.</span>{/if}
+  </label>
   <label>Memory per replica (MB) <input class="field" type="number" min="16" placeholder="unchanged" bind:value={memory} /></label>
   <label>Cores per replica <input class="field" type="number" min="0.01" max="1024" step="0.01" placeholder="unchanged" bind:value={cores} /></label>
 </Question>

@@ -22,7 +22,9 @@
   <div class="bar">
     <h2 id="protection-title">Protection</h2>
     <span class="acts end">
-      <Act class="slim" denied={page.blocked('run') || (on ? notOwner : '')} onpress={() => (on ? ending : starting).open()} data-protect>{on ? 'End the protection…' : 'Protect…'}</Act>
+      {#if page.detail?.protected_with}<a class="small" href="/app/{page.detail.protected_with}?tab=volumes">Change it together with {page.detail.protected_with}</a>{:else}
+        <Act class="slim" denied={page.blocked('run') || (on ? notOwner : '')} onpress={() => (on ? ending : starting).open()} data-protect>{on ? 'End the protection…' : 'Protect…'}</Act>
+      {/if}
     </span>
   </div>
   <ul class="items" aria-live="polite">

@@ -30,15 +30,15 @@
   }
 </script>
 
-<section class="sect" aria-labelledby="audiences-title" data-list="audiences">
+<div class="sect" data-list="audiences">
   <div class="bar">
-    <h2 id="audiences-title">Who can reach it</h2>
+    <h2>Who can reach it</h2>
     {#if hasChoice}
       <span class="acts end"><Act class="slim" denied={page.blocked('change') || (now === undefined ? audience.error || 'Loading…' : '')} onpress={() => ((chosen = null), question.open())} data-change>Change…</Act></span>
     {/if}
   </div>
   <Audiences entrances={page.detail?.audiences ?? []} />
-</section>
+</div>
 
 <Question bind:this={question} title="Who can reach {page.name}?" verb="Save" {submit}>
   {#if now !== undefined && cluster !== undefined}

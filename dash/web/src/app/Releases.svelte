@@ -1,27 +1,26 @@
-<!-- Releases - the stored releases with what each changed, rollback, and the app's recent events. -->
+<!-- Releases - all recent releases, including the failed ones, and the dialog that rolls back. -->
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { age, dayClock, stamp } from '../lib/format'
-  import { live } from '../lib/live.svelte'
+  import { dayClock, stamp } from '../lib/format'
   import { Resource } from '../lib/resource.svelte'
-  import { eventText } from '../lib/story'
-  import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
-  import Shape from '../parts/Shape.svelte'
   import Summary from '../parts/Summary.svelte'
   import Differences from './Differences.svelte'
   import type { Page } from './page.svelte'
+  import ReleaseItem from './ReleaseItem.svelte'
+  import { otherEvents, releaseRows, volumesChangedAfter, type ReleaseRow } from './releases'
   import { logAddress } from './times'
   import type { Difference, Release } from './types'
 
   let { page }: { page: Page } = $props()
 
   const AROUND_MS = 120_000
-  const releases = new Resource<Release[]>(() => `${page.path}/releases?partial=true`)
+  const releases = new Resource<Release[]>(() => (page.detail?.may_change ? `${page.path}/releases?partial=true` : ''))
   const all = $derived(releases.value ?? [])
   const current = $derived(page.detail?.release ?? 0)
   const rolling = $derived(page.detail?.rollout?.release ?? 0)
-  const history = $derived(page.detail?.history ?? [])
+  const rows = $derived(page.detail === null ? [] : releaseRows(page.detail, all))
+  const others = $derived(otherEvents(page.detail?.history ?? []))
   let question: Question
   let target = $state(0)
   let restoreEnv = $state(false)
@@ -30,6 +29,9 @@
     void [current, rolling]
     untrack(() => void releases.refresh())
   })
+
+  /** A database's volume from before a major upgrade is in the trash, so the cluster would refuse that release. */
+  const mayReturnTo = (row: ReleaseRow): boolean => row.state === 'replaced' && row.stored && !(page.database && volumesChangedAfter(rows, row))
 
   function ask(release: number): void {
     target = release
@@ -58,53 +60,31 @@
       <span class="muted small">the last three deploys are kept for rollback</span>
     {/if}
   </div>
-  {#if releases.error !== ''}<p class="note warn">The releases could not be listed: {releases.error}</p>{/if}
-  <ul class="items">
-    {#each all as one, i (one.release)}
-      {@const before = all[i + 1]}
-      {@const event = history.find((found) => found.release === one.release && found.by !== null)}
-      <li data-release={one.release}>
-        <strong class="number numbers"><span class="hidden-text">Release </span>{one.release}</strong>
-        <div class="what">
-          <span>{one.from}</span>
-          <span class="muted small" title={one.deployed_at}>{age(live.now - Date.parse(one.deployed_at))} ago{event === undefined ? '' : `, by ${event.by}`}</span>
-          {#if before !== undefined}
-            {#if before.release !== one.release - 1}<span class="muted small">Compared with release {before.release}:</span>{/if}
-            <Differences {page} from={before.release} to={one.release} />
-          {/if}
-        </div>
-        <div class="acts">
-          {#if one.release === rolling}<span class="tag"><Shape tone="busy" />deploying</span>
-          {:else if one.release === current}<span class="tag"><Shape tone="ok" />current</span>
-          {:else}
-            <Act class="slim" denied={page.blocked('change')} onpress={() => ask(one.release)} aria-label="Roll back to release {one.release}" data-rollback>Roll back…</Act>
-          {/if}
-        </div>
-      </li>
-    {:else}
-      {#if releases.error === ''}<li class="muted">Loading releases…</li>{/if}
-    {/each}
-  </ul>
-</section>
-
-<section class="sect" aria-labelledby="events-title">
-  <div class="bar"><h2 id="events-title">Recent events</h2></div>
+  {#if releases.error !== ''}<p class="note warn">The releases that are kept for rollback could not be listed: {releases.error}</p>{/if}
   <ol class="items">
-    {#each history as event, i (i)}
-      {@const timeMs = Date.parse(event.time)}
-      <li>
-        <div class="what">
-          <span class="event">{#if event.type === 'app_failed'}<Shape tone="bad" />{/if}{eventText(event.text)}</span>
-          <Summary source={event} />
-          {#if event.warning !== null}<span class="small">{event.warning}</span>{/if}
-          <span class="muted small numbers" title={stamp(timeMs)}>{dayClock(timeMs)}{event.by === null ? '' : `, by ${event.by}`}</span>
-        </div>
-        <a class="small" href={logAddress(page.name, timeMs - AROUND_MS, timeMs + AROUND_MS)}>Log<span class="hidden-text"> around {dayClock(timeMs)}</span></a>
-      </li>
-    {:else}
-      <li class="muted">No events.</li>
+    {#each rows as row, i (row.key)}
+      <ReleaseItem {page} {row} newest={i === 0} previous={rows.slice(i + 1).find((one) => one.stored)?.number ?? null} onrollback={mayReturnTo(row) ? () => ask(row.number ?? 0) : null} />
     {/each}
   </ol>
+  {#if others.length > 0}
+    <details class="fold" data-other-events>
+      <summary>Other events, such as scaling and sharing</summary>
+      <ol class="items">
+        {#each others as event, i (i)}
+          {@const timeMs = Date.parse(event.time)}
+          <li>
+            <div class="what">
+              <span>{event.text}</span>
+              <Summary source={event} />
+              {#if event.warning !== null}<span class="small">{event.warning}</span>{/if}
+              <span class="muted small numbers" title={stamp(timeMs)}>{dayClock(timeMs)}{event.by === null ? '' : `, by ${event.by}`}</span>
+            </div>
+            <a class="small" href={logAddress(page.name, timeMs - AROUND_MS, timeMs + AROUND_MS)}>Log<span class="hidden-text"> around {dayClock(timeMs)}</span></a>
+          </li>
+        {/each}
+      </ol>
+    </details>
+  {/if}
 </section>
 
 <Question
@@ -120,14 +100,10 @@
 </Question>
 
 <style>
-  .number {
-    min-width: 2ch;
-  }
   .source {
     overflow-wrap: anywhere;
   }
-  .event > :global(svg) {
-    margin-right: 6px;
-    vertical-align: -2px;
+  details {
+    margin-top: var(--s3);
   }
 </style>

@@ -1,5 +1,6 @@
 <!-- Rollout - the change in progress, whoever started it, or why the last one failed. -->
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { progressOf } from '../lib/progress'
   import { summaryOf } from '../lib/summary'
   import Act from '../parts/Act.svelte'
@@ -8,8 +9,9 @@
   import Summary from '../parts/Summary.svelte'
   import FailureLog from './FailureLog.svelte'
   import type { Page } from './page.svelte'
+  import { lastFailure } from './releases'
 
-  let { page }: { page: Page } = $props()
+  let { page, pane }: { page: Page; pane: string } = $props()
 
   const PHASES = [
     { name: 'prepare', title: 'Sending the release to its hosts' },
@@ -21,19 +23,34 @@
   const fresh = $derived(page.detail?.replicas.filter((one) => one.release === rollout?.release) ?? [])
   const healthy = $derived(fresh.filter((one) => one.healthy).length)
   const said = $derived(page.progress?.said ?? [])
-  /** The newest release, if it has failed. Whoever cancels one knows why. */
+  /** That of this page's change. The overview also shows anybody's newest release, unless it was cancelled. */
   const failure = $derived.by(() => {
-    const last = page.detail?.history.find((event) => event.type === 'app_deployed' || event.type === 'app_failed')
-    return last?.type === 'app_failed' && last.failure !== 'cancelled' && last.time !== dismissed ? last : null
+    if (page.failed !== '') {
+      return page.failedEvent
+    }
+    const last = pane === 'overview' ? lastFailure(page.detail?.history ?? []) : null
+    return last?.failure === 'cancelled' || last?.time === dismissed ? null : last
   })
+  const isListed = $derived(pane === 'releases' && failure !== null && failure.release !== null)
   let dismissed = $state('')
   const warnings = $derived(progressOf(said).warnings)
-  const changed = $derived(page.progress?.ended === true && page.progress.code === 0 && summaryOf(page.progress.result, true).lines.length + warnings.length > 0)
+  const changed = $derived(!page.quiet && page.progress?.ended === true && page.progress.code === 0 && summaryOf(page.progress.result, true).lines.length + warnings.length > 0)
   let refused = $state('')
 
+  // The outcome of a change does not follow the user to another tab.
+  $effect(() => {
+    void pane
+    untrack(() => {
+      if (page.doing === '') {
+        page.failed = ''
+        page.progress = null
+      }
+    })
+  })
+
   function dismiss(): void {
-    page.failed = ''
     dismissed = failure?.time ?? dismissed
+    page.failed = ''
   }
 
   async function cancel(): Promise<void> {
@@ -57,7 +74,7 @@
       </div>
       {#if rollout !== null}<Act class="slim" denied={page.denied('run')} onpress={() => void cancel()}>Cancel rollout</Act>{/if}
     </div>
-  {:else if page.failed !== '' || failure !== null}
+  {:else if (page.failed !== '' || failure !== null) && !isListed}
     <div class="panel" data-failed>
       <Shape tone="bad" size={18} />
       <div>

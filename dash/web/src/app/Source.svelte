@@ -116,7 +116,7 @@
 <section class="sect" aria-labelledby="source-title" data-source={source?.kind}>
   <div class="bar">
     <h2 id="source-title" tabindex="-1" bind:this={heading}>Source</h2>
-    <Act class="slim end" denied={page.denied('deploy')} onpress={() => route.go(`/deploy?app=${page.name}`)} data-other-source>Deploy another source…</Act>
+    {#if !page.database}<Act class="slim end" denied={page.denied('deploy')} onpress={() => route.go(`/deploy?app=${page.name}`)} data-other-source>Deploy another source…</Act>{/if}
   </div>
   {#if source === null}
     <p class="muted">{page.denied('run') || latest.error || 'Loading…'}</p>
@@ -149,7 +149,7 @@
           </p>
         {/if}
         {#if source.kind === 'files'}<SourceFiles {editor} denied={page.denied('deploy') || page.doing} errors={[shown?.error ?? '', ...obstacles]} />{/if}
-        {#if source.compose}<label class="check"><input type="checkbox" bind:checked={pulls} data-pull /> Also update images whose tags have moved</label>{/if}
+        {#if source.compose && !page.database}<label class="check"><input type="checkbox" bind:checked={pulls} data-pull /> Also update images whose tags have moved</label>{/if}
         <p class="acts">
           <Act class={shown?.plan ? '' : 'main'} denied={blocked} onpress={() => void plan()} data-review>{planning ? 'Planning…' : editor.edits.size > 0 ? 'Review the changes' : 'Review a redeploy'}</Act>
           {#if editor.edits.size > 0}<button type="button" class="button" onclick={() => discarding.open()} data-discard>Discard edits…</button>{/if}

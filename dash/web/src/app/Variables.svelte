@@ -80,10 +80,14 @@
               </span>
             {/if}
           </div>
-          <div class="acts">
-            <Act class="slim" denied={blocked} onpress={() => ask(setting, of, row)} aria-label="{of === 'env' ? 'Edit' : 'Replace'} {row.name}" data-edit>{of === 'env' ? 'Edit…' : 'Replace…'}</Act>
-            <Act class="slim" denied={blocked} onpress={() => ask(removing, of, row)} aria-label="Remove {row.name}" data-remove>Remove…</Act>
-          </div>
+          {#if page.database?.passwords.some((one) => one === row.name)}
+            <span class="muted small">The server uses this password. See <code>flyrpc databases password</code>.</span>
+          {:else}
+            <div class="acts">
+              <Act class="slim" denied={blocked} onpress={() => ask(setting, of, row)} aria-label="{of === 'env' ? 'Edit' : 'Replace'} {row.name}" data-edit>{of === 'env' ? 'Edit…' : 'Replace…'}</Act>
+              <Act class="slim" denied={blocked} onpress={() => ask(removing, of, row)} aria-label="Remove {row.name}" data-remove>Remove…</Act>
+            </div>
+          {/if}
         </li>
       {:else}
         <li class="muted">{page.denied('run') || page.config.error || (page.config.value === null ? 'Loading…' : `No ${NOUN[of]}s.`)}</li>

@@ -23,6 +23,9 @@
   const copy = $derived(standbyLook(volume))
   const hasStandby = $derived(standby !== null && standby.state !== 'none')
   const mounts = $derived(page.config.value?.processes.flatMap((one) => one.mounts.filter((mount) => mount.volume === name).map((mount) => ({ ...mount, process: one.name }))) ?? [])
+  const holdsDatabase = $derived(page.database !== null && (page.config.value?.processes[0]?.mounts.length ?? 1) === 1)
+  /** The cluster changes the standby only through this app. */
+  const leader = $derived(page.detail?.protected_with ?? null)
   const unusable = $derived(page.denied('run') || (disk === null ? "The volume's host does not answer." : disk.busy ? 'The volume is busy.' : ''))
   const blocked = $derived(page.blocked('change'))
 
@@ -78,7 +81,7 @@
   <div class="title">
     <h3>{name}</h3>
     <span class="muted small">{mounts.map((one) => `${one.path} in ${one.process}${one.read_only ? ' (read-only)' : ''}`).join(', ')}</span>
-    <Act class="slim" denied={blocked} onpress={() => ask(unmounting)} aria-label="Unmount {name}" data-remove>Unmount…</Act>
+    {#if !holdsDatabase}<Act class="slim" denied={blocked} onpress={() => ask(unmounting)} aria-label="Unmount {name}" data-remove>Unmount…</Act>{/if}
   </div>
   {#if disk?.error}<p class="note bad">{disk.error}</p>{/if}
   <dl>
@@ -97,14 +100,16 @@
       <dt>Standby</dt>
       <dd data-standby><span class="tag"><Shape tone={copy.tone} />{copy.word}</span>{#if standby?.cause}<p class="small">{standby.cause}</p>{/if}</dd>
       <dd class="acts">
-        {#if standby?.state === 'moving'}
+        {#if leader !== null}
+          <span class="muted small">part of the standby of {leader}</span>
+        {:else if standby?.state === 'moving'}
           <Act class="slim" denied={page.denied('change')} onpress={() => void run('standby', 'cancel')}>Cancel the move</Act>
         {:else if hasStandby && standby?.primary_reachable === false}
           <Act class="slim danger" denied={page.denied('change') || (standby.time_ms === null ? 'The standby has no complete copy.' : '')} onpress={() => ask(promoting)} data-promote>Promote…</Act>
         {:else}
           <Act class="slim" denied={blocked} onpress={() => ask(moving)} aria-label="Move {name}" data-move>Move…</Act>
         {/if}
-        <Act class="slim" denied={blocked} onpress={() => ask(standing)} data-set-standby>{hasStandby ? 'Change standby…' : 'Add a standby…'}</Act>
+        {#if leader === null}<Act class="slim" denied={blocked} onpress={() => ask(standing)} data-set-standby>{hasStandby ? 'Change standby…' : 'Add a standby…'}</Act>{/if}
       </dd>
     </div>
     <div>

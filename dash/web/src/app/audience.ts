@@ -48,6 +48,17 @@ function describe(one: Entrance): string {
   return (words[kind] ?? neighbour) + (one.added_by ? ` (added by ${one.added_by})` : '')
 }
 
+const OPEN_TO = { everyone: 'everyone', lan: 'the LAN', machine: "an edge's own machine", users: "all users' apps", app: 'other apps', nobody: 'nobody' } as const
+
+/** The entrances that a collaborator has added, each with its audience. */
+export function addedBy(all: readonly Entrance[], user: string): string[] {
+  const ways = all.filter((one) => one.added_by === user).map((one) => {
+    const way = describe({ ...one, added_by: null })
+    return one.direction === undefined ? `${way}, open to ${OPEN_TO[one.audience]}` : `a ${one.kind === 'link' ? 'link' : 'network'} with ${way}`
+  })
+  return [...new Set(ways)]
+}
+
 /** The ways in, by audience, the widest first. A link that only leads out is no way in. */
 export function waysIn(all: readonly Entrance[]): { audience: string; who: string; ways: string[] }[] {
   return Object.entries(GROUPS)

@@ -7,8 +7,10 @@ import { apps } from '../lib/apps.svelte'
 import { live } from '../lib/live.svelte'
 import { Resource } from '../lib/resource.svelte'
 import { denial, type Right } from '../lib/rights'
+import { DATABASE_KINDS, type DatabaseFacts } from './databases'
 import { forgetDeployedEdits } from './editor.svelte'
-import type { Config, Detail } from './types'
+import { lastFailure } from './releases'
+import type { AppEvent, Config, Detail } from './types'
 
 const CALM_MS = 2000
 const BUSY_MS = 500
@@ -25,6 +27,9 @@ export class Page {
   doing = $state('')
   progress = $state.raw<AppChange | null>(null)
   failed = $state('')
+  /** The page need not say what the last change has changed. */
+  quiet = $state(false)
+  #recorded = $state.raw<{ error: string; event: AppEvent } | null>(null)
 
   constructor(name: string) {
     this.name = name
@@ -42,6 +47,17 @@ export class Page {
       this.#parsed = detail === null ? null : { detail, app: appOf(detail) }
     }
     return this.#parsed?.app ?? null
+  }
+
+  /** Null: the app is no database from `flyrpc add`. */
+  get database(): DatabaseFacts | null {
+    const kind = this.detail?.database_kind
+    return kind ? DATABASE_KINDS[kind] : null
+  }
+
+  /** The history's entry for `failed`, if a release has failed. */
+  get failedEvent(): AppEvent | null {
+    return this.#recorded?.error === this.failed ? this.#recorded.event : null
   }
 
   watch(): () => void {
@@ -69,6 +85,8 @@ export class Page {
    */
   change(doing: string, method: 'POST' | 'DELETE', path: string, body?: Json): Promise<string> {
     const revision = this.detail?.revision
+    const earlier = lastFailure(this.detail?.history ?? [])
+    this.quiet = false
     this.doing = doing
     this.failed = ''
     this.progress = null
@@ -85,6 +103,8 @@ export class Page {
         .then(failureOf, reasonOf)
         .then(async (error) => {
           await Promise.all([this.status.refresh(), apps.refresh(), forgetDeployedEdits(this.name)])
+          const event = lastFailure(this.detail?.history ?? [])
+          this.#recorded = error !== '' && event !== null && event.time !== earlier?.time ? { error, event } : null
           this.doing = ''
           this.failed = accepted ? error : ''
           resolve(error)

@@ -14,6 +14,8 @@ interface Use {
 export interface Setting {
   readonly name: string
   readonly field: string
+  readonly label: string
+  readonly group: string
   readonly type: 'text' | 'choice' | 'number' | 'flag' | 'list' | 'variables' | 'cores' | 'memory' | 'words'
   readonly value_name: string | null
   readonly help: string
@@ -23,6 +25,11 @@ export interface Setting {
   readonly of_process: boolean
   readonly program: Use
   readonly project: Use
+}
+
+export interface SettingTable {
+  readonly settings: readonly Setting[]
+  readonly groups: readonly { readonly name: string; readonly title: string }[]
 }
 
 export const useOf = (setting: Setting, compose: boolean): Use => (compose ? setting.project : setting.program)
@@ -36,14 +43,16 @@ export function deploySettings(all: readonly Setting[], compose: boolean, git: b
   return all.filter((one) => useOf(one, compose).not_in_deploy === null && !OF_DEPLOY_PAGE.includes(one.name) && (git || one.name !== 'follow') && (replaces || !one.name.startsWith('un')))
 }
 
-export function appSettings(all: readonly Setting[], compose: boolean): Setting[] {
-  return all.filter((one) => one.kept && useOf(one, compose).not_in_settings === null && !OF_TABS.includes(one.name))
+/** A database has one replica and no HTTP port, and a link would make it an ordinary app. */
+const NOT_OF_DATABASE = ['count', 'spread', 'link', 'port', 'sleep', 'http2', 'sticky', 'health', 'health-header']
+
+export function appSettings(all: readonly Setting[], compose: boolean, database: boolean): Setting[] {
+  return all.filter((one) => one.kept && useOf(one, compose).not_in_settings === null && !OF_TABS.includes(one.name) && !(database && NOT_OF_DATABASE.includes(one.name)))
 }
 
-const TITLES: Readonly<Record<string, string>> = { count: 'Replicas', arch: 'Architecture', pid1: 'Process 1', http2: 'HTTP/2', health: 'Health check', 'health-cmd': 'Health command', link: 'Links', file: 'Compose files' }
-
-export function titleOf({ name }: Setting): string {
-  return TITLES[name] ?? name.charAt(0).toUpperCase() + name.slice(1).replaceAll('-', ' ')
+/** In the table's order, without empty groups. */
+export function inGroups(table: SettingTable | null, settings: readonly Setting[]): { name: string; title: string; settings: Setting[] }[] {
+  return (table?.groups ?? []).map((group) => ({ ...group, settings: settings.filter((one) => one.group === group.name) })).filter((group) => group.settings.length > 0)
 }
 
 export const hasLines = ({ type }: Setting): boolean => type === 'list' || type === 'words' || type === 'variables'
@@ -69,7 +78,7 @@ export function valueOf(setting: Setting, typed: string): unknown {
     case 'list':
       return text.split('\n').map((line) => line.trim()).filter((line) => line !== '')
     case 'variables':
-      return variablesOf(titleOf(setting), typed)
+      return variablesOf(setting.label, typed)
     case 'text':
     case 'choice':
       return text
@@ -81,7 +90,7 @@ export function valueOf(setting: Setting, typed: string): unknown {
       }
       const number = setting.type === 'memory' ? megabytesOf(text) : Number(text)
       if (!(number > 0)) {
-        throw new Error(`${titleOf(setting)}: “${text}” is not ${setting.type === 'memory' ? 'a size such as 512 MB' : 'a positive number'}.`)
+        throw new Error(`${setting.label}: “${text}” is not ${setting.type === 'memory' ? 'a size such as 512 MB' : 'a positive number'}.`)
       }
       return number
     }

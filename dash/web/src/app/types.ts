@@ -2,6 +2,8 @@
  * types - the JSON of the app routes, as docs/openapi.json describes it. The node that serves this page also
  * serves these routes, so both always have the same version.
  */
+import type { DatabaseKind } from './databases'
+
 export interface Process {
   readonly name: string
   readonly count: number
@@ -12,6 +14,8 @@ export interface Process {
   readonly healthy?: number
   readonly cause?: string | null
   readonly cores: number
+  /** It is a database server, which the cluster gives no second replica. */
+  readonly runs_database: boolean
   /** Present with `reserved_memory_bytes`. 0: the process shares the CPU. */
   readonly reserved_millicores?: number
 }
@@ -37,6 +41,12 @@ export interface AppEvent {
   readonly failure: string | null
   readonly replica: string | null
   readonly warning: string | null
+  readonly change_summary: readonly { readonly kind: string }[]
+  /** At the end of a rollout: the release's source, and why it was made. */
+  readonly source: string | null
+  readonly what: string | null
+  /** The summary of what a failed release would have changed. */
+  readonly attempted: object | null
 }
 
 export interface Published {
@@ -73,7 +83,7 @@ export interface Detail {
   readonly network: string | null
   readonly failover: string | null
   readonly failover_s: number | null
-  readonly rollout: { readonly release: number; readonly phase: string; readonly by: string | null } | null
+  readonly rollout: { readonly release: number; readonly phase: string; readonly by: string | null; readonly source: string | null } | null
   readonly history: readonly AppEvent[]
   readonly published: readonly Published[]
   readonly address_warnings: readonly string[]
@@ -83,6 +93,10 @@ export interface Detail {
   readonly port: number | null
   readonly lan_url: string | null
   readonly may_change: boolean
+  readonly unknown_collaborators: readonly string[]
+  readonly database_kind: DatabaseKind | null
+  /** Of a database: the app whose protection and standby include it. */
+  readonly protected_with: string | null
   readonly protection: { readonly paused: boolean } | null
   readonly host_loss: { readonly survives: boolean; readonly cause: string | null; readonly activity: string | null } | null
 }

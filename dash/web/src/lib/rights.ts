@@ -9,6 +9,7 @@ export const SCOPES = {
   deploy: ['launch', 'run', 'read', 'destroy', 'exec'],
   exec: ['exec', 'read'],
   destroy: ['destroy', 'read'],
+  share: ['run', 'read'],
   admin: ['admin'],
 } as const
 
@@ -20,8 +21,8 @@ export function denial(who: Who | null, right: Right, app?: { readonly owner: st
     return 'You are not signed in.'
   }
   if (app !== undefined && app.owner !== who.subject && !who.scopes.includes('admin')) {
-    if (right === 'destroy') {
-      return `Only the owner, ${app.owner}, and admins can destroy this app.`
+    if (right === 'destroy' || right === 'share') {
+      return `Only the owner, ${app.owner}, and admins can ${right} this app.`
     }
     if (!app.collaborators.includes(who.subject)) {
       return `This app belongs to ${app.owner}, and you are not a collaborator.`

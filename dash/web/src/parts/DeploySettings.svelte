@@ -3,7 +3,7 @@
   import { onMount } from 'svelte'
   import { entrancesAfter, reachOf, reachSettings, type Reach } from '../app/audience'
   import { DATABASE_KINDS, type DatabaseKind } from '../app/databases'
-  import { deploySettings, fieldsOf, type Setting } from '../app/settings'
+  import { deploySettings, fieldsOf, inGroups, type SettingTable } from '../app/settings'
   import type { Entrance } from '../app/types'
   import { reasonOf, type Json } from '../lib/api'
   import { variablesOf } from '../lib/apps'
@@ -30,7 +30,7 @@
   }
   let { plan, name = $bindable(), git, failed, ondeploy, onrename }: Props = $props()
 
-  const table = new Resource<{ readonly settings: readonly Setting[] }>(() => '/v1/app-settings')
+  const table = new Resource<SettingTable>(() => '/v1/app-settings')
   let limiting: AudienceQuestion
   let copies = $state<number | null>(null)
   let port = $state<number | null>(null)
@@ -135,8 +135,11 @@
     <details class="fold" data-more>
       <summary>More settings</summary>
       <div class="more">
-        {#each more as setting (setting.name)}
-          <SettingField {setting} {compose} value={typed[setting.name] ?? ''} onedit={(value) => (typed[setting.name] = value)} />
+        {#each inGroups(table.value, more) as group (group.name)}
+          <h3>{group.title}</h3>
+          {#each group.settings as setting (setting.name)}
+            <SettingField {setting} {compose} value={typed[setting.name] ?? ''} onedit={(value) => (typed[setting.name] = value)} />
+          {/each}
         {:else}
           <p class="muted">{table.error || 'Loading…'}</p>
         {/each}
@@ -179,5 +182,10 @@
     grid-template-columns: repeat(auto-fill, minmax(min(18rem, 100%), 1fr));
     gap: var(--s4) var(--s5);
     margin-top: var(--s2);
+  }
+  .more h3 {
+    grid-column: 1 / -1;
+    padding: var(--s2) 0;
+    border-bottom: 1px solid var(--line);
   }
 </style>

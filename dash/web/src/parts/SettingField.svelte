@@ -1,6 +1,6 @@
 <!-- SettingField - the field for one row of the table of settings. -->
 <script lang="ts">
-  import { hasLines, helpOf, titleOf, useOf, type Setting } from '../app/settings'
+  import { hasLines, helpOf, useOf, type Setting } from '../app/settings'
 
   interface Props {
     setting: Setting
@@ -23,11 +23,11 @@
 {#if setting.type === 'flag'}
   <label class="check">
     <input type="checkbox" checked={value !== ''} onchange={({ currentTarget }) => onedit(currentTarget.checked ? 'on' : '')} data-setting={setting.name} />
-    <span>{titleOf(setting)}<br /><span class="muted small">{helpOf(setting)}</span></span>
+    <span>{setting.label}<br /><span class="muted small">{helpOf(setting)}</span></span>
   </label>
 {:else}
   <label class="typed">
-    {titleOf(setting)}
+    {setting.label}
     {#if setting.type === 'choice'}
       <select class="field" {value} {...common}>
         <option value="">Not set</option>

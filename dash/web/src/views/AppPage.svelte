@@ -1,7 +1,9 @@
 <!-- AppPage - one app: its state and actions, and a tab for each subject. -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
+  import Access from '../app/Access.svelte'
   import Data from '../app/Data.svelte'
+  import Database from '../app/Database.svelte'
   import Destroy from '../app/Destroy.svelte'
   import Domains from '../app/Domains.svelte'
   import LastDeploy from '../app/LastDeploy.svelte'
@@ -12,12 +14,13 @@
   import Options from '../app/Options.svelte'
   import Ports from '../app/Ports.svelte'
   import Processes from '../app/Processes.svelte'
-  import Reach from '../app/Reach.svelte'
   import RecentLog from '../app/RecentLog.svelte'
   import Releases from '../app/Releases.svelte'
   import Rollout from '../app/Rollout.svelte'
   import Schedules from '../app/Schedules.svelte'
   import Source from '../app/Source.svelte'
+  import { placeOf } from '../app/tabs'
+  import Tabs from '../app/Tabs.svelte'
   import Terminal from '../app/Terminal.svelte'
   import { logAddress } from '../app/times'
   import Variables from '../app/Variables.svelte'
@@ -28,6 +31,7 @@
   import Act from '../parts/Act.svelte'
   import Address from '../parts/Address.svelte'
   import GitDeploy from '../parts/GitDeploy.svelte'
+  import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
   import StopStart from '../parts/StopStart.svelte'
 
@@ -35,27 +39,19 @@
   const name = untrack(() => route.id)
   const page = new Page(name)
   const RETRY_MS = 5000
-  const TABS = [
-    { id: '', title: 'Overview', commands: ['status', 'ps'] },
-    { id: 'logs', title: 'Logs', commands: ['logs', 'logs -f'] },
-    { id: 'metrics', title: 'Metrics', commands: ['status', 'ps'] },
-    { id: 'releases', title: 'Releases', commands: ['releases', 'rollback'] },
-    { id: 'source', title: 'Source', commands: ['deploy --plan --name', 'deploy --name'] },
-    { id: 'variables', title: 'Variables', commands: ['env list', 'secrets list'] },
-    { id: 'network', title: 'Network', commands: ['domains list', 'apps set'] },
-    { id: 'volumes', title: 'Volumes', commands: ['apps show', 'apps set'] },
-    { id: 'terminal', title: 'Terminal', commands: ['exec', 'run'] },
-    { id: 'settings', title: 'Settings', commands: ['apps set', 'apps destroy'] },
-  ] as const
 
-  /** Earlier versions had the log on the first tab, and a tab for schedules. */
-  const wanted = $derived(route.get('tab').replace('schedules', 'settings') || (route.get('since') + route.get('q') === '' ? '' : 'logs'))
-  const tab = $derived(TABS.find((one) => one.id === wanted) ?? TABS[0])
+  const { tab, pane } = $derived(placeOf(route.query))
+  const commands = $derived(page.database && pane.id === 'overview' ? ['status', 'databases update', 'databases password'] : pane.commands)
   const app = $derived(page.app)
   const release = $derived(page.denied('run') === '' ? app?.release : undefined)
   let heading: HTMLElement
   let logs: Logs | undefined = $state()
+  let restarting: Question
 
+  function restart(): Promise<string> {
+    void page.run('Restarting replicas one at a time…', 'POST', `${page.path}/restart`)
+    return Promise.resolve('')
+  }
   async function showLog(sinceMs: number, untilMs: number): Promise<void> {
     route.go(logAddress(name, sinceMs, untilMs), true)
     await tick()
@@ -79,7 +75,7 @@
   })
 </script>
 
-<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /</nav>
+<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> / {#if app?.databaseOf}<a href="/app/{app.databaseOf}">{app.databaseOf}</a> /{/if}</nav>
 <div class="head">
   <h1 tabindex="-1" bind:this={heading}>{name}</h1>
   {#if app !== null}
@@ -89,14 +85,14 @@
       <span class="muted numbers">release {app.release}, {app.healthy} of {app.desired} healthy, owned by {app.owner}</span>
     </p>
     <div class="tools">
-      <Act denied={page.blocked('run')} onpress={() => void page.run('Restarting replicas one at a time…', 'POST', `${page.path}/restart`)} data-restart>Restart</Act>
+      <Act denied={page.blocked('run')} onpress={() => restarting.open()} data-restart>Restart…</Act>
       <StopStart {app} denied={page.blocked('run')} onchange={(action) => void page.run(`${action === 'stop' ? 'Stopping' : 'Starting'} ${name}…`, 'POST', `${page.path}/${action}`)} />
-      <Act class="main" denied={page.denied('deploy')} onpress={() => route.go(`/app/${name}?tab=source&review=1`, true)} data-redeploy>Redeploy…</Act>
+      {#if !page.database}<Act class="main" denied={page.denied('deploy')} onpress={() => route.go(`/app/${name}?tab=source&review=1`, true)} data-redeploy>Redeploy…</Act>{/if}
     </div>
   {/if}
 </div>
 
-<Rollout {page} />
+<Rollout {page} pane={pane.id} />
 {#if app === null}
   <p class="muted gap">
     {#if page.status.status === 404}App not found. If its first deploy has failed, <a href="/deploy?app={name}">deploy it again</a>, with a database if it needs one. <a href="/apps">All apps</a>{:else}{page.status.error || 'Loading the app…'}{/if}
@@ -104,34 +100,40 @@
 {:else}
   {#if page.status.error !== ''}<p class="note warn gap" role="status">The app's status could not be updated: {page.status.error}</p>{/if}
   {#if app.cause !== '' && app.rollout === 0}<p class="note gap" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
-  {#if page.denied('run') === ''}{#key app.release}<WrittenFiles {page} />{/key}{/if}
+  {#if page.denied('run') === '' && pane.id !== 'logs'}{#key app.release}<WrittenFiles {page} />{/key}{/if}
   {#if live.who !== null && page.denied('change') !== ''}
     <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>
   {/if}
-  <nav class="subjects" aria-label="Sections of the app">
-    {#each TABS as one (one.id)}
-      <a href="/app/{name}{one.id === '' ? '' : `?tab=${one.id}`}" aria-current={one === tab ? 'page' : undefined} data-tab={one.id || 'overview'} data-in-place>{one.title}</a>
-    {/each}
-  </nav>
-  <MovedTags {page} withUnknown={tab.id === 'source'} />
+  <Tabs app={name} {tab} {pane} />
+  {#if pane.id === 'overview' || pane.id === 'source'}<MovedTags {page} withUnknown={pane.id === 'source'} />{/if}
   <div class="tab">
-    {#if tab.id === ''}
+    {#if pane.id === 'overview' && page.database}<Database {page} kind={page.database} /><Processes {page} /><RecentLog {page} />
+    {:else if pane.id === 'overview'}
       <div class="glance">
         <div><Processes {page} /><RecentLog {page} /></div>
         <div><LastDeploy {page} /><Data {page} /></div>
       </div>
-    {:else if tab.id === 'logs'}<Logs bind:this={logs} {page} />
-    {:else if tab.id === 'metrics'}<Metrics {page} onselect={(sinceMs, untilMs) => void showLog(sinceMs, untilMs)} />
-    {:else if tab.id === 'source'}<Source {page} />
-    {:else if tab.id === 'releases'}<Releases {page} /><GitDeploy app={name} />
-    {:else if tab.id === 'variables'}<Variables {page} />
-    {:else if tab.id === 'network'}<Reach {page} /><Domains {page} /><Ports {page} />
-    {:else if tab.id === 'settings'}<Options {page} /><Schedules {page} /><Destroy {page} />
-    {:else if tab.id === 'terminal'}<Terminal {page} />
+    {:else if pane.id === 'logs'}<Logs bind:this={logs} {page} />
+    {:else if pane.id === 'metrics'}<Metrics {page} onselect={(sinceMs, untilMs) => void showLog(sinceMs, untilMs)} />
+    {:else if pane.id === 'releases'}<Releases {page} />
+    {:else if pane.id === 'source'}<Source {page} />{#if !page.database}<GitDeploy app={name} />{/if}
+    {:else if pane.id === 'variables'}<Variables {page} />
+    {:else if pane.id === 'access'}
+      <Access {page} />
+      {#if !page.database || app.entrances.some((one) => one.kind === 'domain')}<Domains {page} />{/if}
+      <Ports {page} />
+    {:else if pane.id === 'terminal'}<Terminal {page} />
+    {:else if pane.id === 'settings'}<Options {page} /><Destroy {page} />
+    {:else if pane.id === 'schedules'}<Schedules {page} />
     {:else}<Volumes {page} />{/if}
   </div>
 {/if}
-<p class="same">Command line: <code>flyrpc {tab.commands[0]} {name}</code>, <code>flyrpc {tab.commands[1]} {name}</code></p>
+<p class="same">Command line: {#each commands as command, i (command)}{i > 0 ? ', ' : ''}<code>flyrpc {command} {name}</code>{/each}</p>
+
+<Question bind:this={restarting} title="Restart {name}?" verb="Restart {name}" submit={restart}>
+  <p>{app?.hasVolumes ? 'A process with a volume is unavailable until it has started again.' : 'All replicas restart, and their open connections end.'}</p>
+  {#if app !== null && app.databaseUsers.length > 0}<p class="note warn">This database is used by {app.databaseUsers.join(', ')}, which cannot reach it meanwhile.</p>{/if}
+</Question>
 
 <style>
   .head {
@@ -149,25 +151,6 @@
   }
   .gap {
     margin-top: var(--s4);
-  }
-  .subjects {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 0 var(--s5);
-    margin-top: var(--s4);
-    border-bottom: 1px solid var(--line);
-  }
-  .subjects a {
-    padding: var(--s3) 0;
-    color: var(--soft);
-    text-decoration: none;
-  }
-  .subjects a:hover,
-  .subjects [aria-current] {
-    color: var(--text);
-  }
-  .subjects [aria-current] {
-    box-shadow: inset 0 -2px var(--link);
   }
   .tab > :global(.sect:first-child) {
     margin-top: var(--s5);
@@ -197,17 +180,6 @@
   @media (max-width: 760px) {
     .is {
       order: 0;
-    }
-    .subjects {
-      display: grid;
-      grid-template-columns: repeat(5, 1fr);
-      gap: 0;
-      font-size: var(--t-small);
-      border-bottom: 0;
-      text-align: center;
-    }
-    .subjects a {
-      border-bottom: 1px solid var(--line);
     }
     .tools > :global(.button) {
       flex: 1;

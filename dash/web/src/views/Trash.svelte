@@ -32,7 +32,7 @@
   const RETURNS: Readonly<Record<string, string>> = {
     app: 'The app returns with its last release, secrets, settings, collaborators and domains.',
     volume: 'The volume returns with its snapshots.',
-    snapshot: "The data returns as the newest snapshot of its volume. You can then restore that snapshot on the app's Volumes tab.",
+    snapshot: "The data returns as the newest snapshot of its volume. You can then restore that snapshot in the app's settings, under Volumes.",
     files: 'The files return to their volume.',
     database: 'The files return as a new volume, which you can then mount.',
     written: 'The files return as a new volume. To give them back to their app instead, use flyrpc apps keep with --from.',

@@ -7,6 +7,7 @@
   import { poll } from '../lib/poll'
   import { denial } from '../lib/rights'
   import Act from '../parts/Act.svelte'
+  import AddedEntrances from '../parts/AddedEntrances.svelte'
   import Invite from '../parts/Invite.svelte'
   import Question from '../parts/Question.svelte'
 
@@ -110,7 +111,8 @@
 <Question bind:this={question} title="Remove {chosen?.name}?" verb="Remove {chosen?.name}" danger submit={() => (chosen === null ? Promise.resolve('') : remove(chosen))} onclose={() => document.activeElement === document.body && heading?.focus()}>
   {#if chosen !== null}
     <p>The cluster revokes this user's tokens, unused invites and stored credentials. The user's sessions end, and so do deploys from followed branches.</p>
-    {#if chosen.shared_apps.length > 0}<p>{chosen.name} also stops being a collaborator on {chosen.shared_apps.join(', ')}. Ports and domains that {chosen.name} added there stay.</p>{/if}
+    {#if chosen.shared_apps.length > 0}<p>{chosen.name} also stops being a collaborator on {chosen.shared_apps.join(', ')}.</p>{/if}
+    <AddedEntrances user={chosen.name} />
     {#if chosen.apps.length > 0}<p class="note warn">These apps keep running, and anybody whom you later invite as {chosen.name} gets them: {chosen.apps.join(', ')}</p>{/if}
   {/if}
 </Question>
