@@ -305,6 +305,7 @@ void members_describe(const struct reconciler *r, struct app_view *view)
     }
     view->may_regroup = front_older_than(r->f, SOFTWARE_PROTECTION) == NULL;
     view->tracks_lag = front_older_than(r->f, SOFTWARE_LOSS_BOUND) == NULL;
+    view->describes_releases = front_older_than(r->f, SOFTWARE_RELEASE_EVENTS) == NULL;
     view->forms_units = front_older_than(r->f, SOFTWARE_OWN_DATABASES) == NULL;
     app_names_describe(r->f, view);
     view->has_store = r->f->host != NULL ? store_is_used(r) : shared;

@@ -16,6 +16,7 @@
 #include "node/apps/strangers.h"
 #include "node/apps/summaries.h"
 #include "node/apps/sync.h"
+#include "node/apps/users/unknown.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
@@ -177,6 +178,9 @@ static void on_got(struct reconciler *r, struct gather *g)
     const char *owner = app != NULL ? app->owner : wanted[0] != '\0' ? wanted : user->subject;
     reply.status = listing_status(r, g, q->name, owner);
     reply.may_change = apps_may_change(reply.status->app, user);
+    if (reply.may_change) {
+        unknown_users_find(r->f, user->subject, reply.status, &g->pool);
+    }
     summaries_hide(reply.status->app, user);
     strangers_hide(reply.status, user, &g->pool);
     decide_name_taken(r, q->name, owner, other);

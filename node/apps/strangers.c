@@ -46,12 +46,14 @@ static void hide_branch(Fly__V1__AppFollow *follow)
 }
 
 /* The failure of a deploy that made no release may quote its source or its build. */
-static void hide_failures(Fly__V1__App *app)
+static void hide_events(Fly__V1__App *app)
 {
     static char failed[] = "a deploy failed";
 
     for (size_t i = 0; i < app->n_history; i++) {
         Fly__V1__AppEvent *event = app->history[i];
+        event->source = nothing;
+        event->what = nothing;
         if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED && event->release == 0) {
             event->text = failed;
         }
@@ -70,6 +72,6 @@ void strangers_hide(Fly__V1__AppStatus *copy, const struct gate_peer *user, stru
     hide_source(app->rollout != NULL ? app->rollout->release : NULL);
     hide_source(app->ending);
     hide_branch(app->follow);
-    hide_failures(app);
+    hide_events(app);
     app->trashed = NULL;
 }

@@ -53,6 +53,7 @@ void summaries_hide(Fly__V1__App *copy, const struct gate_peer *user)
     }
     for (size_t i = 0; i < copy->n_history; i++) {
         hide(copy->history[i]->summary);
+        hide(copy->history[i]->attempted);
     }
     hide(copy->rollout != NULL ? copy->rollout->summary : NULL);
 }

@@ -11,6 +11,7 @@
 #include "client/cli/summary_print.h"
 #include "client/command/apps/app_commands.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/unknown_users.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 
@@ -23,6 +24,7 @@ struct sharing {
     size_t count;
     json_t *databases; /* the names of those that were changed too */
     json_t *entrances; /* that the removed users have added; NULL: no user is removed */
+    json_t *unknown;   /* the users whom the cluster does not know; NULL: not checked */
 };
 
 /* `summary` NULL: nothing was to change. */
@@ -40,9 +42,10 @@ static void put(const struct command *command, const struct sharing *s, const Fl
     for (size_t i = 0; i < app->n_collaborators; i++) {
         FLY_CHECK(json_array_append_new(users, shape_text(app->collaborators[i])) == 0);
     }
-    json_t *result = json_pack("{s:o,s:o,s:o,s:O,s:O*}", "name", shape_text(app->name), "owner",
-                               shape_text(app->owner), "collaborators", users, "databases",
-                               s->databases, "entrances", s->entrances);
+    json_t *result =
+        json_pack("{s:o,s:o,s:o,s:O,s:O*,s:O*}", "name", shape_text(app->name), "owner",
+                  shape_text(app->owner), "collaborators", users, "databases", s->databases,
+                  "entrances", s->entrances, "unknown_collaborators", s->unknown);
     command_put_json(summary != NULL ? shape_summary_into(result, summary) : result);
 }
 
@@ -152,6 +155,29 @@ static int change_databases(struct command *command, struct sharing *s,
     return code;
 }
 
+static void warn_of_unknown(const struct command *command, const struct sharing *s)
+{
+    for (size_t i = 0; i < json_array_size(s->unknown); i++) {
+        command_say(command, "warning: " UNKNOWN_USER_WARNING,
+                    json_string_value(json_array_get(s->unknown, i)));
+    }
+}
+
+static void check_added_users(struct command *command, struct sharing *s, const Fly__V1__App *app)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+
+    if (app_try_get(command, app->owner, app->name, &view, &failure) == FLY_OK) {
+        s->unknown = unknown_users_among(view.status, s->users, s->count);
+        warn_of_unknown(command, s);
+    } else {
+        command_say(command, "warning: cannot check whether the users exist: %s", failure.message);
+    }
+    failure_fini(&failure);
+    app_view_fini(&view);
+}
+
 static int change(struct command *command, struct sharing *s, const Fly__V1__AppStatus *status)
 {
     const Fly__V1__App *app = status->app;
@@ -166,6 +192,7 @@ static int change(struct command *command, struct sharing *s, const Fly__V1__App
         json_t *summary = shape_summary_of_records(app, changed);
         if (s->adds) {
             app_say_reachable(command, status);
+            check_added_users(command, s, app);
         } else {
             say_entrances(command, s, status);
         }
@@ -218,10 +245,14 @@ static int run(struct command_spec spec, int argc, char **argv, bool adds)
     } else if (code == EXIT_DONE && s.count > 0) {
         code = change(&command, &s, view.status);
     } else if (code == EXIT_DONE) {
+        s.unknown =
+            unknown_users_among(view.status, view.app->collaborators, view.app->n_collaborators);
+        warn_of_unknown(&command, &s);
         put(&command, &s, view.app, NULL);
     }
     json_decref(s.databases);
     json_decref(s.entrances);
+    json_decref(s.unknown);
     app_view_fini(&view);
     return command_end(&command, code);
 }

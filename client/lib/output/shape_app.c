@@ -11,6 +11,7 @@
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/databases.h"
 
 #define NAME_OF(names, value)                                                                      \
     ((size_t)(value) < FLY_ARRAY_COUNT(names) ? (names)[value] : "unknown")
@@ -101,6 +102,15 @@ const char *shape_app_event_type(Fly__V1__AppEventKind kind)
     return NAME_OF(types, kind);
 }
 
+static json_t *change_of(const Fly__V1__AppEvent *event)
+{
+    return merge(shape_summary_of_stored(event->summary),
+                 json_pack("{s:o,s:o,s:o}", "source", text_or_null(event->source), "what",
+                           text_or_null(event->what), "attempted",
+                           event->attempted != NULL ? shape_summary_of_stored(event->attempted)
+                                                    : json_null()));
+}
+
 json_t *shape_app_event(const Fly__V1__AppEvent *event)
 {
     static const char *const failures[] = {NULL,      "timeout",   "crash", "http",
@@ -114,7 +124,7 @@ json_t *shape_app_event(const Fly__V1__AppEvent *event)
                            event->release != 0 ? number(event->release) : json_null(), "failure",
                            NAME_OF(failures, event->failure), "replica", text_or_null(event->vm),
                            "warning", text_or_null(event->warning)),
-                 shape_summary_of_stored(event->summary));
+                 change_of(event));
 }
 
 static json_t *events(Fly__V1__AppEvent *const *list, size_t count)
@@ -150,6 +160,13 @@ json_t *shape_app_replica(const Fly__V1__App *app, const Fly__V1__AppReplica *re
                      text_or_null(app_network_replica_address(app, replica, address)));
 }
 
+static bool runs_database(const Fly__V1__App *app, const Fly__V1__AppProcess *process)
+{
+    const char *added = databases_kind(app);
+
+    return process->runs_database || (added != NULL && strcmp(added, process->name) == 0);
+}
+
 static json_t *process_of(const Fly__V1__App *app, const Fly__V1__AppProcess *process)
 {
     char address[PRIVATE_TEXT_SIZE];
@@ -163,6 +180,7 @@ static json_t *process_of(const Fly__V1__App *app, const Fly__V1__AppProcess *pr
     (void)shape_reservation(object, RESERVATION_OF(process));
     (void)json_object_set_new(object, "machine", text_or_null(process->machine));
     (void)json_object_set_new(object, "sticky", json_boolean(process->sticky));
+    (void)json_object_set_new(object, "runs_database", json_boolean(runs_database(app, process)));
     return object;
 }
 
@@ -330,11 +348,13 @@ static json_t *survival_of(const Fly__V1__AppSurvival *s)
 
 static json_t *unit_of(const Fly__V1__AppStatus *status)
 {
-    return json_pack("{s:o,s:o,s:o,s:o,s:o}", "host_loss", survival_of(status->survival),
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:s?,s:o}", "host_loss", survival_of(status->survival),
                      "databases", texts(status->databases, status->n_databases), "shared_databases",
                      texts(status->shared_databases, status->n_shared_databases), "database_of",
                      text_or_null(status->database_of), "database_users",
-                     texts(status->database_users, status->n_database_users));
+                     texts(status->database_users, status->n_database_users), "database_kind",
+                     databases_kind(status->app), "protected_with",
+                     text_or_null(status->inherited_protection != NULL ? status->database_of : ""));
 }
 
 json_t *shape_app_summary(const Fly__V1__AppStatus *status)
@@ -371,7 +391,12 @@ json_t *shape_app_status(const Fly__V1__AppStatus *status)
 json_t *shape_app(const ProtobufCMessage *message)
 {
     const Fly__V1__GetAppReply *reply = (const Fly__V1__GetAppReply *)message;
+    const Fly__V1__AppStatus *status = reply->status;
 
-    return merge(shape_app_status(reply->status),
-                 json_pack("{s:b}", "may_change", reply->may_change));
+    if (status == NULL) {
+        return NULL;
+    }
+    return merge(shape_app_status(status),
+                 json_pack("{s:b,s:o}", "may_change", reply->may_change, "unknown_collaborators",
+                           texts(status->unknown_collaborators, status->n_unknown_collaborators)));
 }

@@ -143,6 +143,7 @@ static void succeed(struct edit *edit)
 
 static void finish(struct edit *edit, const Fly__V1__AppStatus *status)
 {
+    facts_say_unknown_users(edit->request, status, edit->said);
     edit->result = shape_summary_into(result_of(edit, status), edit->summary);
     if (edit->destroyed_ms != 0) {
         edit->deadline_ms = fly_clock_boot_ms() + TRASH_MS;

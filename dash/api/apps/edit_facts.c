@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/lib/app_scale.h"
+#include "client/lib/output/unknown_users.h"
 
 int facts_count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b)
 {
@@ -105,4 +106,17 @@ void facts_say_databases_left(const Fly__V1__ChangeAppRequest *q, const Fly__V1_
             said, json_sprintf("the database %s %s, because another app also uses it",
                                app->shared_databases[i], outcome));
     }
+}
+
+void facts_say_unknown_users(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppStatus *after,
+                             json_t *said)
+{
+    json_t *users = unknown_users_among(after, q->add, q->n_add);
+
+    for (size_t i = 0; i < json_array_size(users); i++) {
+        (void)json_array_append_new(said,
+                                    json_sprintf("warning: " UNKNOWN_USER_WARNING,
+                                                 json_string_value(json_array_get(users, i))));
+    }
+    json_decref(users);
 }

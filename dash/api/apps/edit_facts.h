@@ -28,5 +28,8 @@ bool facts_trash_is_asked(const Fly__V1__App *app);
 const char *facts_trash_id(const Fly__V1__TrashReply *told, const char *name, int64_t destroyed_ms);
 /* Why there is no entry, for the user. `told` NULL: the trash could not be listed. */
 const char *facts_trash_lack(const Fly__V1__TrashReply *told);
+/* Appends a warning for each added collaborator whom the cluster does not know. */
+void facts_say_unknown_users(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppStatus *after,
+                             json_t *said);
 
 #endif

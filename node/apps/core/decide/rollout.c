@@ -29,6 +29,20 @@ enum {
 
 /* --- the end --- */
 
+/* An older edge would show these fields to every user. */
+static void describe_release(const struct app_draft *d, const struct app_view *v,
+                             Fly__V1__AppEvent *event)
+{
+    if (!v->describes_releases) {
+        return;
+    }
+    event->source = d->next.pb.source;
+    event->what = d->rollout.what;
+    if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED) {
+        event->attempted = d->rollout.summary;
+    }
+}
+
 void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
                    const char *vm, const char *cause)
 {
@@ -42,6 +56,7 @@ void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFa
     event->vm = (char *)(uintptr_t)vm;
     event->unwatched = failure != FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED &&
                        (d->rollout.unwatched || d->rollout.extended); /* clients leave then */
+    describe_release(d, v, event);
     undo_report_failure(d, v, event);
     draft_set_rollout(d, NULL);
     draft_drop_orphans(d);
@@ -104,6 +119,7 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
     event->release = d->next.pb.number;
     event->summary = d->rollout.summary;
     d->app.public_ports = d->app.public_ports || d->rollout.becomes_public;
+    describe_release(d, v, event);
     undo_report_success(d, v, event);
     services_hand_over(d);
     remember_absent_hosts(d, v);
