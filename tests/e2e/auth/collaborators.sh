@@ -56,6 +56,19 @@ refuse_text "$err" "--open"
 releases_of bob shop
 expect_json '.releases == null'
 
+step "sharing warns of a user whom the cluster does not know, and strangers learn neither that nor a source"
+as boss 0 token create --subject carol --scope read
+knows_carol() { as ada 0 apps share shop carol && ! grep -q warning "$err"; }
+wait_for 30 "the edge to hear of the token" knows_carol
+as ada 0 apps share shop carol calro --json
+expect_json '.unknown_collaborators == ["calro"]'
+expect_text "$err" "warning: the cluster knows no user named calro"
+as ada 0 apps show shop --json
+expect_json 'any(.history[]; .source == "shop")'
+as bob 0 rpc call --json fly.v1.Apps/Get '{"name":"shop"}'
+expect_json '[.. | objects | keys[]] | any(. == "history") and all(test("^(source|unknown)") | not)'
+as ada 0 apps unshare shop carol calro
+
 step "a collaborator deploys new files, and the app keeps its owner, volume and secret"
 as ada 0 apps share shop bob
 as bob 0 exec shop -- sh -c 'echo kept >/store/file'

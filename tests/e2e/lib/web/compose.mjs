@@ -152,6 +152,7 @@ try {
 
   step('the releases say what changed, and a rollback undoes it')
   await press('[data-tab="releases"]')
+  await press('[data-release="2"] [data-compare] summary')
   await shows('[data-release="2"]', /Variable API_PORT changed in web:\s*3000.*3001/s)
   await look('releases')
   await press('[data-release="1"] [data-rollback]')
@@ -165,6 +166,7 @@ try {
 
   step('a refused change keeps what was typed')
   await press('[data-tab="settings"]')
+  await press('[data-pane="schedules"]')
   await press('[data-list="schedules"] [data-add]')
   await fill('dialog[open] input', 'clean')
   await fill('dialog[open] input.mono', '61 3 * * *')
@@ -178,7 +180,7 @@ try {
   await look('schedules')
 
   step('domains, ports and volumes')
-  await press('[data-tab="network"]')
+  await press('[data-tab="access"]')
   await press('[data-list="domains"] [data-add]')
   await fill('[data-name]', 'shop.example.org')
   await tabTo(one, '[data-method]')
@@ -217,7 +219,8 @@ try {
   await settled(5)
   await until('the new port', () => fetch('http://127.0.0.1:8081/api').then((reply) => reply.ok, () => false))
   await look('network')
-  await press('[data-tab="volumes"]')
+  await press('[data-tab="settings"]')
+  await press('[data-pane="volumes"]')
   await shows('[data-backup]', 'backups are off')
   await shows('[data-standby]', 'none')
   await press('[data-take]')

@@ -108,7 +108,8 @@ try {
   await psql('psql "$DATABASE_URL"', "create table orders as select 'tea' || 'pot' as item; table orders;", 'teapot')
 
   step('an edit shows its summary first, and keeps the database and .env')
-  await press('[data-tab="source"]')
+  await press('[data-tab="releases"]')
+  await press('[data-pane="source"]')
   await shows('[data-origin]', 'an upload')
   await edit('image:', 'imgae: [')
   await press('[data-review]')
@@ -146,7 +147,7 @@ try {
   await until("the rollback's file", async () => (await edited()).includes('Hello'))
 
   step('a domain leads to the app')
-  await press('[data-tab="network"]')
+  await press('[data-tab="access"]')
   await press('[data-list="domains"] [data-add]')
   await fill('[data-name]', 'shop.example.org')
   await tabTo(one, '[data-method]')
@@ -157,7 +158,8 @@ try {
   await look('domain')
 
   step('a backup, and a copy of the database with its data and its source')
-  await press('[data-tab="volumes"]')
+  await press('[data-tab="settings"]')
+  await press('[data-pane="volumes"]')
   await press('[data-open-backups]')
   await press('[data-set-up]')
   await fill('[data-repository]', process.env.DASH_REPOSITORY)
@@ -181,7 +183,9 @@ try {
   await press('[data-restored]')
   await shows('.is', '1 of 1 healthy')
   await psql('psql', 'table orders;', 'teapot')
-  await press('[data-redeploy]')
+  await press('[data-tab="releases"]')
+  await press('[data-pane="source"]')
+  await press('[data-review]')
   await shows('[data-confirm]')
   check((await one.locator('[data-plan] [data-action="removed"]').count()) === 0, 'a redeploy of the copy would remove something')
   await look('copy-source')
@@ -204,6 +208,9 @@ try {
     await serves('notes.localhost', '42')
   }
   await one.goto(new URL('/app/notes-postgres', one.url()).href)
+  await shows('[data-fact="version"]', 'PostgreSQL')
+  await shows('[data-fact="backup"]', 'Back up or restore')
+  await look('database-overview')
   await press('[data-action="stop"]')
   await shows('dialog[open] [data-users]', 'used by notes')
 

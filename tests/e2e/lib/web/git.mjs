@@ -106,7 +106,7 @@ try {
   step('the stored token lets the cluster follow the branch, and the page has its webhook')
   const follow = JSON.stringify({ name: 'blog', source: repository, branch: 'main', follow: true })
   shell(`curl -sS --fail-with-body --cacert ${ca} -H "Authorization: Bearer $DASH_TOKEN" --json '${follow}' '${url}/v1/apps?wait=3m' >&2`)
-  await one.goto(`${url}/app/blog?tab=releases`)
+  await one.goto(`${url}/app/blog?tab=source`)
   await press('[data-git] summary')
   await press('[data-hook-show]')
   await shows('[data-git] [role="status"]', 'no delivery')

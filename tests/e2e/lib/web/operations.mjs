@@ -76,7 +76,8 @@ try {
   await shows('[data-terminal="none"]')
 
   step('a new repository gets the password that the page shows once')
-  await press('[data-tab="volumes"]')
+  await press('[data-tab="settings"]')
+  await press('[data-pane="volumes"]')
   await press('[data-open-backups]')
   await shows('[data-backups]', 'Backups are off')
   await lookAt(one, 'backups-off')
@@ -133,7 +134,8 @@ try {
 
   step('protection on one host does not claim to be complete')
   await press('[data-restored]')
-  await press('[data-tab="volumes"]')
+  await press('[data-tab="settings"]')
+  await press('[data-pane="volumes"]')
   await press('[data-protect]')
   await submit('protect')
   await shows('[data-protection]', 'would not survive yet')
