@@ -61,7 +61,7 @@ test('a published port stays open to everyone when the app is limited to the LAN
 })
 
 test('a form sends the types of the table, and refuses what it cannot read', () => {
-  const row = (name: string, type: Setting['type'], field = name) => ({ name, type, field }) as Setting
+  const row = (name: string, type: Setting['type'], field = name) => ({ name, type, field, label: name.replace('memory', 'Memory') }) as Setting
   const rows = [row('memory', 'memory', 'memory_mb'), row('cores', 'cores'), row('http2', 'flag'), row('command', 'words'), row('sleep', 'text')]
   expect(fieldsOf(rows, { memory: '1.5 GB', cores: 'shared', http2: 'on', command: 'sh\n-c\necho a b\n', sleep: ' ' })).toEqual({ memory_mb: 1500, cores: 'shared', http2: true, command: ['sh', '-c', 'echo a b'] })
   expect(() => fieldsOf(rows, { memory: 'much' })).toThrow('Memory')

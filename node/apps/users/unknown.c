@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/apps.h"
+#include "node/apps/core/record.h"
 #include "node/auth/auth.h"
 
 static bool has_token(const struct token_book *book, const char *user)

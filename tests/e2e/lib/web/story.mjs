@@ -38,6 +38,12 @@ try {
   await shows('[data-last-deploy]', 'Release 3')
   check((await one.locator('[data-destroy], [data-chart]').count()) === 0, 'the first tab has charts, or offers to destroy the app')
 
+  step('the releases are one list, which shows the error once')
+  await one.locator('[data-tab="releases"]').click()
+  await shows('[data-release="4"][data-outcome="failed"]', /BROKEN.*Cannot find module/s)
+  await shows('[data-release="3"][data-outcome="current"]', 'Rollback to release 1')
+  check((await one.innerText('main')).split('Cannot find module').length === 2, 'the error is repeated')
+
   step('the settings come from the table, and one is set and removed')
   const option = async () => (await one.evaluate(async () => (await fetch('/v1/apps/shop/config')).json())).processes[0].options['stop-timeout']
   async function set(name, text, release) {
@@ -49,7 +55,6 @@ try {
   }
   await one.locator('[data-tab="settings"]').click()
   await shows('[data-option="stop-signal"]', 'KILL')
-  await one.locator('[data-others] summary').click()
   await set('stop-timeout', '3s', 5)
   check((await option()) === '3s', 'the app lacks the setting')
   await shows('[data-option="stop-timeout"] code', '3s')
