@@ -126,6 +126,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
            ((q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PRESET && !q->stays_stopped) ||
             front_hosts_agree(f, in->call, SOFTWARE_PRESETS)) &&
            (!deploys_sticky(q) || front_hosts_agree(f, in->call, SOFTWARE_PROXY_OPTIONS)) &&
+           (q->protection == NULL || (!q->protection->sync && !q->protection->no_sync) ||
+            front_hosts_agree(f, in->call, SOFTWARE_SYNC_STANDBY)) &&
            (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
             front_hosts_agree(f, in->call, SOFTWARE_OLDEST_MEMBER));

@@ -16,7 +16,7 @@
 enum { LOOK_MS = 100 };
 
 /* The absences after which the coordinator or a standby acts. */
-static const int64_t stages_ms[] = {0, 5000, APP_HEAL_MS, STANDBYS_LOST_MS};
+static const int64_t stages_ms[] = {0, APP_SYNC_HEAL_MS, 5000, APP_HEAL_MS, STANDBYS_LOST_MS};
 
 bool members_stores(const struct gossip_member *m, uint32_t roles)
 {
@@ -227,6 +227,13 @@ static bool has_failed_disk(const struct reconciler *r, uint32_t slice)
     return m != NULL && m->state == GOSSIP_ALIVE && m->meta.disk_failed;
 }
 
+static bool has_vanished(const struct reconciler *r, uint32_t slice)
+{
+    const struct gossip_member *m = directory_host(r->f->config.directory, slice);
+
+    return m != NULL && (m->state == GOSSIP_SUSPECT || m->state == GOSSIP_DEAD);
+}
+
 /* A missing member may be another machine, so it only delays the replacement of a standby. */
 static bool has_departed(const struct reconciler *r, const Fly__V1__App *app,
                          const struct known_host *host)
@@ -259,6 +266,7 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .away_ms = away_ms_of(host, now_ms),
                                               .forgotten = host->forgotten,
                                               .disk_failed = has_failed_disk(r, host->slice),
+                                              .vanished = has_vanished(r, host->slice),
                                               .departed = has_departed(r, app, host)};
             ++*count;
         }
@@ -307,6 +315,7 @@ void members_describe(const struct reconciler *r, struct app_view *view)
     view->tracks_lag = front_older_than(r->f, SOFTWARE_LOSS_BOUND) == NULL;
     view->describes_releases = front_older_than(r->f, SOFTWARE_RELEASE_EVENTS) == NULL;
     view->forms_units = front_older_than(r->f, SOFTWARE_OWN_DATABASES) == NULL;
+    view->may_stream = front_older_than(r->f, SOFTWARE_SYNC_STANDBY) == NULL;
     app_names_describe(r->f, view);
     view->has_store = r->f->host != NULL ? store_is_used(r) : shared;
     /* A member that was replaced still counts as absent. An external etcd has no seats. */

@@ -121,6 +121,7 @@ static bool judge_loss(const struct overview *o, Fly__V1__VolumeGroup *g,
     if (entry == NULL || g->standby == NULL || g->standby->time_ms == 0) {
         return true;
     }
+    copy.stream = entry->stream;
     copy.age_ms = g->standby->age_ms;
     copy.age_estimated = g->standby->age_estimated;
     const struct loss loss = loss_judge(entry, &copy, tracks_lag);
@@ -144,6 +145,9 @@ static const char *state_of(const Fly__V1__VolumeGroup *g, const Fly__V1__AppSta
     }
     if (!answered || g->standby == NULL || g->standby->time_ms == 0 || g->standby->n_lacks > 0) {
         return answered ? "copying" : "unknown";
+    }
+    if (entry->sync) {
+        return entry->stream_current ? "current" : "behind";
     }
     const bool is_late = g->standby->age_ms > (int64_t)BEHIND_INTERVALS * entry->interval_ms;
     return is_late || g->standby->age_ms > loss_bound_ms(entry) ? "behind" : "current";
@@ -178,6 +182,7 @@ static void describe(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
         g->failover_armed = entry->armed;
         g->failover_suspended = entry->suspended && entry->failover_s != 0;
         g->epoch = entry->epoch;
+        g->sync = entry_sync_state(entry);
         g->move_failure = entry->failure;
     }
 }

@@ -66,6 +66,9 @@ struct group {
     struct store_read proof;
     int64_t proof_ms; /* when that read began; 0: none is in progress */
 
+    uint64_t stream_ended_list;      /* the latest list when END_STREAM was sent */
+    char stream_failure[CAUSE_SIZE]; /* why the last stream did not become live */
+
     struct sending sending;
     uint32_t round_ms;
     uint64_t round_bytes;

@@ -1,5 +1,6 @@
 #include "node/standby/table.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,6 +20,7 @@
 #include "proto/model/software.h"
 
 enum { LIST_MS = 1000, FIRST_LIST_MS = 200, PATIENT_LISTS = 100 };
+enum { STREAM_LIST_MS = 150 }; /* syncs wait until a list shows that their stream has broken */
 enum { IDLE_LIST_MS = 10000 }; /* without a group, a list only brings failed syncs */
 
 struct group *group_find(const struct standby *s, uint64_t id)
@@ -91,6 +93,9 @@ struct duty_facts group_facts(struct group *g)
                                .stays_on = !members_evacuates(apps_reconciler(f)),
                                .now_ms = fly_clock_boot_ms()};
 
+    if (g->duty.streams.next_id == 0) {
+        randombytes_buf(&facts.random, sizeof facts.random);
+    }
     if (g->standby->list != NULL) {
         duty_observe(&g->duty, &facts);
     }
@@ -167,6 +172,16 @@ static void append_page(struct standby *s, const Fly__V1__StandbyAnswer *page)
     free(both);
 }
 
+static bool has_stream(const Fly__V1__StandbyAnswer *list)
+{
+    for (size_t i = 0; i < list->n_copies; i++) {
+        if (list->copies[i]->stream != NULL && list->copies[i]->stream->heard_ms != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_page(void *user, uint64_t context, const Fly__V1__StandbyAnswer *page,
                     const char *error)
 {
@@ -187,7 +202,7 @@ static void on_page(void *user, uint64_t context, const Fly__V1__StandbyAnswer *
     append_page(s, page);
     if (!page->more || page->n_copies == 0) {
         take_list(s);
-        s->list_ms = fly_clock_boot_ms() + LIST_MS;
+        s->list_ms = fly_clock_boot_ms() + (has_stream(s->list) ? STREAM_LIST_MS : LIST_MS);
     }
 }
 

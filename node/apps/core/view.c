@@ -162,6 +162,34 @@ bool host_acts(const struct app_host *host, const Fly__V1__App *app)
     return host->up != NULL && host->report != NULL && host->report->step_id == app->step_id;
 }
 
+static bool hears_stream(const struct app_host *host, const Fly__V1__AppStandby *entry)
+{
+    for (size_t i = 0; host->report != NULL && i < host->report->n_standbys; i++) {
+        if (host->report->standbys[i]->id == entry->id) {
+            return host->report->standbys[i]->stream_live;
+        }
+    }
+    return false;
+}
+
+/* A live stream shows that only the host's node is down. */
+bool host_is_lost_early(const struct app_host *host, const Fly__V1__App *app,
+                        const struct app_view *v)
+{
+    if (app->protection == NULL || !app->protection->sync || !host->vanished ||
+        host->away_ms < APP_SYNC_HEAL_MS) {
+        return false;
+    }
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        if ((entry->primary == host->slice && hears_stream(view_host(v, entry->standby), entry)) ||
+            (entry->standby == host->slice && hears_stream(view_host(v, entry->primary), entry))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 const Fly__V1__AppRefusal *host_refusal(const struct app_host *host, const Fly__V1__AppProcess *p)
 {
     for (size_t i = 0; host->report != NULL && i < host->report->n_refusals; i++) {

@@ -17,7 +17,8 @@ struct app_host {
     int64_t away_ms;    /* how long membership has not seen the host serve; 0: it serves */
     bool forgotten;     /* an admin declared its slice lost */
     bool disk_failed;
-    bool departed;                    /* its node is not a member, as after a revocation */
+    bool vanished; /* its node has stopped answering without leaving the cluster */
+    bool departed; /* its node is not a member, as after a revocation */
     const Fly__V1__AppHostReport *up; /* NULL: it did not answer, or runs no programs now */
     const Fly__V1__AppReport *report; /* its own report on the app; may be NULL */
 };
@@ -49,6 +50,7 @@ struct app_view {
     bool may_regroup;   /* no member predates SOFTWARE_PROTECTION */
     bool tracks_lag;    /* no member predates SOFTWARE_LOSS_BOUND */
     bool forms_units;   /* no member predates SOFTWARE_OWN_DATABASES */
+    bool may_stream;    /* no member predates SOFTWARE_SYNC_STANDBY */
     bool has_store; /* the records are in etcd; unlike `store`, an edge without a slice knows this
                        too */
     bool store_at_risk;                   /* etcd would lose its quorum with one more member */
@@ -75,6 +77,7 @@ enum app_replica_state {
 };
 
 enum { APP_CRASH_LOOP_RESTARTS = 3 };
+enum { APP_SYNC_HEAL_MS = 2000 }; /* gossip needs another second to notice the loss */
 
 /* As the VM's own host sees it. */
 enum app_replica_state app_vm_state(const Fly__V1__Vm *vm);
@@ -97,6 +100,9 @@ uint32_t view_healthy_active(const struct app_view *v, const Fly__V1__App *app,
                              const Fly__V1__AppProcess *p);
 /* Whether the host acts on this very version of the record. */
 bool host_acts(const struct app_host *host, const Fly__V1__App *app);
+/* Whether an app with synchronous protection replaces the host's replicas before APP_HEAL_MS. */
+bool host_is_lost_early(const struct app_host *host, const Fly__V1__App *app,
+                        const struct app_view *v);
 /* NULL: the host has not refused the process lately. */
 const Fly__V1__AppRefusal *host_refusal(const struct app_host *host, const Fly__V1__AppProcess *p);
 /* Why a host is not up: "is unreachable", or "has a failed disk". */

@@ -1,5 +1,6 @@
 #include "node/standby/core/duty.h"
 
+#include "node/standby/core/synchrony.h"
 #include "proto/model/failover.h"
 
 enum {
@@ -141,6 +142,7 @@ void duty_observe(struct duty *d, const struct duty_facts *f)
     if (duty_move_is_obsolete(f)) {
         d->failed_move = e->move;
     }
+    synchrony_observe(d, f);
 }
 
 bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
@@ -156,6 +158,9 @@ bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
     }
     if (f->copy == NULL && f->entry->standby == 0) {
         return false;
+    }
+    if (f->copy != NULL && f->copy->stream != NULL && d->read_epoch != f->entry->epoch) {
+        return true;
     }
     return d->confirmed_epoch != f->entry->epoch ||
            (entry_failover_s(f->entry) != 0 &&
@@ -275,6 +280,9 @@ static enum duty_step lead(struct duty *d, const struct duty_facts *f)
     if (f->entry->epoch < c->epoch) {
         return DUTY_WAIT; /* the coordinator corrects the record */
     }
+    if (synchrony_holds(d, f)) {
+        return DUTY_WAIT;
+    }
     if (f->entry->standby == 0) {
         return leave(d, f);
     }
@@ -284,12 +292,16 @@ static enum duty_step lead(struct duty *d, const struct duty_facts *f)
     if (is_moving(d) && c->sealed && d->delivered) {
         return DUTY_HAND_OVER;
     }
-    if (!c->tracked || (c->sealed && !is_moving(d))) {
+    const bool lacks_relay = f->entry->sync && !c->relayed;
+    if (!c->tracked || ((c->sealed || lacks_relay) && !is_moving(d))) {
         d->may_seal = d->delivered = false;
         return duty_lease_ms(d, f) != 0 ? DUTY_TRACK : await_right(f);
     }
     if (d->confirmed_epoch != c->epoch) {
         return await_right(f);
+    }
+    if (synchrony_begins_stream(d, f)) {
+        return DUTY_STREAM;
     }
     return is_moving(d) && d->may_seal && !c->sealed ? DUTY_SEAL : next_round(d, f);
 }
@@ -316,6 +328,7 @@ static enum duty_step follow(const struct duty *d, const struct duty_facts *f)
 
 enum duty_step duty_next(struct duty *d, const struct duty_facts *f)
 {
+    d->streams.starting = false;
     if (f->now_ms < d->retry_ms || f->disk_failed) {
         return DUTY_WAIT;
     }
@@ -351,6 +364,10 @@ void duty_done(struct duty *d, const struct duty_facts *f, enum duty_step step,
         const bool decided = o->ok && (d->peer_unpaired || d->dispensable ||
                                        (duty_lease_ms(d, f) != 0 && f->entry->standby != 0));
         d->retry_ms = decided ? 0 : f->now_ms + ASK_MS;
+        return;
+    }
+    d->streams.has_base = step == DUTY_ROUND && o->ok && o->complete;
+    if (step == DUTY_STREAM) {
         return;
     }
     if (step == DUTY_TRACK || step == DUTY_ACTIVATE) {

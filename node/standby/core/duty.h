@@ -33,6 +33,7 @@ struct duty_facts {
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool agent_silent;                /* the agent has not answered the latest question */
     bool stays_on;                    /* the host is not shutting down */
+    uint64_t random;                  /* for the id of a stream */
     int64_t now_ms;                   /* by the boot clock */
     int64_t wall_ms; /* needed only while duty_age_is_estimated; rather too late than too early */
 };
@@ -41,6 +42,16 @@ struct duty_facts {
 struct duty_stamp {
     int64_t wall_ms; /* 0: there is none */
     int64_t boot_ms;
+};
+
+/* A primary's streams to a synchronous standby; see synchrony.h. */
+struct duty_streams {
+    uint64_t next_id;  /* no stream has begun with it */
+    uint64_t ended_id; /* the tracker may have been told to end it */
+    bool has_base;     /* the last step was a complete round */
+    bool starting;     /* the facts may not show the new stream yet */
+    int64_t began_ms;
+    int64_t backoff_ms;
 };
 
 /* All zero when the node starts. */
@@ -62,6 +73,7 @@ struct duty {
     int64_t fence_count_ms; /* since when it has known it with a quorum; 0: it has none */
     struct lapses lapses;
     struct quorum_watch quorum_watch;
+    struct duty_streams streams;
 
     uint32_t lag_peer;   /* the standby that the next three describe */
     int64_t lag_peer_ms; /* since when this node has known it as such */
@@ -90,8 +102,9 @@ struct duty {
 
 enum duty_step {
     DUTY_WAIT,
-    DUTY_ASK,   /* for the status of duty_peer */
-    DUTY_ROUND, /* offers, cuts, sends and commits one */
+    DUTY_ASK,    /* for the status of duty_peer */
+    DUTY_ROUND,  /* offers, cuts, sends and commits one */
+    DUTY_STREAM, /* begins the stream that the record names, and waits until it is live */
     /* The others are orders for the agent. */
     DUTY_ADOPT,
     DUTY_TRACK,

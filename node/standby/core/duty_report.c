@@ -1,6 +1,7 @@
 /* duty_report - the part of duty.h that tells the coordinator about a group. */
 #include "node/standby/core/duty.h"
 #include "node/standby/core/loss.h"
+#include "node/standby/core/synchrony.h"
 #include "proto/model/failover.h"
 
 enum { EXCESS_STEP_MS = 15000 }; /* the least by which the recorded lag exceeds the actual one */
@@ -78,6 +79,7 @@ void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__Stan
     if (c == NULL || c->role == ROLE_OLD) {
         return;
     }
+    synchrony_report(d, f, report);
     report->epoch = c->epoch;
     report->primary = c->role == ROLE_PRIMARY ? f->self : c->peer;
     report->lease_s = c->role == ROLE_PRIMARY ? d->lease_s : 0;

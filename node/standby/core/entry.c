@@ -13,8 +13,15 @@ bool entry_is_forced(const Fly__V1__AppStandby *entry)
     return entry->fence != 0 && entry->forced_by[0] != '\0';
 }
 
+static void mark_stale(Fly__V1__AppStandby *entry, uint64_t next_stream)
+{
+    entry->stream = next_stream;
+    entry->stream_current = false;
+}
+
 static void forget_lag(Fly__V1__AppStandby *entry)
 {
+    mark_stale(entry, 0);
     entry->promised_lag_ms = 0;
     entry->excess_lag_ms = 0;
     entry->standby_shut_down = false;
@@ -59,6 +66,7 @@ void entry_turn_off(Fly__V1__AppStandby *entry)
 {
     entry->paused_interval_ms = entry->paused_failover_s = entry->paused_max_loss_ms = 0;
     entry->max_loss_ms = 0;
+    entry->sync = false;
     entry->interval_ms = 0;
     entry->failover_s = 0;
     entry->suspended = false;
@@ -78,6 +86,32 @@ bool entry_can_promote(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyR
 uint32_t entry_failover_s(const Fly__V1__AppStandby *entry)
 {
     return entry->suspended ? 0 : entry->failover_s;
+}
+
+bool entry_streams(const Fly__V1__AppStandby *entry)
+{
+    return entry->sync && entry_failover_s(entry) != 0;
+}
+
+Fly__V1__StandbySync entry_sync_state(const Fly__V1__AppStandby *entry)
+{
+    if (!entry->sync) {
+        return STANDBY_SYNC(OFF);
+    }
+    return entry->stream_current ? STANDBY_SYNC(CURRENT) : STANDBY_SYNC(STALE);
+}
+
+bool entry_is_synchronous(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy)
+{
+    return entry->stream_current && copy->stream == entry->stream;
+}
+
+void entry_set_sync(Fly__V1__AppStandby *entry, bool sync)
+{
+    entry->sync = sync;
+    if (!sync) {
+        mark_stale(entry, 0);
+    }
 }
 
 bool entry_suits_store(const Fly__V1__AppStandby *entry, enum entry_store store)
@@ -115,6 +149,25 @@ static bool changes_lag(const Fly__V1__AppStandby *entry, const Fly__V1__Standby
             report->excess_lag_ms != entry->excess_lag_ms);
 }
 
+static bool changes_stream(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
+{
+    if (!entry_streams(entry) || entry->fence != 0 || !renews(entry, report)) {
+        return false;
+    }
+    if (report->next_stream != 0) {
+        return report->next_stream != entry->stream;
+    }
+    return !entry->stream_current && report->stream_live && report->stream == entry->stream;
+}
+
+/* Whether the standby has ended the current stream, and may take over. */
+static bool has_cut_off_primary(const Fly__V1__AppStandby *entry,
+                                const Fly__V1__StandbyReport *report)
+{
+    return entry->armed && report->stream_silent && !report->stale &&
+           entry_is_synchronous(entry, report) && entry_can_promote(entry, report);
+}
+
 static bool doubts_primary(const Fly__V1__StandbyReport *report)
 {
     return report->unrenewed || report->renewal == STANDBY_RENEWAL(DISK_FAILED);
@@ -124,6 +177,7 @@ bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__Stand
 {
     return report->epoch > entry->epoch || arms(entry, report) || ends_move(entry, report) ||
            outlasts_lease(entry, report) || changes_lag(entry, report) ||
+           changes_stream(entry, report) || has_cut_off_primary(entry, report) ||
            report->n_lapse_ages_ms >= LAPSES_FOR_MOVE ||
            (entry->fence == 0 ? entry->armed && doubts_primary(report) : renews(entry, report));
 }
@@ -172,11 +226,13 @@ struct findings {
     bool refreshed; /* the standby has had a round since its node started */
     bool stale;
     bool doubted;
+    bool streaming; /* the standby hears the primary's tracker, which outlives its node */
+    bool cut_off;
 };
 
 static struct findings collect(const Fly__V1__AppStandby *entry, const struct entry_view *view)
 {
-    struct findings all = {.doubted = view->primary_away};
+    struct findings all = {.doubted = false};
 
     for (size_t i = 0; i < view->count; i++) {
         const Fly__V1__StandbyReport *report = view->witnesses[i].report;
@@ -189,11 +245,14 @@ static struct findings collect(const Fly__V1__AppStandby *entry, const struct en
         }
         if (view->witnesses[i].slice == entry->standby) {
             all.refreshed = report->time_ms != 0 && !report->age_estimated;
+            all.streaming = report->stream_live && entry_is_synchronous(entry, report);
+            all.cut_off = has_cut_off_primary(entry, report);
         }
         all.promotable = all.promotable || entry_can_promote(entry, report);
         all.stale = all.stale || report->stale;
         all.doubted = all.doubted || doubts_primary(report);
     }
+    all.doubted = all.doubted || (view->primary_away && !all.streaming);
     return all;
 }
 
@@ -253,7 +312,8 @@ static bool note_lag(Fly__V1__AppStandby *entry, const struct entry_view *view,
                      const struct entry_witness *primary)
 {
     if (!view->tracks_lag) {
-        const bool had_lag = entry->promised_lag_ms != 0 || entry->excess_lag_ms != 0;
+        const bool had_lag =
+            entry->stream != 0 || entry->promised_lag_ms != 0 || entry->excess_lag_ms != 0;
         forget_lag(entry);
         return had_lag;
     }
@@ -264,6 +324,20 @@ static bool note_lag(Fly__V1__AppStandby *entry, const struct entry_view *view,
     entry->promised_lag_ms = primary->report->promised_lag_ms;
     entry->excess_lag_ms = primary->report->excess_lag_ms;
     return true;
+}
+
+/* Any report may mark the copy as stale. "Current" must be about this version of the record. */
+static bool note_stream(Fly__V1__AppStandby *entry, const struct entry_witness *primary)
+{
+    if (primary == NULL || !changes_stream(entry, primary->report)) {
+        return false;
+    }
+    if (primary->report->next_stream != 0) {
+        mark_stale(entry, primary->report->next_stream);
+        return true;
+    }
+    entry->stream_current = primary->current;
+    return entry->stream_current;
 }
 
 enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view *view)
@@ -283,8 +357,13 @@ enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view
     const bool noted_shutdown = note_shutdown(entry, view, found.primary);
     const bool noted_standby = note_standby_shutdown(entry, view, found.refreshed);
     const bool noted_lag = note_lag(entry, view, found.primary);
-    if (lifts || noted_shutdown || noted_standby || noted_lag) {
+    const bool noted_stream = in_etcd && view->tracks_lag && note_stream(entry, found.primary);
+    if (lifts || noted_shutdown || noted_standby || noted_lag || noted_stream) {
         return ENTRY_ADJUSTED;
+    }
+    if (in_etcd && found.cut_off && (found.primary == NULL || entry->fence != 0)) {
+        entry_promote(entry, entry->standby);
+        return ENTRY_PROMOTED;
     }
     for (size_t i = 0; i < view->count; i++) {
         const enum entry_change change = hear(entry, &view->witnesses[i], in_etcd);

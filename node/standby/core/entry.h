@@ -8,6 +8,9 @@
  * only if loss.h finds its copy current. Any doubt about the primary sets the fence, and only the
  * primary's report that it can renew its lease lifts the fence.
  *
+ * A synchronous standby that has ended its stream needs no fence, because the primary can
+ * acknowledge no sync without it (synchrony.h).
+ *
  * Leases need etcd, so the coordinator suspends failover before the cluster leaves etcd. That
  * change goes through etcd too, and therefore no promotion can follow it.
  */
@@ -34,6 +37,7 @@ enum {
 };
 
 #define STANDBY_RENEWAL(name) FLY__V1__STANDBY_RENEWAL__STANDBY_RENEWAL_##name
+#define STANDBY_SYNC(name) FLY__V1__STANDBY_SYNC__STANDBY_SYNC_##name
 
 /* One host's report on the group. */
 struct entry_witness {
@@ -82,6 +86,12 @@ bool entry_is_steady(const Fly__V1__AppStandby *entry, bool primary_away);
 bool entry_suits_store(const Fly__V1__AppStandby *entry, enum entry_store store);
 /* The failover time that is in force; 0: the primary needs no lease. */
 uint32_t entry_failover_s(const Fly__V1__AppStandby *entry);
+/* Whether the standby is to be synchronous now, which needs the failover's quorum. */
+bool entry_streams(const Fly__V1__AppStandby *entry);
+Fly__V1__StandbySync entry_sync_state(const Fly__V1__AppStandby *entry);
+/* Whether the reported copy has every write that a program has synced. */
+bool entry_is_synchronous(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy);
+void entry_set_sync(Fly__V1__AppStandby *entry, bool sync);
 /* Whether the report calls for a decision. */
 bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);
 /* Whether the report is of a complete copy that may be promoted. */

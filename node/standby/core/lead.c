@@ -32,6 +32,10 @@ static struct lead judge_recorded(const Fly__V1__StandbyPromotion *promotion)
 static struct lead lead_of_primary(const Fly__V1__StandbyCopy *copy,
                                    const Fly__V1__StandbyPromotion *promotion)
 {
+    if (promotion->synchronous && !promotion->shutting_down) {
+        return (struct lead){LEAD_WITHIN, promotion->loss_ms, promotion->max_loss_ms,
+                             !is_bounded(promotion)};
+    }
     if (is_bounded(promotion)) {
         return judge_recorded(promotion);
     }

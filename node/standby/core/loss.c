@@ -48,6 +48,9 @@ static bool is_current(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyR
 {
     const int64_t bound_ms = loss_bound_ms(entry);
 
+    if (entry->sync) {
+        return entry_is_synchronous(entry, copy);
+    }
     if (tracks_lag && entry->promised_lag_ms != 0 && entry->promised_lag_ms <= bound_ms) {
         return true;
     }

@@ -18,7 +18,7 @@
 enum loss_verdict {
     LOSS_ACCEPTED,
     LOSS_SHUT_DOWN, /* the primary has begun an orderly shutdown, and has not handed over */
-    LOSS_BEHIND,
+    LOSS_BEHIND,    /* by more than the bound; with `sync`, by any synced write */
     /* The standby has missed writes because of its own orderly shutdown. The primary may have shut
      * down in order too, without a quorum that could record it. */
     LOSS_STANDBY_SHUT_DOWN,

@@ -53,6 +53,10 @@ void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1
 
     c->w.counts->failovers++;
     c->tally->sick_failovers += is_sick(c, (int)old->primary - 1);
+    check(&c->w,
+          !old->sync ||
+              image_includes(&c->w.hosts[entry->primary - 1].disk.image, &former->disk.synced),
+          "a failover has lost a synced write");
     check(&c->w, c->sudden || lost_ms < 0, "orderly events have lost %" PRId64 " ms of writes",
           lost_ms);
     check(&c->w, lost_ms <= bound_ms + failover_lease_ms(FAILOVER_S),
@@ -67,9 +71,10 @@ void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1
     left.size_bytes = 1;
     check(&c->w, lead_of(&left, old->primary, entry).verdict != LEAD_AHEAD,
           "a failover within the bound raises an alert about its old copy");
+    const char *loss = old->sync ? "no synced write is lost" : "of writes after";
     bool told = false;
     for (size_t i = 0; i < after->n_history && after->history[i]->time_ms == c->w.now_ms; i++) {
-        told = told || strstr(after->history[i]->text, "of writes after") != NULL;
+        told = told || strstr(after->history[i]->text, loss) != NULL;
     }
     check(&c->w, told, "the history does not show what a failover has lost");
 }
@@ -77,8 +82,10 @@ void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1
 /* After a single event, the standby is current whatever the record says. */
 static bool may_fail_over(const struct cluster *c, const Fly__V1__AppStandby *e)
 {
-    return e->armed && (!c->overlapped ||
-                        (e->promised_lag_ms != 0 && !e->shutting_down && !e->standby_shut_down));
+    const bool is_current = e->sync ? e->stream_current : e->promised_lag_ms != 0;
+
+    return e->armed &&
+           (!c->overlapped || (is_current && !e->shutting_down && !e->standby_shut_down));
 }
 
 /* A slow disk delays every step, and a slow node may renew its lease just often enough. Nodes
@@ -199,8 +206,8 @@ bool has_current_standby(const struct cluster *c)
           "the shop's volumes are not in one group");
     return e->armed && (e->promised_lag_ms != 0 || c->w.has_old_nodes) && !e->shutting_down &&
            !e->standby_shut_down && e->fence == 0 && e->move == 0 &&
-           c->peers[e->standby - 1].member && d->has_copy && d->copy.epoch == e->epoch &&
-           copy_is_complete(&d->copy);
+           e->stream_current == c->w.wants_sync && c->peers[e->standby - 1].member && d->has_copy &&
+           d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
 }
 
 bool is_protected(const struct cluster *c)

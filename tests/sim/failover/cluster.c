@@ -25,7 +25,8 @@ void check(const struct world *w, bool ok, const char *format, ...)
     va_start(arguments, format);
     (void)vfprintf(stderr, format, arguments);
     va_end(arguments);
-    (void)fprintf(stderr, "\nsim_failover --seed %" PRIu64 "\n", w->seed);
+    (void)fprintf(stderr, "\nsim_failover --seed %" PRIu64 "%s\n", w->seed,
+                  w->wants_sync ? " --sync" : "");
     _Exit(EXIT_FAILURE);
 }
 
@@ -96,6 +97,15 @@ bool reaches(const struct world *w, const struct host *from, const struct host *
 {
     return to != NULL &&
            connected((const struct cluster *)w, (int)from->slice - 1, (int)to->slice - 1);
+}
+
+bool carries_stream(const struct world *w, const struct host *from, const struct host *to)
+{
+    const struct cluster *c = (const struct cluster *)w;
+
+    return to->powered && !c->peers[from->slice - 1].isolated &&
+           !c->peers[to->slice - 1].isolated &&
+           !c->firewall.drops_tcp[from->slice - 1][to->slice - 1];
 }
 
 struct node_id id_of(int node)

@@ -116,8 +116,9 @@ struct cluster {
     struct fly_arena arena;
     struct peer peers[HOSTS_MAX];
     struct firewall firewall;
-    unsigned rotation; /* of the order in which nodes coordinate */
-    bool is_whole;     /* the shop has all services, and `flyrpc protect` */
+    unsigned rotation;    /* of the order in which nodes coordinate */
+    bool decides_at_once; /* the coordinator has no random delay */
+    bool is_whole;        /* the shop has all services, and `flyrpc protect` */
     struct council_member members[COUNCIL_SEATS_MAX + 1];
     size_t member_count;
     int64_t members_ms;  /* when they last changed */
@@ -230,5 +231,10 @@ void await_protection(struct cluster *c);
 
 /* A firewall, a failing switch, a blackout, or a primary that keeps losing its lease. */
 void play_network_fault(struct cluster *c);
+
+/* --- timing.c --- */
+
+/* A restart of a node, or a power cut of the shop's primary or synchronous standby. */
+void play_timed_fault(struct cluster *c);
 
 #endif

@@ -148,6 +148,7 @@ static const struct app_view *gather(struct cluster *c, int node, int app)
                                .store = outlook(c, node, app),
                                .has_store = c->peers[node].shares,
                                .may_regroup = true,
+                               .may_stream = true,
                                .tracks_lag = !c->w.has_old_nodes,
                                .store_at_risk = store_is_at_risk(c, node),
                                .peers = (uint32_t)c->w.count,
@@ -164,6 +165,7 @@ static const struct app_view *gather(struct cluster *c, int node, int app)
                               .name = host_names[i],
                               .away_ms = r->serving ? 0 : c->w.now_ms - served_ms + 1,
                               .forgotten = p->forgotten,
+                              .vanished = r->known && !r->node.lives && !r->node.left,
                               .departed = mandate_has_departed(r->known, misses_members(c, node))};
         if (answers(c, node, i)) {
             add_report(c, i, app, &g, host);
@@ -229,8 +231,8 @@ void coordinator_turn(struct cluster *c, int node)
         if (connected(c, node, other) && chance(c, 300)) {
             merge_record(c, node, app, c->peers[other].records[app]);
         }
-        if (p->records[app] != NULL && coordinates(c, node) && chance(c, 300) &&
-            coordinator_may_decide(c, node)) {
+        if (p->records[app] != NULL && coordinates(c, node) &&
+            (c->decides_at_once || chance(c, 300)) && coordinator_may_decide(c, node)) {
             const struct app_view *view = gather(c, node, app);
             if (app_plan(&draft, view, &p->m.timers[app])) {
                 (void)commit(c, node, app);

@@ -1,12 +1,14 @@
 /*
- * sim_failover [--seed FIRST] [--seeds COUNT] [--verbose] - etcd's membership, leases and the app
- * reconciler together, through overlapping restarts, upgrades, shutdowns, removals, crashes and
- * partitions, firewalls for UDP or TCP, blackouts, failed, full and slow disks, and slow hosts.
+ * sim_failover [--seed FIRST] [--seeds COUNT] [--sync] [--verbose] - etcd's membership, leases and
+ * the app reconciler together, through overlapping restarts, upgrades, shutdowns, removals, crashes
+ * and partitions, firewalls for UDP or TCP, blackouts, failed, full and slow disks, and slow hosts.
  *
  * Safety: a volume has one writer, a replica with a lease runs once, orderly events lose no write,
  * and a failover loses at most the bound and the lease, and says so. Availability: no healthy host
  * loses its lease, an app with a quorum and a current copy serves again within 30 s, an app that is
  * said to survive the loss of a host does, and protection comes back by itself.
+ *
+ * With --sync, the shop's standby is synchronous, and no failover loses a synced write.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -92,7 +94,8 @@ static void protect(struct cluster *c)
     Fly__V1__StandbyChange change = FLY__V1__STANDBY_CHANGE__INIT;
 
     protection.max_loss_ms = change.max_loss_ms = c->max_loss_ms;
-    if (c->is_whole) {
+    protection.sync = c->w.wants_sync;
+    if (c->is_whole || c->w.wants_sync) {
         q.change = FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT;
         q.protection = &protection;
     } else {
@@ -114,7 +117,7 @@ static void run(struct cluster *c)
     c->w.count = c->w.seed % 4 == 0 ? 4 : 3;
     c->is_whole = c->w.seed % 3 == 1;
     c->max_loss_ms = c->w.seed % 7 == 1 ? 6 * SECOND : c->w.seed % 7 == 2 ? 90 * SECOND : 0;
-    c->w.has_old_nodes = c->w.seed % 14 == 3 && c->is_whole;
+    c->w.has_old_nodes = c->w.seed % 14 == 3 && c->is_whole && !c->w.wants_sync;
     c->rotation = (unsigned)between(c, 0, HOSTS_MAX - 1);
     c->w.stored = record_of(c, NULL);
     for (int i = 0; i < HOSTS_MAX; i++) {
@@ -126,7 +129,7 @@ static void run(struct cluster *c)
         start_node(c, i);
     }
     await_protection(c);
-    if (c->w.seed % 5 != 0) {
+    if (c->w.seed % 5 != 0 || c->w.wants_sync) {
         deploy(c, SHOP);
         protect(c);
     }
@@ -147,6 +150,9 @@ static void run(struct cluster *c)
         }
     }
     play_network_fault(c);
+    if (c->w.wants_sync) {
+        play_timed_fault(c);
+    }
 }
 
 static bool report(uint64_t seeds, const struct counts *n, const struct tally *t)
@@ -177,6 +183,7 @@ int main(int argc, char **argv)
     uint64_t first = 1;
     uint64_t seeds = 1;
     bool verbose = false;
+    bool sync = false;
     struct counts counts = {0};
     struct tally tally = {0};
 
@@ -184,10 +191,13 @@ int main(int argc, char **argv)
         const bool is_seed = strcmp(argv[i], "--seed") == 0;
         if (strcmp(argv[i], "--verbose") == 0) {
             verbose = true;
+        } else if (strcmp(argv[i], "--sync") == 0) {
+            sync = true;
         } else if (i + 1 < argc && (is_seed || strcmp(argv[i], "--seeds") == 0)) {
             *(is_seed ? &first : &seeds) = strtoull(argv[++i], NULL, 10);
         } else {
-            (void)fputs("usage: sim_failover [--seed FIRST] [--seeds COUNT] [--verbose]\n", stderr);
+            (void)fputs("usage: sim_failover [--seed FIRST] [--seeds COUNT] [--sync] [--verbose]\n",
+                        stderr);
             return 64;
         }
     }
@@ -197,6 +207,7 @@ int main(int argc, char **argv)
         memset(&cluster, 0, sizeof cluster);
         cluster.w.seed = first + i;
         cluster.w.counts = &counts;
+        cluster.w.wants_sync = sync;
         cluster.verbose = verbose;
         cluster.arena = fly_arena_over(memory, ARENA_BYTES);
         cluster.tally = &tally;

@@ -34,21 +34,19 @@ struct duty_facts facts_of(struct world *w, struct host *h)
                                      .tracks_lag = !w->has_old_nodes,
                                      .disk_failed = h->ailments.disk_failed &&
                                                     w->now_ms >= h->ailments.noticed_ms,
+                                     .random = ++w->stream_ids,
                                      .now_ms = w->now_ms,
                                      /* the stalest date with which a host can start */
                                      .wall_ms = h->disk.round.pb.time_ms};
 
     copy->tracked = h->machine.tracked;
     copy->sealed = h->machine.tracked && !h->disk.live;
+    copy->relayed = h->machine.relayed;
+    copy->stream = describe_stream(h);
     copy->permitted = h->node.permitted;
     copy->in_use = h->machine.vm_runs && !h->node.permitted;
     duty_observe(&h->node.duty, &facts);
     return facts;
-}
-
-void stop_tracker(struct host *h)
-{
-    h->machine = (struct machine){.excused = h->machine.excused};
 }
 
 static void create_copy(struct disk *d, Fly__V1__StandbyRole role, uint64_t epoch, uint64_t origin)
@@ -86,13 +84,14 @@ static void release(struct host *h)
 
 static bool track(struct world *w, struct host *h, uint64_t round)
 {
-    if (!h->machine.tracked) {
+    if (!h->machine.tracked || h->machine.relayed != h->node.entry.sync) {
         stop_tracker(h);
         h->machine.bitmaps[0].round = round;
     }
     h->machine.vm_runs = false;
     h->machine.tracked = h->node.until_ms > w->now_ms;
     h->machine.lease_ms = h->node.until_ms;
+    h->machine.relayed = h->machine.tracked && h->node.entry.sync;
     h->disk.live = h->disk.live || h->machine.tracked;
     return h->machine.tracked;
 }
@@ -137,6 +136,7 @@ static bool activate(struct world *w, struct host *h)
     }
     check(w, equal(&d->image, &d->round.moment), "host %u activates a torn copy", h->slice);
     check(w, !receives_handover || equal(&d->image, &w->handed), "a move has lost writes");
+    d->synced = d->image;
     w->epoch = d->copy.epoch > w->epoch ? d->copy.epoch : w->epoch;
     if (h->node.entry.standby == 0) {
         release(h);
@@ -154,6 +154,7 @@ bool perform(struct world *w, struct host *h, enum duty_step step)
     if (h->ailments.disk_failed) {
         return false;
     }
+    write_back(w, h);
     if (step == DUTY_ADOPT && !d->has_copy && d->live) {
         create_copy(d, ROLE_PRIMARY, h->node.entry.epoch, random_id(w));
     } else if (step == DUTY_TRACK && primary) {
@@ -192,6 +193,7 @@ bool take_offer(struct world *w, struct host *h, const struct round *round)
     if (has_no_room(h) || (!d->has_copy && d->live)) {
         return false;
     }
+    h->machine.receiver.is_open = false;
     if (!d->has_copy) {
         create_copy(d, ROLE_STANDBY, round->pb.epoch, round->pb.origin);
         d->copy.peer = round->pb.primary;
@@ -215,6 +217,7 @@ bool cut_round(struct world *w, struct host *h, struct host *standby)
         (since == NULL && copy_round(&standby->disk.copy) != round->pb.base_round)) {
         return false;
     }
+    write_back(w, h);
     h->disk.copy.shared = true;
     h->disk.copy.peer = standby->slice;
     w->counts->comparisons += since == NULL && copied > 0;
@@ -245,6 +248,7 @@ bool take_round(struct world *w, struct host *h, const struct round *round)
     if (has_no_room(h) || !d->has_copy || !copy_continues(&d->copy, &received.pb)) {
         return false;
     }
+    h->machine.receiver.is_open = false;
     stamp_round(h, round);
     copy_store(&d->copy, keep_round(d, round));
     for (unsigned i = 0; i < BLOCKS; i++) {
@@ -266,24 +270,22 @@ void machine_turn(struct world *w, struct host *h)
     struct disk *d = &h->disk;
 
     if (m->tracked && m->lease_ms <= w->now_ms) {
-        stop_tracker(h);
+        end_lease(w, h);
     }
+    stream_turn(w, h);
     m->vm_runs = m->vm_runs ||
                  (h->node_runs && d->live && (!d->has_copy || (m->tracked && h->node.permitted)));
     m->vm_runs = m->vm_runs && !h->ailments.disk_failed;
-    if (!m->vm_runs) {
+    if (!m->vm_runs || program_is_paused(w, m)) {
         return;
     }
     check(w, m->excused || !d->has_copy || d->copy.epoch >= w->epoch,
           "host %u writes to its copy of a past epoch", h->slice);
     for (size_t i = 0; i < w->count && !m->excused; i++) {
         const struct machine *other = &w->hosts[i].machine;
-        check(w, other == m || !other->vm_runs || other->excused, "hosts %u and %zu both write",
-              h->slice, i + 1);
+        check(w, other == m || !other->vm_runs || other->excused || program_is_paused(w, other),
+              "hosts %u and %zu both write", h->slice, i + 1);
     }
-    const unsigned block = (unsigned)fly_rng_below(&w->rng, BLOCKS);
-    d->image.blocks[block] = ++w->writes;
-    d->written_ms = w->now_ms;
-    m->bitmaps[0].dirty |= 1U << block;
-    m->bitmaps[1].dirty |= 1U << block;
+    program_turn(w, h);
+    check_synced_writes(w);
 }

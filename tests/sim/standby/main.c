@@ -23,7 +23,7 @@ static void fault(struct world *w)
     const uint64_t kind = fly_rng_below(&w->rng, 6);
 
     if (kind <= 1) { /* an order that is in progress may still take effect */
-        if (h->node_runs && h->node.step > DUTY_ROUND && fly_rng_chance(&w->rng, 500)) {
+        if (h->node_runs && h->node.step > DUTY_STREAM && fly_rng_chance(&w->rng, 500)) {
             (void)perform(w, h, h->node.step);
         }
         h->node_runs = false;
@@ -70,9 +70,9 @@ static void check_latest_write(const struct world *w)
 
     for (size_t i = 0; i < w->count && !found; i++) {
         const struct disk *d = &w->hosts[i].disk;
-        found = has_write(&d->image, w->writes);
+        found = has_write(&d->image, w->stored_write);
         for (size_t k = 0; k < d->old_count && !found; k++) {
-            found = has_write(&d->old[k], w->writes);
+            found = has_write(&d->old[k], w->stored_write);
         }
     }
     check(w, found, "the latest write was deleted");
@@ -118,6 +118,7 @@ static void check_end(struct world *w)
               "the standby does not follow");
     }
     check(w, e->armed == (e->failover_s != 0), "failover is not armed");
+    check(w, e->stream_current == e->sync, "the standby does not become synchronous");
 }
 
 static void run(uint64_t seed, struct counts *counts)
@@ -130,6 +131,7 @@ static void run(uint64_t seed, struct counts *counts)
     w->now_ms = BUSY_MS;
     w->count = seed % 3 == 0 ? 2 : 3;
     w->quorum = w->count == 3;
+    w->wants_sync = seed % 3 == 2;
     w->slow_per_mille = 20;
     fly_rng_seed(&w->rng, seed);
     fly__v1__app_standby__init(&w->stored.entry);
@@ -177,10 +179,11 @@ int main(int argc, char **argv)
     }
     (void)printf("%" PRIu64 " seeds: %" PRIu64 " rounds, %" PRIu64 " comparisons, %" PRIu64
                  " moves, %" PRIu64 " abandoned, %" PRIu64 " failovers, %" PRIu64
-                 " promotions, %" PRIu64 " copies retired, %" PRIu64 " dropped\n",
+                 " promotions, %" PRIu64 " copies retired, %" PRIu64 " dropped, %" PRIu64
+                 " streams\n",
                  seeds, c.rounds, c.comparisons, c.moves, c.abandoned, c.failovers, c.promotions,
-                 c.retired, c.dropped);
+                 c.retired, c.dropped, c.streams);
     const bool covers = c.comparisons > 0 && c.moves > 0 && c.abandoned > 0 && c.failovers > 0 &&
-                        c.promotions > 0 && c.retired > 0 && c.dropped > 0;
+                        c.promotions > 0 && c.retired > 0 && c.dropped > 0 && c.streams > 0;
     return covers || seeds < COVERING_SEEDS ? 0 : 1;
 }

@@ -86,6 +86,26 @@ static void continue_round(struct world *w, struct host *h)
     }
 }
 
+static void continue_stream(struct world *w, struct host *h)
+{
+    struct node *n = &h->node;
+    struct host *standby = host_of(w, n->entry.standby);
+    const Fly__V1__StandbyStreamState state = write_stream_state(&h->machine.relay.stream);
+
+    if (n->stage == OFFERING && reaches(w, h, standby) && admits(w, standby, &n->round) &&
+        open_stream(w, h, standby, n->entry.stream)) {
+        n->stage = COMMITTING;
+        w->counts->streams++;
+    } else if (state != STREAM_STATE(JOINING) || fly_rng_chance(&w->rng, 10)) {
+        end_step(w, h, state == STREAM_STATE(LIVE));
+    }
+}
+
+static bool leaves_vm_alone(enum duty_step step)
+{
+    return step == DUTY_WAIT || step == DUTY_ASK || step == DUTY_ROUND || step == DUTY_STREAM;
+}
+
 static void begin_step(struct world *w, struct host *h)
 {
     struct node *n = &h->node;
@@ -98,9 +118,9 @@ static void begin_step(struct world *w, struct host *h)
     n->began_ms = w->now_ms;
     n->entry = *facts.entry;
     n->until_ms = duty_lease_ms(&n->duty, &facts);
-    n->permitted = n->permitted && (n->step == DUTY_ROUND || n->step == DUTY_ASK);
+    n->permitted = n->permitted && leaves_vm_alone(n->step);
+    n->stage = OFFERING;
     if (n->step == DUTY_ROUND) {
-        n->stage = OFFERING;
         n->round = (struct round){.pb = FLY__V1__STANDBY_ROUND__INIT,
                                   .cursor = FLY__V1__STANDBY_CURSOR__INIT};
         n->round.pb.epoch = n->entry.epoch;
@@ -116,6 +136,8 @@ static void continue_step(struct world *w, struct host *h)
 {
     if (h->node.step == DUTY_ROUND) {
         continue_round(w, h);
+    } else if (h->node.step == DUTY_STREAM) {
+        continue_stream(w, h);
     } else if (h->node.step == DUTY_ASK) {
         const struct duty_facts facts = facts_of(w, h);
         struct host *peer = host_of(w, duty_peer(&facts));
@@ -170,9 +192,18 @@ static void permit(struct world *w, struct host *h)
     if (h->machine.tracked && until_ms != 0) {
         h->machine.lease_ms = until_ms;
         lapses_grant(&n->duty.lapses, until_ms, w->now_ms);
-        n->permitted = until_ms > 1 && h->disk.live &&
-                       (n->step == DUTY_WAIT || n->step == DUTY_ROUND || n->step == DUTY_ASK);
+        n->permitted = until_ms > 1 && h->disk.live && leaves_vm_alone(n->step);
         n->duty.lease_s = n->permitted ? entry_failover_s(facts.entry) : 0;
+    }
+}
+
+static void end_stream(struct world *w, struct host *h)
+{
+    const struct duty_facts facts = facts_of(w, h);
+    const uint64_t id = synchrony_stream_to_end(&h->node.duty, &facts);
+
+    if (id != 0) {
+        write_stream_end(&h->machine.relay.stream, id);
     }
 }
 
@@ -184,6 +215,9 @@ void node_turn(struct world *w, struct host *h)
     }
     prove(w, h);
     permit(w, h);
+    if (h->machine.relayed) {
+        end_stream(w, h);
+    }
     if (h->node.step == DUTY_WAIT) {
         begin_step(w, h);
     } else if (w->now_ms >= h->node.due_ms) {

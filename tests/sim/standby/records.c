@@ -135,6 +135,7 @@ static bool configure(struct world *w, Fly__V1__AppStandby *e, const struct host
         e->armed = e->armed && failover_s == e->failover_s;
         e->failover_s = failover_s;
         e->fence = 0;
+        entry_set_sync(e, w->wants_sync && failover_s != 0 && choice != 0);
     }
     return true;
 }

@@ -27,6 +27,11 @@ bool reaches(const struct world *w, const struct host *from, const struct host *
            !w->cut[from->slice - 1][to->slice - 1];
 }
 
+bool carries_stream(const struct world *w, const struct host *from, const struct host *to)
+{
+    return to->powered && !w->cut[from->slice - 1][to->slice - 1];
+}
+
 bool has_quorum(const struct world *w, const struct host *h)
 {
     size_t reached = 0;

@@ -3,12 +3,12 @@
  * node/standby/core decides; the record's store, the agent, flyvolume and the network are models.
  *
  * A VM tries to start on every host at every tick, whatever the record says, as one from a stale
- * cache would. Each of its writes puts a new number into a block.
+ * cache would. Each of its writes puts a new number into a block, and it syncs some of them.
  */
 #ifndef FLY_TESTS_SIM_STANDBY_WORLD_H
 #define FLY_TESTS_SIM_STANDBY_WORLD_H
 
-#include "node/standby/core/duty.h"
+#include "node/standby/core/synchrony.h"
 #include "proto/base/rng.h"
 
 enum { HOSTS_MAX = 4, BLOCKS = 6, OLD_MAX = 256, TICK_MS = 100 };
@@ -46,7 +46,27 @@ struct disk {
     struct image image;
     struct image old[OLD_MAX];
     size_t old_count;
-    int64_t written_ms; /* when a VM last wrote to the image */
+    int64_t written_ms;  /* when a VM last wrote to the volume */
+    struct image synced; /* what the host has acknowledged as synced */
+};
+
+struct frame {
+    uint64_t position; /* 0: there is none */
+    struct image image;
+    int64_t time_ms;
+    bool has_arrived;
+};
+
+/* The two ends of a stream. */
+struct relay {
+    struct write_stream stream;
+    uint32_t standby;
+    struct frame frame; /* on its way */
+};
+struct receiver {
+    uint64_t id;
+    int64_t heard_ms;
+    bool is_open;
 };
 
 /* What survives a restart of the node. */
@@ -55,6 +75,11 @@ struct machine {
     int64_t lease_ms;
     struct bitmap bitmaps[2];
     bool vm_runs;
+    struct image cache; /* the writes that the image lacks */
+    uint64_t flush;     /* the position for which the VM waits; 0: none */
+    bool relayed;
+    struct relay relay;
+    struct receiver receiver;
     bool excused; /* a user promoted the standby while this machine ran without a lease */
 };
 
@@ -73,6 +98,7 @@ struct node {
     int64_t proof_ms; /* 0: no read is in progress */
     bool proof_read;
     struct record proof;
+    Fly__V1__StandbyStream listed_stream;
 };
 
 /* What is wrong with a host that still runs. */
@@ -97,7 +123,8 @@ struct host {
 };
 
 struct counts {
-    uint64_t rounds, comparisons, moves, abandoned, failovers, promotions, retired, dropped;
+    uint64_t rounds, comparisons, moves, abandoned, failovers, promotions, retired, dropped,
+        streams;
 };
 
 struct world {
@@ -112,16 +139,21 @@ struct world {
     bool cut[HOSTS_MAX][HOSTS_MAX];
     struct record stored; /* in etcd */
     uint64_t writes;
+    uint64_t stored_write; /* the latest that has reached an image */
+    uint64_t stream_ids;
+    bool wants_sync;       /* the user asks for a synchronous standby */
     uint64_t epoch;        /* the highest that a host has activated */
     struct image handed;   /* at the last handover … */
     uint64_t handed_epoch; /* … which began this epoch */
     struct counts *counts;
 };
 
-/* world.c. sim_failover has its own, and shares disk.c and nodes.c. */
+/* world.c. sim_failover has its own, and shares writes.c, disk.c and nodes.c. */
 __attribute__((format(printf, 3, 4))) void check(const struct world *w, bool ok, const char *format,
                                                  ...);
 bool reaches(const struct world *w, const struct host *from, const struct host *to);
+/* A stream needs the two hosts, but not their nodes. */
+bool carries_stream(const struct world *w, const struct host *from, const struct host *to);
 bool has_quorum(const struct world *w, const struct host *h);
 /* Whether the host expects the record in etcd, reachable or not. */
 bool uses_etcd(const struct world *w, const struct host *h);
@@ -130,9 +162,23 @@ struct host *host_of(struct world *w, uint32_t slice);
 uint64_t random_id(struct world *w);
 void take_record(struct host *h, const struct record *record);
 
+/* writes.c */
+/* Whether the image has each write of `part`, or a later one to the same block. */
+bool image_includes(const struct image *image, const struct image *part);
+/* This drops the page cache. */
+void stop_tracker(struct host *h);
+void write_back(struct world *w, struct host *h);
+void end_lease(struct world *w, struct host *h);
+bool program_is_paused(const struct world *w, const struct machine *m);
+void program_turn(struct world *w, struct host *h);
+void check_synced_writes(struct world *w);
+bool open_stream(struct world *w, struct host *h, struct host *standby, uint64_t id);
+void stream_turn(struct world *w, struct host *h);
+/* As the agent lists it. */
+Fly__V1__StandbyStream *describe_stream(struct host *h);
+
 /* disk.c */
 struct duty_facts facts_of(struct world *w, struct host *h);
-void stop_tracker(struct host *h);
 bool perform(struct world *w, struct host *h, enum duty_step step);
 bool take_offer(struct world *w, struct host *h, const struct round *round);
 bool cut_round(struct world *w, struct host *h, struct host *standby);

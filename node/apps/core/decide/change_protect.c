@@ -100,6 +100,48 @@ static void adjust(const struct change *c, Fly__V1__AppStandby *entry)
     }
 }
 
+/* A stale copy must not become acceptable while its primary is lost. */
+static bool end_sync(const struct change *c)
+{
+    if (!change_may_unprotect(c)) {
+        return false;
+    }
+    for (size_t i = 0; i < c->d->app.n_standbys; i++) {
+        Fly__V1__AppStandby *entry = &c->d->standbys[i];
+        const struct app_host *primary = view_host(c->v, entry->primary);
+        if (!entry->sync || unit_is_mirror(entry)) {
+            continue;
+        }
+        if (primary->up == NULL || entry->fence != 0) {
+            return REFUSE(c, "wait for the failover, or run `flyrpc volume promote`",
+                          "host %s has volume '%s' and %s", primary->name, entry->volumes[0],
+                          host_absence(primary));
+        }
+        entry_set_sync(entry, false);
+    }
+    c->d->protection.sync = false;
+    return true;
+}
+
+static bool choose_sync(const struct change *c)
+{
+    const Fly__V1__AppProtection *given = c->q->protection;
+
+    if (given->sync && given->no_sync) {
+        return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
+                          NULL, "protection cannot have both sync and no_sync");
+    }
+    if (!c->d->protection.sync) {
+        c->d->protection.sync = given->sync;
+        return true;
+    }
+    if (given->max_loss_ms != 0 && !given->no_sync) {
+        return REFUSE(c, "add --no-sync",
+                      "a synchronous standby accepts no loss, so a maximum loss has no effect");
+    }
+    return !given->no_sync || end_sync(c);
+}
+
 static bool turn_on(const struct change *c)
 {
     const Fly__V1__AppProtection *given = c->q->protection;
@@ -126,7 +168,8 @@ static bool turn_on(const struct change *c)
         given->max_loss_ms != 0 ? given->max_loss_ms : d->protection.max_loss_ms;
     d->protection.paused = false;
     d->protection.with_databases = d->protection.with_databases || c->v->forms_units;
-    if (!change_check_max_loss(c, d->protection.max_loss_ms, d->protection.interval_ms)) {
+    if (!choose_sync(c) ||
+        !change_check_max_loss(c, d->protection.max_loss_ms, d->protection.interval_ms)) {
         return false;
     }
     for (size_t i = 0; i < d->app.n_standbys; i++) {

@@ -227,6 +227,7 @@ static bool turn_on(const struct change *c, Fly__V1__AppStandby *entry)
     c->d->protection.paused = c->d->protection.paused || q->no_failover;
     entry->armed = entry->armed && failover_s == entry->failover_s;
     entry->failover_s = failover_s;
+    entry_set_sync(entry, entry->sync && !q->no_failover);
     entry_lift_fence(entry);
     entry->failure = "";
     entry_pair(entry, stays ? entry->standby : host->slice, c->v->step_id);

@@ -25,6 +25,9 @@ static bool slot_is_steady(const Fly__V1__App *app, const struct app_view *v,
     if (app_slot_in(slot, SLOTS_LOST)) {
         return host->away_ms > 0 && !host->forgotten;
     }
+    if (slots_patience_ms(app, p) != INT64_MAX && host_is_lost_early(host, app, v)) {
+        return false;
+    }
     if (app_is_pinned(p) ||
         app_release_of(app, p)->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF) {
         return true;

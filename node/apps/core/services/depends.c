@@ -288,7 +288,9 @@ static bool is_stranded(const Fly__V1__App *app, const struct app_view *v,
     uint32_t lost = 0;
     for (size_t i = 0; i < v->host_count; i++) {
         const struct app_host *host = &v->hosts[i];
-        lost += host->away_ms >= APP_HEAL_MS ? app_slots(app, p, host->slice, SLOTS_ACTIVE) : 0;
+        if (host->away_ms >= APP_HEAL_MS || host_is_lost_early(host, app, v)) {
+            lost += app_slots(app, p, host->slice, SLOTS_ACTIVE);
+        }
     }
     return lost >= p->count && (p->host_bound || p->machine[0] != '\0' ||
                                 app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);

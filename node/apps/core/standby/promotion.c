@@ -49,7 +49,10 @@ static enum promotion_obstacle find_obstacle(const Fly__V1__App *app, const stru
     if (loss == LOSS_STANDBY_SHUT_DOWN) {
         return PROMOTION_STANDBY_SHUT_DOWN;
     }
-    return loss == LOSS_BEHIND || report->stale ? PROMOTION_BEHIND : PROMOTION_CLEAR;
+    if (loss == LOSS_BEHIND || report->stale) {
+        return entry->sync ? PROMOTION_STALE : PROMOTION_BEHIND;
+    }
+    return PROMOTION_CLEAR;
 }
 
 struct promotion_verdict promotion_judge(const Fly__V1__App *app, const struct app_view *v,
@@ -96,6 +99,10 @@ void promotion_describe_loss(const Fly__V1__StandbyPromotion *promotion,
     char span[PROMOTION_SPAN_SIZE];
     char time[FLY_TIME_TEXT_SIZE];
 
+    if (promotion->synchronous) {
+        (void)snprintf(out, APP_TEXT_SIZE, "no synced write is lost, but unsynced writes may be");
+        return;
+    }
     promotion_format_span(promotion->loss_ms, span);
     fly_time_format(promotion->copy_time_ms, time);
     (void)snprintf(out, APP_TEXT_SIZE, "up to %s of writes after %s may be lost%s", span, time,
@@ -110,6 +117,9 @@ static const char *standby_clause(enum promotion_obstacle obstacle)
 {
     if (obstacle == PROMOTION_BEHIND) {
         return ", whose standby was behind";
+    }
+    if (obstacle == PROMOTION_STALE) {
+        return ", whose standby was stale";
     }
     if (obstacle == PROMOTION_STANDBY_SHUT_DOWN) {
         return ", whose standby had shut down";
@@ -169,6 +179,7 @@ void promotion_explain(const struct app_view *v, const Fly__V1__AppStandby *entr
         [PROMOTION_SHUT_DOWN] = "cannot fail over until its standby has the writes of a shutdown",
         [PROMOTION_STANDBY_SHUT_DOWN] =
             "cannot fail over until its standby is back from a shutdown",
+        [PROMOTION_STALE] = "cannot fail over until its stale standby has caught up",
     };
     const bool is_lost = view_host(v, entry->primary)->up == NULL || entry->fence != 0;
 
@@ -241,6 +252,7 @@ void promotion_apply(struct app_draft *d, const struct app_view *v, Fly__V1__App
     promotion->loss_ms = loss.span_ms;
     promotion->max_loss_ms = loss_bound_ms(entry);
     promotion->unleased = !entry->armed;
+    promotion->synchronous = entry_is_synchronous(entry, report);
     promotion->loss_estimated = loss.estimated;
     promotion->shutting_down = entry->shutting_down || entry->standby_shut_down;
 

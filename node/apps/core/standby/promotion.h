@@ -23,6 +23,7 @@ enum promotion_obstacle {
     PROMOTION_SHUT_DOWN,
     PROMOTION_STANDBY_SHUT_DOWN,
     PROMOTION_BEHIND,
+    PROMOTION_STALE, /* the standby should be synchronous, and may lack a synced write */
 };
 
 struct promotion_verdict {

@@ -51,13 +51,21 @@ static bool lacks_failover(const struct app_view *v, const Fly__V1__AppStandby *
            view_host(v, entry->primary)->away_ms == 0;
 }
 
+static bool lacks_sync(const Fly__V1__App *app, const struct app_view *v,
+                       const Fly__V1__AppStandby *entry)
+{
+    return app->protection->sync && !entry->sync && entry_failover_s(entry) != 0 &&
+           entry->fence == 0 && view_host(v, entry->primary)->away_ms == 0;
+}
+
 bool protection_is_steady(const Fly__V1__App *app, const struct app_view *v)
 {
     if (!is_active(app) || mirror_replaces_standbys(app, v)) {
         return true;
     }
     for (size_t i = 0; i < app->n_standbys; i++) {
-        if (lacks_failover(v, app->standbys[i]) || protection_is_split(app, app->standbys[i])) {
+        if (lacks_failover(v, app->standbys[i]) || lacks_sync(app, v, app->standbys[i]) ||
+            protection_is_split(app, app->standbys[i])) {
             return false;
         }
     }
@@ -187,6 +195,10 @@ void protection_plan(struct app_draft *d, const struct app_view *v, char *const 
     for (size_t i = 0; i < d->app.n_standbys; i++) {
         if (lacks_failover(v, &d->standbys[i])) {
             d->standbys[i].failover_s = d->protection.failover_s;
+            d->changed = true;
+        }
+        if (v->may_stream && lacks_sync(&d->app, v, &d->standbys[i])) {
+            entry_set_sync(&d->standbys[i], true);
             d->changed = true;
         }
     }

@@ -87,11 +87,15 @@ static enum lapse_verdict judge_lapses(const Fly__V1__App *app, const struct app
     const Fly__V1__StandbyReport *copy = standbys_report(standby, entry->id);
 
     if (own == NULL || copy == NULL || own->n_lapse_ages_ms == 0 || !app_exists(app) ||
-        promotion_judge(app, v, entry).obstacle != PROMOTION_CLEAR ||
         hosts_obstacle(&(struct host_search){app, v, entry, "", true}, standby) != NULL) {
         return LAPSE_STAYS;
     }
-    return lapse_judge(own, copy);
+    const enum promotion_obstacle obstacle = promotion_judge(app, v, entry).obstacle;
+    const enum lapse_verdict verdict = lapse_judge(own, copy);
+    if (obstacle == PROMOTION_STALE && verdict == LAPSE_MOVES) {
+        return LAPSE_MOVES; /* each lost lease leaves a synchronous standby stale */
+    }
+    return obstacle == PROMOTION_CLEAR ? verdict : LAPSE_STAYS;
 }
 
 /* A failover would lose the last interval, so a primary hands over first if it shuts down, or keeps
@@ -158,6 +162,15 @@ static enum entry_change decide(const Fly__V1__App *app, const struct app_view *
     return entry_plan(entry, &view);
 }
 
+static void note_synchrony(struct app_draft *d, const struct app_view *v,
+                           const Fly__V1__AppStandby *entry)
+{
+    (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                      "marked the standby of volume %s on %s as %s", entry->volumes[0],
+                      view_host(v, entry->standby)->name,
+                      entry->stream_current ? "synchronous" : "stale");
+}
+
 static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry)
 {
     const struct app_host *former = view_host(v, entry->primary);
@@ -169,6 +182,9 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
     if (change == ENTRY_PROMOTED) {
         promotion_apply(d, v, entry, view_host(v, next.primary), entry->forced_by);
         return;
+    }
+    if (change == ENTRY_ADJUSTED && next.stream_current != entry->stream_current) {
+        note_synchrony(d, v, &next);
     }
     *entry = next;
     d->changed = d->changed || change != ENTRY_UNCHANGED;

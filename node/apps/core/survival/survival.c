@@ -115,6 +115,10 @@ static void explain_verdict(const struct judge *j, const Fly__V1__AppStandby *en
         j->out->pb.behind = entry->volumes[0];
     }
     promotion_explain(j->v, entry, verdict, text);
+    if (verdict->obstacle == PROMOTION_STALE && failure[0] == '\0') {
+        object(j->out, RANK_COPYING, "%s", text);
+        return;
+    }
     object(j->out, lasts ? RANK_DATA : RANK_RETRYING, "%s%s%s", text,
            failure[0] != '\0' ? ": " : "", failure);
 }
@@ -143,6 +147,14 @@ static void explain_entry(const struct judge *j, const Fly__V1__AppStandby *entr
     }
 }
 
+static bool still_streams(const struct judge *j, const Fly__V1__AppStandby *entry)
+{
+    const Fly__V1__StandbyReport *copy =
+        standbys_report(view_host(j->v, entry->standby), entry->id);
+
+    return entry->fence == 0 && copy != NULL && copy->stream_live;
+}
+
 static void explain_lost_primary(const struct judge *j, const Fly__V1__AppStandby *entry)
 {
     const struct promotion_verdict verdict = promotion_judge(j->app, j->v, entry);
@@ -154,6 +166,10 @@ static void explain_lost_primary(const struct judge *j, const Fly__V1__AppStandb
     if (verdict.obstacle == PROMOTION_NO_COPY) {
         object(j->out, RANK_DATA, "host %s %s, and no host that answers has a copy of volume %s",
                primary->name, state, entry->volumes[0]);
+    } else if (still_streams(j, entry)) {
+        object(j->out, RANK_RETRYING,
+               "the node of host %s does not answer, but volume %s still works", primary->name,
+               entry->volumes[0]);
     } else if (verdict.obstacle == PROMOTION_CLEAR) {
         object(j->out, RANK_FAILING_OVER, "host %s %s, and volume %s is failing over",
                primary->name, state, entry->volumes[0]);
@@ -434,6 +450,38 @@ static void look_at_entries(const struct judge *j, struct host_list *list)
     }
 }
 
+/* Neither a first transfer nor a move counts as falling behind. */
+static bool has_fallen_behind(const struct judge *j, const Fly__V1__AppStandby *entry)
+{
+    const struct app_host *standby = view_host(j->v, entry->standby);
+    const Fly__V1__StandbyReport *copy = standbys_report(standby, entry->id);
+
+    return entry_sync_state(entry) == STANDBY_SYNC(STALE) && entry->move == 0 &&
+           (standby->up == NULL || (copy != NULL && entry_can_promote(entry, copy)));
+}
+
+static void look_at_streams(const struct judge *j)
+{
+    bool has_volumes = j->out->pb.unprotected[0] != '\0';
+    bool all_current = !has_volumes;
+
+    for (size_t i = 0; i < j->app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = j->app->standbys[i];
+        if (entry->standby == 0) {
+            continue;
+        }
+        const enum promotion_obstacle obstacle = promotion_judge(j->app, j->v, entry).obstacle;
+        has_volumes = true;
+        all_current = all_current && entry->stream_current && obstacle != PROMOTION_LACKS_VOLUME;
+        if (has_fallen_behind(j, entry)) {
+            j->out->pb.behind = entry->volumes[0];
+        }
+    }
+    if (has_volumes) {
+        j->out->pb.sync = all_current ? STANDBY_SYNC(CURRENT) : STANDBY_SYNC(STALE);
+    }
+}
+
 void survival_begin(struct survival_round *round, const Fly__V1__App *const *apps, size_t count)
 {
     round->apps = apps;
@@ -468,6 +516,9 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_r
     look_at_entries(&j, &list);
     for (size_t i = 0; i < list.count; i++) {
         lose_host(&j, hosts, list.slices[i]);
+    }
+    if (app->protection != NULL && app->protection->sync) {
+        look_at_streams(&j);
     }
     return &out->pb;
 }

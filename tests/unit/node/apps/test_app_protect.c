@@ -330,6 +330,38 @@ static void test_turning_it_off(void **state)
     assert_int_equal(entry()->standby, 0);
 }
 
+static void test_a_stale_copy_waits_for_a_user(void **state)
+{
+    (void)state;
+    begin(true);
+    x.view.may_stream = x.view.tracks_lag = true;
+    protection.sync = true;
+    protect();
+    protection.sync = false;
+    reports[0].renewal = STANDBY_RENEWAL(WORKS);
+    reports[0].next_stream = 5;
+    (void)plan();
+    reports[0].next_stream = 0;
+    reports[0].stream_live = true;
+    reports[0].stream = 4; /* a late report about an earlier stream */
+    (void)plan();
+    assert_int_equal(expect_survival("copying", "stale")->sync, STANDBY_SYNC(STALE));
+    reports[0].stream = reports[entry()->standby - 1].stream = 5;
+    (void)plan();
+    assert_int_equal(expect_survival("", NULL)->sync, STANDBY_SYNC(CURRENT));
+
+    reports[0].next_stream = 6;
+    reports[entry()->standby - 1].stream_silent = true;
+    (void)plan();
+    fail_over();
+    assert_int_equal(entry()->epoch, 1);
+    assert_string_equal(expect_survival("", "whose standby was stale")->promotable, "data");
+    protection.no_sync = true;
+    prepare_protect(true);
+    expect("--no-sync without the primary", FLY_FAILED_PRECONDITION, "is unreachable");
+    protection.no_sync = false;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -341,6 +373,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_without_a_copy_stays),
         cmocka_unit_test(test_standbys_join_and_leave),
         cmocka_unit_test(test_repair),
+        cmocka_unit_test(test_a_stale_copy_waits_for_a_user),
         cmocka_unit_test(test_turning_it_off),
     };
 

@@ -8,6 +8,7 @@
 
 #include "node/standby/core/duty.h"
 #include "node/standby/core/loss.h"
+#include "node/standby/core/synchrony.h"
 
 enum { PRIMARY = 1, STANDBY = 2, FENCE = 7, BOUND_MS = 30000, LEASE_MS = 11250, STEP_MS = 100 };
 
@@ -238,10 +239,33 @@ static void test_a_long_lease_tolerates_longer_pauses(void **state)
     assert_false(standby_tolerates(60, 0, 16000));
 }
 
+static void test_only_a_read_ends_a_stream(void **state)
+{
+    static Fly__V1__StandbyStream stream = FLY__V1__STANDBY_STREAM__INIT;
+
+    (void)state;
+    begin(PRIMARY);
+    entry.sync = true;
+    stream.id = 5;
+    stream.state = STREAM_STATE(BROKEN);
+    copy.stream = &stream;
+    entry.stream = 4; /* the record on the host's disk is older than the stream */
+    assert_int_equal(synchrony_stream_to_end(&duty, &facts), 0);
+    entry.stream = 5;
+    duty_proved(&duty, &facts, facts.now_ms);
+    assert_int_equal(synchrony_stream_to_end(&duty, &facts), 0);
+    entry.stream = 6;
+    assert_int_equal(synchrony_stream_to_end(&duty, &facts), 5);
+    entry_promote(&entry, STANDBY);
+    duty_proved(&duty, &facts, facts.now_ms);
+    assert_int_equal(synchrony_stream_to_end(&duty, &facts), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_promise_limits_the_lease),
+        cmocka_unit_test(test_only_a_read_ends_a_stream),
         cmocka_unit_test(test_failed_disk_ends_renewals),
         cmocka_unit_test(test_standby_misses_renewals),
         cmocka_unit_test(test_failover_time_needs_a_quorum),
