@@ -117,14 +117,17 @@ static void check_lag(struct doctor *d, const Fly__V1__App *app,
         doctor_unknown(d, BEHIND_KEY, app->owner, app->name);
         return;
     }
+    const bool is_stale = survival->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE;
     doctor_put(d, FINDING_STANDBY_BEHIND, app->name,
                doctor_text(d,
                            "%.63s would not survive the loss of its host, because the standby of "
-                           "volume %.63s is behind",
-                           app->name, survival->behind),
+                           "volume %.63s is %s",
+                           app->name, survival->behind, is_stale ? "stale" : "behind"),
                "keep that host running until the standby has caught up: see flyrpc volume list");
     doctor_alert(d, BEHIND_KEY, app->owner, app->name);
-    doctor_mark_overdue(d);
+    if (!is_stale) { /* a stale copy often catches up within seconds */
+        doctor_mark_overdue(d);
+    }
 }
 
 void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)

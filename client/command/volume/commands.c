@@ -89,6 +89,12 @@ static void put_summary(const struct group_view *view, const char *did)
             command_put_line("with", g->volumes[i]);
         }
     }
+    if (shape_sync_name(g->sync) != NULL) {
+        (void)snprintf(text, sizeof text, "on %.63s (%s)", g->standby_machine,
+                       shape_sync_name(g->sync));
+        command_put_line("standby", text);
+        return;
+    }
     if (g->interval_ms != 0) {
         (void)snprintf(text, sizeof text, "on %.63s (%.20s), updated every %g s",
                        g->standby_machine, g->state, g->interval_ms / 1000.0);
@@ -333,6 +339,9 @@ static int confirm(struct group_view *view, const Fly__V1__VolumeCopy *copy, boo
                 g->machine,
                 g->reachable ? "answers, but is not asked to hand over" : "is unreachable",
                 copy->machine, time, age);
+    if (is_judged && g->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_CURRENT) {
+        command_say(view->command, "the copy is synchronous now, so it lacks only unsynced writes");
+    }
     if (is_judged ? g->loss_estimated : copy->age_estimated) {
         command_say(view->command,
                     "that amount is an estimate: %.63s has restarted since the copy arrived, and "

@@ -117,13 +117,19 @@ const char *standby_listing_cell(const struct standby_listing *listing,
     if (g == NULL || g->standby_machine[0] == '\0') {
         return out;
     }
-    if (g->standby != NULL && g->standby->time_ms != 0) {
+    const bool is_stale = g->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE;
+    if (g->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_CURRENT &&
+        strcmp(g->state, "current") == 0) {
+        (void)snprintf(out, STANDBY_CELL_SIZE, "%.63s, synchronous", g->standby_machine);
+    } else if (g->standby != NULL && g->standby->time_ms != 0) {
+        const char *state = is_stale && strcmp(g->state, "behind") == 0 ? "stale" : g->state;
         const bool current = strcmp(g->state, "current") == 0;
         command_age_text((uint64_t)g->standby->age_ms, age);
         (void)snprintf(out, STANDBY_CELL_SIZE, "%.63s, %.16s old%s%.16s", g->standby_machine, age,
-                       current ? "" : ", ", current ? "" : g->state);
+                       current ? "" : ", ", current ? "" : state);
     } else if (strcmp(g->state, "unknown") == 0) {
-        (void)snprintf(out, STANDBY_CELL_SIZE, "%.63s, unreachable", g->standby_machine);
+        (void)snprintf(out, STANDBY_CELL_SIZE, "%.63s, unreachable%s", g->standby_machine,
+                       is_stale ? ", stale" : "");
     } else {
         (void)snprintf(out, STANDBY_CELL_SIZE, "%.63s, %.16s (%u%%)", g->standby_machine, g->state,
                        g->standby != NULL ? g->standby->percent : 0);

@@ -8,6 +8,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_size.h"
+#include "client/lib/output/shape_standby.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -239,10 +240,10 @@ static json_t *follow_of(const Fly__V1__AppFollow *follow)
 static json_t *protection_of(const Fly__V1__AppProtection *p)
 {
     return p == NULL ? json_null()
-                     : json_pack("{s:o,s:o,s:o,s:b}", "interval_ms", number(p->interval_ms),
+                     : json_pack("{s:o,s:o,s:o,s:b,s:b}", "interval_ms", number(p->interval_ms),
                                  "failover_s", number(p->failover_s), "max_loss_ms",
                                  p->max_loss_ms != 0 ? number(p->max_loss_ms) : json_null(),
-                                 "paused", p->paused);
+                                 "paused", p->paused, "sync", p->sync);
 }
 
 static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *status)
@@ -316,10 +317,14 @@ const char *shape_app_protection_text(const Fly__V1__AppStatus *status, char *ou
     if (p == NULL) {
         return "off";
     }
-    (void)snprintf(out, size, "%s: a copy every %g s, failover after %u s",
-                   p->paused ? "paused until the next start or deploy" : "on",
-                   p->interval_ms / 1000.0, p->failover_s);
-    if (p->max_loss_ms != 0) {
+    const char *state = p->paused ? "paused until the next start or deploy" : "on";
+    if (p->sync) {
+        (void)snprintf(out, size, "%s: a synchronous copy, failover after about 3 s", state);
+    } else {
+        (void)snprintf(out, size, "%s: a copy every %g s, failover after %u s", state,
+                       p->interval_ms / 1000.0, p->failover_s);
+    }
+    if (p->max_loss_ms != 0 && !p->sync) {
         (void)snprintf(out + strlen(out), size - strlen(out), ", maximum loss %g s",
                        p->max_loss_ms / 1000.0);
     }
@@ -331,19 +336,25 @@ const char *shape_app_protection_text(const Fly__V1__AppStatus *status, char *ou
 
 const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out, size_t size)
 {
-    if (status->survival == NULL || status->survival->survives) {
-        return status->survival != NULL ? "yes" : "";
+    const Fly__V1__AppSurvival *s = status->survival;
+
+    if (s == NULL) {
+        return "";
     }
-    (void)snprintf(out, size, "no: %s", status->survival->cause);
+    if (s->survives) {
+        return s->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_CURRENT ? "yes, synchronous" : "yes";
+    }
+    (void)snprintf(out, size, "no%s: %s",
+                   s->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE ? ", stale" : "", s->cause);
     return out;
 }
 
 static json_t *survival_of(const Fly__V1__AppSurvival *s)
 {
     return s == NULL ? json_null()
-                     : json_pack("{s:b,s:o,s:o,s:o}", "survives", s->survives, "cause",
+                     : json_pack("{s:b,s:o,s:o,s:o,s:s?}", "survives", s->survives, "cause",
                                  text_or_null(s->cause), "activity", text_or_null(s->activity),
-                                 "note", text_or_null(s->note));
+                                 "note", text_or_null(s->note), "sync", shape_sync_name(s->sync));
 }
 
 static json_t *unit_of(const Fly__V1__AppStatus *status)

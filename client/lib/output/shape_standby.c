@@ -10,6 +10,14 @@ static json_t *optional_text(const char *text)
     return text[0] != '\0' ? shape_text(text) : json_null();
 }
 
+const char *shape_sync_name(Fly__V1__StandbySync sync)
+{
+    if (sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_OFF) {
+        return NULL;
+    }
+    return sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_CURRENT ? "synchronous" : "stale";
+}
+
 static json_t *shape_copy(const Fly__V1__VolumeCopy *copy)
 {
     char time[FLY_TIME_TEXT_SIZE] = "";
@@ -55,7 +63,7 @@ json_t *shape_volume_group(const Fly__V1__VolumeGroup *group)
     }
     return json_pack(
         "{s:o, s:o, s:o, s:b, s:b, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:o, s:b, s:b, s:o, "
-        "s:{s:I, s:I, s:I}}",
+        "s:{s:I, s:I, s:I}, s:s?}",
         "app", shape_text(group->app), "volumes", volumes, "primary", shape_text(group->machine),
         "reachable", (int)group->reachable, "writable", (int)group->writable, "epoch",
         (json_int_t)group->epoch, "state", shape_text(group->state), "cause",
@@ -67,7 +75,7 @@ json_t *shape_volume_group(const Fly__V1__VolumeGroup *group)
         (int)group->failover_armed, "failover_suspended", (int)group->failover_suspended,
         "move_failure", optional_text(group->move_failure), "last_round", "changed_bytes",
         (json_int_t)group->round_bytes, "sent_bytes", (json_int_t)group->round_sent_bytes,
-        "duration_ms", (json_int_t)group->round_ms);
+        "duration_ms", (json_int_t)group->round_ms, "sync", shape_sync_name(group->sync));
 }
 
 json_t *shape_stranded_snapshots(const Fly__V1__ListStandbysReply *list, const char *owner,

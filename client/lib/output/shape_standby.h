@@ -13,5 +13,7 @@ json_t *shape_volume_group(const Fly__V1__VolumeGroup *group);
 /* Those of one volume. `list` may be NULL. */
 json_t *shape_stranded_snapshots(const Fly__V1__ListStandbysReply *list, const char *owner,
                                  const char *volume);
+/* "synchronous" or "stale"; NULL: the standby follows in rounds. */
+const char *shape_sync_name(Fly__V1__StandbySync sync);
 
 #endif
