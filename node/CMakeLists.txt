@@ -35,10 +35,12 @@ target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sa
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
 fly_library(fly_trash GLOB runtime/trash/*.c LINK fly_log)
+fly_library(fly_psk GLOB runtime/psk/*.c LINK fly_base PkgConfig::SSL)
+fly_library(fly_stream GLOB runtime/standby/stream/*.c LINK fly_psk fly_standby fly_keeper Threads::Threads)
 set(standby_files runtime/standby/ballast.c runtime/standby/layout.c)
 # What flynode with root and flyagent have both.
 fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c ${standby_files} statedir/folder.c
-    EXCEPT ${agent_core} LINK fly_agent_core fly_keeper fly_standby fly_trash Threads::Threads)
+    EXCEPT ${agent_core} LINK fly_agent_core fly_keeper fly_stream fly_trash Threads::Threads)
 # Every other source of a subject.
 set(elsewhere node/main.c node/flyagent.c ${council_core} ${proxy_core} ${private_core} ${lan_core} ${floating}
     statedir/folder.c)
@@ -83,7 +85,7 @@ pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 fly_library(fly_round_file GLOB runtime/standby/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
 fly_library(fly_standby_tool GLOB runtime/standby/tool/*.c ${standby_files}
-    EXCEPT runtime/standby/tool/main.c LINK fly_standby fly_round_file fly_keeper fly_trash PkgConfig::NBD)
+    EXCEPT runtime/standby/tool/main.c LINK fly_stream fly_round_file fly_keeper fly_trash PkgConfig::NBD)
 add_executable(flyvolume runtime/standby/tool/main.c)
 target_link_libraries(flyvolume PRIVATE fly_standby_tool fly_options fly_sanitize)
 

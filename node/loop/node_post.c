@@ -16,6 +16,7 @@
 #include "node/loop/node_parts.h"
 #include "node/monitoring/monitor.h"
 #include "node/net/private/control.h"
+#include "node/runtime/standby/stream/handover.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -183,6 +184,8 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         .connections_max = n->shares.rpc,
         .divert_marker = CARRIER_MARKER,
         .on_divert = on_divert,
+        .divert_prefix = STREAM_MARKER_PREFIX,
+        .on_divert_prefix = stream_handover_give,
     };
     url_of(n, url);
     status = rpc_server_create(&n->server, &config, error);

@@ -127,6 +127,7 @@ static void forward(struct group *g, const struct front_request *in,
         [STANDBY_TOPIC(PUT)] = {STANDBY_VERB(WRITE), on_answer},
         [STANDBY_TOPIC(COMMIT)] = {STANDBY_VERB(APPLY), on_changed},
         [STANDBY_TOPIC(CONFIRM)] = {STANDBY_VERB(CONFIRM), on_changed},
+        [STANDBY_TOPIC(STREAM)] = {STANDBY_VERB(RECEIVE), on_changed},
     };
     const Fly__V1__StandbyExchangeRequest *q = in->message;
     Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
@@ -181,7 +182,8 @@ static void hear_renewal(struct front *f, struct rpc_call *call, uint64_t id)
 
 static bool is_known(Fly__V1__StandbyTopic topic)
 {
-    return (unsigned)topic <= STANDBY_TOPIC(COMMIT) || topic == STANDBY_TOPIC(CONFIRM);
+    return (unsigned)topic <= STANDBY_TOPIC(COMMIT) || topic == STANDBY_TOPIC(CONFIRM) ||
+           topic == STANDBY_TOPIC(STREAM);
 }
 
 static void exchange(struct front *f, const struct front_request *in)

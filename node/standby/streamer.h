@@ -1,6 +1,6 @@
 /*
  * streamer - starts the stream of writes to a synchronous standby. The nodes only agree on a key;
- * flyvolume has both ends of the stream (node/runtime/standby/tool/relay.h).
+ * flyvolume has both ends of the stream (node/runtime/standby/stream/relay.h).
  */
 #ifndef FLY_NODE_STANDBY_STREAMER_H
 #define FLY_NODE_STANDBY_STREAMER_H

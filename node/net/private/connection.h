@@ -1,32 +1,22 @@
 /*
  * connection - a carrier's connection to another host, with the frames of
- * node/net/private/packet.h. Shell; never waits.
- *
- *   dialler                           the other node's RPC port
- *   CARRIER_MARKER             ─▶     the node hands the socket to its carrier
- *                              ◀─     CONNECTION_ANSWER, perhaps after the RPC server's preface
- *   TLS 1.3 with a pre-shared key, whose identity is the dialler's slice in decimal
+ * node/net/private/packet.h in a psk_channel. Shell; never waits.
  */
 #ifndef FLY_NODE_NET_PRIVATE_CONNECTION_H
 #define FLY_NODE_NET_PRIVATE_CONNECTION_H
 
 #include "node/net/private/control.h"
 #include "node/net/private/queue.h"
-
-#define CONNECTION_ANSWER "carrier ready\n"
+#include "node/runtime/psk/channel.h"
 
 struct connection;
 
-/* Copies the key with which the host of `slice` may connect. False: it has none. */
-typedef bool connection_find_key(void *user, uint32_t slice, uint8_t key[static CARRIER_KEY_SIZE]);
 typedef void connection_deliver(void *user, struct fly_bytes frame);
 
-/* Returns a socket that is connecting; -1: errno. An IPv4 address is mapped. */
-int connection_open_socket(const struct in6_addr *address, uint16_t port);
 /* The socket is borrowed, and may still be connecting. */
 struct connection *connection_dial(int fd, uint32_t own_slice,
                                    const uint8_t key[static CARRIER_KEY_SIZE]);
-struct connection *connection_accept(int fd, connection_find_key *find_key, void *user);
+struct connection *connection_accept(int fd, psk_find_key *find_key, void *user);
 /* For CARRIER_RELAY. This one is open at once. */
 struct connection *connection_relay(int fd);
 void connection_destroy(struct connection *c);

@@ -343,7 +343,7 @@ static void take_arrival(struct forwarder *f, int fd)
 
 static void dial(struct host *host, const struct carrier_order *order)
 {
-    const int fd = connection_open_socket(&order->address, order->port);
+    const int fd = psk_channel_open_socket(&order->address, order->port);
     struct link *link = fd >= 0 ? open_link(host->forwarder, fd) : NULL;
 
     if (link == NULL) {

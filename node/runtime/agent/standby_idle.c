@@ -207,16 +207,25 @@ static void remember(struct standbys *s, uint64_t group, const Fly__V1__StandbyR
     c->time_ms = round->time_ms;
 }
 
+void idle_rounds_advance(struct standbys *s, int dir, const Fly__V1__StandbyCopy *copy,
+                         int64_t time_ms)
+{
+    Fly__V1__StandbyRound round = *copy->round;
+
+    round.time_ms = time_ms;
+    remember(s, copy->id, &round);
+    if (idle_should_store(stored_time_ms(dir, copy->round), time_ms)) {
+        store_time(dir, &round);
+    }
+}
+
 bool idle_rounds_confirm(struct standbys *s, int dir, const Fly__V1__StandbyRound *round)
 {
     Fly__V1__StandbyCopy *copy = layout_read(dir);
     const bool accepted = idle_accepts(copy, round) && has_images(dir, copy);
 
     if (accepted) {
-        remember(s, copy->id, round);
-        if (idle_should_store(stored_time_ms(dir, copy->round), round->time_ms)) {
-            store_time(dir, round);
-        }
+        idle_rounds_advance(s, dir, copy, round->time_ms);
     }
     layout_free(copy);
     return accepted;

@@ -16,6 +16,7 @@
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/standby/ballast.h"
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/sibling.h"
 
@@ -31,7 +32,7 @@ struct run {
     bool exclusive; /* no VM may start meanwhile */
     bool hashes;
     int answer; /* a file in memory, since the disk may be full */
-    int output; /* likewise, for the round of a CUT; -1: none */
+    int output; /* likewise, for the round of a CUT or the key of a stream; -1: none */
 };
 
 static void tell_error(struct agent *a, uint64_t ticket, const char *what, const char *why)
@@ -99,8 +100,8 @@ static void on_ended(struct child_run *child, int status)
     free_run(run);
 }
 
-/* NULL: errno. */
-static struct run *spawn(struct agent *a, const char *const *argv, bool has_output)
+/* `input` is NULL, or the first content of `output`. NULL: errno. */
+static struct run *spawn(struct agent *a, const char *const *argv, const ProtobufCBinaryData *input)
 {
     struct run *run = calloc(1, sizeof *run);
     char path[64];
@@ -109,10 +110,12 @@ static struct run *spawn(struct agent *a, const char *const *argv, bool has_outp
     run->agent = a;
     run->child = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_ended};
     run->answer = memfd_create("answer", MFD_CLOEXEC);
-    run->output = has_output ? memfd_create("round", MFD_CLOEXEC) : -1;
+    run->output = input != NULL ? memfd_create("round", MFD_CLOEXEC) : -1;
     fly_list_append(&standbys_of(a)->runs, &run->link);
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", run->answer);
-    if (run->answer >= 0 && child_run_stream(&run->child, argv, path, run->output)) {
+    if (run->answer >= 0 &&
+        (input == NULL || fly_write_all_at(run->output, input->data, input->len, 0)) &&
+        child_run_stream(&run->child, argv, path, run->output)) {
         return run;
     }
     const int error = errno;
@@ -144,8 +147,22 @@ static void end_hashing(const struct standbys *s, uint64_t group)
     }
 }
 
-static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct fly_bytes packed,
-                     uint64_t ticket)
+/* Leaves out `data`, because any user can read an argument. The caller frees the result. */
+static char *encode_argument(const Fly__V1__StandbyOrder *order)
+{
+    Fly__V1__StandbyOrder visible = *order;
+
+    visible.data = (ProtobufCBinaryData){.len = 0};
+    const size_t size = fly__v1__standby_order__get_packed_size(&visible);
+    uint8_t *packed = malloc(size + 1);
+    char *hex = malloc(2 * size + 1);
+    FLY_CHECK(packed != NULL && hex != NULL);
+    fly_hex_encode(packed, fly__v1__standby_order__pack(&visible, packed), hex);
+    free(packed);
+    return hex;
+}
+
+static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t ticket)
 {
     char program[PATH_MAX];
 
@@ -165,18 +182,18 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
         return;
     }
     pieces_forget(standbys_of(a), order->copy->id);
-    char *hex = malloc(2 * packed.size + 1);
-    FLY_CHECK(hex != NULL);
-    fly_hex_encode(packed.data, packed.size, hex);
-    struct run *run = spawn(a, (const char *const[]){program, a->dir, hex, NULL},
-                            order->verb == STANDBY_VERB(CUT));
+    char *hex = encode_argument(order);
+    struct run *run =
+        spawn(a, (const char *const[]){program, a->dir, hex, NULL},
+              order->verb == STANDBY_VERB(CUT) || order->data.len > 0 ? &order->data : NULL);
     if (run == NULL) {
         tell_error(a, ticket, "cannot run flyvolume", strerror(errno));
     } else {
         run->ticket = ticket;
         run->group = order->copy->id;
         run->hashes = order->verb == STANDBY_VERB(HASH);
-        run->exclusive = order->verb != STANDBY_VERB(CUT) && order->verb != STANDBY_VERB(REMOVE);
+        run->exclusive = order->verb != STANDBY_VERB(CUT) && order->verb != STANDBY_VERB(REMOVE) &&
+                         order->verb != STANDBY_VERB(STREAM);
         if (run->exclusive) {
             permits_set(a, run->group, false);
             idle_rounds_end_checker(standbys_of(a), run->group);
@@ -234,7 +251,9 @@ static void observe_volume(const struct agent *a, int dir, Fly__V1__StandbyCopy 
     if (copy->role != ROLE_PRIMARY) {
         observe_snapshots(dir, copy, i);
     }
-    if (copy->tracked && !copy->sealed && !copy->permitted && !copy->in_use) {
+    /* Closing an export flushes it, and a relay may hold that flush until this thread ends the
+     * stream. */
+    if (copy->tracked && !copy->relayed && !copy->sealed && !copy->permitted && !copy->in_use) {
         (void)snprintf(path, sizeof path, "%s/volumes/%s/%s/disk", a->dir, copy->owner,
                        copy->volumes[i]);
         const int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -259,6 +278,7 @@ static Fly__V1__StandbyCopy *observe(struct agent *a, const char *name)
         copy->tracked = layout_is_tracked(dir);
         copy->sealed = copy->tracked && faccessat(dir, "sealed", F_OK, 0) == 0;
         copy->permitted = permits_include(standbys_of(a), copy->id);
+        standby_streams_observe(standbys_of(a), dir, copy);
         idle_rounds_observe(standbys_of(a), dir, copy);
         for (size_t i = 0; i < copy->n_volumes; i++) {
             observe_volume(a, dir, copy, i);
@@ -276,8 +296,7 @@ static void sweep(struct agent *a, const char *name)
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/standby/%s", a->dir, name);
-    (void)spawn(a, (const char *const[]){"rm", "-rf", "--one-file-system", "--", path, NULL},
-                false);
+    (void)spawn(a, (const char *const[]){"rm", "-rf", "--one-file-system", "--", path, NULL}, NULL);
 }
 
 static void list(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_t ticket)
@@ -346,6 +365,9 @@ static bool carry_out(struct agent *a, int dir, const Fly__V1__StandbyOrder *ord
     if (order->verb == STANDBY_VERB(PERMIT)) {
         return permit(a, dir, order, answer);
     }
+    if (order->verb == STANDBY_VERB(END_STREAM)) {
+        return standby_streams_end(dir, order->stream);
+    }
     if (order->verb == STANDBY_VERB(CONFIRM)) {
         answer->unchanged = idle_rounds_confirm(standbys_of(a), dir, order->round);
         return true;
@@ -360,13 +382,14 @@ static void perform(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_
     uint8_t piece[STANDBY_PIECE_BYTES];
     char name[LAYOUT_NAME_SIZE];
     const int dir = open_directory(a, layout_name("", order->copy->id, name));
-    const bool permits = order->verb == STANDBY_VERB(PERMIT);
+    const bool for_tracker =
+        order->verb == STANDBY_VERB(PERMIT) || order->verb == STANDBY_VERB(END_STREAM);
 
     answer.data.data = piece;
     if (dir >= 0 && carry_out(a, dir, order, &answer)) {
         standbys_tell(a, ticket, &answer);
     } else {
-        tell_error(a, ticket, permits ? "cannot reach the tracker" : "cannot transfer a round",
+        tell_error(a, ticket, for_tracker ? "cannot reach the tracker" : "cannot transfer a round",
                    strerror(errno));
     }
     if (dir >= 0) {
@@ -402,10 +425,10 @@ void standbys_answer(struct agent *a, struct fly_bytes question, uint64_t ticket
     } else if (verb == STANDBY_VERB(CHECK)) {
         pieces_forget(standbys_of(a), order->copy->id);
         idle_rounds_check(a, order->copy->id, question, ticket);
-    } else if (transfers || verb == STANDBY_VERB(PERMIT)) {
+    } else if (transfers || verb == STANDBY_VERB(PERMIT) || verb == STANDBY_VERB(END_STREAM)) {
         perform(a, order, ticket);
     } else {
-        delegate(a, order, question, ticket);
+        delegate(a, order, ticket);
     }
     if (order != NULL) {
         fly__v1__standby_order__free_unpacked(order, NULL);

@@ -38,10 +38,20 @@ bool standbys_have_image(const struct agent *a, const char *owner, const char *v
 void idle_rounds_check(struct agent *a, uint64_t group, struct fly_bytes packed, uint64_t ticket);
 /* CONFIRM, in the group's directory `dir`. Returns whether the copy has that round. */
 bool idle_rounds_confirm(struct standbys *s, int dir, const Fly__V1__StandbyRound *round);
+/* The copy, as it is stored, also shows that moment. */
+void idle_rounds_advance(struct standbys *s, int dir, const Fly__V1__StandbyCopy *copy,
+                         int64_t time_ms);
 /* Gives a standby's round the latest time that the primary has confirmed. */
 void idle_rounds_observe(struct standbys *s, int dir, Fly__V1__StandbyCopy *copy);
 void idle_rounds_end_checker(struct standbys *s, uint64_t group);
 void idle_rounds_close(struct standbys *s);
+
+/* --- standby_streams.c --- */
+
+/* Sets `relayed` and `stream`, after `tracked`. */
+void standby_streams_observe(struct standbys *s, int dir, Fly__V1__StandbyCopy *copy);
+/* END_STREAM. False: errno. */
+bool standby_streams_end(int dir, uint64_t stream);
 
 /* --- standby_pieces.c: the bytes of rounds and hashes. Those that return false set errno. --- */
 

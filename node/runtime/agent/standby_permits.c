@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/runtime/agent/standby_parts.h"
@@ -93,7 +94,8 @@ bool standbys_have_image(const struct agent *a, const char *owner, const char *v
     char path[PATH_MAX + 2 * FLY_NAME_SIZE + 32];
 
     (void)snprintf(path, sizeof path, "%s/volumes/%s/%s/disk", a->dir, owner, volume);
-    return access(path, F_OK) == 0;
+    /* An export does not answer while a flush waits for a synchronous standby. */
+    return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &(struct statx){.stx_mask = 0}) == 0;
 }
 
 static const char *shared_volume(const Fly__V1__StandbyCopy *copy, const Fly__V1__Workload *w)

@@ -9,6 +9,9 @@
  *   sealed            exists while the tracker does not export the volumes
  *   qmp, nbd          the daemon's sockets
  *   daemon.log
+ *   relay, disks      the relay's sockets, with a synchronous standby
+ *   stream            a link to the status of the relay or the receiver
+ *   receiver          the receiver's process id and lock
  *   out-ROUND         for the other host: a round's changes, or the hashes of a standby
  *   in-ROUND          the same from the other host
  *   round             the round that `state` names, until the images have it

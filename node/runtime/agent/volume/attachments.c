@@ -131,8 +131,17 @@ static uint64_t size_of(const struct agent *a, const char *owner, const char *na
     char path[VOLUME_PATH_SIZE];
     struct stat info;
 
-    (void)snprintf(path, sizeof path, "%s/%s/disk", owner, name);
-    return fstatat(a->volumes.dir.fd, path, &info, 0) == 0 ? (uint64_t)info.st_size : 0;
+    (void)snprintf(path, sizeof path, "%s/%s/standby", owner, name);
+    const bool has_standby = faccessat(a->volumes.dir.fd, path, F_OK, 0) == 0;
+    (void)snprintf(path, sizeof path, "%s/%s", owner, name);
+    const int uncovered = has_standby ? volume_image_uncover(a->volumes.dir.fd, path) : -1;
+    (void)fly_append_string(path, sizeof path, "/disk");
+    const int result = uncovered >= 0 ? fstatat(uncovered, "disk", &info, 0)
+                                      : fstatat(a->volumes.dir.fd, path, &info, 0);
+    if (uncovered >= 0) {
+        (void)close(uncovered);
+    }
+    return result == 0 ? (uint64_t)info.st_size : 0;
 }
 
 static bool starts_thin(const Fly__V1__Volume *v)

@@ -97,6 +97,8 @@ finish_restore() (
         rm -f grow && mv restoring/disk disk || exit
     elif [ -e restoring/source ] && [ -e restoring/id ]; then
         [ ! -e standby ] || { exec 6<standby && flock -w 600 6; } || exit
+        [ ! -e standby ] || "${tool%/*}/flyvolume" --detach 2>/dev/null ||
+            fail "the cluster has not recorded the synchronous standby as stale"
         cp restoring/sums sums && "$tool" volume mirror restoring/source disk sums && flush disk || exit
         read_sizes
         size=$(stat -c %s restoring/source)

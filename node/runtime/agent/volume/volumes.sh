@@ -215,12 +215,14 @@ can_grow_online() {
 grow_online() (
     can_grow_online || exit 1
     [ ! -e standby ] || { exec 6<standby && flock -w 60 6; } || exit 1
+    [ ! -e standby ] || "${tool%/*}/flyvolume" --grow "$wanted" 2>/dev/null ||
+        fail "cannot extend the volume: check the host's free disk space"
     have=$(stat -c %s disk)
     if [ -e standby ] && [ "$wanted" -gt "$have" ] && [ "$(label disk)" != fly-thin ]; then
         # qemu-storage-daemon reserves only space beyond the end
         fallocate -o "$have" -l $((wanted - have)) disk || fail "not enough disk space on the host"
     fi
-    allocate disk "$wanted" "$(label disk)"
+    { [ -e standby ] && [ "$have" -ge "$wanted" ]; } || allocate disk "$wanted" "$(label disk)"
     flush disk || exit 1
     exec 8<disk
     if flock -n 8; then

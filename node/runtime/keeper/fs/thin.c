@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/fs/host_space.h"
+#include "node/runtime/keeper/fs/volume_image.h"
 #include "proto/base/disk_space.h"
 #include "proto/base/file.h"
 
@@ -223,7 +224,7 @@ static bool stat_image(const char *image, struct statx *out)
         return true;
     }
     (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - image), image);
-    const int tree = open_tree(AT_FDCWD, directory, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    const int tree = volume_image_uncover(AT_FDCWD, directory);
     if (tree < 0) {
         return true;
     }

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
@@ -23,6 +24,11 @@ enum {
 static uint64_t load_halves(const uint8_t *super, size_t low, size_t high)
 {
     return fly_load_u32(super + low) | (uint64_t)fly_load_u32(super + high) << 32;
+}
+
+int volume_image_uncover(int at, const char *directory)
+{
+    return open_tree(at, directory, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
 }
 
 bool volume_image_read(int at, const char *path, struct volume_image *out)

@@ -27,5 +27,8 @@ struct volume_image {
 
 /* `path` is relative to the directory `at`. False: errno, and *out is all zero. */
 bool volume_image_read(int at, const char *path, struct volume_image *out);
+/* Opens a volume's directory, as with O_PATH, without the FUSE mount that covers the image of a
+ * volume with a standby. That mount may block, and may not know the image's blocks. -1: errno. */
+int volume_image_uncover(int at, const char *directory);
 
 #endif

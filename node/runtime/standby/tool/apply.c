@@ -12,13 +12,6 @@
 
 enum { STAT_BLOCK = 512, SMALL_ROUND_BYTES = 32 << 20 };
 
-struct images {
-    const Fly__V1__StandbyRound *round;
-    int fds[STANDBY_VOLUMES_MAX];
-    bool written[STANDBY_VOLUMES_MAX];
-    uint64_t thin_bytes; /* that the round writes to images without reserved blocks */
-};
-
 static bool write_at(int fd, const uint8_t *data, uint64_t size, uint64_t offset)
 {
     for (uint64_t done = 0; done < size;) {
@@ -48,9 +41,9 @@ static bool write_zeros(int fd, bool reserved, uint64_t offset, uint64_t size)
     return true;
 }
 
-static bool write_extent(void *user, const struct round_extent *e)
+bool apply_write_extent(void *user, const struct round_extent *e)
 {
-    struct images *images = user;
+    struct apply_images *images = user;
     const int fd = images->fds[e->volume];
 
     images->written[e->volume] = true;
@@ -61,7 +54,7 @@ static bool write_extent(void *user, const struct round_extent *e)
 
 static bool count_extent(void *user, const struct round_extent *e)
 {
-    struct images *images = user;
+    struct apply_images *images = user;
 
     images->thin_bytes += e->data != NULL && !images->round->reserved[e->volume] ? e->size : 0;
     return true;
@@ -69,7 +62,7 @@ static bool count_extent(void *user, const struct round_extent *e)
 
 /* Space is taken before the round counts as stored, so that applying it does not run out. A larger
  * file with the same file system in it is still the previous round. */
-static void open_images(const struct group *g, struct images *images)
+void apply_open_images(const struct group *g, struct apply_images *images)
 {
     const Fly__V1__StandbyRound *round = images->round;
     char path[PATH_MAX];
@@ -103,12 +96,13 @@ static void open_images(const struct group *g, struct images *images)
     }
 }
 
-static void write_images(const struct group *g, struct images *images)
+static void write_images(const struct group *g, struct apply_images *images)
 {
     const Fly__V1__StandbyRound *round = images->round;
     const int fd = open("round", O_RDONLY | O_CLOEXEC);
 
-    require(fd >= 0 && round_file_each(fd, round->sizes, round->n_sizes, write_extent, images),
+    require(fd >= 0 &&
+                round_file_each(fd, round->sizes, round->n_sizes, apply_write_extent, images),
             "apply the round");
     (void)close(fd);
     for (size_t i = 0; i < g->copy->n_volumes; i++) {
@@ -122,13 +116,21 @@ static void write_images(const struct group *g, struct images *images)
 
 void apply_recover(const struct group *g)
 {
-    static struct images images;
+    static struct apply_images images;
 
     if (g->copy->applying) {
         images.round = g->copy->round;
-        open_images(g, &images);
+        apply_open_images(g, &images);
         write_images(g, &images);
     }
+}
+
+void apply_require_space(const struct apply_images *images)
+{
+    if (images->thin_bytes > 0) {
+        require_minimal_space();
+    }
+    require_space(images->thin_bytes > SMALL_ROUND_BYTES ? images->thin_bytes : 0);
 }
 
 static void remove_round(void)
@@ -138,7 +140,7 @@ static void remove_round(void)
 
 void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
 {
-    static struct images images;
+    static struct apply_images images;
     uint8_t digest[ROUND_DIGEST_SIZE];
     char name[LAYOUT_NAME_SIZE];
     uint64_t size = 0;
@@ -159,11 +161,8 @@ void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
                 fsync(fd) == 0,
             "store the round");
     (void)close(fd);
-    open_images(g, &images);
-    if (images.thin_bytes > 0) {
-        require_minimal_space();
-    }
-    require_space(images.thin_bytes > SMALL_ROUND_BYTES ? images.thin_bytes : 0);
+    apply_open_images(g, &images);
+    apply_require_space(&images);
     on_failure(NULL);
     copy_store(g->copy, round);
     group_store(g);

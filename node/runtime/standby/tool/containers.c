@@ -131,6 +131,11 @@ void containers_kill(const char *vm)
     signal_matching(is_in_vm, vm, SIGKILL);
 }
 
+void containers_signal_users(const char *image, int number)
+{
+    signal_matching(uses_image, image, number);
+}
+
 void containers_kill_users(const char *image)
 {
     signal_matching(keeps_image, image, SIGTERM); /* or the keeper would restart its program */

@@ -7,5 +7,7 @@ void containers_kill(const char *vm);
 /* Sends SIGKILL to the processes of VMs that have mounted this image, whose path is canonical. It
  * reads only /proc and /sys, so it waits for no disk. */
 void containers_kill_users(const char *image);
+/* Sends them any signal, and leaves their keepers alone. */
+void containers_signal_users(const char *image, int number);
 
 #endif

@@ -206,7 +206,7 @@ static void add_volumes(struct cut *c, const struct group *g, bool tracked)
 }
 
 /* A volume must not grow during a snapshot, and must not be restored in part. */
-static void exclude_growth(const struct group *g)
+void cut_exclude_growth(const struct group *g)
 {
     char path[PATH_MAX];
 
@@ -260,7 +260,7 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
     uint64_t changed_bytes = 0;
     bool tracked = round->base_round != 0;
 
-    exclude_growth(g);
+    cut_exclude_growth(g);
     snapshot_inspect(g, round->base_round, volumes);
     for (size_t i = 0; i < count; i++) {
         sizes[i] = volumes[i].size;

@@ -12,5 +12,7 @@
 /* `round` has its id, its base and the standby's cursor, and is completed. False: the changes since
  * the base are unknown, and the standby's hashes are not here. */
 bool cut_round(const struct group *g, Fly__V1__StandbyRound *round);
+/* Until the program exits, no volume grows or is restored. */
+void cut_exclude_growth(const struct group *g);
 
 #endif

@@ -14,7 +14,9 @@
 #include <unistd.h>
 
 #include "node/runtime/keeper/fs/volume.h"
+#include "node/runtime/keeper/fs/volume_image.h"
 #include "node/runtime/standby/ballast.h"
+#include "node/runtime/standby/stream/control.h"
 #include "node/runtime/trash/store.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -22,6 +24,7 @@
 enum { LOCK_POLL_MS = 5, VOLUME_LOCK_MS = 20000, MINIMAL_BYTES = 256 << 20, OPEN_DIRECTORIES = 8 };
 
 static void (*failure_undo)(void);
+static const char *failure;
 
 static uint8_t *pack(const ProtobufCMessage *message, size_t *size)
 {
@@ -45,12 +48,13 @@ void fail(const char *format, ...)
 {
     Fly__V1__StandbyAnswer answer = FLY__V1__STANDBY_ANSWER__INIT;
     void (*undo)(void) = failure_undo;
-    char text[256];
+    static char text[256];
     va_list arguments;
 
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    failure = text;
     failure_undo = NULL;
     if (undo != NULL) {
         undo();
@@ -69,6 +73,11 @@ void require(bool ok, const char *what)
 void on_failure(void (*undo)(void))
 {
     failure_undo = undo;
+}
+
+const char *failure_text(void)
+{
+    return failure;
 }
 
 void pause_ms(int ms)
@@ -199,6 +208,11 @@ void group_store(const struct group *g)
     sync_directory(".");
 }
 
+void group_sync_directory(void)
+{
+    sync_directory(".");
+}
+
 void group_rename(struct group *g, const char *name)
 {
     char from[PATH_MAX];
@@ -272,6 +286,23 @@ bool group_is_exported(const struct group *g, size_t volume)
     return stat(group_path(g, volume, PLACE_LIVE, "", path), &dir) == 0 &&
            stat(group_path(g, volume, PLACE_LIVE, "disk", path), &image) == 0 &&
            dir.st_dev != image.st_dev;
+}
+
+bool group_is_relayed(const struct group *g)
+{
+    struct stream_status status;
+
+    return g->copy->role == ROLE_PRIMARY && stream_status_find(AT_FDCWD, g->copy->id, &status);
+}
+
+int group_open_below_export(const struct group *g, size_t volume)
+{
+    char path[PATH_MAX];
+    const int fd =
+        volume_image_uncover(AT_FDCWD, group_path(g, volume, group_place(g, volume), "", path));
+
+    require(fd >= 0, "open a volume's directory");
+    return fd;
 }
 
 void group_delete_parked(const char *volume)

@@ -25,6 +25,8 @@ __attribute__((format(printf, 1, 2))) _Noreturn void fail(const char *format, ..
 void require(bool ok, const char *what);
 /* `undo` runs before a failure is reported. NULL: nothing does. */
 void on_failure(void (*undo)(void));
+/* For `undo`. */
+const char *failure_text(void);
 void pause_ms(int ms);
 /* False: the lock was held for all of that time. */
 bool lock_within(int fd, int64_t patience_ms);
@@ -40,6 +42,7 @@ void tool_group_open(struct group *g, const char *state_dir, const char *name, b
 /* Unlocks the directory, for a program that goes on. */
 void tool_group_close(struct group *g);
 void group_store(const struct group *g);
+void group_sync_directory(void);
 /* Renames the directory. */
 void group_rename(struct group *g, const char *name);
 void group_delete(struct group *g);
@@ -52,6 +55,10 @@ const char *group_path(const struct group *g, size_t volume, enum place place, c
 enum place group_place(const struct group *g, size_t volume);
 /* Whether the daemon's export covers the volume's image. */
 bool group_is_exported(const struct group *g, size_t volume);
+/* Whether the tracker has a relay, for a synchronous standby. */
+bool group_is_relayed(const struct group *g);
+/* As volume_image_uncover, or fails. */
+int group_open_below_export(const struct group *g, size_t volume);
 /* Deletes a parked volume's directory with all that is in it. */
 void group_delete_parked(const char *volume);
 /* Excludes snapshots and the like, until the program exits. */

@@ -15,6 +15,8 @@
  *   OFFER      prepares a standby for the primary that `round` names, with the volumes of `copy`
  *   HASH       writes a standby's hashes
  *   APPLY      stores and applies a round
+ *   RECEIVE    starts a standby's receiver for the stream that begins with `round`
+ *   STREAM     connects the primary's relay to it; both orders read the key from standard input
  *   REMOVE     moves the old copy in the directory `name` to the trash, or with `purge` deletes it;
  *              with `keep_snapshots`, its snapshots stay
  *
@@ -38,8 +40,10 @@
 #include "node/runtime/standby/tool/keepers.h"
 #include "node/runtime/standby/tool/old.h"
 #include "node/runtime/standby/tool/qmp.h"
+#include "node/runtime/standby/tool/receiver.h"
 #include "node/runtime/standby/tool/regroup.h"
 #include "node/runtime/standby/tool/snapshot.h"
+#include "node/runtime/standby/tool/streaming.h"
 #include "node/runtime/standby/tool/supervisor.h"
 #include "node/runtime/standby/tool/tracker.h"
 #include "proto/base/clock.h"
@@ -70,6 +74,13 @@ static bool has_image(const struct group *g, size_t volume)
     return access(group_path(g, volume, PLACE_LIVE, "disk", path), F_OK) == 0 || errno != ENOENT;
 }
 
+static void read_key(uint8_t key[static PSK_KEY_SIZE])
+{
+    if (pread(STDIN_FILENO, key, PSK_KEY_SIZE, 0) != PSK_KEY_SIZE) {
+        fail("the stream has no key");
+    }
+}
+
 /* --- the primary --- */
 
 static void adopt(struct group *g, const Fly__V1__StandbyOrder *order)
@@ -92,7 +103,7 @@ static void adopt(struct group *g, const Fly__V1__StandbyOrder *order)
 static void track(struct group *g, const Fly__V1__StandbyOrder *order)
 {
     require_role(g, ROLE_PRIMARY);
-    tracker_start(g, order->until_ms, 0);
+    tracker_start(g, order->until_ms, 0, order->sync);
 }
 
 static void cut(struct group *g, const Fly__V1__StandbyOrder *order)
@@ -111,6 +122,18 @@ static void cut(struct group *g, const Fly__V1__StandbyOrder *order)
     round->origin = g->copy->origin;
     round->last = access("sealed", F_OK) == 0;
     answer.round = cut_round(g, round) ? round : NULL;
+}
+
+static void stream(struct group *g, const Fly__V1__StandbyOrder *order)
+{
+    uint8_t key[PSK_KEY_SIZE];
+
+    require_role(g, ROLE_PRIMARY);
+    if (order->round->id == 0 || order->round->epoch != g->copy->epoch) {
+        fail("the round does not match the copy");
+    }
+    read_key(key);
+    streaming_join(g, order, key);
 }
 
 static void seal(struct group *g, const Fly__V1__StandbyOrder *order)
@@ -165,7 +188,8 @@ static void activate(struct group *g, const Fly__V1__StandbyOrder *order)
     if (order->copy->n_volumes > 0) {
         regroup_standby(g, order->copy);
     }
-    const uint64_t round = copy_round(g->copy);
+    const bool streamed = g->copy->round != NULL && g->copy->round->stream != 0;
+    const uint64_t round = streamed ? 0 : copy_round(g->copy);
     if (!copy_activate(g->copy, order->copy->epoch, order->copy->peer)) {
         fail("the standby's copy is incomplete");
     }
@@ -173,7 +197,7 @@ static void activate(struct group *g, const Fly__V1__StandbyOrder *order)
     layout_remove(AT_FDCWD, LAYOUT_IN);
     layout_remove(AT_FDCWD, LAYOUT_OUT);
     if (order->copy->peer != 0) {
-        tracker_start(g, order->until_ms, round);
+        tracker_start(g, order->until_ms, round, order->sync);
     } else {
         release(g, order);
     }
@@ -279,6 +303,20 @@ static void apply(struct group *g, const Fly__V1__StandbyOrder *order)
     apply_round(g, order->round);
 }
 
+static void receive(struct group *g, const Fly__V1__StandbyOrder *order)
+{
+    uint8_t key[PSK_KEY_SIZE];
+
+    require_role(g, ROLE_STANDBY);
+    apply_recover(g);
+    if (!copy_is_complete(g->copy) || !copy_continues(g->copy, order->round) ||
+        order->round->stream == 0) {
+        fail("the stream does not continue the standby's copy");
+    }
+    read_key(key);
+    receiver_start(g, order->round, key);
+}
+
 static void remove_old(struct group *g, const Fly__V1__StandbyOrder *order)
 {
     if (g->copy->role == ROLE_PRIMARY) {
@@ -318,6 +356,8 @@ static const struct {
     [STANDBY_VERB(APPLY)] = {apply, false, true},
     [STANDBY_VERB(REMOVE)] = {remove_old, false, false},
     [STANDBY_VERB(REGROUP)] = {regroup, false, false},
+    [STANDBY_VERB(RECEIVE)] = {receive, false, true},
+    [STANDBY_VERB(STREAM)] = {stream, false, true},
 };
 
 /* The order comes from a node without root, so it is checked before it names a path. */
@@ -355,8 +395,19 @@ int main(int argc, char **argv)
     }
     (void)umask(077);
     (void)descriptors_raise(FILES);
-    if (argc == 4 && strcmp(argv[1], "--supervise") == 0) {
-        supervisor_run(argv[2], strtoll(argv[3], NULL, 10));
+    if ((argc == 4 || argc == 5) && strcmp(argv[1], "--supervise") == 0) {
+        supervisor_run(argv[2], strtoll(argv[3], NULL, 10), argv[4]);
+    }
+    if (argc == 3 && strcmp(argv[1], "--receive") == 0) {
+        receiver_run();
+    }
+    if (argc == 3 && strcmp(argv[1], "--grow") == 0) {
+        streaming_grow(strtoull(argv[2], NULL, 10));
+        finish(&answer);
+    }
+    if (argc == 2 && strcmp(argv[1], "--detach") == 0) {
+        streaming_detach();
+        finish(&answer);
     }
     if (argc == 3 && strcmp(argv[1], "--capture") == 0) {
         capture_run(argv[2]);
@@ -375,6 +426,7 @@ int main(int argc, char **argv)
     tool_group_open(&group, argv[1],
                     order->name[0] != '\0' ? order->name : layout_name("", order->copy->id, name),
                     verbs[order->verb].creates);
+    receiver_end(&group);
     verbs[order->verb].perform(&group, order);
     finish(&answer);
 }

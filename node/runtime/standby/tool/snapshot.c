@@ -97,6 +97,17 @@ static const json_t *find_named(const json_t *list, const char *key, const char 
     return NULL;
 }
 
+/* Behind a relay, the daemon does not know this. */
+static json_int_t allocated_bytes(const struct group *g, size_t volume)
+{
+    const int directory = group_open_below_export(g, volume);
+    struct stat info;
+
+    require(fstatat(directory, "disk", &info, 0) == 0, "inspect a volume's image");
+    (void)close(directory);
+    return info.st_blocks * S_BLKSIZE;
+}
+
 void snapshot_inspect(const struct group *g, uint64_t base, struct snapshot_volume *volumes)
 {
     char name[LAYOUT_NAME_SIZE];
@@ -106,7 +117,8 @@ void snapshot_inspect(const struct group *g, uint64_t base, struct snapshot_volu
     }
     volume_count = g->copy->n_volumes;
     json_t *nodes = query_nodes();
-    if (json_array_size(nodes) != 2 * volume_count) {
+    const bool relayed = group_is_relayed(g);
+    if (json_array_size(nodes) != (relayed ? 3 : 2) * volume_count) {
         snapshot_release();
     }
     for (size_t i = 0; i < volume_count; i++) {
@@ -118,9 +130,12 @@ void snapshot_inspect(const struct group *g, uint64_t base, struct snapshot_volu
         if (size <= 0) {
             fail("qemu-storage-daemon does not have volume '%s'", g->copy->volumes[i]);
         }
+        const json_int_t allocated =
+            relayed ? allocated_bytes(g, i)
+                    : json_integer_value(json_object_get(image, "actual-size"));
         volumes[i] = (struct snapshot_volume){
             .size = (uint64_t)size,
-            .reserved = json_integer_value(json_object_get(image, "actual-size")) >= size,
+            .reserved = allocated >= size,
             .changed = bitmap != NULL ? json_integer_value(json_object_get(bitmap, "count")) : -1};
     }
     json_decref(nodes);
@@ -201,9 +216,6 @@ static void export_view(size_t volume, uint64_t base)
     char name[LAYOUT_NAME_SIZE];
     json_t *bitmaps = json_array();
 
-    (void)qmp_run("blockdev-add",
-                  json_pack("{s:s, s:s, s:s}", "driver", "snapshot-access", "node-name",
-                            qmp_name("view", volume), "file", qmp_name("filter", volume)));
     if (base != 0) { /* NBD exports only a bitmap that no longer changes */
         tracker_add_bitmap(volume, FROZEN, true);
         (void)qmp_run("block-dirty-bitmap-merge",
@@ -237,6 +249,30 @@ void snapshot_take(const struct group *g, const struct snapshot_volume *volumes,
     /* The moment: the daemon finishes the requests of all volumes before it switches any. */
     (void)qmp_run("blockdev-reopen", tops_above("filter"));
     for (size_t i = 0; i < volume_count; i++) {
+        (void)qmp_run("blockdev-add",
+                      json_pack("{s:s, s:s, s:s}", "driver", "snapshot-access", "node-name",
+                                qmp_name("view", i), "file", qmp_name("filter", i)));
+        export_view(i, base);
+    }
+}
+
+void snapshot_take_map(const struct group *g, const struct snapshot_volume *volumes, uint64_t base,
+                       uint64_t round)
+{
+    char name[LAYOUT_NAME_SIZE];
+
+    volume_count = g->copy->n_volumes;
+    incremental = true;
+    on_failure(snapshot_release);
+    remove_bitmaps(base);
+    for (size_t i = 0; i < volume_count; i++) {
+        tracker_add_bitmap(i, layout_name("r", round, name), false);
+    }
+    (void)qmp_run("blockdev-reopen", tops_above("disk")); /* finishes the requests in progress */
+    for (size_t i = 0; i < volume_count; i++) {
+        (void)qmp_run("blockdev-add",
+                      json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name",
+                                qmp_name("view", i), "size", (json_int_t)volumes[i].size));
         export_view(i, base);
     }
 }

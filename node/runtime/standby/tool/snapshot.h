@@ -23,6 +23,9 @@ void snapshot_inspect(const struct group *g, uint64_t base, struct snapshot_volu
 /* `base` 0: without the changes since an earlier round. `round` 0: the bitmaps stay as they are. */
 void snapshot_take(const struct group *g, const struct snapshot_volume *volumes, uint64_t base,
                    uint64_t round);
+/* The same, but with only the map SNAPSHOT_CHANGED. It needs no scratch file. */
+void snapshot_take_map(const struct group *g, const struct snapshot_volume *volumes, uint64_t base,
+                       uint64_t round);
 void snapshot_release(void);
 /* From now on, snapshots save overwritten blocks in memory instead of on the disk. */
 void snapshot_use_memory(void);

@@ -14,12 +14,15 @@
 
 #include "node/runtime/keeper/base/lease.h"
 #include "node/runtime/keeper/fs/sync_note.h"
+#include "node/runtime/standby/stream/control.h"
+#include "node/runtime/standby/stream/relay.h"
 #include "node/runtime/standby/tool/containers.h"
 #include "node/runtime/standby/tool/keepers.h"
+#include "node/runtime/standby/tool/stream_watch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum { RESCAN_MS = 200, DAEMON_EXIT_MS = 20000 };
+enum { RESCAN_MS = 200, RELEASE_MS = 20, DAEMON_EXIT_MS = 20000 };
 enum { KILL_AGAIN_MS = 1000 }; /* a lease has a margin of at least 2.5 s */
 
 /* The group's images, as the kernel names them. */
@@ -31,6 +34,8 @@ struct supervisor {
     struct loop_watch renewals;
     struct loop_watch daemon;
     struct loop_watch signals;
+    struct loop_watch relay; /* its pidfd, if there is one */
+    struct stream_watch stream;
     bool shuts_down;
 };
 
@@ -64,6 +69,12 @@ static void on_exited(struct loop_watch *watch, uint32_t events)
 {
     (void)events;
     FLY_CONTAINER(watch, struct supervisor, daemon)->loop.ended = true;
+}
+
+static void on_relay_exited(struct loop_watch *watch, uint32_t events)
+{
+    (void)events;
+    FLY_CONTAINER(watch, struct supervisor, relay)->loop.ended = true;
 }
 
 static void on_terminate(struct loop_watch *watch, uint32_t events)
@@ -110,13 +121,57 @@ static void resolve_images(const struct group *g)
     }
 }
 
+static void signal_programs(const struct group *g, int number)
+{
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        containers_signal_users(images[i], number);
+    }
+}
+
+/* Returns the relay's process id. */
+static pid_t start_relay(struct supervisor *s, const struct group *g, const char *descriptors)
+{
+    int fds[STANDBY_VOLUMES_MAX] = {0};
+
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        char *rest = NULL;
+        fds[i] = (int)strtol(descriptors, &rest, 10);
+        descriptors = rest;
+    }
+    const int status = stream_status_create(g->copy->id);
+    const pid_t pid = status >= 0 ? relay_start(fds, g->copy->n_volumes, status) : -1;
+    const int pidfd = pid > 0 ? pidfd_open(pid, 0) : -1;
+    s->relay.ready = on_relay_exited;
+    if (pidfd < 0 || !loop_watch(&s->loop, &s->relay, pidfd, EPOLLIN)) {
+        give_up("flyvolume: cannot start the relay");
+    }
+    s->stream = (struct stream_watch){
+        .loop = &s->loop, .group = g, .status_file = status, .signal_programs = signal_programs};
+    stream_watch_start(&s->stream);
+    return pid;
+}
+
+/* Waits for KILL_AGAIN_MS, and releases held flushes unless `stream` is NULL. */
+static bool child_exits_soon(int child_pidfd, struct stream_watch *stream)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + KILL_AGAIN_MS;
+
+    while (stream != NULL && fly_clock_boot_ms() < until_ms &&
+           !exits_within(child_pidfd, RELEASE_MS)) {
+        stream_watch_release_flushes(stream);
+    }
+    return exits_within(child_pidfd, stream != NULL ? 0 : KILL_AGAIN_MS);
+}
+
 /* The child reads the disk to find the keepers, so it may hang before it has killed anything.
  * False: the child has not exited in time. */
-static bool kill_programs_until_exit(const struct group *g, int child_pidfd)
+static bool kill_programs_until_exit(const struct group *g, int child_pidfd,
+                                     struct stream_watch *stream)
 {
     const int64_t until_ms = fly_clock_boot_ms() + SYNC_LIMIT_MS;
 
-    while (!exits_within(child_pidfd, KILL_AGAIN_MS)) {
+    for (bool killed = false; !child_exits_soon(child_pidfd, killed ? stream : NULL);
+         killed = true) {
         for (size_t i = 0; i < g->copy->n_volumes; i++) {
             containers_kill_users(images[i]);
         }
@@ -129,7 +184,7 @@ static bool kill_programs_until_exit(const struct group *g, int child_pidfd)
 
 /* A child does the work, because no signal interrupts a sync that waits for the daemon.
  * False: it has not finished. */
-static bool unmount_within_limit(const struct group *g, bool exported)
+static bool unmount_within_limit(const struct group *g, bool exported, struct stream_watch *stream)
 {
     const pid_t child = fork();
 
@@ -141,7 +196,7 @@ static bool unmount_within_limit(const struct group *g, bool exported)
     }
     if (child < 0) {
         keepers_end(g, false); /* each keeper syncs its own volumes */
-    } else if (kill_programs_until_exit(g, pidfd_open(child, 0))) {
+    } else if (kill_programs_until_exit(g, pidfd_open(child, 0), stream)) {
         (void)waitpid(child, NULL, 0);
     } else {
         (void)kill(child, SIGKILL);
@@ -185,7 +240,7 @@ static _Noreturn void exec_daemon(pid_t parent)
     give_up(SUPERVISOR_DAEMON);
 }
 
-void supervisor_run(const char *state_dir, int64_t until_ms)
+void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed_images)
 {
     static struct supervisor s;
     const struct group g = {.state_dir = state_dir, .copy = layout_read(AT_FDCWD)};
@@ -199,6 +254,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
         give_up("flyvolume");
     }
     resolve_images(&g);
+    const pid_t relay_pid = relayed_images != NULL ? start_relay(&s, &g, relayed_images) : 0;
     s.lease = (struct lease){.loop = &s.loop, .over = on_over};
     s.renewals.ready = on_renewal;
     s.daemon.ready = on_exited;
@@ -219,7 +275,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
     loop_run(&s.loop);
     loop_close(&s.loop, &s.renewals);
     const bool exported = !exits_within(pidfd, 0);
-    const bool unmounted = unmount_within_limit(&g, exported);
+    const bool unmounted = unmount_within_limit(&g, exported, relay_pid != 0 ? &s.stream : NULL);
     end_daemon(pidfd, s.shuts_down);
     if (!unmounted) {
         keepers_note_loss(&g);
@@ -229,5 +285,9 @@ void supervisor_run(const char *state_dir, int64_t until_ms)
     }
     keepers_end(&g, false);
     (void)waitpid(daemon_pid, NULL, 0);
+    if (relay_pid != 0) {
+        (void)kill(relay_pid, SIGKILL);
+        (void)waitpid(relay_pid, NULL, 0);
+    }
     _exit(EXIT_SUCCESS);
 }

@@ -14,7 +14,8 @@
 /* An empty file. Trackers before 0.16.0 leave none, and kill the daemon without a sync. */
 #define SUPERVISOR_SYNCS "tracker-syncs"
 
-/* In the group's directory. The daemon inherits the open images. */
-_Noreturn void supervisor_run(const char *state_dir, int64_t until_ms);
+/* In the group's directory. The daemon inherits the open images. `relayed_images` lists their
+ * descriptors for a relay, or is NULL. */
+_Noreturn void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed_images);
 
 #endif

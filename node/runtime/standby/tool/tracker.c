@@ -11,24 +11,26 @@
 #include <unistd.h>
 
 #include "node/runtime/standby/ballast.h"
+#include "node/runtime/standby/stream/control.h"
 #include "node/runtime/standby/tool/keepers.h"
 #include "node/runtime/standby/tool/qmp.h"
 #include "node/runtime/standby/tool/supervisor.h"
 #include "proto/base/clock.h"
 #include "proto/base/process.h"
 
+#define RELAY_NODE "relay"
+#define OTHER_RELAY_NODE "regrown"
+
 enum { GRANULARITY = 4096, START_MS = 30000, START_POLL_MS = 5, STOP_MS = 90000, RESCAN_MS = 200 };
 
 /* Returns the child, or -1 with errno. */
-static pid_t spawn(const char *const *argv, const char *log)
+static pid_t spawn(struct fly_process process, const char *log)
 {
-    const struct fly_process process = {
-        .argv = argv,
-        .files = {[STDOUT_FILENO] = FLY_FILE_OPEN(log, O_WRONLY | O_CREAT | O_TRUNC),
-                  [STDERR_FILENO] = FLY_FILE_COPY(STDOUT_FILENO)},
-        .group = FLY_GROUP_OWN_SESSION};
     pid_t pid = -1;
 
+    process.files[STDOUT_FILENO] = FLY_FILE_OPEN(log, O_WRONLY | O_CREAT | O_TRUNC);
+    process.files[STDERR_FILENO] = FLY_FILE_COPY(STDOUT_FILENO);
+    process.group = FLY_GROUP_OWN_SESSION;
     errno = fly_process_start(&process, &pid);
     return pid;
 }
@@ -36,7 +38,7 @@ static pid_t spawn(const char *const *argv, const char *log)
 void tracker_check(void)
 {
     static const char *const argv[] = {SUPERVISOR_DAEMON, "--version", NULL};
-    const pid_t pid = spawn(argv, "/dev/null");
+    const pid_t pid = spawn((struct fly_process){.argv = argv}, "/dev/null");
     int status = -1;
 
     if (pid < 0 || waitpid(pid, &status, 0) != pid || status != 0) {
@@ -114,23 +116,38 @@ void tracker_stop(const struct group *g)
 
 /* Like a VM, the tracker gets a scope of its own, which survives a restart of the agent's unit. At
  * shutdown systemd stops it after the VMs. */
-static pid_t spawn_supervisor(const struct group *g, int64_t until_ms)
+pid_t tracker_spawn_self(const struct group *g, struct fly_process process)
 {
+    enum { SCOPE_WORDS = 6, ARGUMENTS_MAX = 4 };
     char self[PATH_MAX] = "";
-    char until[24];
     char unit[80];
-    const char *const argv[] = {
-        "systemd-run", "--quiet",     "--collect",
-        "--scope",     unit,          "--property=Before=flylight-vms.service",
-        self,          "--supervise", g->state_dir,
-        until,         NULL};
-    enum { SCOPE_WORDS = 6 };
+    const char *argv[SCOPE_WORDS + ARGUMENTS_MAX + 2] = {
+        "systemd-run", "--quiet", "--collect",
+        "--scope",     unit,      "--property=Before=flylight-vms.service",
+        self};
 
     require(readlink("/proc/self/exe", self, sizeof self - 1) > 0, "find flyvolume");
-    (void)snprintf(until, sizeof until, "%" PRId64, until_ms);
     (void)snprintf(unit, sizeof unit, "--unit=flyvolume-%s-%d", g->name, getpid());
-    return spawn(access("/run/systemd/system", F_OK) == 0 ? argv : argv + SCOPE_WORDS,
-                 "daemon.log");
+    for (size_t i = 0; i < ARGUMENTS_MAX && process.argv[i] != NULL; i++) {
+        argv[SCOPE_WORDS + 1 + i] = process.argv[i];
+    }
+    process.argv = access("/run/systemd/system", F_OK) == 0 ? argv : argv + SCOPE_WORDS;
+    return spawn(process, "daemon.log");
+}
+
+/* `relayed_images` NULL: without a relay. */
+static pid_t spawn_supervisor(const struct group *g, int64_t until_ms, const int *relayed_images)
+{
+    char until[24];
+    char list[12 * STANDBY_VOLUMES_MAX + 1] = "";
+    const char *const argv[] = {"--supervise", g->state_dir, until,
+                                relayed_images != NULL ? list : NULL, NULL};
+
+    (void)snprintf(until, sizeof until, "%" PRId64, until_ms);
+    for (size_t i = 0; relayed_images != NULL && i < g->copy->n_volumes; i++) {
+        (void)snprintf(list + strlen(list), sizeof list - strlen(list), "%d ", relayed_images[i]);
+    }
+    return tracker_spawn_self(g, (struct fly_process){.argv = argv});
 }
 
 void tracker_add_bitmap(size_t volume, const char *name, bool disabled)
@@ -140,23 +157,62 @@ void tracker_add_bitmap(size_t volume, const char *name, bool disabled)
                             "granularity", GRANULARITY, "disabled", disabled));
 }
 
+static json_t *raw_node(const char *kind, const char *below, size_t volume)
+{
+    return json_pack("{s:s, s:s, s:s, s:s}", "driver", "raw", "node-name", qmp_name(kind, volume),
+                     "file", qmp_name(below, volume), "discard", "unmap");
+}
+
+static json_t *relay_node(const char *kind, size_t volume)
+{
+    return json_pack("{s:s, s:s, s:{s:s, s:s}, s:s, s:s}", "driver", "nbd", "node-name",
+                     qmp_name(kind, volume), "server", "type", "unix", "path", RELAY_DISKS_SOCKET,
+                     "export", qmp_name("", volume), "discard", "unmap");
+}
+
+/* The daemon refuses to delete the node that is in use. */
+static void delete_unused_relay_nodes(size_t volume)
+{
+    (void)qmp_try("blockdev-del", json_pack("{s:s}", "node-name", qmp_name(RELAY_NODE, volume)));
+    (void)qmp_try("blockdev-del",
+                  json_pack("{s:s}", "node-name", qmp_name(OTHER_RELAY_NODE, volume)));
+}
+
+void tracker_reconnect_relay(size_t volume)
+{
+    const char *kind = RELAY_NODE;
+
+    delete_unused_relay_nodes(volume);
+    if (qmp_try("blockdev-add", relay_node(kind, volume)) == NULL) {
+        kind = OTHER_RELAY_NODE;
+        (void)qmp_run("blockdev-add", relay_node(kind, volume));
+    }
+    (void)qmp_run("blockdev-reopen",
+                  json_pack("{s:[o]}", "options", raw_node("disk", kind, volume)));
+    delete_unused_relay_nodes(volume);
+}
+
+/* `fd` -1: the relay has the image. */
 static void add_nodes(size_t volume, int fd, uint64_t round)
 {
     char name[LAYOUT_NAME_SIZE];
 
-    (void)qmp_run("blockdev-add", json_pack("{s:s, s:s, s:o, s:s, s:s}", "driver", "file",
-                                            "node-name", qmp_name("disk", volume), "filename",
-                                            json_sprintf("/proc/self/fd/%d", fd), "locking", "off",
-                                            "discard", "unmap"));
-    (void)qmp_run("blockdev-add", json_pack("{s:s, s:s, s:s, s:s}", "driver", "raw", "node-name",
-                                            qmp_name("top", volume), "file",
-                                            qmp_name("disk", volume), "discard", "unmap"));
+    if (fd < 0) {
+        (void)qmp_run("blockdev-add", relay_node(RELAY_NODE, volume));
+        (void)qmp_run("blockdev-add", raw_node("disk", RELAY_NODE, volume));
+    } else {
+        (void)qmp_run("blockdev-add", json_pack("{s:s, s:s, s:o, s:s, s:s}", "driver", "file",
+                                                "node-name", qmp_name("disk", volume), "filename",
+                                                json_sprintf("/proc/self/fd/%d", fd), "locking",
+                                                "off", "discard", "unmap"));
+    }
+    (void)qmp_run("blockdev-add", raw_node("top", "disk", volume));
     if (round != 0) {
         tracker_add_bitmap(volume, layout_name("r", round, name), false);
     }
 }
 
-static void start_daemon(const struct group *g, int64_t until_ms, uint64_t round)
+static void start_daemon(const struct group *g, int64_t until_ms, uint64_t round, bool relayed)
 {
     int images[STANDBY_VOLUMES_MAX] = {0};
     const size_t count = g->copy->n_volumes;
@@ -176,7 +232,7 @@ static void start_daemon(const struct group *g, int64_t until_ms, uint64_t round
     }
     (void)unlink("qmp");
     ballast_make_room(g->state_dir); /* for the tracker's process id */
-    const pid_t pid = spawn_supervisor(g, until_ms);
+    const pid_t pid = spawn_supervisor(g, until_ms, relayed ? images : NULL);
     require(pid > 0, "start the tracker");
     while (!qmp_connect()) {
         if (waitpid(pid, NULL, WNOHANG) == pid || fly_clock_boot_ms() - began_ms > START_MS) {
@@ -186,7 +242,7 @@ static void start_daemon(const struct group *g, int64_t until_ms, uint64_t round
         pause_ms(START_POLL_MS);
     }
     for (size_t i = 0; i < count; i++) {
-        add_nodes(i, images[i], round);
+        add_nodes(i, relayed ? -1 : images[i], round);
         (void)close(images[i]);
     }
 }
@@ -221,17 +277,19 @@ static void discard_daemon(void)
     (void)layout_set_lease(AT_FDCWD, 1);
 }
 
-void tracker_start(const struct group *g, int64_t until_ms, uint64_t round)
+void tracker_start(const struct group *g, int64_t until_ms, uint64_t round, bool relayed)
 {
     char path[PATH_MAX];
 
     group_lock_volumes(g);
     mark_sealed();
     on_failure(discard_daemon); /* the next attempt must not meet a half-configured one */
-    if (layout_set_lease(AT_FDCWD, until_ms) && qmp_connect()) {
+    const bool runs = layout_set_lease(AT_FDCWD, until_ms) && qmp_connect();
+    if (runs) {
         end_exports(g);
-    } else {
-        start_daemon(g, until_ms, round);
+    }
+    if (!runs || relayed != group_is_relayed(g)) {
+        start_daemon(g, until_ms, round, relayed);
     }
     group_put(g, PLACE_LIVE);
     group_mark(g, true);
