@@ -9,11 +9,13 @@
 #include "node/apps/extensions.h"
 #include "node/apps/reconcile.h"
 #include "node/standby/calls.h"
+#include "node/standby/core/synchrony.h"
 #include "node/standby/expiry.h"
 #include "node/standby/handoff.h"
 #include "node/standby/hooks.h"
 #include "node/standby/parts.h"
 #include "node/standby/sender.h"
+#include "node/standby/streamer.h"
 #include "node/standby/table.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -46,6 +48,12 @@ static void end_step(struct group *g, const struct duty_outcome *outcome, const 
     duty_done(&g->duty, &facts, g->step, outcome);
     if (g->duty.failed_move != failed_move) {
         (void)fly_copy_string(g->move_failure, sizeof g->move_failure, error);
+    }
+    if (g->step == DUTY_STREAM) {
+        (void)fly_copy_string(g->stream_failure, sizeof g->stream_failure,
+                              outcome->ok ? "" : error);
+    } else if (outcome->ok && g->stream_failure[0] != '\0') {
+        error = g->stream_failure; /* the rounds between two attempts must not hide it */
     }
     if (g->step != DUTY_ASK) {
         /* a round for the group's former volumes is expected to fail */
@@ -83,6 +91,7 @@ static void give_order(struct group *g, const struct duty_facts *facts)
     if (facts->entry != NULL) {
         copy.epoch = facts->entry->epoch;
         copy.peer = facts->entry->standby;
+        order.sync = facts->entry->sync;
     }
     if (facts->entry != NULL &&
         (g->step == DUTY_ADOPT || g->step == DUTY_REGROUP || g->step == DUTY_ACTIVATE)) {
@@ -121,6 +130,8 @@ static void begin_step(struct group *g, const struct duty_facts *facts)
         calls_exchange(g, duty_peer(facts), &status, ASK_MS, on_status, copy_round(facts->copy));
     } else if (g->step == DUTY_ROUND) {
         sender_begin(g, facts, end_step);
+    } else if (g->step == DUTY_STREAM) {
+        streamer_begin(g, facts, facts->entry->stream, end_step);
     } else if (g->step != DUTY_WAIT) {
         give_order(g, facts);
     }
@@ -200,6 +211,36 @@ static void permit(struct group *g, const struct duty_facts *facts)
     calls_order_for(g, &order, on_permitted, lease_s);
 }
 
+/* --- the end of a stream, for which the app's syncs wait --- */
+
+static void on_stream_ended(void *user, uint64_t context, const Fly__V1__StandbyAnswer *answer,
+                            const char *error)
+{
+    (void)user;
+    (void)context;
+    (void)answer;
+    (void)error;
+}
+
+/* The order is repeated with each list that still shows the stream. */
+static void end_stream(struct group *g, const struct duty_facts *facts)
+{
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+    const uint64_t ended_id = g->duty.streams.ended_id;
+
+    order.stream = synchrony_stream_to_end(&g->duty, facts);
+    if (order.stream == 0 || g->stream_ended_list == g->standby->lists_done) {
+        return;
+    }
+    if (order.stream != ended_id) {
+        fly_log_info("standby.stream_ended", F_STR("app", g->app),
+                     F_STR("cause", facts->copy->stream->cause));
+    }
+    g->stream_ended_list = g->standby->lists_done;
+    order.verb = STANDBY_VERB(END_STREAM);
+    calls_order_for(g, &order, on_stream_ended, 0);
+}
+
 static void group_turn(struct group *g)
 {
     struct standby *s = g->standby;
@@ -218,6 +259,12 @@ static void group_turn(struct group *g)
         store_press_read(&g->proof, facts.now_ms);
     }
     permit(g, &facts);
+    end_stream(g, &facts);
+    if (g->stream_failure[0] != '\0' && facts.entry != NULL &&
+        entry_sync_state(facts.entry) != STANDBY_SYNC(STALE)) {
+        g->stream_failure[0] = '\0';
+        group_set_cause(g, NULL);
+    }
     if (g->step == DUTY_WAIT && s->lists_done >= g->needed_list) {
         begin_step(g, &facts);
     }
