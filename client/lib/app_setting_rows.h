@@ -50,8 +50,8 @@ PROGRAM_SETTING(take_arch, .name = "arch", .label = "Architecture", .group = SET
 PROGRAM_SETTING(take_machine, .name = "machine", .label = "Machine", .group = SETTING_GROUP_GENERAL,
                 .value_name = "NAME",
                 .help = "Run only on this machine, for its GPU or disks; no other host takes over",
-                .example = "nas", .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_PROJECT_CHOICES)
+                .example = "nas", .scope = SETTING_OF_EACH_PROCESS, .field = "machine",
+                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROJECT_CHOICES)
 PROGRAM_SETTING(take_spread, .name = "spread", .label = "Spread replicas",
                 .group = SETTING_GROUP_GENERAL,
                 .help = "Spread the replicas over the hosts, as the cluster does anyway",
@@ -76,29 +76,32 @@ DEPLOY_SETTING(take_protect, .name = "protect", .label = "Protection",
 DEPLOY_SETTING(NULL, .name = "command", .label = "Start command", .group = SETTING_GROUP_PROGRAM,
                .value_name = "PROGRAM [ARGUMENT...]",
                .help = "Run this command instead of the detected one", .example = "/bin/app",
-               .type = SETTING_WORDS, .scope = SETTING_OF_MAIN_PROCESS,
-               .kept = SETTING_KEPT_AS_OPTION, .detected = true, .toml_key = "processes",
-               .has_field = true, .not_for_compose = "set command in its file")
+               .type = SETTING_WORDS, .scope = SETTING_OF_MAIN_PROCESS, .field = "command",
+               .from_image = true, .kept = SETTING_KEPT_AS_OPTION, .detected = true,
+               .toml_key = "processes", .has_field = true,
+               .not_for_compose = "set command in its file")
 PROGRAM_SETTING(take_entrypoint, .name = "entrypoint", .label = "Entry point",
                 .group = SETTING_GROUP_PROGRAM, .value_name = "PROGRAM",
                 .help = "Override the image's ENTRYPOINT", .example = "/bin/sh",
-                .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
+                .scope = SETTING_OF_MAIN_CODE, .field = "command", .from_image = true,
+                .records_file_value = true, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
                 .not_for_compose = "set entrypoint in its file")
 PROGRAM_SETTING(
     take_pid1, .name = "pid1", .label = "Run as process 1", .group = SETTING_GROUP_PROGRAM,
     .help = "Run the image's program as process 1, as Docker does; s6-overlay needs this",
-    .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION,
-    .of_launch = true, .program_default = "off", .service_default = "on",
-    .not_for_compose = "a service is process 1 unless its file sets init")
+    .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_CODE, .field = "container",
+    .kept = SETTING_KEPT_AS_OPTION, .of_launch = true, .program_default = "off",
+    .service_default = "on", .not_for_compose = "a service is process 1 unless its file sets init")
 DEPLOY_SETTING(NULL, .name = "worker", .label = "Worker", .group = SETTING_GROUP_PROGRAM,
                .help = "Deploy a worker, which listens on no port", .type = SETTING_FLAG,
-               .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .detected = true,
-               .has_field = true, .not_for_compose = "a service without ports is a worker")
+               .scope = SETTING_OF_MAIN_PROCESS, .field = "port", .kept = SETTING_KEPT_AS_OPTION,
+               .detected = true, .has_field = true,
+               .not_for_compose = "a service without ports is a worker")
 PROGRAM_SETTING(take_env, .name = "env", .label = "Variables", .group = SETTING_GROUP_PROGRAM,
                 .value_name = "NAME[=VALUE]",
                 .help = "Set an environment variable (repeatable); NAME alone passes your value",
-                .type = SETTING_VARIABLES, .scope = SETTING_OF_EACH_PROCESS, .of_launch = true,
-                .toml_key = "env", .has_field = true,
+                .type = SETTING_VARIABLES, .scope = SETTING_OF_EACH_PROCESS, .field = "env",
+                .of_launch = true, .toml_key = "env", .has_field = true,
                 .not_for_compose = "set environment in its file",
                 .not_in_apps_set = "use 'flyrpc env set'")
 DEPLOY_SETTING(
@@ -109,8 +112,8 @@ DEPLOY_SETTING(
     .not_in_api = "it names a file on the user's computer")
 DEPLOY_SETTING(take_secret, .name = "secret", .label = "Secrets", .group = SETTING_GROUP_PROGRAM,
                .value_name = "NAME[=VALUE]", .help = "Set a secret, which later releases keep",
-               .type = SETTING_VARIABLES, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP,
-               .api_name = "secrets", .has_field = true,
+               .type = SETTING_VARIABLES, .scope = SETTING_OF_APP, .field = "env",
+               .kept = SETTING_KEPT_BY_APP, .api_name = "secrets", .has_field = true,
                .not_in_apps_set = "use 'flyrpc secrets set'",
                .not_in_files = "everyone who can read the source could read the secret",
                .removal = "use 'flyrpc secrets unset'")
@@ -118,19 +121,21 @@ PROGRAM_SETTING(take_stop_timeout, .name = "stop-timeout", .label = "Stop timeou
                 .group = SETTING_GROUP_PROGRAM, .value_name = "TIME",
                 .help = "How long requests may take to finish, and then the program to exit, "
                         "before it is killed (default 10s)",
-                .example = "3s", .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .of_launch = true, .toml_key = "kill_timeout", .compose_key = "stop_grace_period")
+                .example = "3s", .scope = SETTING_OF_EACH_PROCESS, .field = "stop_timeout_ms",
+                .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
+                .toml_key = "kill_timeout", .compose_key = "stop_grace_period")
 PROGRAM_SETTING(
     take_stop_signal, .name = "stop-signal", .label = "Stop signal", .group = SETTING_GROUP_PROGRAM,
     .value_name = "SIGNAL",
     .help =
         "The signal that asks the program to exit (default: the image's STOPSIGNAL, or SIGTERM)",
-    .example = "SIGINT", .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION,
-    .of_launch = true, .toml_key = "kill_signal", .compose_key = "stop_signal")
+    .example = "SIGINT", .scope = SETTING_OF_MAIN_CODE, .field = "stop_signal",
+    .only_replicas = true, .from_image = true, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
+    .toml_key = "kill_signal", .compose_key = "stop_signal")
 PROGRAM_SETTING(take_time_zone, .name = "time-zone", .label = "Time zone",
                 .group = SETTING_GROUP_PROGRAM, .value_name = "ZONE",
                 .help = "Time zone of the app's schedules, such as Europe/Berlin (default UTC)",
-                .example = "Europe/Berlin", .scope = SETTING_OF_MAIN_PROCESS,
+                .example = "Europe/Berlin", .scope = SETTING_OF_MAIN_PROCESS, .field = "time_zone",
                 .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROJECT_CHOICES)
 
 /* --- the port and its health check --- */
@@ -138,18 +143,19 @@ PROGRAM_SETTING(take_time_zone, .name = "time-zone", .label = "Time zone",
 PROGRAM_SETTING(take_port, .name = "port", .label = "Port", .group = SETTING_GROUP_NETWORK,
                 .value_name = "PORT", .help = "Port that the program listens on; sets $PORT",
                 .example = "8081", .type = SETTING_NUMBER, .max = 65535,
-                .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
-                .needs_port = true, .detected = true, .toml_key = "http_service.internal_port",
-                .has_field = true, .not_for_compose = "set ports in its file")
+                .scope = SETTING_OF_MAIN_PROCESS, .field = "port", .only_replicas = true,
+                .kept = SETTING_KEPT_AS_OPTION, .of_launch = true, .needs_port = true,
+                .detected = true, .toml_key = "http_service.internal_port", .has_field = true,
+                .not_for_compose = "set ports in its file")
 PROGRAM_SETTING(take_health, .name = "health", .label = "Health check",
                 .group = SETTING_GROUP_HEALTH, .value_name = "CHECK",
                 .help = "Health check: tcp (the port accepts connections; default with a port), "
                         "/PATH (an HTTP GET succeeds), none (the program is running), or any (like "
                         "tcp, but another HTTP port also counts)",
-                .example = "/up", .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .of_launch = true, .needs_port = true, .program_default = "tcp or any",
-                .service_default = "none", .toml_key = "http_service.checks.path",
-                .has_field = true)
+                .example = "/up", .scope = SETTING_OF_MAIN_PROCESS, .field = "health",
+                .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
+                .needs_port = true, .program_default = "tcp or any", .service_default = "none",
+                .toml_key = "http_service.checks.path", .has_field = true)
 PROGRAM_SETTING(NULL, .name = "no-healthcheck", .label = "No health check",
                 .group = SETTING_GROUP_HEALTH, .help = "The same as --health none",
                 .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS, .of_launch = true,
@@ -160,37 +166,43 @@ PROGRAM_SETTING(
     .help =
         "Shell command that must exit with 0 in a healthy VM (default: the image's HEALTHCHECK)",
     .example = "true", .not_for_compose = "set healthcheck.test in its file",
-    .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
+    .scope = SETTING_OF_MAIN_PROCESS, .field = "check", .only_replicas = true, .from_image = true,
+    .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_header, .name = "health-header", .label = "Check headers",
                 .group = SETTING_GROUP_HEALTH, .value_name = "HEADER",
                 .help = "Add 'Name: value' to the HTTP health check (repeatable)",
                 .example = "X-Check: 1", .type = SETTING_LIST, .needs_port = true,
                 .toml_key = "http_service.checks.headers", .api_name = "health_headers",
-                .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
+                .scope = SETTING_OF_MAIN_PROCESS, .field = "check", .only_replicas = true,
+                .from_image = true, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_interval, .name = "health-interval", .label = "Check interval",
                 .group = SETTING_GROUP_HEALTH, .value_name = "TIME",
                 .help = "Time between health checks (default 5s)", .example = "2s",
                 .program_default = "5s", .service_default = "30s",
                 .toml_key = "http_service.checks.interval", .compose_key = "healthcheck.interval",
-                .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
+                .scope = SETTING_OF_MAIN_PROCESS, .field = "check", .only_replicas = true,
+                .from_image = true, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_timeout, .name = "health-timeout", .label = "Check timeout",
                 .group = SETTING_GROUP_HEALTH, .value_name = "TIME",
                 .help = "Time limit of one health check (default 5s, or 30s for a command)",
                 .example = "20s", .program_default = "5s, or 30s for a command",
                 .service_default = "30s", .toml_key = "http_service.checks.timeout",
                 .compose_key = "healthcheck.timeout", .scope = SETTING_OF_MAIN_PROCESS,
+                .field = "check", .only_replicas = true, .from_image = true,
                 .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_start_period, .name = "health-start-period", .label = "Start period",
                 .group = SETTING_GROUP_HEALTH, .value_name = "TIME",
                 .help = "Time after a start in which failed checks cause no restart or rollback",
                 .example = "40s", .toml_key = "http_service.checks.grace_period",
                 .compose_key = "healthcheck.start_period", .scope = SETTING_OF_MAIN_PROCESS,
+                .field = "check", .only_replicas = true, .from_image = true,
                 .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(take_health_retries, .name = "health-retries", .label = "Check retries",
                 .group = SETTING_GROUP_HEALTH, .value_name = "N",
                 .help = "Consecutive failed checks that make the program unhealthy (default 3)",
                 .example = "5", .type = SETTING_NUMBER, .max = HEALTH_SETTINGS_RETRIES_MAX,
                 .compose_key = "healthcheck.retries", .scope = SETTING_OF_MAIN_PROCESS,
+                .field = "check", .only_replicas = true, .from_image = true,
                 .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 PROGRAM_SETTING(
     take_health_restart_after, .name = "health-restart-after", .label = "Restart after",
@@ -198,42 +210,44 @@ PROGRAM_SETTING(
     .help =
         "Restart a program that fails its checks for this long (default 30s, or 5m with a volume)",
     .example = "10m", .program_default = "30s, or 5m with a volume", .service_default = "off",
-    .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
+    .scope = SETTING_OF_MAIN_PROCESS, .field = "check", .only_replicas = true, .from_image = true,
+    .kept = SETTING_KEPT_AS_OPTION, .of_launch = true)
 DEPLOY_SETTING(take_min_uptime, .name = "min-uptime", .label = "Minimum uptime",
                .group = SETTING_GROUP_HEALTH, .value_name = "TIME",
                .help = "A rollout fails if a new replica without a health check crashes within "
                        "this time (default 5s)",
-               .example = "1s", .scope = SETTING_OF_APP, .kept = SETTING_KEPT_AS_OPTION,
-               .software = SOFTWARE_PROJECT_CHOICES)
+               .example = "1s", .scope = SETTING_OF_APP, .records_file_value = true,
+               .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROJECT_CHOICES)
 PROGRAM_SETTING(
     take_sleep, .name = "sleep", .label = "Sleep when idle", .group = SETTING_GROUP_RESOURCES,
     .value_name = "TIME|off",
     .help =
         "Stop the program after this time without use, such as 5m; the next connection wakes it",
-    .example = "1h", .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-    .of_launch = true, .needs_port = true, .toml_key = "sleep")
+    .example = "1h", .scope = SETTING_OF_MAIN_PROCESS, .field = "sleep_ms", .only_replicas = true,
+    .kept = SETTING_KEPT_AS_OPTION, .of_launch = true, .needs_port = true, .toml_key = "sleep")
 
 /* --- the network --- */
 
 PROGRAM_SETTING(take_http2, .name = "http2", .label = "HTTP/2", .group = SETTING_GROUP_NETWORK,
                 .help = "The program expects HTTP/2 without TLS, as gRPC servers do",
-                .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS,
-                .kept = SETTING_KEPT_AS_OPTION, .needs_port = true, .toml_key = "http2")
+                .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS, .field = "http2",
+                .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION, .needs_port = true,
+                .toml_key = "http2")
 PROGRAM_SETTING(
     take_sticky, .name = "sticky", .label = "Sticky sessions", .group = SETTING_GROUP_NETWORK,
     .help = "Send each visitor to the same replica, as Socket.IO and sessions in memory need",
-    .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-    .software = SOFTWARE_PROXY_OPTIONS)
+    .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS, .field = "sticky",
+    .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROXY_OPTIONS)
 DEPLOY_SETTING(take_ports, .name = "publish", .label = "Published ports",
                .group = SETTING_GROUP_NETWORK, .value_name = "PORT[:TARGET][/udp]",
                .help = "Accept clients at this port on every edge; repeatable",
                .example = "18053:53/udp", .type = SETTING_LIST, .scope = SETTING_OF_MAIN_PROCESS,
-               .kept = SETTING_KEPT_AS_OPTION, .toml_key = "publish",
-               .not_for_compose = "set ports in its file")
+               .field = "publish", .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION,
+               .toml_key = "publish", .not_for_compose = "set ports in its file")
 PROGRAM_SETTING(take_private, .name = "private", .label = "Private", .group = SETTING_GROUP_NETWORK,
                 .help = "Publish no name and no port; only links reach the program",
-                .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION,
-                .of_launch = true, .toml_key = "private",
+                .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_CODE, .field = "unpublished",
+                .kept = SETTING_KEPT_AS_OPTION, .of_launch = true, .toml_key = "private",
                 .not_for_compose = "a service without ports is private")
 DEPLOY_SETTING(
     take_public, .name = "public", .label = "Public", .group = SETTING_GROUP_NETWORK,
@@ -245,42 +259,46 @@ PROGRAM_SETTING(
     .value_name = "NAME",
     .help = "Let the program reach every TCP and UDP port of this app or VM by name, on any host "
             "(repeatable). NAME:PORT does the same",
-    .example = "db", .type = SETTING_LIST, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP,
-    .of_launch = true, .api_name = "links",
+    .example = "db", .type = SETTING_LIST, .scope = SETTING_OF_APP, .field = "links",
+    .kept = SETTING_KEPT_BY_APP, .of_launch = true, .api_name = "links",
     .not_in_files = "it grants access between apps, which only the user who deploys may do",
     .removal = "use --unlink NAME")
 PROGRAM_SETTING(
     take_open, .name = "open", .label = "Links from other users", .group = SETTING_GROUP_NETWORK,
     .help = "Allow links from other users' VMs, to every port", .type = SETTING_FLAG,
-    .scope = SETTING_OF_MAIN_CODE, .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
+    .scope = SETTING_OF_MAIN_CODE, .field = "open", .kept = SETTING_KEPT_AS_OPTION,
+    .of_launch = true,
     .not_in_files = "it grants access between apps, which only the user who deploys may do")
 DEPLOY_SETTING(take_network, .name = "network", .label = "Network mode",
                .group = SETTING_GROUP_NETWORK, .value_name = "routed|relayed",
                .help = "Give each replica its own address, or not", .example = "relayed",
-               .type = SETTING_CHOICE, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP,
-               .program_default = "routed", .removal = "use --network routed")
+               .type = SETTING_CHOICE, .scope = SETTING_OF_APP, .field = "subnet",
+               .only_replicas = true, .kept = SETTING_KEPT_BY_APP, .program_default = "routed",
+               .removal = "use --network routed")
 
 /* --- storage --- */
 
 PROGRAM_SETTING(take_disk, .name = "disk", .label = "Disk size", .group = SETTING_GROUP_STORAGE,
                 .value_name = "SIZE",
                 .help = "Size of the disk at /data, such as 2 (GB) or 500MB (default 1 GB)",
-                .example = "30MB", .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .of_launch = true, .compose_key = "storage_opt.size")
+                .example = "30MB", .scope = SETTING_OF_EACH_PROCESS, .field = "disk_bytes",
+                .kept = SETTING_KEPT_AS_OPTION, .of_launch = true,
+                .compose_key = "storage_opt.size")
 PROGRAM_SETTING(take_volume, .name = "volume", .label = "Volumes", .group = SETTING_GROUP_STORAGE,
                 .example = "data:/store:10MB", .value_name = "NAME:/PATH[:SIZE][:ro]",
                 .help = "Mount a persistent volume that outlives the VM (repeatable). Without "
                         "SIZE, it grows as needed; the mode is rw (default) or ro (read-only)",
-                .type = SETTING_LIST, .scope = SETTING_OF_MAIN_PROCESS, .kept = SETTING_KEPT_BY_APP,
-                .of_launch = true, .toml_key = "mounts", .api_name = "volumes", .has_field = true,
+                .type = SETTING_LIST, .scope = SETTING_OF_MAIN_PROCESS, .field = "volumes",
+                .kept = SETTING_KEPT_BY_APP, .of_launch = true, .toml_key = "mounts",
+                .api_name = "volumes", .has_field = true,
                 .not_for_compose = "set volumes in its file", .removal = "use --unmount NAME")
 PROGRAM_SETTING(take_disposable, .name = "disposable", .label = "Disposable paths",
                 .group = SETTING_GROUP_STORAGE, .value_name = "PATH",
                 .help = "The app can lose the files that it writes there: they cause no warning, "
                         "and do not go to the trash (repeatable)",
                 .example = "/app/thumbnails", .type = SETTING_LIST,
-                .scope = SETTING_OF_EACH_PROCESS, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_WRITTEN_FILES)
+                .scope = SETTING_OF_EACH_PROCESS, .field = "disposable",
+                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_WRITTEN_FILES)
 
 /* --- the source and its build --- */
 

@@ -108,7 +108,7 @@ static bool begins_with(struct merge_words words, struct merge_words first)
 /* The option, or else that of the app's file. NULL: the image's own applies. */
 static const json_t *entrypoint_of(const struct program_change *c, const json_t *given)
 {
-    return given != NULL ? given : json_object_get(c->record, RECORD_FILE_ENTRYPOINT);
+    return given != NULL ? given : record_file_value(c->record, app_setting_named("entrypoint"));
 }
 
 /* Sets `out` to what follows the earlier entry point, without the image's own CMD. */

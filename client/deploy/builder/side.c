@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/cli/again.h"
+#include "client/lib/setting_field.h"
 #include "client/source/image/libarchive.h"
 #include "client/worker/unpack.h"
 #include "client/workload/launch_wait.h"
@@ -46,21 +47,20 @@ static int launch(struct command *command, const struct launch_input *like,
     struct launch_input input = *like;
     Fly__V1__Workload *workload = &input.program.workload;
 
-    if (!workload->builder) { /* a builder brings its own */
+    for (size_t i = 0; i < app_setting_count; i++) {
+        if (app_settings[i].only_replicas) {
+            setting_field_clear(&app_settings[i], workload);
+        }
+    }
+    if (workload->builder) { /* a builder brings its own command and times */
+        workload->stop_timeout_ms = like->program.workload.stop_timeout_ms;
+    } else {
         workload->command = words;
         workload->n_command = 3;
         workload->ttl_s = LIFE_S;
-        workload->stop_timeout_ms = 0;
     }
-    workload->port = 0;
-    workload->health = (char *)(uintptr_t) "";
     workload->restart = FLY__V1__RESTART__RESTART_NO;
     workload->release = NULL;
-    workload->subnet = 0;
-    workload->check = NULL;
-    workload->sleep_ms = 0;
-    workload->sticky = false;
-    workload->stop_signal = 0;
     FLY_CHECK(workload->n_volumes <= WORKLOAD_VOLUMES_MAX);
     for (size_t i = 0; i < workload->n_volumes; i++) {
         shared[i] = *workload->volumes[i];
@@ -72,7 +72,6 @@ static int launch(struct command *command, const struct launch_input *like,
         container = *workload->container;
         container.pid1 = false;
         workload->container = &container;
-        workload->n_publish = 0;
     }
     input.count = 1;
     if (strncmp(input.labels, RUN_LABEL, strlen(RUN_LABEL)) != 0) {

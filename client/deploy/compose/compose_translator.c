@@ -166,8 +166,8 @@ void compose_name_app(struct deploy *d)
     if (d->plan.source.kind != DEPLOY_FOLDER) {
         command_usage("--file needs a directory or a git repository, not an image");
     }
-    d->plan.app.region[0] = '\0';      /* a program's files do not count */
-    compose_free(&job->stack.project); /* the choice of a kind may have read it before */
+    (void)json_object_clear(d->plan.app.scalars); /* a program's files do not count */
+    compose_free(&job->stack.project);            /* the choice of a kind may have read it before */
     job->stack.any_secret = false;
     job->stack.unsupported = persistent_hold(json_array());
     job->looked_up = false;

@@ -6,8 +6,9 @@
 #include <strings.h>
 
 #include "client/cli/command.h"
+#include "client/cli/usage.h"
 #include "client/lib/app_settings.h"
-#include "client/workload/vm_stop.h"
+#include "client/workload/program_settings.h"
 #include "proto/base/check.h"
 
 /* "fly.toml:12: internal_port"; NULL: no file has the setting. */
@@ -38,7 +39,8 @@ static bool is_overridden(const struct app *app, const json_t *options,
         bool differs;
     } compared[] = {
         {"name", app->name[0] != '\0' && strcmp(input->name, app->name) != 0},
-        {"region", input->region[0] != '\0' && strcasecmp(input->region, app->region) != 0},
+        {"region", input->region[0] != '\0' &&
+                       strcasecmp(input->region, app_scalar_text(app, "region")) != 0},
         {"count", input->count != 0 && input->count != app->count},
         {"cores", input->cores != 0 && app->cores != 0},
         {"memory", input->memory_bytes != 0 && app->memory_bytes != 0 &&
@@ -74,17 +76,22 @@ void file_settings_note_overrides(struct app *app, const json_t *options,
     }
 }
 
-void file_settings_take_stop(const struct app *app, Fly__V1__Workload *workload)
+void file_settings_take_scalars(const struct app *app, const json_t *options,
+                                struct launch_input *input)
 {
-    if (workload->stop_timeout_ms == 0 && app->kill_timeout[0] != '\0' &&
-        !vm_stop_parse_timeout(app->kill_timeout, &workload->stop_timeout_ms)) {
-        command_usage("%s: invalid time '%s': must be 0 to 24h, such as 30 or \"5m\"",
-                      place_of(app, "stop-timeout"), app->kill_timeout);
-    }
-    if (workload->stop_signal == 0 && app->kill_signal[0] != '\0' &&
-        !vm_stop_parse_signal(app->kill_signal, &workload->stop_signal)) {
-        command_usage("%s: unknown signal '%s': use a name such as \"SIGINT\"",
-                      place_of(app, "stop-signal"), app->kill_signal);
+    const bool is_worker = json_object_get(options, "worker") != NULL;
+
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        const char *text = app_scalar_text(app, setting->name);
+        const bool is_stated = text[0] != '\0' || app_turns_on(app, setting->name);
+        const bool is_ignored = json_object_get(options, setting->name) != NULL ||
+                                (is_worker && strcmp(setting->name, "sleep") == 0);
+        if (setting->field != NULL && is_stated && !is_ignored) {
+            usage_set_place(place_of(app, setting->name));
+            workload_setting_take(setting, text, input);
+            usage_set_place(NULL);
+        }
     }
 }
 
@@ -125,9 +132,10 @@ json_t *file_settings_describe(const struct app *app)
     const struct app_check *check = &app->check;
     json_t *settings =
         json_pack("{s:s?,s:s?,s:s?,s:b,s:O,s:O,s:O,s:{s:I,s:I,s:I,s:O?}}", "primary_region",
-                  or_null(app->region), "kill_timeout", or_null(app->kill_timeout), "kill_signal",
-                  or_null(app->kill_signal), "http2", app->http2, "env", app->env, "cron",
-                  app->cron, "mounts", app->mounts, "check", "interval_ms",
+                  or_null(app_scalar_text(app, "region")), "kill_timeout",
+                  or_null(app_scalar_text(app, "stop-timeout")), "kill_signal",
+                  or_null(app_scalar_text(app, "stop-signal")), "http2", app_turns_on(app, "http2"),
+                  "env", app->env, "cron", app->cron, "mounts", app->mounts, "check", "interval_ms",
                   (json_int_t)check->interval_ms, "timeout_ms", (json_int_t)check->timeout_ms,
                   "grace_period_ms", (json_int_t)check->grace_period_ms, "headers", check->headers);
 

@@ -9,8 +9,10 @@
  * `options` is as in record.h. `input` must not have any value from the files yet. */
 void file_settings_note_overrides(struct app *app, const json_t *options,
                                   const struct launch_input *input);
-/* Sets the stop timeout and signal unless options did. Calls command_usage if one is invalid. */
-void file_settings_take_stop(const struct app *app, Fly__V1__Workload *workload);
+/* Applies app->scalars to the workload, unless options override them. Calls command_usage if one is
+ * invalid. */
+void file_settings_take_scalars(const struct app *app, const json_t *options,
+                                struct launch_input *input);
 /* Adds the files' environment variables, and reports those that already have another value. */
 void file_settings_take_variables(const struct app *app, struct variables *variables,
                                   const struct command *command);

@@ -190,13 +190,13 @@ void isolation_close_files(struct app *app, const Fly__V1__Workload *live)
         APPEND(app->notes, ISOLATION_NOTE, "the schedules of its files");
         (void)json_object_clear(app->cron);
     }
-    if (app->protects) {
+    if (app_turns_on(app, "protect")) {
         APPEND(app->notes, ISOLATION_NOTE, "the key protect");
-        app->protects = false;
+        (void)json_object_del(app->scalars, "protect");
     }
-    if (app->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON) {
+    if (app_turns_on(app, "public")) {
         APPEND(app->notes, ISOLATION_NOTE, "the key public");
-        app->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+        (void)json_object_del(app->scalars, "public");
     }
     /* The deploy keeps the copy's own volume there, as it keeps one of --volume. */
     for (size_t i = json_array_size(app->mounts); live != NULL && i-- > 0;) {

@@ -6,6 +6,7 @@
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/lib/output/shape_summary.h"
+#include "client/lib/setting_field.h"
 #include "proto/model/container/env_names.h"
 
 static void take_image(struct outline *o, const Fly__V1__Workload *live, struct outline_image image)
@@ -84,30 +85,19 @@ void outline_service(struct outline *o, struct summary_process *planned,
 void outline_program(struct outline *o, struct summary_process *planned,
                      const struct summary_process *live, struct outline_image image, json_t *limits)
 {
-    const Fly__V1__Workload *known = planned->workload;
     Fly__V1__Workload *w = &o->workload;
 
     *w = *live->workload;
     take_image(o, live->workload, image);
-    w->volumes = known->volumes;
-    w->n_volumes = known->n_volumes;
-    w->links = known->links;
-    w->n_links = known->n_links;
-    w->publish = known->publish;
-    w->n_publish = known->n_publish;
-    w->port = known->port;
-    w->unpublished = known->unpublished;
-    w->http2 = known->http2;
-    w->sticky = known->sticky;
-    w->open = known->open;
-    w->sleep_ms = known->sleep_ms;
-    w->subnet = known->subnet;
-    w->machine = known->machine;
-    w->time_zone = known->time_zone;
+    for (size_t i = 0; i < app_setting_count; i++) {
+        if (!app_settings[i].from_image) {
+            setting_field_copy(&app_settings[i], w, planned->workload);
+        }
+    }
     take_variables(o, planned, live, image.exists ? NULL : "");
     planned->workload = w;
     shape_summary_limit(limits, "a plan reads no images and packs no files, so it does not compare "
-                                "code, commands, health checks and stop settings");
+                                "code, commands, health check details and stop signals");
     if (image.exists) {
         shape_summary_limit(limits, "an image may set any variable, so a plan does not show the "
                                     "variables that the release drops");

@@ -28,7 +28,7 @@ struct outline_image {
 void outline_service(struct outline *o, struct summary_process *planned,
                      const struct summary_process *live, struct outline_image image,
                      json_t *limits);
-/* Of `planned`, only the variables, volumes, links, ports and the sleep time count. */
+/* Of `planned`, only the fields of settings count, except those that an image may complete. */
 void outline_program(struct outline *o, struct summary_process *planned,
                      const struct summary_process *live, struct outline_image image,
                      json_t *limits);

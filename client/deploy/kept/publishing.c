@@ -187,12 +187,12 @@ void publishing_apply(json_t *options, struct app *app, Fly__V1__Workload *workl
 
     refuse_unpublish(options, app);
     publishing_read(options, "publish", &list);
-    if (app->unpublished && list.count > 0) {
+    if (app_turns_on(app, "private") && list.count > 0) {
         command_usage("the app's configuration file says private = true, but --publish is set: "
                       "remove the key, or deploy with --unset publish");
     }
-    workload->unpublished = app->unpublished || has(options, "private");
-    workload->http2 = app->http2 || has(options, "http2");
+    workload->unpublished = app_turns_on(app, "private") || has(options, "private");
+    workload->http2 = has(options, "http2");
     if (!workload->unpublished) {
         add_missing(&list, &app->published, NULL);
     } else if (app->published.count > 0) {

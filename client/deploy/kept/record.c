@@ -189,6 +189,48 @@ void record_replace(struct variables *variables, const json_t *record)
     free(text);
 }
 
+/* --- values from a file --- */
+
+enum { FILE_MEMBER_SIZE = sizeof "file_" + SETTING_KEY_SIZE };
+
+static const char *file_member(const struct app_setting *setting, char out[static FILE_MEMBER_SIZE])
+{
+    char key[SETTING_KEY_SIZE];
+
+    (void)snprintf(out, FILE_MEMBER_SIZE, "file_%s", app_setting_key(setting, key));
+    return out;
+}
+
+bool record_add_file_values(json_t *record, const json_t *from_file)
+{
+    char member[FILE_MEMBER_SIZE];
+    bool added = false;
+
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        json_t *value = json_object_get(from_file, setting->name);
+        if (setting->records_file_value &&
+            json_object_set(record, file_member(setting, member), value) == 0) {
+            added = true;
+        }
+    }
+    return added;
+}
+
+const json_t *record_file_value(const json_t *record, const struct app_setting *setting)
+{
+    char member[FILE_MEMBER_SIZE];
+
+    return json_object_get(record, file_member(setting, member));
+}
+
+const json_t *record_value(const json_t *record, const struct app_setting *setting)
+{
+    const json_t *option = json_object_get(json_object_get(record, "options"), setting->name);
+
+    return option != NULL ? option : record_file_value(record, setting);
+}
+
 /* --- releases without a record --- */
 
 /* The inverse of record_shell_text. NULL: `text` did not come from a command line. */

@@ -19,8 +19,6 @@
 #define RECORD_COMPOSE "compose"
 /* Its member with the options of each service, by the service's name. */
 #define RECORD_SERVICES "services"
-/* The member of a record with the `entrypoint` of flylight.toml, if that applied. */
-#define RECORD_FILE_ENTRYPOINT "file_entrypoint"
 
 /* Its member whose keys are the parts of the selection that flylight.toml gave. */
 #define RECORD_FROM_FILE "from_file"
@@ -54,6 +52,13 @@ json_t *record_read(const struct variables *variables);
  * Dockerfile, which may be NULL. */
 void record_write(struct variables *variables, json_t *options, const char *origin,
                   const char *repository, json_t *processes, json_t *runtime);
+/* For the rows with `records_file_value`, a record has the value of flylight.toml or x-flylight, if
+ * that applied. `from_file` has those values by name. Returns whether it has added any. */
+bool record_add_file_values(json_t *record, const json_t *from_file);
+/* NULL: no file gave the setting. */
+const json_t *record_file_value(const json_t *record, const struct app_setting *setting);
+/* The option, or else the file's value; NULL: the record has neither. */
+const json_t *record_value(const json_t *record, const struct app_setting *setting);
 /* Stores a record that was read and changed. */
 void record_replace(struct variables *variables, const json_t *record);
 /* The options of a release without a record: whatever `detected`, from the app's files, does not

@@ -306,11 +306,7 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         python_note_django_hosts(app, plan->source.path);
     }
     file_settings_note_overrides(app, plan->options, &plan->input);
-    file_settings_take_stop(app, &plan->input.program.workload);
-    if (json_object_get(plan->options, "sleep") == NULL &&
-        json_object_get(plan->options, "worker") == NULL) {
-        plan->input.program.workload.sleep_ms = app->sleep_ms;
-    }
+    file_settings_take_scalars(app, plan->options, &plan->input);
     if (plan->input.program.workload.sleep_ms != 0 &&
         json_object_get(plan->options, "worker") != NULL) {
         command_usage("--sleep needs a port: no connection would wake a worker");

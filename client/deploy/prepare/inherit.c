@@ -209,7 +209,8 @@ void deploy_inherit_region(const struct deploy_inherit *in)
     struct deploy_plan *plan = in->plan;
     const char *before = in->target->of.region;
     const char *comma = strchr(before, ',');
-    const bool from_file = plan->app.region[0] != '\0' && comma != NULL && region_is_any(comma + 1);
+    const bool from_file = app_scalar_text(&plan->app, "region")[0] != '\0' && comma != NULL &&
+                           region_is_any(comma + 1);
 
     if (plan->input.region[0] == '\0' && before[0] != '\0' && !region_is_any(before) &&
         !from_file) {

@@ -12,7 +12,6 @@
 
 #include "client/cli/cluster_version.h"
 #include "client/deploy/kept/built_with.h"
-#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
 #include "client/lib/app_source.h"
@@ -273,14 +272,8 @@ void redeploy_note_options(const struct deploy *d, struct variables *variables)
     }
     const bool has_env = add_names(record, "env", env);
     const bool has_build = json_object_set(record, BUILT_MEMBER, d->built) == 0;
-    const bool has_entrypoint =
-        json_object_set(record, RECORD_FILE_ENTRYPOINT,
-                        json_object_get(d->plan.from_file, "entrypoint")) == 0;
-    const bool has_uptime =
-        json_object_set(record, RECORD_FILE_MIN_UPTIME,
-                        json_object_get(d->plan.from_file, MIN_UPTIME_OPTION)) == 0;
-    if (add_names(record, "build_args", build_args) || has_env || has_entrypoint || has_build ||
-        has_uptime) {
+    const bool has_file_values = record_add_file_values(record, d->plan.from_file);
+    if (add_names(record, "build_args", build_args) || has_env || has_build || has_file_values) {
         set_record(variables, RECORD_VARIABLE, record);
     }
     json_decref(record);

@@ -7,7 +7,6 @@
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/setting_option.h"
-#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/expected.h"
@@ -16,6 +15,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/model/failover.h"
+#include "proto/model/min_uptime_limits.h"
 #include "proto/model/word_list.h"
 
 typedef void take_function(struct deploy *d, const struct request_value *value);
@@ -56,7 +56,13 @@ static void take_public(struct deploy *d, const struct request_value *value)
 
 static void take_min_uptime(struct deploy *d, const struct request_value *value)
 {
-    min_uptime_check(value->text);
+    int64_t ms = 0;
+
+    if (!fly_duration_parse(value->text, &ms) || ms < MIN_UPTIME_SHORTEST_MS ||
+        ms > MIN_UPTIME_LONGEST_MS) {
+        command_usage("--min-uptime: invalid duration '%.40s': must be 1s to 1h, such as 30s",
+                      value->text);
+    }
     record_set(d->plan.options, value->setting->name, value->text);
 }
 

@@ -7,7 +7,6 @@
 #include "client/apps/trash/written.h"
 #include "client/cli/cluster_runtimes.h"
 #include "client/deploy/kept/isolation.h"
-#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/planned_links.h"
 #include "client/deploy/prepare/redeploy.h"
@@ -101,6 +100,28 @@ void deploy_describe_source(struct deploy *d)
     }
 }
 
+static bool is_same_value(const json_t *a, const json_t *b)
+{
+    return a == b || json_equal(a, b);
+}
+
+/* Whether a setting changes that only the record holds, so that no digest shows the change. */
+static bool changes_recorded_setting(const struct variables *before, const struct variables *after)
+{
+    json_t *was = record_read(before);
+    json_t *is = record_read(after);
+    bool changes = false;
+
+    for (size_t i = 0; i < app_setting_count && !changes; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        changes = setting->records_file_value && setting->field == NULL &&
+                  !is_same_value(record_value(was, setting), record_value(is, setting));
+    }
+    json_decref(was);
+    json_decref(is);
+    return changes;
+}
+
 void deploy_write_record(struct deploy *d, json_t *options, json_t *runtime)
 {
     struct deploy_target *t = &d->target;
@@ -114,7 +135,7 @@ void deploy_write_record(struct deploy *d, json_t *options, json_t *runtime)
                  runtime);
     redeploy_note_options(d, variables);
     t->record_changes = isolation_keep(variables, &t->previous->variables, d->inherit.unset) ||
-                        min_uptime_read(variables) != min_uptime_read(&t->previous->variables);
+                        changes_recorded_setting(&t->previous->variables, variables);
     json_decref(names);
 }
 
@@ -252,13 +273,51 @@ void deploy_choose_app_settings(struct deploy *d)
 
 /* --- plans --- */
 
+/* An image completes such a setting, or it acts on the build or the rollout. */
+static bool is_beyond_plan(const struct app_setting *setting)
+{
+    return setting->from_image ||
+           (setting->field == NULL && setting->kept == SETTING_KEPT_AS_OPTION);
+}
+
+static bool may_change(const struct deploy *d, const json_t *live,
+                       const struct app_setting *setting)
+{
+    return json_object_get(d->inherit.unset, setting->name) != NULL ||
+           !is_same_value(record_value(live, setting),
+                          json_object_get(d->plan.options, setting->name));
+}
+
+static void add_uncompared_settings(const struct deploy *d, json_t *summary)
+{
+    json_t *live = record_read(&d->target.previous->variables);
+    char names[APP_SETTINGS_MAX * (SETTING_KEY_SIZE + 2)];
+    size_t used = 0;
+
+    for (size_t i = 0; i < app_setting_count; i++) {
+        const struct app_setting *setting = &app_settings[i];
+        if (is_beyond_plan(setting) && may_change(d, live, setting)) {
+            used += (size_t)snprintf(names + used, sizeof names - used, "%s%s",
+                                     used > 0 ? ", " : "", setting->name);
+        }
+    }
+    if (used > 0) {
+        shape_summary_limit(summary, "a plan cannot know what these settings change: %s", names);
+    }
+    json_decref(live);
+}
+
 json_t *deploy_summarise(struct deploy *d, deploy_outline *outline, void *user)
 {
     deploy_network_choose(&d->target);
     take_failover(d);
+    choose_protection(d);
     choose_public(d);
     (void)additions_keep(&d->target, d->plan.kept);
     json_t *summary = deploy_target_summarise_plan(&d->target, outline, user);
+    if (d->target.live != NULL) {
+        add_uncompared_settings(d, summary);
+    }
     add_audiences(d, summary);
     written_plan(d->command, d->target.live != NULL ? d->target.view.status : NULL, summary);
     return summary;

@@ -8,6 +8,7 @@
 #include "client/deploy/kept/outline.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/lib/output/shape_size.h"
+#include "client/lib/setting_field.h"
 #include "client/workload/program_settings.h"
 #include "proto/base/check.h"
 
@@ -162,19 +163,13 @@ bool deploy_processes_name_registry_image(const struct deploy_plan *plan)
 
 /* --- programs --- */
 
-static Fly__V1__Workload without_main_options(const Fly__V1__Workload *workload)
+static void clear_settings(Fly__V1__Workload *w, enum setting_scope scope)
 {
-    static struct launch_input input;
-
-    input.program.workload = *workload;
     for (size_t i = 0; i < app_setting_count; i++) {
-        const struct app_setting *setting = &app_settings[i];
-        if (setting->scope == SETTING_OF_MAIN_PROCESS && setting->kept == SETTING_KEPT_AS_OPTION &&
-            !setting->needs_source && !setting->detected) {
-            workload_setting_take(setting, NULL, &input);
+        if (app_settings[i].scope == scope) {
+            setting_field_clear(&app_settings[i], w);
         }
     }
-    return input.program.workload;
 }
 
 /* Everything of the main process but its command, ports, volumes and its own options. */
@@ -183,14 +178,10 @@ static struct program *derive(const struct program *from)
     struct program *program = deploy_allocate(sizeof *program);
     Fly__V1__Workload *w = &program->workload;
 
-    *w = without_main_options(&from->workload);
+    *w = from->workload;
+    clear_settings(w, SETTING_OF_MAIN_PROCESS);
     variables_copy(&program->variables, &from->variables);
-    w->port = 0;
-    w->check = NULL;
-    w->n_volumes = 0;
-    w->n_publish = 0;
     w->command = (char **)deploy_allocate(sizeof(char *) * 2 * (WORKLOAD_WORDS_MAX + 1));
-    w->n_command = 0;
     return program;
 }
 
@@ -288,11 +279,11 @@ static void pack_image(struct deploy_target *t, const struct deploy_plan *plan,
                                         from->live.pull};
     program->links = from->links;
     program->health.ignore_image = start != NULL;
-    w->disk_bytes = from->workload.disk_bytes;
-    w->machine = from->workload.machine;
-    w->disposable = from->workload.disposable;
-    w->n_disposable = from->workload.n_disposable;
-    w->stop_timeout_ms = from->workload.stop_timeout_ms;
+    for (size_t i = 0; i < app_setting_count; i++) {
+        if (app_settings[i].scope == SETTING_OF_EACH_PROCESS) {
+            setting_field_copy(&app_settings[i], w, &from->workload);
+        }
+    }
     command->program = (char **)deploy_allocate((WORKLOAD_WORDS_MAX + 1) * sizeof(char *));
     command->program_count = start != NULL ? deploy_plan_split(start, command->program) : 0;
     (void)program_pack(program, command);
@@ -379,6 +370,9 @@ void deploy_processes_outline(struct deploy_target *t, struct deploy_plan *plan)
         struct deploy_process *p = &t->processes[i];
         const json_t *declared = json_array_get(plan->processes, i - 1);
         p->program = p->files = derive(first);
+        if (string_of(declared, "image") != NULL) {
+            clear_settings(&p->program->workload, SETTING_OF_MAIN_CODE);
+        }
         mount(t, p, json_object_get(declared, "mounts"), p->program);
         if (!first->workload.unpublished) {
             publishing_set(&p->program->workload, json_object_get(declared, "publish"));

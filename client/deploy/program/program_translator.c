@@ -33,20 +33,20 @@
 static void prefer_region(struct deploy *d)
 {
     const Fly__V1__HelloReply *hello = d->command->session.hello;
-    char wish[sizeof d->plan.app.region + 5];
+    const char *region = app_scalar_text(&d->plan.app, "region");
+    char wish[COMMAND_REGIONS_SIZE];
 
     for (size_t i = 0; hello != NULL && i < hello->n_tags; i++) {
-        if (region_is_any(d->plan.input.region) && d->plan.app.region[0] != '\0' &&
-            strcasecmp(hello->tags[i]->region, d->plan.app.region) == 0) {
-            (void)snprintf(wish, sizeof wish, "%s,any", d->plan.app.region);
+        if (region_is_any(d->plan.input.region) && region[0] != '\0' &&
+            strcasecmp(hello->tags[i]->region, region) == 0) {
+            (void)snprintf(wish, sizeof wish, "%s,any", region);
             command_region_list(wish, d->plan.input.region);
         }
     }
-    if (hello != NULL && region_is_any(d->plan.input.region) && d->plan.app.region[0] != '\0' &&
-        !region_is_any(d->plan.app.region)) {
+    if (hello != NULL && region_is_any(d->plan.input.region) && region[0] != '\0' &&
+        !region_is_any(region)) {
         command_say(d->command, "%s is ignored: the cluster has no region %s",
-                    json_string_value(json_object_get(d->plan.app.places, "region")),
-                    d->plan.app.region);
+                    json_string_value(json_object_get(d->plan.app.places, "region")), region);
     }
 }
 
@@ -91,6 +91,16 @@ static void refuse_guessed_site(const struct deploy *d)
     }
 }
 
+static struct file_wishes wishes_of(const struct app *app)
+{
+    return (struct file_wishes){
+        .protects = app_turns_on(app, "protect"),
+        .declines_protection = app_turns_off(app, "protect"),
+        .public_ports = app_turns_on(app, "public")    ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
+                        : app_turns_off(app, "public") ? FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF
+                                                       : FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP};
+}
+
 /* Completes the plan with what the app keeps. */
 static int inherit(struct deploy *d)
 {
@@ -110,8 +120,7 @@ static int inherit(struct deploy *d)
     deploy_inherit_settings(&d->inherit);
     deploy_drop_unfit_settings(d);
     deploy_take_file_settings(d, d->plan.app.settings, d->plan.app.places, d->plan.app.notes);
-    d->wishes = (struct file_wishes){d->plan.app.protects, d->plan.app.declines_protection,
-                                     d->plan.app.public_ports};
+    d->wishes = wishes_of(&d->plan.app);
     const bool first = t->current == NULL && t->live == NULL;
     d->plan.runtime.previous = first ? NULL : t->previous;
     d->plan.runtime.kept = deploy_target_inherits(t) ? &t->previous->variables : NULL;

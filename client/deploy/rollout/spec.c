@@ -7,10 +7,11 @@
 #include <strings.h>
 
 #include "client/deploy/kept/image_record.h"
-#include "client/deploy/kept/min_uptime.h"
 #include "client/deploy/kept/publishing.h"
+#include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/time.h"
 #include "proto/base/time_zone.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/container/host_access.h"
@@ -369,6 +370,18 @@ static Fly__V1__AppRelease *describe_release(struct deploy_target *t)
     describe_schedules(out, &t->processes[0].program->variables);
     describe_time_zone(out, t);
     return out;
+}
+
+/* No workload has this setting, so every rollout reads it from its release's record. */
+static uint32_t min_uptime_read(const struct variables *variables)
+{
+    json_t *record = record_read(variables);
+    const char *text = json_string_value(record_value(record, app_setting_named("min-uptime")));
+    int64_t ms = 0;
+    const bool is_set = text != NULL && fly_duration_parse(text, &ms);
+
+    json_decref(record);
+    return is_set ? (uint32_t)ms : 0;
 }
 
 Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)

@@ -28,7 +28,8 @@ void app_init(struct app *app)
                         .folds = json_object(),
                         .habits = json_object(),
                         .places = json_object(),
-                        .settings = json_object()};
+                        .settings = json_object(),
+                        .scalars = json_object()};
     FLY_CHECK(app->processes != NULL && app->env != NULL && app->cron != NULL &&
               app->mounts != NULL && app->notes != NULL && app->places != NULL);
 }
@@ -46,6 +47,7 @@ void app_fini(struct app *app)
     json_decref(app->habits);
     json_decref(app->places);
     json_decref(app->settings);
+    json_decref(app->scalars);
 }
 
 /* "fly.toml:12: " */

@@ -121,25 +121,16 @@ struct app {
     bool is_new;
     json_t *habits; /* how the app's releases are built, which the next deploy keeps */
 
-    char name[FLY_NAME_SIZE]; /* what follows is "" or 0 where nobody said */
-    char region[8];
+    char name[FLY_NAME_SIZE];   /* what follows is "" or 0 where nobody said */
     char health[APP_WORD_SIZE]; /* "/path" */
     struct app_check check;
     uint32_t port;
     struct published published;
     bool raw_port; /* `port` belongs to a published service without the handler http */
-    bool unpublished;
-    bool http2;
     uint32_t cores;
     uint32_t millicores; /* that it reserves; 0: it shares the CPU */
     uint64_t memory_bytes;
     uint32_t count;
-    uint32_t sleep_ms;
-    bool protects; /* `protect` is true; at most one of these two is set */
-    bool declines_protection;
-    Fly__V1__AppPublic public_ports; /* the key `public` */
-    char kill_timeout[32];           /* as fly.toml has them */
-    char kill_signal[32];
     const char *command;         /* input: the command after --, as shell text; NULL: none */
     char process[FLY_NAME_SIZE]; /* a declared process with that command, other than the web one */
     char main[APP_PROCESS_NAME_SIZE]; /* the declared name of the main process; "": none */
@@ -166,10 +157,18 @@ struct app {
     /* The settings of client/lib/app_settings.h for which fly.io has no key, by name. Each is a
      * text, which is "" for a flag, or an array of texts. */
     json_t *settings;
+    /* The values of top-level `toml_key`s, by the setting's name: texts and booleans. Unlike
+     * `settings`, they never become options, which count in a release's digest. */
+    json_t *scalars;
 };
 
 void app_init(struct app *app);
 void app_fini(struct app *app);
+
+/* These read app->scalars. The text is "" if the file has none. */
+const char *app_scalar_text(const struct app *app, const char *name);
+bool app_turns_on(const struct app *app, const char *name);
+bool app_turns_off(const struct app *app, const char *name);
 
 /* INVALID_ARGUMENT: a file is wrong, "fly.toml:12: …"; NOT_FOUND: nothing says how to start it. */
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error);

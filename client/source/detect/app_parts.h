@@ -47,6 +47,12 @@ struct app_rule {
 };
 extern const struct app_rule fly_toml_rules[];
 
+/* Moves the key, if the table has it, into app->scalars as the value of the setting `name`. */
+enum fly_status fly_toml_take_scalar(const struct app_file *file, json_t *table, const char *key,
+                                     const char *name);
+/* The same for the top-level key of each setting that has no value yet. */
+enum fly_status fly_toml_take_scalars(const struct app_file *file);
+
 /* A reader works between these two calls, and removes each key that takes effect from its table.
  * The second call reports all other keys, even those of a table that the reader has removed. */
 void app_settings_begin(struct app_file *file);

@@ -141,32 +141,6 @@ static enum fly_status take_cron(const struct app_file *file)
     return status;
 }
 
-static enum fly_status take_stop(const struct app_file *file, const char *key, const char *option,
-                                 char *out, size_t max)
-{
-    const unsigned line = toml_line(&file->toml, file->toml.root, key);
-
-    app_set_place(file, file->toml.root, key, option);
-    return line == 0 || (app_take_text(file->toml.root, key, out, max) && out[0] != '\0')
-               ? FLY_OK
-               : app_file_refuse(
-                     file, line,
-                     "%s is invalid: write kill_timeout = \"30s\" or kill_signal = \"SIGINT\"",
-                     key);
-}
-
-static enum fly_status take_protect(const struct app_file *file)
-{
-    const unsigned line = toml_line(&file->toml, file->toml.root, "protect");
-    json_t *value = app_take(file->toml.root, "protect");
-    const bool is_valid = value == NULL || json_is_boolean(value);
-
-    file->app->protects = json_is_true(value);
-    file->app->declines_protection = json_is_false(value);
-    json_decref(value);
-    return is_valid ? FLY_OK : app_file_refuse(file, line, "protect must be true or false");
-}
-
 /* The keys of the table of settings, which only flylight.toml has. Other readers take those that
  * have a `toml_key`. */
 static void take_settings(const struct app_file *file)
@@ -195,27 +169,23 @@ static void take_settings(const struct app_file *file)
 enum fly_status fly_toml_read(struct app_file *file)
 {
     json_t *root = file->toml.root;
-    struct app *app = file->app;
+    const unsigned public_line = toml_line(&file->toml, root, "public");
     char process[FLY_NAME_SIZE] = "";
 
     app_settings_begin(file);
     enum fly_status status = fly_toml_take_release(file);
-    status = status == FLY_OK ? take_stop(file, "kill_timeout", "stop-timeout", app->kill_timeout,
-                                          sizeof app->kill_timeout)
-                              : status;
-    status = status == FLY_OK ? take_stop(file, "kill_signal", "stop-signal", app->kill_signal,
-                                          sizeof app->kill_signal)
-                              : status;
     /* fly.io sends no requests to an app without a service */
     file->app->worker = strcmp(file->name, "fly.toml") == 0 &&
                         json_object_get(root, "services") == NULL &&
                         json_object_get(root, "http_service") == NULL;
     app_take_name(file, file->toml.root, "app");
-    app_set_place(file, root, "primary_region", "region");
-    (void)app_take_text(root, "primary_region", file->app->region, sizeof file->app->region);
     status = status == FLY_OK ? fly_toml_take_processes(file, process) : status;
     status = status == FLY_OK ? fly_toml_take_sleep(file) : status;
-    status = status == FLY_OK ? take_protect(file) : status;
+    status = status == FLY_OK ? fly_toml_take_scalars(file) : status;
+    if (status == FLY_OK && app_turns_on(file->app, "public") &&
+        app_turns_on(file->app, "private")) {
+        status = app_file_refuse(file, public_line, "a private app cannot be public");
+    }
     take_build(file);
     fly_toml_take_vms(file, process);
     status = status == FLY_OK ? fly_toml_take_publishing(file) : status;

@@ -1,6 +1,6 @@
 /*
- * fly_toml_ports - published ports and HTTP/2: the ports of a service, and the keys `publish`,
- * `private` and `http2` of flylight.toml.
+ * fly_toml_ports - published ports and HTTP/2: the ports of a service, and the key `publish` of
+ * flylight.toml.
  */
 #include <stdio.h>
 #include <string.h>
@@ -21,23 +21,11 @@ static enum fly_status add(const struct app_file *file, unsigned line, const cha
                : app_file_refuse(file, line, "%s", error.text);
 }
 
-static enum fly_status take_switch(const struct app_file *file, json_t *table, const char *key,
-                                   bool *out)
-{
-    const unsigned line = toml_line(&file->toml, table, key);
-    json_t *value = app_take(table, key);
-    const bool valid = value == NULL || json_is_boolean(value);
-
-    *out = *out || json_is_true(value);
-    json_decref(value);
-    return valid ? FLY_OK : app_file_refuse(file, line, "%s must be true or false", key);
-}
-
 static enum fly_status take_http_options(const struct app_file *file, json_t *table)
 {
     json_t *options = json_object_get(table, "http_options");
 
-    return file->app->wanted == NULL ? take_switch(file, options, "h2_backend", &file->app->http2)
+    return file->app->wanted == NULL ? fly_toml_take_scalar(file, options, "h2_backend", "http2")
                                      : FLY_OK;
 }
 
@@ -154,36 +142,17 @@ enum fly_status fly_toml_take_ports(const struct app_file *file, json_t *service
     return status;
 }
 
-static enum fly_status take_public(const struct app_file *file, json_t *root)
-{
-    const unsigned line = toml_line(&file->toml, root, "public");
-    const bool stated = json_object_get(root, "public") != NULL;
-    bool wanted = false;
-    const enum fly_status status = take_switch(file, root, "public", &wanted);
-
-    if (stated) {
-        file->app->public_ports =
-            wanted ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON : FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
-    }
-    return status == FLY_OK && wanted && file->app->unpublished
-               ? app_file_refuse(file, line, "a private app cannot be public")
-               : status;
-}
-
 enum fly_status fly_toml_take_publishing(const struct app_file *file)
 {
     json_t *root = file->toml.root;
     const unsigned line = toml_line(&file->toml, root, "publish");
     json_t *list = app_take(root, "publish");
     static const char usage[] = "publish must be a list such as [\"1883:1883\", \"53:53/udp\"]";
-    enum fly_status status = list == NULL || json_is_array(list)
-                                 ? take_switch(file, root, "private", &file->app->unpublished)
-                                 : app_file_refuse(file, line, usage);
+    enum fly_status status =
+        list == NULL || json_is_array(list) ? FLY_OK : app_file_refuse(file, line, usage);
     char number[32];
 
-    status = status == FLY_OK ? take_switch(file, root, "http2", &file->app->http2) : status;
-    status = status == FLY_OK ? take_public(file, root) : status;
-    if (status == FLY_OK && file->app->unpublished && json_array_size(list) > 0) {
+    if (status == FLY_OK && app_turns_on(file->app, "private") && json_array_size(list) > 0) {
         status = app_file_refuse(file, line, "a private app cannot publish ports");
     }
     for (size_t i = 0; status == FLY_OK && file->app->wanted == NULL && i < json_array_size(list);

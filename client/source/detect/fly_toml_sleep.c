@@ -6,7 +6,7 @@
 #include "client/source/detect/app_parts.h"
 #include "proto/base/sleep_time.h"
 
-enum { AUTO_STOP_MS = 300000 };
+#define AUTO_STOP_TIME "5m"
 
 /* A sleep that would break one of the other two keys is named, and does not happen. */
 static enum fly_status take_auto_stop(const struct app_file *file, json_t *service)
@@ -36,7 +36,7 @@ static enum fly_status take_auto_stop(const struct app_file *file, json_t *servi
                  "auto_stop_machines: idle replicas keep running, because min_machines_running is "
                  "not 0");
     } else {
-        file->app->sleep_ms = AUTO_STOP_MS;
+        (void)json_object_set_new(file->app->scalars, "sleep", json_string(AUTO_STOP_TIME));
         app_set_place_at(file, line, "auto_stop_machines", "sleep");
         if (suspends) {
             app_note(file, line,
@@ -51,7 +51,7 @@ enum fly_status fly_toml_take_sleep(const struct app_file *file)
 {
     json_t *root = file->toml.root;
     json_t *service = json_object_get(root, "http_service");
-    char text[32];
+    uint32_t sleep_ms = 0;
 
     service = service != NULL ? service : json_object_get(root, "services");
     service = json_is_array(service) ? json_array_get(service, 0) : service;
@@ -60,16 +60,15 @@ enum fly_status fly_toml_take_sleep(const struct app_file *file)
     if (line == 0) {
         return json_is_object(service) ? take_auto_stop(file, service) : FLY_OK;
     }
-    app_set_place(file, table, "sleep", "sleep");
     const unsigned auto_stop_line = toml_line(&file->toml, service, "auto_stop_machines");
     if (json_object_del(service, "auto_stop_machines") == 0) {
         app_note(file, auto_stop_line, "auto_stop_machines is ignored: sleep overrides it");
     }
-    if (!app_take_text(table, "sleep", text, sizeof text) ||
-        !sleep_time_parse(text, &file->app->sleep_ms)) {
+    if (fly_toml_take_scalar(file, table, "sleep", "sleep") != FLY_OK ||
+        !sleep_time_parse(app_scalar_text(file->app, "sleep"), &sleep_ms)) {
         return app_file_refuse(file, line, "sleep must be a time in quotes: " SLEEP_TIME_RULE);
     }
-    if (file->app->sleep_ms != 0 && file->app->worker) {
+    if (sleep_ms != 0 && file->app->worker) {
         return app_file_refuse(file, line, "sleep needs a service: nothing would wake a worker");
     }
     return FLY_OK;

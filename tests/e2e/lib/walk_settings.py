@@ -149,11 +149,23 @@ def expect_same(found, expected, what):
     assert found == expected, f"{what}:\n{json.dumps(found)}\ninstead of\n{json.dumps(expected)}"
 
 
+def planned(app, *words):
+    """The changes, and the names of the settings whose change the plan cannot know."""
+    found = json.loads(app.deploy("--plan", *words))
+    return ([entry for entry in found["change_summary"] if entry["action"] != "ignored"],
+            [name for limit in found["change_summary_limits"] for name in limit.partition(": ")[2].split(", ") if name])
+
+
+def expect_no_plan(app):
+    expect_same(planned(app), ([], []), f"the plan of an unchanged {app.kind}")
+
+
 def reference(app, rows, known={}):
     key = (app.kind, *(row["name"] for row in rows))
     if key not in known:
         app.deploy(*options(rows))
         known[key] = app.release()
+        expect_no_plan(app)
         assert json.loads(app.deploy())["started"] == 0, f"the next deploy does not keep {key}"
         app.destroy()
     return known[key]
@@ -228,6 +240,18 @@ def walk_refusals(app):
     app.destroy()
 
 
+def walk_plans(app, rows):
+    """The plan for a live app shows each row's change, or names the row as one of its limits."""
+    app.deploy()
+    expect_no_plan(app)
+    for row in rows:
+        if not app.refusal(row, "deploy"):
+            needed = ["--health=/up"] if row["name"] == "health-header" else []
+            changes, unknown = planned(app, *needed, *options([row]))
+            assert (changes and not needed) or row["name"] in unknown, f"{app.kind}: the plan omits {row['name']}"
+    app.destroy()
+
+
 def make_directory(name, files):
     directory = HOME / name
     directory.mkdir()
@@ -261,6 +285,7 @@ def walk_build(directory, name, other, built, in_file, shown):
     (directory / "flylight.toml").unlink()
     flyrpc("deploy", str(directory), "--name", directory.name, "--worker", "--stop-timeout=1s", f"--{name}={built}")
     assert f"--{name} {built}" in plan(directory)["kept"], f"the next deploy does not keep --{name}"
+    assert any(limit.endswith(f": {name}") for limit in plan(directory, f"--unset={name}")["change_summary_limits"])
     settings = f"/v1/apps/{directory.name}/settings?wait=4m"
     for change, wanted in ((lambda: flyrpc("apps", "set", directory.name, "--unset", name), plain),
                            (lambda: http(settings, {row["api_name"]: other}), expected),
@@ -331,6 +356,7 @@ def main():
     groups = [[row for row in kept if not any(row["name"] in names for names in APART)]]
     groups += [[row for row in kept if row["name"] in names] for names in APART]
     for app in (Program(), Project()):
+        walk_plans(app, kept)
         walk_refusals(app)
         for group in groups:
             walk_group(app, group)

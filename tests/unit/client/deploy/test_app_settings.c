@@ -11,6 +11,7 @@
 #include "client/deploy/kept/edit.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/lib/app_settings.h"
+#include "client/lib/setting_field.h"
 
 static json_t *packed(const Fly__V1__Workload *w)
 {
@@ -62,6 +63,7 @@ static void test_each_option_changes_a_workload_until_it_is_unset(void **state)
         }
         w.port = 80;
         w.health = strcmp(setting->name, "health") == 0 ? "" : "/";
+        const Fly__V1__Workload plain = w;
         json_t *before = packed(&w);
         edit(&w, setting->name, example_of(setting));
         json_t *after = packed(&w);
@@ -71,6 +73,11 @@ static void test_each_option_changes_a_workload_until_it_is_unset(void **state)
         edit(&w, setting->name, example_of(setting));
         if (!json_equal(after, packed(&w))) {
             fail_msg("%s changes the workload again", setting->name);
+        }
+        Fly__V1__Workload copy = plain;
+        setting_field_copy(setting, &copy, &w);
+        if (!json_equal(after, packed(&copy))) {
+            fail_msg("%s changes a field that its row does not name", setting->name);
         }
         edit(&w, setting->name, json_null());
         if (!setting->detected && !json_equal(before, packed(&w))) {

@@ -86,8 +86,8 @@ static void tell(const struct file *files, char out[static ROOM])
                                                  (unsigned long long)app.memory_bytes)
                                       : 0;
         size += app.worker ? snprintf(out + size, ROOM, " worker") : 0;
-        size += app.unpublished ? snprintf(out + size, ROOM, " private") : 0;
-        size += app.http2 ? snprintf(out + size, ROOM, " http2") : 0;
+        size += app_turns_on(&app, "private") ? snprintf(out + size, ROOM, " private") : 0;
+        size += app_turns_on(&app, "http2") ? snprintf(out + size, ROOM, " http2") : 0;
         for (size_t k = 0; k < app.published.count; k++) {
             char port[PUBLISHED_TEXT_SIZE];
             published_format(&app.published.ports[k], port);
