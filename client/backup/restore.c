@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/lib/advice.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/credential_nodes.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -97,10 +98,11 @@ static bool verify_part(struct restoring *r, const Fly__V1__SavedPart *part, con
     }
     command_say(job->command, "%s", what);
     return repository_copy_part(job, part, -1, what) ||
-           backup_fail(
-               job, job->error.status,
-               "cannot read %s %s, so nothing was changed; --from chooses another backup: %s", kind,
-               name, job->error.text);
+           backup_fail(job, job->error.status, "cannot read %s %s, so nothing was changed; %s: %s",
+                       kind, name,
+                       advice_has_command_line() ? "--from chooses another backup"
+                                                 : "choose another backup",
+                       job->error.text);
 }
 
 static bool verify_plan(struct restoring *r)
@@ -305,11 +307,12 @@ bool backup_restore(struct backup_job *job)
     }
     if (count > 0 && !q->overwrite && !q->skip_existing) {
         return backup_fail(job, FLY_ALREADY_EXISTS,
-                           "%s%s, so nothing was changed: --yes overwrites what exists, and "
-                           "--skip-existing restores only the rest",
+                           "%s%s, so nothing was changed: %s overwrites what exists, and %s "
+                           "restores only the rest",
                            json_string_value(json_array_get(existing, 0)),
                            count > 1 ? backup_text(job, " and %zu more exist", count - 1)
-                                     : " exists");
+                                     : " exists",
+                           ADVISE_ACTION(ADVICE_OVERWRITE), ADVISE_ACTION(ADVICE_SKIP_EXISTING));
     }
     if (!verify_plan(&r) || !restore_limit(&r) || !cancel_rollouts(&r)) {
         return false;
@@ -319,6 +322,11 @@ bool backup_restore(struct backup_job *job)
     (void)json_object_update_new(
         job->result, json_pack("{s:o,s:o}", "restored", r.restored, "problems", r.problems));
     apply_plan(&r);
+    if (session_interrupted() && !advice_has_command_line()) {
+        return backup_fail(job, FLY_CANCELLED,
+                           "interrupted: restore the backup %s with %s to continue", r.backup->id,
+                           ADVISE_ACTION(q->overwrite ? ADVICE_OVERWRITE : ADVICE_SKIP_EXISTING));
+    }
     if (session_interrupted()) {
         return backup_fail(job, FLY_CANCELLED,
                            "interrupted: repeat the command with --from %s %s to continue",

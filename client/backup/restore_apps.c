@@ -6,6 +6,7 @@
 #include "client/apps/app_calls.h"
 #include "client/apps/trash/written.h"
 #include "client/backup/restore.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/apps.rpc.h"
 #include "proto/model/region_list.h"
@@ -96,7 +97,8 @@ static bool adapt_releases(struct app_restore *a, const Fly__V1__App *live)
                           a->saved->workloads[i].len);
         if (w == NULL || w->release == NULL) {
             return backup_fail(job, FLY_DATA_LOSS,
-                               "a release in the backup is damaged: choose another with --from");
+                               "a release in the backup is damaged: choose another with %s",
+                               ADVISE_ACTION(ADVICE_CHOOSE_BACKUP));
         }
         if (!is_new && w->release->number != release->number) {
             continue;
@@ -273,9 +275,8 @@ static bool prepare(struct app_restore *a)
     if (plan == NULL && job->error.status == FLY_ALREADY_EXISTS) { /* its name, or a port */
         const char *cause = job->error.text; /* without its hint, which is for a deploy */
         return backup_fail(job, FLY_ALREADY_EXISTS,
-                           "%.*s: free it, or restore a copy with --app and --as NAME, which "
-                           "publishes no port",
-                           (int)strcspn(cause, ";"), cause);
+                           "%.*s: free it, or restore a copy with %s, which publishes no port",
+                           (int)strcspn(cause, ";"), cause, ADVISE_ACTION(ADVICE_COPY_EACH_APP));
     }
     a->plan = plan;
     a->existed = live->current != NULL;
@@ -341,11 +342,12 @@ static bool restore_record(struct app_restore *a)
         }
     }
     return a->lost == NULL ||
-           backup_fail(job, FLY_DATA_LOSS,
-                       "it stays stopped, because the backup has no copy of its volume %s: restore "
-                       "another backup with --from and --yes, or "
-                       "run `flyrpc start %s` to begin with an empty volume",
-                       a->lost, a->app->name);
+           backup_fail(
+               job, FLY_DATA_LOSS,
+               "it stays stopped, because the backup has no copy of its volume %s: restore another "
+               "backup with %s and %s, or run `flyrpc start %s` to begin with an empty volume",
+               a->lost, ADVISE_ACTION(ADVICE_CHOOSE_BACKUP), ADVISE_ACTION(ADVICE_OVERWRITE),
+               a->app->name);
 }
 
 static struct app_restore begin(struct restoring *r, const Fly__V1__SavedApp *saved)

@@ -7,6 +7,7 @@
 #include "client/backup/restore.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
+#include "client/lib/advice.h"
 #include "proto/base/id.h"
 #include "proto/model/copy_names.h"
 #include "proto/model/service.h"
@@ -198,7 +199,8 @@ static bool copy_workloads(struct copying *c, const Fly__V1__SavedApp *from, Fly
                                              from->workloads[i].data, from->workloads[i].len);
         if (w == NULL || w->release == NULL) {
             return backup_fail(job, FLY_DATA_LOSS,
-                               "a release in the backup is damaged: choose another with --from");
+                               "a release in the backup is damaged: choose another with %s",
+                               ADVISE_ACTION(ADVICE_CHOOSE_BACKUP));
         }
         if (w->release->number == c->app->current->number) {
             isolate_workload(c, w);
@@ -372,9 +374,9 @@ static bool copy_database(struct copying *app, const Fly__V1__SavedApp *saved,
     for (size_t i = 0; i < app->n_databases; i++) {
         if (strcmp(app->databases[i].to, c.name) == 0) {
             return backup_fail(job, FLY_FAILED_PRECONDITION,
-                               "the copies of %s and %s would both be named %s: copy each with "
-                               "--app and --as",
-                               app->databases[i].from, name, c.name);
+                               "the copies of %s and %s would both be named %s: copy each with %s",
+                               app->databases[i].from, name, c.name,
+                               ADVISE_ACTION(ADVICE_COPY_EACH_APP));
         }
     }
     app->databases[app->n_databases++] = (struct renamed){name, c.name};
@@ -402,17 +404,18 @@ static bool copy_databases(struct copying *c, const Fly__V1__App *live, Fly__V1_
             continue;
         }
         if (database_list_has(&all.shared, other->name)) {
-            restore_note(c->r, backup_text(job,
-                                           "the database %s is not copied, because another app "
-                                           "uses it: --app %s --as NAME copies it",
-                                           other->name, other->name));
+            restore_note(
+                c->r,
+                backup_text(
+                    job, "the database %s is not copied, because another app uses it: %s copies it",
+                    other->name, ADVISE_ACTION_ON(ADVICE_COPY_APP, other->name)));
         } else if (database_list_has(&all.own, other->name) && job->request->with_databases) {
             ok = copy_database(c, m->apps[i], live, to);
         } else if (database_list_has(&all.own, other->name)) {
             restore_note(c->r, backup_text(job,
                                            "the database %s is not copied, so the copy has none: "
-                                           "--with-databases gives the copy its own",
-                                           other->name));
+                                           "%s gives the copy its own",
+                                           other->name, ADVISE_ACTION(ADVICE_INCLUDE_DATABASES)));
         }
     }
     return ok;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/lib/advice.h"
 
 static const Fly__V1__App *saved_at(const void *manifest, size_t index)
 {
@@ -73,21 +74,20 @@ static bool has_begun(const struct restoring *r, const Fly__V1__App *app,
 static void note_shared(struct restoring *r, const char *database)
 {
     restore_note(r, backup_text(r->job,
-                                "the database %s is not restored, because another app uses it: "
-                                "--app %s restores it for all of its apps",
-                                database, database));
+                                "the database %s is not restored, because another app uses it: %s "
+                                "restores it for all of its apps",
+                                database, ADVISE_ACTION_ON(ADVICE_RESTORE_APP, database)));
 }
 
 static void note_left(struct restoring *r, const Fly__V1__App *database)
 {
     (void)json_array_append_new(json_object_get(r->job->result, "databases_left"),
                                 json_string(database->name));
-    restore_note(r,
-                 backup_text(r->job,
-                             "the database %s is not restored%s: --with-databases "
-                             "restores it with the app",
-                             database->name,
-                             find_status(r, database) != NULL ? "" : ", and does not exist now"));
+    restore_note(r, backup_text(r->job,
+                                "the database %s is not restored%s: %s restores it with the app",
+                                database->name,
+                                find_status(r, database) != NULL ? "" : ", and does not exist now",
+                                ADVISE_ACTION(ADVICE_INCLUDE_DATABASES)));
 }
 
 /* What the cluster has, and the backup does not know. */
@@ -108,10 +108,10 @@ static void note_present(struct restoring *r, const Fly__V1__App *app,
         }
     }
     if (live != NULL && live->database_of[0] != '\0') {
-        restore_note(r, backup_text(r->job,
-                                    "the app %s is not restored: --app %s --with-databases "
-                                    "restores both",
-                                    live->database_of, live->database_of));
+        restore_note(
+            r,
+            backup_text(r->job, "the app %s is not restored: %s restores both", live->database_of,
+                        ADVISE_ACTION_ON(ADVICE_RESTORE_APP_AND_DATABASES, live->database_of)));
     }
 }
 

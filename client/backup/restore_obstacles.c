@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/lib/advice.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/standby.rpc.h"
 
@@ -180,9 +181,10 @@ static bool check_orphan(const struct checking *c, const Fly__V1__SavedVolume *v
                ? refuse_silence(c, entry->standby, "a newer standby of volume", v->name)
                : backup_fail(r->job, FLY_FAILED_PRECONDITION,
                              "volume %s has a standby on %s, which may be newer than the backup: "
-                             "run `flyrpc volume promote %s`%s",
-                             v->name, host, v->name,
-                             whole ? ", or restore with --yes to use the backup" : " first");
+                             "run `flyrpc volume promote %s`%s%s%s",
+                             v->name, host, v->name, whole ? ", or restore with " : "",
+                             whole ? ADVISE_ACTION(ADVICE_OVERWRITE) : "",
+                             whole ? " to use the backup" : " first");
 }
 
 static bool is_first_of(const struct restoring *r, const Fly__V1__SavedVolume *v,
@@ -228,8 +230,8 @@ static bool check_standby(const struct checking *c, const Fly__V1__SavedVolume *
     return r->job->request->overwrite || restore_find_volume(r, v->owner, v->name) != NULL ||
            backup_fail(r->job, FLY_FAILED_PRECONDITION,
                        "volume %s has a standby and is not readable now, as during a failover: "
-                       "wait until `flyrpc volume list` shows it, or overwrite it with --yes",
-                       v->name);
+                       "wait until `flyrpc volume list` shows it, or overwrite it with %s",
+                       v->name, ADVISE_ACTION(ADVICE_OVERWRITE));
 }
 
 /* --- other apps --- */
@@ -282,8 +284,10 @@ bool restore_check_sharing(struct restoring *r, const Fly__V1__App *app)
                 (live == NULL || !backup_app_mounts(live, app->owner, volume))) {
                 return backup_fail(r->job, FLY_FAILED_PRECONDITION,
                                    "volume %s now belongs to the app %s: restore a copy of %s with "
-                                   "--as NAME, or only the data with --volume, or destroy %s",
-                                   volume, other->name, app->name, other->name);
+                                   "%s, or only the data with %s, or destroy %s",
+                                   volume, other->name, app->name,
+                                   ADVISE_ACTION(ADVICE_RESTORE_AS_COPY),
+                                   ADVISE_ACTION(ADVICE_RESTORE_VOLUME), other->name);
             }
         }
     }

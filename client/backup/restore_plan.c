@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/work.rpc.h"
@@ -65,9 +66,9 @@ static const char *choose_series(struct backup_job *job, const struct backup_cat
                           "another REPOSITORY");
     } else if (other != NULL) {
         (void)backup_fail(job, FLY_FAILED_PRECONDITION,
-                          "the repository has backups of several clusters, such as %s and %s: "
-                          "see `flyrpc backup list`, and choose one with --from",
-                          newest->id, other->id);
+                          "the repository has backups of several clusters, such as %s and %s: see "
+                          "`flyrpc backup list`, and choose one with %s",
+                          newest->id, other->id, ADVISE_ACTION(ADVICE_CHOOSE_BACKUP));
     }
     return newest != NULL && other == NULL ? newest->series : NULL;
 }
@@ -86,7 +87,8 @@ static bool choose_backup(struct restoring *r, const struct backup_catalog *cata
     if (catalog->damaged) {
         return backup_fail(job, FLY_DATA_LOSS,
                            "the repository is damaged, and its newest backup may be unreadable: "
-                           "see `flyrpc backup list`, and choose a backup with --from");
+                           "see `flyrpc backup list`, and choose a backup with %s",
+                           ADVISE_ACTION(ADVICE_CHOOSE_BACKUP));
     }
     const char *series = choose_series(job, catalog);
     for (size_t i = 0; series != NULL && i < catalog->n_snapshots; i++) {
@@ -141,10 +143,11 @@ static bool is_borrowed(struct restoring *r, const Fly__V1__App *app, const Fly_
         !backup_names_include(release->external_volumes, release->n_external_volumes, v->name)) {
         return false;
     }
-    restore_note(r, backup_text(r->job,
-                                "the external volume %s belongs to app %s, and stays as it is: "
-                                "--volume restores it",
-                                v->name, lender->name));
+    restore_note(
+        r,
+        backup_text(r->job,
+                    "the external volume %s belongs to app %s, and stays as it is: %s restores it",
+                    v->name, lender->name, ADVISE_ACTION(ADVICE_RESTORE_VOLUME)));
     return true;
 }
 

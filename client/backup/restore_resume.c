@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/lib/advice.h"
 
 bool restore_continues(const struct restoring *r, const Fly__V1__App *record)
 {
@@ -66,8 +67,10 @@ bool restore_find_unfinished(struct restoring *r, const struct backup_catalog *c
         if (first != NULL && strcmp(first->restoring->backup, record->restoring->backup) != 0) {
             return backup_fail(r->job, FLY_FAILED_PRECONDITION,
                                "apps %s and %s have unfinished restores from different backups: "
-                               "finish each with --app, or choose one backup with --from and --yes",
-                               first->name, record->name);
+                               "finish each with %s, or choose one backup with %s and %s",
+                               first->name, record->name, ADVISE_ACTION(ADVICE_RESTORE_EACH_APP),
+                               ADVISE_ACTION(ADVICE_CHOOSE_BACKUP),
+                               ADVISE_ACTION(ADVICE_OVERWRITE));
         }
         first = record;
     }
@@ -78,8 +81,9 @@ bool restore_find_unfinished(struct restoring *r, const struct backup_catalog *c
     if (r->backup == NULL) {
         return backup_fail(r->job, FLY_NOT_FOUND,
                            "app %s has an unfinished restore from backup %s, which this repository "
-                           "lacks: choose another backup with --from and --yes",
-                           first->name, first->restoring->backup);
+                           "lacks: choose another backup with %s and %s",
+                           first->name, first->restoring->backup,
+                           ADVISE_ACTION(ADVICE_CHOOSE_BACKUP), ADVISE_ACTION(ADVICE_OVERWRITE));
     }
     r->manifest = repository_read_manifest(r->job, r->backup->id);
     return r->manifest != NULL && read_records(r);
@@ -113,12 +117,12 @@ static bool take_over(struct restoring *r, struct restore_hold *h)
             r, backup_text(r->job, "continuing the unfinished restore of app %s", h->app->name));
     } else if (done.n_pending > 0 || progress->n_pending > planned ||
                (old->release && !progress->release)) {
-        return backup_fail(
-            r->job, FLY_FAILED_PRECONDITION,
-            "this would mix two backups in app %s, whose restore from backup %s has "
-            "not finished: finish it with `--app %s --skip-existing`, or end it with "
-            "`--app %s --abandon`",
-            h->app->name, old->backup, h->app->name, h->app->name);
+        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                           "this would mix two backups in app %s, whose restore from backup %s has "
+                           "not finished: finish it with %s, or end it with %s",
+                           h->app->name, old->backup,
+                           ADVISE_ACTION_ON(ADVICE_FINISH_RESTORE, h->app->name),
+                           ADVISE_ACTION_ON(ADVICE_ABANDON_RESTORE, h->app->name));
     }
     progress->written = done.pending;
     progress->n_written = done.n_pending;

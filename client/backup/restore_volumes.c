@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/lib/advice.h"
 #include "client/lib/volume/transfer.h"
 #include "fly/v1/apps.rpc.h"
 
@@ -203,8 +204,10 @@ static bool rehome(struct restoring *r, const Fly__V1__App *app, const Fly__V1__
             return backup_fail(
                 r->job, FLY_FAILED_PRECONDITION, "%s cannot start yet, because its volume %s %s",
                 p->name, p->volumes[i],
-                v == NULL ? "is still missing: restore it with --volume, or create it with `flyrpc "
-                            "volume import` and repeat the restore"
+                v == NULL ? backup_text(r->job,
+                                        "is still missing: restore it with %s, or create it with "
+                                        "`flyrpc volume import` and repeat the restore",
+                                        ADVISE_ACTION(ADVICE_RESTORE_VOLUME))
                           : "is not with the others: remove it, and repeat the restore");
         }
         request.slice = v->slice;

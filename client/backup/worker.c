@@ -10,6 +10,7 @@
 #include "client/backup/restore.h"
 #include "client/backup/save.h"
 #include "client/cli/print.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 #include "proto/model/edge_worker.h"
@@ -77,6 +78,7 @@ int backup_worker_main(char *program, const Fly__V1__BackupOrder *order)
     if (order->request == NULL) {
         command_usage("only flynode starts a backup worker");
     }
+    advice_set_entrance(order->request->from_form ? ADVICE_FORM : ADVICE_COMMAND_LINE);
     /* a setup changes the settings in place, so the job has its own copy */
     const ProtobufCBinaryData packed = backup_pack(&job, &order->base);
     job.order = backup_unpack(&job, &fly__v1__backup_order__descriptor, packed.data, packed.len);

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/advice.h"
 #include "client/cli/arguments.h"
 #include "client/cli/end_hook.h"
 #include "client/cli/hint.h"
@@ -77,7 +76,6 @@ void command_say(const struct command *command, const char *format, ...)
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
     redact(text, sizeof text);
-    advice_fit(text, sizeof text);
     text_clean(text, clean, sizeof clean);
     (void)fprintf(stderr, "%s: %s\n", command->name, clean);
 }
@@ -154,12 +152,11 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     const struct failure *failure = &hinted;
 
     hint_explain_old_limit(&hinted);
+    hint_word_advice(&hinted);
     add_hint(&command->settings, &hinted);
     redact(hinted.message, sizeof hinted.message);
     redact(hinted.hint, sizeof hinted.hint);
-    advice_fit(hinted.message, sizeof hinted.message);
-    advice_fit(hinted.hint, sizeof hinted.hint);
-    hint_fit(hinted.hint); /* last, because it would remove the options that became lines */
+    hint_fit(hinted.hint);
     const char *message =
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
 

@@ -1,9 +1,12 @@
 #include "client/cli/hint.h"
 
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/advice.h"
+#include "client/lib/app_settings.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
@@ -95,6 +98,17 @@ const char *hint_skip_prefix(const char *message)
         return message + 2 + size + 2;
     }
     return message;
+}
+
+void hint_word_advice(struct failure *failure)
+{
+    const char *setting = failure->advice.setting;
+    const char *value = failure->advice.value[0] != '\0' ? failure->advice.value : NULL;
+
+    if (!advice_has_command_line() && app_setting_find(setting) != NULL) {
+        (void)snprintf(failure->hint, sizeof failure->hint, "%s %s", failure->advice.lead,
+                       ADVISE_SETTING(setting, value));
+    }
 }
 
 void hint_explain_old_limit(struct failure *failure)

@@ -23,6 +23,9 @@ void hint_fit(char *hint);
 /* Returns `message` without its "--option: " prefix if the command lacks that option. */
 const char *hint_skip_prefix(const char *message);
 
+/* A node words its hint for a terminal. Elsewhere, its advice replaces that hint. */
+void hint_word_advice(struct failure *failure);
+
 /* An edge before 0.14.0 names its lower limit for variables, and does not know of the new one. */
 void hint_explain_old_limit(struct failure *failure);
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/advice.h"
 #include "client/cli/command.h"
+#include "client/lib/advice.h"
 #include "proto/base/check.h"
 
 /* Further names begin another line, because a longer message would be cut. */

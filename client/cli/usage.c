@@ -9,7 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/cli/advice.h"
 #include "client/cli/familiar.h"
 #include "client/cli/hint.h"
 #include "client/cli/print.h"
@@ -78,7 +77,6 @@ _Noreturn void command_usage(const char *format, ...)
         text_clean(text, trial_refusal, RPC_TEXT_SIZE);
         _exit(EXIT_USAGE);
     }
-    advice_fit(text, sizeof text);
     text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);
     (void)fprintf(stderr, "%s: %s\nTry '%s --help'.\n", usage_name, failure.message, usage_name);
     if (usage_json) {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/advice.h"
 #include "client/source/image/image.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
@@ -40,9 +41,9 @@ static json_t *ask_cluster(struct command *command)
             more = page->next[0] != '\0' && fly_copy_string(after, sizeof after, page->next);
         } else {
             command_say(command,
-                        "cannot list the hosts, so the image is for %s: use --arch to "
-                        "choose another architecture",
-                        image_own_arch());
+                        "cannot list the hosts, so the image is for %s: use %s to choose another "
+                        "architecture",
+                        image_own_arch(), ADVISE_SETTING("arch", NULL));
             json_object_clear(counts);
         }
         rpc_reply_fini(&reply);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/advice.h"
 #include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
 #include "client/workload/image_merge.h"
@@ -26,8 +27,8 @@ static void take_command(struct program *program, const struct command *command)
                         program->entrypoint != NULL ? &entrypoint : NULL,
                         (struct merge_words){command->program, command->program_count});
     if (program->workload.n_command == 0) {
-        command_usage("--image: %.80s has no default command: give a program after --",
-                      program->image_from);
+        command_usage("--image: %.80s has no default command: give %s", program->image_from,
+                      ADVISE_SETTING("command", NULL));
     }
 }
 
@@ -84,9 +85,9 @@ static void take_port(struct program *program, const struct command *command)
         program->workload.port = image->port;
         if (image->others > 0) {
             command_say(command,
-                        "the image exposes %u ports, and the VM publishes port %u: use --port to "
+                        "the image exposes %u ports, and the VM publishes port %u: use %s to "
                         "choose another",
-                        image->others + 1, image->port);
+                        image->others + 1, image->port, ADVISE_SETTING("port", NULL));
         }
     }
     if (variable != NULL && own != program->workload.port) {

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/lib/advice.h"
 #include "client/lib/output/text.h"
 #include "client/source/detect/app.h"
 #include "proto/base/check.h"
@@ -217,13 +218,14 @@ static enum fly_status check_entry(void *user, const FTSENT *entry, const char *
     if (reason != NULL && s->reported++ < NOTES_MAX) {
         text_clean(path, shown, sizeof shown);
         (void)json_array_append_new(
-            s->notes, json_sprintf("the %s leaves out %s, which %s; %sto %s the file, add "
-                                   "'!%s' to .flylightignore",
-                                   s->image ? "image" : "site", shown, reason,
-                                   s->image && strcmp(reason, ENV_FILE) == 0
-                                       ? "--env-file passes them to the app; "
-                                       : "",
-                                   s->image ? "include" : "publish", shown));
+            s->notes,
+            json_sprintf("the %s leaves out %s, which %s; %sto %s the file, add "
+                         "'!%s' to .flylightignore",
+                         s->image ? "image" : "site", shown, reason,
+                         s->image && strcmp(reason, ENV_FILE) == 0 && advice_has_command_line()
+                             ? "--env-file passes them to the app; "
+                             : "",
+                         s->image ? "include" : "publish", shown));
     }
     return FLY_OK;
 }

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/text.h"
 #include "client/workload/image_merge.h"
 #include "proto/base/check.h"
@@ -147,8 +148,8 @@ static void take_file(struct vm_health *h, bool http)
 static void add_word(struct vm_health *h, const char *word)
 {
     if (word == NULL || h->settings.n_command == HEALTH_SETTINGS_WORDS_MAX) {
-        command_usage(
-            "the image's HEALTHCHECK is invalid: replace it with --health-cmd or --health");
+        command_usage("the image's HEALTHCHECK is invalid: replace it with %s or %s",
+                      ADVISE_SETTING("health-cmd", NULL), ADVISE_SETTING("health", NULL));
     }
     h->words[h->settings.n_command++] = (char *)(uintptr_t)word;
 }
@@ -227,12 +228,16 @@ static void conclude(struct vm_health *h, Fly__V1__Workload *workload, bool may_
     const bool checked = s->n_command > 0 || strcmp(workload_health(workload), "none") != 0;
 
     if (given_option(h) != NULL && !checked && !may_get_command) {
-        command_usage("%s needs a health check: add %s", given_option(h),
-                      workload->service != NULL ? "--health, or healthcheck in the Compose file"
-                                                : "--port or --health-cmd");
+        if (workload->service != NULL) {
+            command_usage("%s needs a health check: add %s, or healthcheck in the Compose file",
+                          given_option(h), ADVISE_SETTING("health", NULL));
+        }
+        command_usage("%s needs a health check: add %s or %s", given_option(h),
+                      ADVISE_SETTING("port", NULL), ADVISE_SETTING("health-cmd", NULL));
     }
     if (s->n_headers > 0 && workload->health[0] != '/') {
-        command_usage("--health-header needs an HTTP check: add --health /PATH");
+        command_usage("--health-header needs an HTTP check: add %s",
+                      ADVISE_SETTING("health", "/PATH"));
     }
     if (s->restart_after_ms != 0 && workload->restart == FLY__V1__RESTART__RESTART_NO) {
         command_usage("--health-restart-after cannot be combined with %s",

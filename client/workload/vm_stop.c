@@ -9,7 +9,7 @@
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-bool vm_stop_parse_timeout(const char *text, uint32_t *out_ms)
+static bool parse_timeout(const char *text, uint32_t *out_ms)
 {
     int64_t timeout_ms = (int64_t)command_number(text, 9) * 1000;
 
@@ -47,7 +47,7 @@ bool vm_stop_parse_signal(const char *text, uint32_t *out)
 
 void vm_stop_take_timeout(Fly__V1__Workload *workload, const char *value)
 {
-    if (!vm_stop_parse_timeout(value, &workload->stop_timeout_ms)) {
+    if (!parse_timeout(value, &workload->stop_timeout_ms)) {
         command_usage("--stop-timeout: invalid time '%.40s': must be 0 to 24h, such as 30s or 5m",
                       value);
     }

@@ -9,8 +9,6 @@
 
 #include "fly/v1/common.pb-c.h"
 
-/* Parses "30" (seconds) or "5m" into a Workload.stop_timeout_ms. False: invalid, or over 24 h. */
-bool vm_stop_parse_timeout(const char *text, uint32_t *out_ms);
 /* Parses "SIGINT", "int" or "2". False: there is no such signal. */
 bool vm_stop_parse_signal(const char *text, uint32_t *out);
 

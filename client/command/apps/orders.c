@@ -1,5 +1,6 @@
 #include "client/command/apps/orders.h"
 
+#include "client/lib/advice.h"
 #include "client/lib/output/exits.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"
@@ -28,5 +29,6 @@ int order_run(const Fly__V1__StartDeployRequest *order)
         fly_program_say("flyrpc does not know the node's action");
         return EXIT_USAGE;
     }
+    advice_set_entrance(order->git_push ? ADVICE_PUSH : ADVICE_FORM);
     return mains[order->action](order);
 }

@@ -22,6 +22,7 @@
 #include "client/deploy/rollout/additions.h"
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/rollout.h"
+#include "client/lib/advice.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/cron.h"
@@ -138,8 +139,8 @@ static void change_ports(struct deploy_process *p)
 
     if (w->unpublished && w->service == NULL && set.publish.count > 0 &&
         p == &set.deploy->target.processes[0]) {
-        command_usage("%s is private: add --unset private to publish its ports",
-                      set.deploy->target.name);
+        command_usage("%s is private: add %s to publish its ports", set.deploy->target.name,
+                      ADVISE_SETTING("unset", "private"));
     }
     for (; before.count < w->n_publish && before.count < PUBLISHED_MAX; before.count++) {
         before.ports[before.count] = *w->publish[before.count];

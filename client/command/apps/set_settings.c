@@ -12,6 +12,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/deploy/plan/deploy_plan.h"
 #include "client/deploy/prepare/whole_app.h"
+#include "client/lib/advice.h"
 
 /* The digest of a program does not cover its workload, so `made_of` must reflect a change. */
 static void mark_if_changed(struct deploy_target *t, const Fly__V1__Workload *before,
@@ -185,7 +186,7 @@ static void change_program(struct deploy *d, json_t *record, const json_t *befor
                      changes_of_process(t, &t->processes[i], changes));
     }
     if (w->unpublished && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON) {
-        command_usage("--public: the app is private; add --unset private");
+        command_usage("--public: the app is private; add %s", ADVISE_SETTING("unset", "private"));
     }
     say_waiting(d, change.waiting);
 }

@@ -18,6 +18,7 @@
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
+#include "client/lib/advice.h"
 #include "proto/base/id.h"
 #include "proto/model/databases.h"
 #include "proto/model/mounts.h"
@@ -103,10 +104,10 @@ static int refuse_other_value(const struct addition *a)
     if (command == NULL) {
         return EXIT_DONE;
     }
-    return deploy_refuse(t->command, REFUSED,
-                         "%s already has another %s: choose another --variable, or first run "
-                         "`flyrpc %s unset %s %s`",
-                         a->to, a->variable, command, a->to, a->variable);
+    return deploy_refuse(
+        t->command, REFUSED,
+        "%s already has another %s: choose another %s, or first run `flyrpc %s unset %s %s`", a->to,
+        a->variable, ADVISE_ACTION(ADVICE_CHOOSE_URL_SECRET), command, a->to, a->variable);
 }
 
 /* Loads the app's release, and checks that it can get the database. */
@@ -122,10 +123,11 @@ static int load_app(struct addition *a)
                              "only %s, who owns %s, can add a database to it", t->owner, t->name);
     }
     if (t->view.app != NULL && databases_kind(t->view.app) != NULL) {
-        return deploy_refuse(t->command, REFUSED,
-                             "%s is a database itself, and with a link it would no longer be "
-                             "restored or fail over with an app: give --to the name of the app",
-                             t->name);
+        return deploy_refuse(
+            t->command, REFUSED,
+            "%s is a database itself, and with a link it would no longer be "
+            "restored or fail over with an app: add the new database to the app instead",
+            t->name);
     }
     if (t->service != NULL && !app_service_is_project(t->live)) {
         command_usage("only the services of a Compose project have variables of their own");
@@ -360,15 +362,17 @@ static void check_options(struct addition *a)
     if (!fly_name_ok(a->name) ||
         strlen(a->name) + sizeof DATABASE_VOLUME_SUFFIX > VOLUME_NAME_SIZE ||
         (a->to != NULL && strcmp(a->name, a->app.name) == 0)) {
-        command_usage("the database cannot be named '%.80s': give a --name of up to %zu lower-case "
+        command_usage("the database cannot be named '%.80s': give a %s of up to %zu lower-case "
                       "letters, digits and -",
-                      a->name, VOLUME_NAME_SIZE - sizeof DATABASE_VOLUME_SUFFIX);
+                      a->name, ADVISE_ACTION(ADVICE_CHOOSE_NAME),
+                      VOLUME_NAME_SIZE - sizeof DATABASE_VOLUME_SUFFIX);
     }
     a->variable = a->variable != NULL ? a->variable : a->database.kind->variable;
     if (!is_variable_name(a->variable) || strspn(a->variable, "0123456789") > 0 ||
         persistent_is_internal(a->variable) || strncmp(a->variable, "FLY_", strlen("FLY_")) == 0) {
-        command_usage("--variable needs a name such as CACHE_URL; names that begin with FLY_ or "
-                      "FLYLIGHT_ are reserved");
+        command_usage("%s needs a name such as CACHE_URL; names that begin with FLY_ or FLYLIGHT_ "
+                      "are reserved",
+                      ADVISE_ACTION(ADVICE_CHOOSE_URL_SECRET));
     }
     if (image != NULL) {
         database_check_image(image);

@@ -15,6 +15,7 @@
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/driver/driver.h"
 #include "client/deploy/rollout/missing_volume.h"
+#include "client/lib/advice.h"
 #include "client/lib/scratch.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -49,8 +50,8 @@ static int refuse_old_data(struct database *d)
             code = deploy_refuse(command, DATABASE_REFUSED,
                                  "the volume %s remains of an earlier database, whose password is "
                                  "unknown: bring that app back with `flyrpc trash restore`, choose "
-                                 "another --name, or run `flyrpc volume remove %s`",
-                                 name, name);
+                                 "another %s, or run `flyrpc volume remove %s`",
+                                 name, ADVISE_ACTION(ADVICE_CHOOSE_NAME), name);
         } else if (list->n_unreachable > 0) {
             code =
                 deploy_refuse(command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
@@ -86,17 +87,17 @@ static int read_url(struct database *d)
     const Fly__V1__Variable *password =
         fits ? variables_get(&t->previous->variables, d->kind->secrets[0]) : NULL;
     if (password == NULL) {
-        return deploy_refuse(t->command, DATABASE_REFUSED,
-                             "the app %s exists, and is not a database of `flyrpc add %s`: choose "
-                             "another --name",
-                             t->name, d->kind->name);
+        return deploy_refuse(
+            t->command, DATABASE_REFUSED,
+            "the app %s exists, and is not a database of `flyrpc add %s`: choose another %s",
+            t->name, d->kind->name, ADVISE_ACTION(ADVICE_CHOOSE_NAME));
     }
     const Fly__V1__Image *image = t->previous->workload.image;
     if (d->image != NULL && image != NULL && strcmp(image->name, d->image) != 0) {
         return deploy_refuse(t->command, DATABASE_REFUSED,
                              "%s already runs %s, and --image applies only to a new database: omit "
-                             "the option, choose another --name, or see `flyrpc database --help`",
-                             t->name, image->name);
+                             "the option, choose another %s, or see `flyrpc database --help`",
+                             t->name, image->name, ADVISE_ACTION(ADVICE_CHOOSE_NAME));
     }
     d->url = database_kind_url(d->kind, t->name, password->value);
     d->has_query = d->kind->query_variable != NULL &&
@@ -114,12 +115,13 @@ int database_read(struct database *d)
         return code;
     }
     if (deploy_target_name_taken(t, why)) {
-        return deploy_refuse(t->command, DATABASE_REFUSED, "%s: choose another --name", why);
+        return deploy_refuse(t->command, DATABASE_REFUSED, "%s: choose another %s", why,
+                             ADVISE_ACTION(ADVICE_CHOOSE_NAME));
     }
     if (strcmp(t->owner, deploy_claims(t->command).subject) != 0) {
         return deploy_refuse(t->command, DATABASE_REFUSED,
-                             "the name %s belongs to an app of the user %s: choose another --name",
-                             t->name, t->owner);
+                             "the name %s belongs to an app of the user %s: choose another %s",
+                             t->name, t->owner, ADVISE_ACTION(ADVICE_CHOOSE_NAME));
     }
     if (t->live != NULL) {
         return read_url(d);

@@ -1,8 +1,10 @@
 #include "client/deploy/builder/first_test.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "client/cli/cluster_version.h"
+#include "client/lib/advice.h"
 #include "proto/model/software.h"
 
 static bool has_own_check(const struct app *app, const Fly__V1__Workload *w)
@@ -27,13 +29,20 @@ enum first_answer first_test_choose(const struct app *app, const Fly__V1__Worklo
                                                      : FIRST_ANSWER_NO_ERROR;
 }
 
-const char *first_test_hint(const char *cause)
+const char *first_test_hint(const char *cause, char out[static RPC_TEXT_SIZE])
 {
     if (strstr(cause, "GET / with 400") != NULL) {
-        return "add the host name of the app's address, or '.localhost' and '.local', to "
-               "ALLOWED_HOSTS; to add a domain afterwards instead, deploy with --health tcp";
+        (void)snprintf(out, RPC_TEXT_SIZE,
+                       "add the host name of the app's address, or '.localhost' and '.local', to "
+                       "ALLOWED_HOSTS; to add a domain afterwards instead, deploy with %s",
+                       ADVISE_SETTING("health", "tcp"));
+        return out;
     }
-    return "the app may need a secret, a database, or a release command that creates its tables; "
-           "to deploy it as it is, as before `flyrpc add postgres --to APP`, use --health tcp or "
-           "declare a health check in flylight.toml";
+    (void)snprintf(
+        out, RPC_TEXT_SIZE,
+        "the app may need a secret, a database, or a release command that creates its tables; "
+        "to deploy it as it is, as before `flyrpc add postgres --to APP`, use %s or "
+        "declare a health check in flylight.toml",
+        ADVISE_SETTING("health", "tcp"));
+    return out;
 }

@@ -12,6 +12,6 @@
 enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload,
                                     struct command *command);
 /* What the user can do about a failed test. `cause` is the cluster's text. */
-const char *first_test_hint(const char *cause);
+const char *first_test_hint(const char *cause, char out[static RPC_TEXT_SIZE]);
 
 #endif

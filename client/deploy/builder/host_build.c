@@ -12,6 +12,7 @@
 #include "client/deploy/builder/inputs.h"
 #include "client/deploy/builder/side.h"
 #include "client/deploy/deploy_calls.h"
+#include "client/lib/advice.h"
 #include "client/lib/scratch.h"
 #include "client/source/dockerfile/late_volumes.h"
 #include "client/source/dockerfile/mount_targets.h"
@@ -203,18 +204,17 @@ static enum fly_status explain(const struct job *job, int ended)
     const bool cut_off = ended < OUT_OF_MEMORY || ended > OUTPUT_DENIED;
 
     if (cut_off && fly_clock_boot_ms() >= job->deadline_ms) {
-        (void)snprintf(cause, sizeof cause,
-                       "; it reached its time limit of %jd s: see --build-timeout",
-                       (intmax_t)(timeout_of(job) / 1000));
+        (void)snprintf(cause, sizeof cause, "; it reached its time limit of %jd s: see %s",
+                       (intmax_t)(timeout_of(job) / 1000), ADVISE_SETTING("build-timeout", NULL));
     } else if (cut_off && was_evicted(job)) {
         (void)fly_copy_string(cause, sizeof cause,
                               "; it was killed because the host ran out of memory");
     } else if (ended == OUT_OF_MEMORY || ended == 128 + SIGKILL) {
         fly_size_format(job->vm_input.memory_bytes, limit);
-        (void)snprintf(cause, sizeof cause,
-                       "; it was killed, probably at its memory limit of %s: raise the limit with "
-                       "--memory shared:SIZE",
-                       limit);
+        (void)snprintf(
+            cause, sizeof cause,
+            "; it was killed, probably at its memory limit of %s: raise the limit with %s", limit,
+            ADVISE_SETTING("memory", "shared:SIZE"));
     } else if (ended == OUTPUT_DENIED) {
         (void)fly_copy_string(
             cause, sizeof cause,

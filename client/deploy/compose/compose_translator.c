@@ -23,6 +23,7 @@
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/deploy/rollout/front_page.h"
+#include "client/lib/advice.h"
 #include "proto/base/check.h"
 
 struct job {
@@ -265,9 +266,9 @@ static void note_overridden(const struct job *job, const char *option, const cha
     if (stated != NULL && used != NULL && !json_equal(stated, used)) {
         (void)json_array_append_new(
             job->stack.project.warnings,
-            json_sprintf(CHOICES_FILE ": %s is ignored: an option overrides it; to follow the "
-                                      "file, use --unset %s",
-                         key, option));
+            json_sprintf(CHOICES_FILE
+                         ": %s is ignored: an option overrides it; to follow the file, use %s",
+                         key, ADVISE_SETTING("unset", option)));
     }
 }
 

@@ -10,6 +10,7 @@
 #include "client/deploy/compose/translate_parts.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/isolation.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
 
@@ -111,13 +112,14 @@ static void isolate_copy(struct stack *stack)
         isolation_close(stack_workload(&stack->services[i]), left_out);
         for (size_t k = 0; k < json_array_size(left_out); k++) {
             stack_note(SERVICE_KEY(&stack->services[i], NULL), ISOLATION_NOTE,
-                       value_text(json_array_get(left_out, k)));
+                       value_text(json_array_get(left_out, k)), ISOLATION_END);
         }
         json_decref(left_out);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(keys); i++) {
         if (json_is_true(stack_get(STACK_KEY(stack, "x-flylight", keys[i])))) {
-            stack_note(STACK_KEY(stack, "x-flylight", keys[i]), ISOLATION_NOTE, "this setting");
+            stack_note(STACK_KEY(stack, "x-flylight", keys[i]), ISOLATION_NOTE, "this setting",
+                       ISOLATION_END);
         }
     }
     (void)json_array_clear(stack->host_access);
@@ -131,10 +133,12 @@ void stack_translate(struct stack *stack)
         list_services(stack);
     }
     if (stack->count == 0 || stack->count > DEPLOY_PROCESSES_MAX) {
-        stack_refuse(STACK_KEY(stack, "services"), "%s",
-                     json_object_size(stack_get(STACK_KEY(stack, "services"))) == 0
-                         ? "no service is active: add one, or choose a profile with --profile"
-                         : stack_format("an app is limited to %d services", DEPLOY_PROCESSES_MAX));
+        stack_refuse(
+            STACK_KEY(stack, "services"), "%s",
+            json_object_size(stack_get(STACK_KEY(stack, "services"))) == 0
+                ? stack_format("no service is active: add one, or choose a profile with %s",
+                               ADVISE_SETTING("profile", NULL))
+                : stack_format("an app is limited to %d services", DEPLOY_PROCESSES_MAX));
         stack->count = 0;
         return;
     }

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "client/apps/app_service.h"
-#include "client/cli/advice.h"
 #include "client/deploy/compose/compose_translator.h"
 #include "client/deploy/compose/project.h"
 #include "client/deploy/driver/kind.h"
@@ -18,6 +17,7 @@
 #include "client/deploy/program/program_translator.h"
 #include "client/deploy/rollout/preset.h"
 #include "client/deploy/rollout/rollout.h"
+#include "client/lib/advice.h"
 #include "client/source/compose/compose.h"
 
 /* --- the source --- */
@@ -93,9 +93,10 @@ static int choose_translator(struct deploy *d, const struct deploy_translator **
         return code;
     }
     if (d->plan.source.kind != DEPLOY_FOLDER || d->request->command_count > 0) {
-        command_usage("%s is a Compose project: choose another --name, or replace all its services "
-                      "with --unset compose",
-                      d->plan.input.name);
+        command_usage(
+            "%s is a Compose project: choose another %s, or replace all its services with %s",
+            d->plan.input.name, ADVISE_ACTION(ADVICE_CHOOSE_NAME),
+            ADVISE_SETTING("unset", "compose"));
     }
     compose_name_app(d);
     return EXIT_DONE;
@@ -167,7 +168,7 @@ int deploy_run(struct command *command, const struct deploy_request *request)
     command->program = request->command;
     command->program_count = request->command_count;
     if (getenv(BRANCH_DEPLOY_VARIABLE) != NULL) {
-        advice_set_entrance(ADVICE_FILES);
+        advice_set_entrance(ADVICE_BRANCH);
     }
     if (!d->inherit.only_plan && !request->only_new) {
         preset_watch_first_deploy(&d->target);

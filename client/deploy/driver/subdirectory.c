@@ -10,6 +10,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/deploy/source/name.h"
+#include "client/lib/advice.h"
 
 #define OPTION "subdirectory"
 
@@ -63,11 +64,12 @@ static void enter(struct deploy *d, const char *path)
     char joined[PATH_MAX];
     char real[PATH_MAX];
 
+    if (fault != NULL && request_has(d->request, OPTION)) {
+        command_usage("the subdirectory '%.200s' %s", path, fault);
+    }
     if (fault != NULL) {
-        command_usage("the subdirectory '%.200s' %s%s", path, fault,
-                      request_has(d->request, OPTION)
-                          ? ""
-                          : "; to deploy the top level, use --unset subdirectory");
+        command_usage("the subdirectory '%.200s' %s; to deploy the top level, use %s", path, fault,
+                      ADVISE_SETTING("unset", OPTION));
     }
     (void)snprintf(joined, sizeof joined, "%s/%s", source->path, path);
     if (realpath(joined, real) == NULL) {
@@ -148,13 +150,14 @@ void subdirectory_check(const struct deploy *d)
         return;
     }
     if (chosen == NULL && strcmp(kept, ".") != 0 && !is_in(&d->plan.source, kept)) {
-        command_usage("%s runs the subdirectory %.200s: deploy it with --subdirectory %.200s, or "
-                      "replace it with --unset subdirectory",
-                      d->target.name, kept, kept);
+        command_usage("%s runs the subdirectory %.200s: deploy it with %s, or replace it with %s",
+                      d->target.name, kept, ADVISE_SETTING("subdirectory", kept),
+                      ADVISE_SETTING("unset", OPTION));
     }
     if (chosen != NULL && strcmp(chosen, kept) != 0 && !d->plan.named) {
-        command_usage("%s runs the subdirectory %.200s: choose another --name, or replace that app "
-                      "with --name %s",
-                      d->target.name, kept, d->target.name);
+        command_usage(
+            "%s runs the subdirectory %.200s: choose another %s, or replace that app with %s",
+            d->target.name, kept, ADVISE_ACTION(ADVICE_CHOOSE_NAME),
+            ADVISE_SETTING("name", d->target.name));
     }
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/advice.h"
 #include "proto/base/bytes.h"
 
 /* Both return `count` if there is none. */
@@ -82,15 +83,18 @@ static void keep_volumes(const struct attached *a, struct vm_volumes *volumes,
                 volume->read_only = old->read_only;
             }
         } else if (unmounted[i] || other < a->flag_volumes) {
+            json_t *mount = json_sprintf("%s:%s", old->name, old->path);
             (void)json_array_append_new(
                 a->notes,
-                json_sprintf("to mount volume '%s' again, run `flyrpc rollback %s` or deploy with "
-                             "--volume %s:%s",
-                             old->name, a->app, old->name, old->path));
+                json_sprintf(
+                    "to mount volume '%s' again, run `flyrpc rollback %s` or deploy with %s",
+                    old->name, a->app, ADVISE_SETTING("volume", json_string_value(mount))));
+            json_decref(mount);
         } else if (other < given) {
-            command_usage("[mounts] puts volume '%s' at %s, where the app has volume '%s': add "
-                          "--unmount %s to replace it",
-                          volumes->list[other]->name, old->path, old->name, old->name);
+            command_usage("[mounts] puts volume '%s' at %s, where the app has volume '%s': add %s "
+                          "to replace it",
+                          volumes->list[other]->name, old->path, old->name,
+                          ADVISE_SETTING("unmount", old->name));
         } else {
             add_volume(volumes, old);
             (void)json_array_append_new(a->kept,

@@ -183,19 +183,19 @@ static bool has_volume_at(const Fly__V1__Workload *w, const char *mount)
 void isolation_close_files(struct app *app, const Fly__V1__Workload *live)
 {
     if (app->published.count > 0) {
-        APPEND(app->notes, ISOLATION_NOTE, "the published ports of its files");
+        APPEND(app->notes, ISOLATION_NOTE, "the published ports of its files", ISOLATION_END);
         app->published.count = 0;
     }
     if (json_object_size(app->cron) > 0) {
-        APPEND(app->notes, ISOLATION_NOTE, "the schedules of its files");
+        APPEND(app->notes, ISOLATION_NOTE, "the schedules of its files", ISOLATION_END);
         (void)json_object_clear(app->cron);
     }
     if (app_turns_on(app, "protect")) {
-        APPEND(app->notes, ISOLATION_NOTE, "the key protect");
+        APPEND(app->notes, ISOLATION_NOTE, "the key protect", ISOLATION_END);
         (void)json_object_del(app->scalars, "protect");
     }
     if (app_turns_on(app, "public")) {
-        APPEND(app->notes, ISOLATION_NOTE, "the key public");
+        APPEND(app->notes, ISOLATION_NOTE, "the key public", ISOLATION_END);
         (void)json_object_del(app->scalars, "public");
     }
     /* The deploy keeps the copy's own volume there, as it keeps one of --volume. */

@@ -11,12 +11,14 @@
 
 #include <jansson.h>
 
+#include "client/lib/advice.h"
 #include "client/source/detect/app.h"
 #include "client/workload/variables.h"
 
 #define ISOLATION_SETTING "copy"
 /* A format for a deploy's note about a setting of the files. */
-#define ISOLATION_NOTE "the app is a copy, so it stays without %s; --unset copy ends its isolation"
+#define ISOLATION_NOTE "the app is a copy, so it stays without %s; %s ends its isolation"
+#define ISOLATION_END ADVISE_SETTING("unset", "copy")
 
 /* --- restoring --- */
 

@@ -6,6 +6,7 @@
 
 #include "client/cli/arguments.h"
 #include "client/deploy/kept/record.h"
+#include "client/lib/advice.h"
 #include "proto/base/check.h"
 
 /* --- lists in options --- */
@@ -116,7 +117,8 @@ void publishing_inherit(json_t *given, json_t *earlier, bool resets, json_t *kep
     char text[PUBLISHED_TEXT_SIZE];
 
     if (has(given, "publish") && has(earlier, "private")) {
-        command_usage("the app is private: add --unset private to publish its ports");
+        command_usage("the app is private: add %s to publish its ports",
+                      ADVISE_SETTING("unset", "private"));
     }
     publishing_read(earlier, "publish", &before);
     (void)json_object_del(earlier, "publish");
@@ -189,7 +191,8 @@ void publishing_apply(json_t *options, struct app *app, Fly__V1__Workload *workl
     publishing_read(options, "publish", &list);
     if (app_turns_on(app, "private") && list.count > 0) {
         command_usage("the app's configuration file says private = true, but --publish is set: "
-                      "remove the key, or deploy with --unset publish");
+                      "remove the key, or deploy with %s",
+                      ADVISE_SETTING("unset", "publish"));
     }
     workload->unpublished = app_turns_on(app, "private") || has(options, "private");
     workload->http2 = has(options, "http2");

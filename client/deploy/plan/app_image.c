@@ -1,8 +1,8 @@
 #include "client/deploy/plan/app_image.h"
 
-#include "client/cli/advice.h"
 #include "client/deploy/builder/host_build.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/lib/advice.h"
 
 /* Only the files of a site's image are used, so any architecture will do. */
 static struct builder_request request_of(const struct deploy_plan *plan, struct command *command)

@@ -13,6 +13,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/deploy/plan/app_image.h"
 #include "client/deploy/plan/cron.h"
+#include "client/lib/advice.h"
 #include "client/lib/scratch.h"
 #include "client/source/detect/setup_notes.h"
 #include "client/source/files/placeholders.h"
@@ -47,8 +48,9 @@ void deploy_plan_detect(struct deploy_plan *plan)
     plan->app.given_root = root;
     if (plan->source.kind == DEPLOY_IMAGE) {
         if (root != NULL) {
-            command_usage("--document-root requires a directory; use --unset document-root to "
-                          "remove the value from an earlier deploy");
+            command_usage("--document-root requires a directory; use %s to remove the value from "
+                          "an earlier deploy",
+                          ADVISE_SETTING("unset", "document-root"));
         }
         plan->app.kind = APP_IMAGE;
         (void)fly_copy_string(plan->app.image, sizeof plan->app.image, plan->source.path);
@@ -286,12 +288,14 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         command_usage("%s", plan->undetected.text);
     }
     if (!image && plan->input.program.entrypoint != NULL) {
-        command_usage("--entrypoint requires an image; use --unset entrypoint to remove the value "
-                      "from an earlier deploy");
+        command_usage(
+            "--entrypoint requires an image; use %s to remove the value from an earlier deploy",
+            ADVISE_SETTING("unset", "entrypoint"));
     }
     if (json_object_get(plan->options, "worker") != NULL) {
         if (app->kind == APP_SITE) {
-            command_usage("a static site cannot be a worker: give a command after --");
+            command_usage("a static site cannot be a worker: give %s",
+                          ADVISE_SETTING("command", NULL));
         }
         app->worker = true;
     }

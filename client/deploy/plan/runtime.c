@@ -9,6 +9,7 @@
 #include "client/deploy/builder/registry.h"
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/lib/advice.h"
 #include "client/source/runtime/mise.h"
 #include "client/source/runtime/php_rules.h"
 #include "proto/base/bytes.h"
@@ -84,8 +85,8 @@ static bool find_lack(struct chooser *c, bool waits, char why[static APP_WORD_SI
     }
     if (!known && first != NULL) {
         note(c, json_sprintf("warning: the hosts' versions are unknown, so the version %s in %s is "
-                             "not checked; --runtime image ensures it",
-                             first->range, first->source));
+                             "not checked; %s ensures it",
+                             first->range, first->source, ADVISE_SETTING("runtime", "image")));
     }
     json_decref(hosts);
     return lacks;
@@ -138,9 +139,10 @@ static bool prefers_image(struct chooser *c)
                            : stays                ? "the app keeps its runtime"
                                                   : find_build_obstacle(c, text);
     if (obstacle != NULL) {
-        note(c, json_sprintf("warning: %s; the app uses the hosts' programs, because %s%s", reason,
-                             obstacle,
-                             stays ? ": --runtime image changes to the official image" : ""));
+        note(c, json_sprintf("warning: %s; the app uses the hosts' programs, because %s%s%s%s",
+                             reason, obstacle, stays ? ": " : "",
+                             stays ? ADVISE_SETTING("runtime", "image") : "",
+                             stays ? " changes to the official image" : ""));
         (void)fly_copy_string(reason, APP_WORD_SIZE, obstacle);
     }
     return lacks && obstacle == NULL;
@@ -154,7 +156,8 @@ static bool wants_image(struct chooser *c)
     if (app->image_need == APP_IMAGE_REQUIRED) {
         const char *name = app->language == APP_JEKYLL ? "Jekyll" : runtimes[app->language].name;
         if (is_option(c, "host")) {
-            command_usage("--runtime host: hosts do not build %s apps; use --runtime image", name);
+            command_usage("--runtime host: hosts do not build %s apps; use %s", name,
+                          ADVISE_SETTING("runtime", "image"));
         }
         (void)snprintf(reason, APP_WORD_SIZE, "hosts do not build %s apps", name);
         return true;
@@ -220,11 +223,13 @@ static void choose_nothing(const struct chooser *c)
         command_usage("--write-dockerfile: %s", why);
     }
     if (c->in->option != NULL) {
-        note(c, json_sprintf("--runtime is ignored: %s; --unset runtime removes it", why));
+        note(c, json_sprintf("--runtime is ignored: %s; %s removes it", why,
+                             ADVISE_SETTING("unset", "runtime")));
     }
     if (c->choice->earlier != NULL && app->kind == APP_PROGRAM && !is_option(c, "host")) {
         command_usage("the app runs in a generated image, but its files no longer name a language: "
-                      "add a Dockerfile, or use the hosts' programs with --runtime host");
+                      "add a Dockerfile, or use the hosts' programs with %s",
+                      ADVISE_SETTING("runtime", "host"));
     }
 }
 

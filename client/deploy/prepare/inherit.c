@@ -11,6 +11,7 @@
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/release_files.h"
+#include "client/lib/advice.h"
 #include "client/source/files/tool.h"
 #include "client/worker/push.h"
 #include "proto/base/check.h"
@@ -111,12 +112,13 @@ bool deploy_inherit_check_name(const struct deploy_inherit *in, const json_t *re
     const bool differs = origin[0] != '\0' && strcmp(origin, plan->source.origin) != 0 &&
                          (repository == NULL || strcmp(repository, plan->source.repository) != 0);
     if (deploy_target_name_taken(in->target, why)) {
-        (void)snprintf(text, sizeof text, "%s: choose another --name", why);
+        (void)snprintf(text, sizeof text, "%s: choose another %s", why,
+                       ADVISE_ACTION(ADVICE_CHOOSE_NAME));
     } else if (differs && !plan->named && !continues_push(in, origin)) {
-        (void)snprintf(text, sizeof text,
-                       "the app %s was deployed from %s: choose another --name, or replace that "
-                       "app with --name %s",
-                       name, origin, name);
+        (void)snprintf(
+            text, sizeof text,
+            "the app %s was deployed from %s: choose another %s, or replace that app with %s", name,
+            origin, ADVISE_ACTION(ADVICE_CHOOSE_NAME), ADVISE_SETTING("name", name));
     } else {
         if (differs) {
             (void)json_array_append_new(notes,
@@ -150,10 +152,6 @@ static void remove_decided(const struct deploy_inherit *in, json_t *earlier)
     record_remove_decided(&change, earlier);
 }
 
-static const char unsure[] =
-    "the previous release does not record which settings were options, so those that differ from "
-    "the files are kept; --unset NAME follows the files";
-
 /* A setting that the new files do not explain was an option, unless the old files explain it. */
 static json_t *infer_options(const struct deploy_inherit *in, json_t *notes)
 {
@@ -169,7 +167,11 @@ static json_t *infer_options(const struct deploy_inherit *in, json_t *notes)
         return options;
     }
     if (in->only_plan || !deploy_files_fetch(in->target, path)) {
-        (void)json_array_append_new(notes, json_string(unsure));
+        (void)json_array_append_new(
+            notes,
+            json_sprintf("the previous release does not record which settings were options, so "
+                         "those that differ from the files are kept; %s follows the files",
+                         ADVISE_SETTING("unset", "NAME")));
         return options;
     }
     app_init(&old);
@@ -278,9 +280,9 @@ void deploy_inherit_image_command(struct deploy_inherit *in)
     }
     if (previous->n_command <= entry || previous->n_command > WORKLOAD_WORDS_MAX ||
         !begins_with(previous, w->command, entry)) {
-        command_usage(
-            "the previous release ran another entry point, and does not record whether it had a "
-            "command: give one after --, or use the image's with --unset command");
+        command_usage("the previous release ran another entry point, and does not record whether "
+                      "it had a command: give %s, or use the image's with %s",
+                      ADVISE_SETTING("command", NULL), ADVISE_SETTING("unset", "command"));
     }
     json_t *earlier = json_object();
     record_set_command(earlier, previous->command + entry, previous->n_command - entry);
@@ -289,9 +291,9 @@ void deploy_inherit_image_command(struct deploy_inherit *in)
     json_decref(earlier);
     w->n_command = previous->n_command;
     memcpy(w->command, previous->command, w->n_command * sizeof w->command[0]);
-    command_say(
-        in->target->command,
-        "the previous release did not run this image's command; --unset command changes to it");
+    command_say(in->target->command,
+                "the previous release did not run this image's command; %s changes to it",
+                ADVISE_SETTING("unset", "command"));
 }
 
 /* --- environment variables --- */
@@ -347,9 +349,9 @@ int deploy_inherit_secrets(struct deploy_inherit *in)
         const char *in_file = json_string_value(json_object_get(in->plan->app.env, name));
         if (is_given && !variables_get(given, name)->secret) {
             command_say(t->command,
-                        "warning: --env or --env-file replaces the secret %s with an "
-                        "ordinary variable, which the next deploy drops; --secret keeps it secret",
-                        name);
+                        "warning: --env or --env-file replaces the secret %s with an ordinary "
+                        "variable, which the next deploy drops; %s keeps it secret",
+                        name, ADVISE_SETTING("secret", NULL));
         } else if (in_file != NULL && strcmp(in_file, json_string_value(value)) != 0) {
             char text[RPC_TEXT_SIZE];
             (void)snprintf(text, sizeof text,

@@ -1,7 +1,6 @@
 #include "client/deploy/prepare/plan_print.h"
 
 #include "client/apps/app_audience.h"
-#include "client/cli/advice.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/prepare/expected.h"
@@ -59,7 +58,7 @@ static void put_text(const struct deploy *d, const struct plan_report *report)
 
 void plan_print(const struct deploy *d, const struct plan_report *report)
 {
-    advice_fit_all(report->notes);
+
     if (d->command->json) {
         put_json(d, report);
     } else {

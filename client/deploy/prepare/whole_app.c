@@ -11,6 +11,7 @@
 #include "client/deploy/prepare/planned_links.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/rollout/network.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/admin.rpc.h"
@@ -203,8 +204,9 @@ static void choose_public(struct deploy *d)
     const bool opens = t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
     if (w->unpublished && w->service == NULL) {
         if (opens && given) {
-            command_usage("--public: the app is private; add --unset private, or remove `private` "
-                          "from its configuration file");
+            command_usage("--public: the app is private; add %s, or remove `private` from its "
+                          "configuration file",
+                          ADVISE_SETTING("unset", "private"));
         } else if (opens) {
             command_say(d->command, "public is true, but has no effect: the app is private");
         }
@@ -214,8 +216,9 @@ static void choose_public(struct deploy *d)
                     t->owner, t->name);
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
     } else if (is_public && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
-        command_say(d->command, "keeping --public: only --unset public, or public set to false in "
-                                "the app's file, ends it");
+        command_say(d->command,
+                    "keeping --public: only %s, or public set to false in the app's file, ends it",
+                    ADVISE_SETTING("unset", "public"));
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "client/apps/app_list.h"
 #include "client/deploy/prepare/planned_links.h"
+#include "client/lib/advice.h"
 
 void deploy_links_warn(struct deploy *d)
 {
@@ -24,8 +25,9 @@ void deploy_links_warn(struct deploy *d)
                    strcmp(owner, live->owner) != 0) {
             command_say(d->command,
                         "warning: the link %s was made to %s's %s, and does not lead to %s's: to "
-                        "change that, deploy with --unlink %s, and then with --link",
-                        vm_link_text(link, text), live->owner, link->name, owner, link->name);
+                        "change that, deploy with %s, and then with %s",
+                        vm_link_text(link, text), live->owner, link->name, owner,
+                        ADVISE_SETTING("unlink", link->name), ADVISE_SETTING("link", NULL));
         } else if (owner[0] != '\0' && strcmp(owner, d->target.owner) != 0) {
             command_say(d->command,
                         "%s belongs to %s, so the link %s works only if %s has given it --open",

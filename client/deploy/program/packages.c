@@ -14,6 +14,7 @@
 #include "client/deploy/builder/site.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/plan/app_image.h"
+#include "client/lib/advice.h"
 #include "client/source/image/image.h"
 #include "client/workload/site_secrets.h"
 #include "fly/v1/edge.rpc.h"
@@ -106,14 +107,15 @@ static void set_build_size(struct launch_input *input, const struct app *app)
 static void say_failure(const struct packages *p, const struct launch_input *input, int ended)
 {
     if (ended == 128 + SIGKILL) {
-        command_say(p->command,
-                    "the build was killed, probably at its memory limit of %ju MB: raise the limit "
-                    "with --memory shared:SIZE",
-                    (uintmax_t)(input->memory_bytes / 1000000));
+        command_say(
+            p->command,
+            "the build was killed, probably at its memory limit of %ju MB: raise the limit with %s",
+            (uintmax_t)(input->memory_bytes / 1000000), ADVISE_SETTING("memory", "shared:SIZE"));
     } else {
         command_say(p->command, "the build failed with exit code %d; nothing was deployed", ended);
-        command_say(p->command, "the build used the host's programs; if they are too old, deploy "
-                                "with --runtime image");
+        command_say(p->command,
+                    "the build used the host's programs; if they are too old, deploy with %s",
+                    ADVISE_SETTING("runtime", "image"));
     }
 }
 

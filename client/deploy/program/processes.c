@@ -76,8 +76,8 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
     (void)app_find(&tables, plan->source.path, &ignored);
     if (plan->of_copy) {
         if (tables.published.count > 0) {
-            command_say(t->command, "%s: " ISOLATION_NOTE, name,
-                        "the published ports of its files");
+            command_say(t->command, "%s: " ISOLATION_NOTE, name, "the published ports of its files",
+                        ISOLATION_END);
         }
         isolation_close_files(&tables, deploy_target_find_workload(t, name));
     }

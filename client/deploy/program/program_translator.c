@@ -25,6 +25,7 @@
 #include "client/deploy/rollout/front_page.h"
 #include "client/deploy/rollout/volumes.h"
 #include "client/deploy/source/write.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/source/compose/compose.h"
 #include "proto/base/check.h"
@@ -68,7 +69,7 @@ static _Noreturn void ask_for_compose_file(const struct deploy *d)
                   "Dockerfile, need a Compose file: choose it with %s",
                   name != NULL
                       ? json_string_value(persistent_hold(compose_file_options(directory, name)))
-                      : "--file");
+                      : ADVISE_SETTING("file", NULL));
 }
 
 /* An index.html is the last guess. In the source of a live program, it shows only that the start
@@ -84,10 +85,10 @@ static void refuse_guessed_site(const struct deploy *d)
     if (is_guess && d->target.live != NULL && d->target.current != NULL && live->service == NULL &&
         !workload_is_site(live) && json_object_get(d->inherit.unset, "command") == NULL &&
         origin != NULL && strcmp(origin, d->plan.source.origin) == 0) {
-        command_usage(
-            "%s runs a program, but its files no longer say how that starts: restore the "
-            "start command, or publish the files as a static site with --document-root %s",
-            d->target.name, app->site[0] != '\0' ? app->site : ".");
+        command_usage("%s runs a program, but its files no longer say how that starts: restore the "
+                      "start command, or publish the files as a static site with %s",
+                      d->target.name,
+                      ADVISE_SETTING("document-root", app->site[0] != '\0' ? app->site : "."));
     }
 }
 
@@ -281,8 +282,10 @@ static void make_release(struct deploy *d, bool migrates)
                           : FIRST_ANSWER_UNTESTED;
     t->worker_after_ms = plan->worker_after_ms;
     if (t->worker_after_ms != 0) {
-        command_say(d->command, "waiting to see whether the program listens on a port; use "
-                                "--worker or --port to skip the wait");
+        command_say(
+            d->command,
+            "waiting to see whether the program listens on a port; use %s or %s to skip the wait",
+            ADVISE_SETTING("worker", NULL), ADVISE_SETTING("port", NULL));
     }
 }
 
@@ -316,8 +319,10 @@ static void correct_port(struct deploy *d)
     char number[16];
 
     if (target == 0 || target == tried->port) {
-        command_say(d->command, "the program does not answer on a port, so it is deployed as a "
-                                "worker; if it is a web app, deploy it again with --port");
+        command_say(d->command,
+                    "the program does not answer on a port, so it is deployed as a worker; if it "
+                    "is a web app, deploy it again with %s",
+                    ADVISE_SETTING("port", NULL));
         record_set(initial.options, "worker", NULL);
         return;
     }

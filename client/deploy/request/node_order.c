@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "client/cli/advice.h"
 #include "client/cli/command.h"
 #include "client/cli/redact.h"
 #include "client/deploy/kept/persistent.h"
@@ -143,9 +142,6 @@ static void read_shared(const Fly__V1__StartDeployRequest *order, struct deploy_
 void deploy_order_read(const Fly__V1__StartDeployRequest *order, struct deploy_request *request)
 {
     add_flag(request, "plan", order->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN);
-    advice_set_entrance(order->git_push           ? ADVICE_PUSH
-                        : order->image[0] != '\0' ? ADVICE_IMAGE
-                                                  : ADVICE_FILES);
     read_source(order, request);
     read_fields(order, request);
     request->keeps_env = order->keep_env;

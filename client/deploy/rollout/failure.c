@@ -6,6 +6,7 @@
 #include "client/apps/app_calls.h"
 #include "client/deploy/builder/first_test.h"
 #include "client/deploy/rollout/missing_server.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/app_state.h"
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
@@ -16,23 +17,35 @@ void deploy_failure_put_log(struct command *command, const char *vm)
     launch_wait_put_log(command, vm);
 }
 
-static const char *timeout_hint(const struct deploy_target *t, const struct log_signs *signs)
+static const char *timeout_hint(const struct deploy_target *t, const struct log_signs *signs,
+                                char out[static RPC_TEXT_SIZE])
 {
     const struct program *main_program = t->process_count > 0 ? t->processes[0].program : NULL;
     const bool is_program = main_program != NULL && main_program->workload.service == NULL;
 
-    if (signs->check_command_failed && main_program != NULL) {
-        return is_program ? "the health check command fails: if the app is slow, allow more time "
-                            "with --timeout; if the command is wrong, as an image's HEALTHCHECK "
-                            "may be, replace it with --health-cmd true"
-                          : "the health check command fails: if the service is slow, allow more "
-                            "time with --timeout; if the command is wrong, give the service "
-                            "`healthcheck: {test: 'true'}` in the Compose file";
+    if (signs->check_command_failed && is_program) {
+        (void)snprintf(
+            out, RPC_TEXT_SIZE,
+            "the health check command fails: if the app is slow, allow more time with %s; if the "
+            "command is wrong, as an image's HEALTHCHECK may be, replace it with %s",
+            ADVISE_ACTION(ADVICE_WAIT_LONGER), ADVISE_SETTING("health-cmd", "true"));
+    } else if (signs->check_command_failed && main_program != NULL) {
+        (void)snprintf(out, RPC_TEXT_SIZE,
+                       "the health check command fails: if the service is slow, allow more time "
+                       "with %s; if the command is wrong, give the service `healthcheck: {test: "
+                       "'true'}` in the Compose file",
+                       ADVISE_ACTION(ADVICE_WAIT_LONGER));
+    } else if (is_program && main_program->workload.port != 0) {
+        (void)snprintf(out, RPC_TEXT_SIZE,
+                       "check the port and the health check, or allow more time with %s; if the "
+                       "program listens on no port, deploy it with %s",
+                       ADVISE_ACTION(ADVICE_WAIT_LONGER), ADVISE_SETTING("worker", NULL));
+    } else {
+        (void)snprintf(out, RPC_TEXT_SIZE,
+                       "check the port and the health check, or allow more time with %s",
+                       ADVISE_ACTION(ADVICE_WAIT_LONGER));
     }
-    return is_program && main_program->workload.port != 0
-               ? "check the port and the health check, or allow more time with --timeout; if the "
-                 "program listens on no port, deploy it with --worker"
-               : "check the port and the health check, or allow more time with --timeout";
+    return out;
 }
 
 static void say_if_unbuilt(const struct deploy_target *t, const Fly__V1__AppEvent *failed)
@@ -51,6 +64,7 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
     struct failure failure = {.status = FLY_INTERNAL, .connected = true};
     struct log_signs signs = {0};
     const char *hint = "";
+    char worded[RPC_TEXT_SIZE];
 
     if (failed->vm[0] != '\0') {
         log_signs_add_replica(&signs, t->command, failed->vm);
@@ -66,12 +80,12 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
         break;
     case FLY__V1__APP_FAILURE__APP_FAILURE_HTTP:
         hint = t->first_answer != FIRST_ANSWER_UNTESTED
-                   ? first_test_hint(failed->text)
+                   ? first_test_hint(failed->text, worded)
                    : "if the app needs files that it has written, run `flyrpc apps keep APP` and "
                      "deploy again; `flyrpc deploy --health tcp` skips this test";
         break;
     case FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT:
-        hint = timeout_hint(t, &signs);
+        hint = timeout_hint(t, &signs, worded);
         break;
     default:
         break;

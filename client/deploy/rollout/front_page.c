@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "client/apps/visit.h"
-#include "client/cli/advice.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/page_signs.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/source/detect/app.h"
 #include "proto/base/check.h"

@@ -1,7 +1,7 @@
 #include "client/deploy/rollout/missing_server.h"
 
-#include "client/cli/advice.h"
 #include "client/cli/print.h"
+#include "client/lib/advice.h"
 
 enum { REPLICAS_MAX = 4 };
 

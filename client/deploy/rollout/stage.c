@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/deploy/rollout/spec.h"
+#include "client/lib/advice.h"
 #include "fly/v1/apps.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -211,10 +212,9 @@ static int check_second_host(const struct staging *s, const Fly__V1__ChangeAppRe
     (void)snprintf(why, sizeof why, "%s%s", s->why != NULL ? s->why : plan->unreachable[0],
                    s->why != NULL ? "" : " does not answer");
     if (t->secrets_change && !t->allow_single_host) {
-        return deploy_refuse(
-            t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-            "secrets must be stored on two hosts, but %s; --allow-single-host changes them anyway",
-            why);
+        return deploy_refuse(t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                             "secrets must be stored on two hosts, but %s; %s changes them anyway",
+                             why, ADVISE_SETTING("allow-single-host", NULL));
     }
     command_say(t->command, "only one host has release %u: %s", t->of.number, why);
     return EXIT_DONE;

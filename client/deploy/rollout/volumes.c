@@ -6,6 +6,7 @@
 #include "client/deploy/rollout/earlier_volumes.h"
 #include "client/deploy/rollout/missing_volume.h"
 #include "client/deploy/rollout/spec.h"
+#include "client/lib/advice.h"
 #include "client/lib/app_scale.h"
 #include "client/lib/volume/thin.h"
 #include "fly/v1/edge.rpc.h"
@@ -370,7 +371,7 @@ static void say_temporary(const struct deploy_target *t, const struct deploy_pro
     } else {
         (void)snprintf(advice, sizeof advice, "to keep later data, %s %s",
                        p->count > 1 ? "run one replica and use" : "use",
-                       p == &t->processes[0] ? "--volume NAME:PATH" : "[mounts]");
+                       p == &t->processes[0] ? ADVISE_SETTING("volume", "NAME:PATH") : "[mounts]");
     }
     command_say(t->command,
                 "warning: %s%s%s is temporary, and its data is deleted with each replica: %s", path,

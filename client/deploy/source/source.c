@@ -17,6 +17,7 @@
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/source/name.h"
 #include "client/deploy/source/private_clone.h"
+#include "client/lib/advice.h"
 #include "client/lib/scratch.h"
 #include "client/source/detect/app.h"
 #include "client/source/files/tool.h"
@@ -404,8 +405,9 @@ static void choose_build_settings(struct deploy_source *source, struct app *app,
         command_usage("--build-arg requires a Dockerfile");
     }
     if (!builds && given_target != NULL) {
-        command_usage("--build-target requires a Dockerfile; use --unset build-target to remove "
-                      "the value from an earlier deploy");
+        command_usage("--build-target requires a Dockerfile; use %s to remove the value from an "
+                      "earlier deploy",
+                      ADVISE_SETTING("unset", "build-target"));
     }
     source->build_target = json_string_value(given_target != NULL ? given_target : target);
     source->build_args = json_object();

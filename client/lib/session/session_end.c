@@ -63,6 +63,14 @@ void failure_from_reply(struct failure *failure, const struct rpc_reply *reply)
         (void)fly_copy_string(failure->message, sizeof failure->message, refusal->message);
     }
     (void)fly_copy_string(failure->hint, sizeof failure->hint, refusal->hint);
+    if (refusal->advice != NULL) {
+        (void)fly_copy_string(failure->advice.setting, sizeof failure->advice.setting,
+                              refusal->advice->setting);
+        (void)fly_copy_string(failure->advice.value, sizeof failure->advice.value,
+                              refusal->advice->value);
+        (void)fly_copy_string(failure->advice.lead, sizeof failure->advice.lead,
+                              refusal->advice->lead);
+    }
 }
 
 void session_say_time_over(const struct session *session, struct failure *failure)

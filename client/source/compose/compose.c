@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/lib/advice.h"
 #include "client/source/compose/parts.h"
 #include "proto/base/check.h"
 
@@ -172,14 +173,8 @@ json_t *compose_file_list(const char *directory, const char *name)
 json_t *compose_file_options(const char *directory, const char *name)
 {
     json_t *paths = compose_file_list(directory, name);
-    json_t *options = json_string("");
+    json_t *options = json_string_nocheck(advice_of_values("file", paths).text);
 
-    for (size_t i = 0; i < json_array_size(paths); i++) {
-        json_t *longer = json_sprintf("%s%s--file %s", json_string_value(options), i > 0 ? " " : "",
-                                      json_string_value(json_array_get(paths, i)));
-        json_decref(options);
-        options = longer;
-    }
     json_decref(paths);
     return options;
 }

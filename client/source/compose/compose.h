@@ -55,7 +55,7 @@ struct compose_project {
 const char *compose_find(const char *directory);
 /* A new array of `name` and the files that a deploy without --file would merge into it. */
 json_t *compose_file_list(const char *directory, const char *name);
-/* The options that select those files: "--file compose.yaml --file compose.override.yaml". A new
+/* The advice to select those files: "--file compose.yaml --file compose.override.yaml". A new
  * string. */
 json_t *compose_file_options(const char *directory, const char *name);
 /* INVALID_ARGUMENT, with "FILE:LINE: " and the cause. After a failure there is nothing to free. */

@@ -41,6 +41,9 @@ struct app_rule {
         APP_RULE_TABLE,       /* the same for a table or a list, which may be empty */
         APP_RULE_UNSUPPORTED, /* `text` says what happens instead */
         APP_RULE_HARMLESS,    /* the same, and the app works without the key */
+        /* Like those two, but `text` names the setting to use instead. */
+        APP_RULE_REPLACED,
+        APP_RULE_HARMLESS_REPLACED,
     } kind;
     const char *satisfied; /* "a, b": values that ask for what happens anyway; NULL: none */
     const char *text;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/advice.h"
 #include "client/source/detect/detect.h"
 #include "proto/base/check.h"
 
@@ -98,11 +99,11 @@ static enum fly_status require(struct app *app, const char *folder, const struct
     app->image_need = APP_IMAGE_REQUIRED;
     language_find_start(app, folder, name);
     if (app->kind == APP_UNKNOWN && l->language == APP_PHP) {
-        return fly_error_set(error, FLY_NOT_FOUND,
-                             "%.64s: cannot tell how this PHP app starts: name the directory of "
-                             "its public files with --document-root PATH, or add a Procfile with a "
-                             "line such as web: %s",
-                             name, l->advice);
+        return fly_error_set(
+            error, FLY_NOT_FOUND,
+            "%.64s: cannot tell how this PHP app starts: name the directory of its public files "
+            "with %s, or add a Procfile with a line such as web: %s",
+            name, ADVISE_SETTING("document-root", "PATH"), l->advice);
     }
     return app->kind != APP_UNKNOWN
                ? FLY_OK

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/advice.h"
 #include "client/source/detect/choices.h"
 #include "client/source/detect/detect.h"
 #include "proto/base/bytes.h"
@@ -144,9 +145,9 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
     }
     const bool has_nested = list_manifests(folder, manifests);
     return fly_error_set(error, FLY_NOT_FOUND,
-                         "cannot detect a start command: give the command after --, or add a "
-                         "Dockerfile, a Compose file, or a Procfile with a line such as web: "
-                         "./server%s%s",
-                         manifests,
-                         has_nested ? "; to deploy one directory, use --subdirectory PATH" : "");
+                         "cannot detect a start command: %sadd a Dockerfile, a Compose file, or a "
+                         "Procfile with a line such as web: ./server%s%s%s",
+                         advice_has_command_line() ? "give the command after --, or " : "",
+                         manifests, has_nested ? "; to deploy one directory, use " : "",
+                         has_nested ? ADVISE_SETTING("subdirectory", "PATH") : "");
 }

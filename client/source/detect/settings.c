@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/advice.h"
 #include "client/source/detect/app_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/word_list.h"
@@ -126,9 +127,15 @@ static const char *reason_for(const struct app_settings *s, const struct entry *
     return json_string_value(reason);
 }
 
+static bool is_replaced(const struct app_rule *rule)
+{
+    return rule->kind == APP_RULE_REPLACED || rule->kind == APP_RULE_HARMLESS_REPLACED;
+}
+
 static bool is_unsupported(const struct app_rule *rule)
 {
-    return rule->kind == APP_RULE_UNSUPPORTED || rule->kind == APP_RULE_HARMLESS;
+    return rule->kind == APP_RULE_UNSUPPORTED || rule->kind == APP_RULE_HARMLESS ||
+           is_replaced(rule);
 }
 
 /* Whether the value asks for what happens anyway. */
@@ -165,12 +172,15 @@ static void report(const struct app_file *file, const struct entry *entry,
         app_note(file, entry->line, "%s is ignored: %s", entry->path, reason);
     } else if (rule->pattern == NULL) {
         app_note(file, entry->line, "unknown key %s is ignored", entry->path);
+    } else if (is_replaced(rule)) {
+        app_note(file, entry->line, "%s: not used: deploy with %s", entry->path,
+                 ADVISE_SETTING(rule->text, NULL));
     } else if (is_unsupported(rule)) {
         app_note(file, entry->line, "%s: %s", entry->path, rule->text);
     } else {
         app_note(file, entry->line, "%s is ignored: must be %s", entry->path, rule->text);
     }
-    if (rule->kind == APP_RULE_HARMLESS) {
+    if (rule->kind == APP_RULE_HARMLESS || rule->kind == APP_RULE_HARMLESS_REPLACED) {
         app_fold_note(file, entry->path);
     }
 }

@@ -1,6 +1,7 @@
 /* manifest_choose - which image of an index is wanted: by tag, then by architecture. */
 #include <string.h>
 
+#include "client/lib/advice.h"
 #include "client/source/image/manifest.h"
 
 enum { CHOICES_SIZE = 160 };
@@ -145,7 +146,8 @@ const json_t *manifest_choose(const json_t *index, const struct manifest_wish *w
     if (fit.first == NULL) {
         put_names(index, arch_of, names);
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
-                            "is not for %.32s, but for %s: choose one with --arch", arch, names);
+                            "is not for %.32s, but for %s: choose one with %s", arch, names,
+                            ADVISE_SETTING("arch", NULL));
         return NULL;
     }
     /* variants of one architecture have no names: the first is the most common */

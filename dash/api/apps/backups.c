@@ -79,6 +79,7 @@ static void run_action(struct task *task, struct session *session)
     request.skip_existing = is_set(body, "skip_existing");
     request.with_databases = is_set(body, "with_databases");
     request.dry_run = is_set(body, "dry_run");
+    request.from_form = true;
     if (read_status(task, session) != NULL) {
         start_job(task, session, &request);
     }

@@ -55,6 +55,8 @@ expect_json '[.result.backups[].id] == [$id]' --arg id "$backup"
 expect_exit 0 flyrpc exec notes -- sh -c 'echo second >/data/note'
 dash POST /v1/backups/restore --data '{"overwrite":true}'
 http_error 400 INVALID_ARGUMENT
+job POST /restore '{"app":"notes"}'
+expect_json '.exit_code != 0 and (tostring | contains("In place") and (contains("--yes") | not))'
 job POST /restore '{"app":"notes","overwrite":true,"dry_run":true}'
 expect_json '.exit_code == 0 and (.result.existing | length) == 2'
 job POST /restore '{"app":"notes"}'

@@ -342,11 +342,26 @@ def walk_project_files():
     flyrpc("apps", "destroy", "chosen", "--yes")
 
 
+def walk_advice():
+    """A terminal gets an option, and a form gets the label of its field, whether a node or the client advises."""
+    flyrpc("deploy", IMAGE, "--name=holder", "--publish=18099:8080", "--secret=REDIS_URL=other")
+    assert "--publish OTHER:PORT" in flyrpc("deploy", IMAGE, "--name=second", "--publish=18099:8080", code=64)
+    assert "another --variable" in flyrpc("add", "redis", "--to=holder", code=1)
+    flyrpc("deploy", IMAGE, "--name=second")
+    for path, body, status, label in (("second/settings", {"publish": ["18099:8080"]}, 400, "Published ports"),
+                                      ("holder/databases", {"kind": "redis"}, 422, "Secret for its URL")):
+        text = http(f"/v1/apps/{path}?wait=4m", body, status=status)
+        assert label in text and " --" not in text, text
+    for name in ("holder", "second"):
+        flyrpc("apps", "destroy", name, "--yes")
+
+
 OWN_WALKS = {"build-target": walk_build_target, "runtime": walk_runtime, "file": walk_project_files,
              "profile": walk_project_files, "env-file": walk_project_files, "compose": walk_project_files}
 
 
 def main():
+    walk_advice()
     for walk in dict.fromkeys(OWN_WALKS.values()):
         print(walk.__name__, flush=True)
         walk()

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/advice.h"
 #include "client/cli/command.h"
 #include "client/cli/hint.h"
+#include "client/lib/advice.h"
 #include "proto/base/bytes.h"
 
 static const char *const options[] = {"memory", "region", "key"};
@@ -59,8 +59,8 @@ static void test_push(void **state)
     static const struct command command = {.name = "push"};
     static const struct failure failure = {
         .status = FLY_INTERNAL,
-        .hint = "publish another port, as in --publish OTHER:PORT, or else "
-                "replace it with --health-cmd true; use --none"};
+        .hint = "nonsense --none",
+        .advice = {"publish", "OTHER:PORT", "publish another port with"}};
     FILE *file = tmpfile();
     const int saved = dup(STDERR_FILENO);
     char text[512] = "";
@@ -73,8 +73,9 @@ static void test_push(void **state)
     (void)command_fail(&command, &failure);
     assert_int_equal(dup2(saved, STDERR_FILENO), STDERR_FILENO);
     assert_true(pread(fileno(file), text, sizeof text - 1, 0) > 0);
-    assert_non_null(strstr(text, "with `health_cmd = \"true\"` at the top of flylight.toml\n"));
-    assert_non_null(strstr(text, "publish another port in flylight.toml, or else"));
+    assert_non_null(strstr(
+        text,
+        "publish another port with `publish = [\"OTHER:PORT\"]` at the top of flylight.toml\n"));
     assert_int_equal(close(saved), 0);
     assert_int_equal(fclose(file), 0);
 }

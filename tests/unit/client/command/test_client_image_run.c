@@ -338,7 +338,7 @@ static void test_refused(void **state)
     } bads[] = {
         {"--useless", "cannot be combined with --image"},
         {"--arch arm64", "app.tar is for amd64, but --arch is arm64"},
-        {"--entrypoint \"\"", "app.tar has no default command: give a program after --"},
+        {"--entrypoint \"\"", "app.tar has no default command: give a command after --"},
         {"-- $(seq 300)", "limit 256"},
         {"--image ./none", "./none cannot be read: No such file"},
     };
