@@ -348,9 +348,9 @@ def walk_advice():
     assert "--publish OTHER:PORT" in flyrpc("deploy", IMAGE, "--name=second", "--publish=18099:8080", code=64)
     assert "another --variable" in flyrpc("add", "redis", "--to=holder", code=1)
     flyrpc("deploy", IMAGE, "--name=second")
-    for path, body, status, label in (("second/settings", {"publish": ["18099:8080"]}, 400, "Published ports"),
-                                      ("holder/databases", {"kind": "redis"}, 422, "Secret for its URL")):
-        text = http(f"/v1/apps/{path}?wait=4m", body, status=status)
+    for path, body, label in (("second/settings", {"publish": ["18099:8080"]}, "Published ports"),
+                              ("holder/databases", {"kind": "redis"}, "Secret for its URL")):
+        text = http(f"/v1/apps/{path}?wait=4m", body, status=422)
         assert label in text and " --" not in text, text
     for name in ("holder", "second"):
         flyrpc("apps", "destroy", name, "--yes")
