@@ -34,7 +34,7 @@ pack_image() {
 # The server trusts localhost and asks all other addresses for POSTGRES_PASSWORD. Its log is /data/log. Like the public
 # image, it reads PGDATA, POSTGRES_USER and POSTGRES_DB. Further arguments are installed programs that the image gets.
 postgres_image() {
-    local from=/ files=("usr/lib/postgresql/$postgres_version"/{bin/{postgres,initdb},lib/{plpgsql,dict_snowball}.so})
+    local from=/ files=("usr/lib/postgresql/$postgres_version"/{bin/{postgres,initdb},lib/{plpgsql,dict_snowball,amcheck}.so})
     if [ ! -x "$postgres_bin/postgres" ]; then # installing the package would start a server
         unpack_once postgresql-15
         from=$unpacked_root
