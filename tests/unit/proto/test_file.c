@@ -61,18 +61,18 @@ static size_t shorten(size_t size)
 }
 
 #define WRAP(type, name, ...)                                                                      \
-    type __real_##name(__VA_ARGS__);                                                               \
-    type __wrap_##name(__VA_ARGS__);                                                               \
-    type __wrap_##name(__VA_ARGS__)
+    type real_##name(__VA_ARGS__) __asm__("__real_" #name);                                        \
+    type wrap_##name(__VA_ARGS__) __asm__("__wrap_" #name);                                        \
+    type wrap_##name(__VA_ARGS__)
 
 WRAP(int, openat, int at, const char *path, int flags, mode_t mode)
 {
-    return fails("open", true) ? -1 : __real_openat(at, path, flags, mode);
+    return fails("open", true) ? -1 : real_openat(at, path, flags, mode);
 }
 
 WRAP(ssize_t, read, int fd, void *out, size_t size)
 {
-    return fails("read", true) ? -1 : __real_read(fd, out, shorten(size));
+    return fails("read", true) ? -1 : real_read(fd, out, shorten(size));
 }
 
 WRAP(ssize_t, write, int fd, const void *bytes, size_t size)
@@ -80,12 +80,12 @@ WRAP(ssize_t, write, int fd, const void *bytes, size_t size)
     if (fails("write", true)) {
         return errno == 0 ? 0 : -1;
     }
-    return __real_write(fd, bytes, shorten(size));
+    return real_write(fd, bytes, shorten(size));
 }
 
 WRAP(ssize_t, pwrite, int fd, const void *bytes, size_t size, off_t offset)
 {
-    return fails("pwrite", true) ? -1 : __real_pwrite(fd, bytes, shorten(size), offset);
+    return fails("pwrite", true) ? -1 : real_pwrite(fd, bytes, shorten(size), offset);
 }
 
 WRAP(int, fsync, int fd)
@@ -94,19 +94,19 @@ WRAP(int, fsync, int fd)
 
     assert_int_equal(fstat(fd, &info), 0);
     faults.last_synced = info.st_ino;
-    return fails(S_ISDIR(info.st_mode) ? "sync-directory" : "sync", true) ? -1 : __real_fsync(fd);
+    return fails(S_ISDIR(info.st_mode) ? "sync-directory" : "sync", true) ? -1 : real_fsync(fd);
 }
 
 WRAP(int, close, int fd)
 {
-    assert_int_equal(__real_close(fd), 0);
+    assert_int_equal(real_close(fd), 0);
     errno = EDOM; /* a call that succeeds may change errno */
     return fails("close", false) ? -1 : 0;
 }
 
 WRAP(int, renameat, int from, const char *old, int to, const char *name)
 {
-    return fails("rename", false) ? -1 : __real_renameat(from, old, to, name);
+    return fails("rename", false) ? -1 : real_renameat(from, old, to, name);
 }
 
 static void put(const char *path, const char *text)

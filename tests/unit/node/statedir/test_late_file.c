@@ -26,9 +26,8 @@ static struct folder folder;
 static const struct late_file_options cache = {
     .name = "file", .failure_event = "cache.not_written", .is_cache = true};
 
-#define WRAPPER(name) __wrap_##name
-int WRAPPER(fsync)(int fd);
-int WRAPPER(fsync)(int fd)
+int wrap_fsync(int fd) __asm__("__wrap_fsync");
+int wrap_fsync(int fd)
 {
     const enum disk_state state = disk;
 
