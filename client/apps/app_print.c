@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/apps/app_address.h"
 #include "client/apps/app_audience.h"
@@ -18,7 +19,7 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
-enum { EVENTS_SHOWN = 8, NUMBER_SIZE = 24 };
+enum { EVENTS_SHOWN = 8, MACHINES_SHOWN = 4, NUMBER_SIZE = 24 };
 
 static const char *separator(const char *text)
 {
@@ -137,6 +138,7 @@ static void put_replicas(const Fly__V1__AppStatus *const *apps, size_t count, bo
     char state[SHAPE_VM_WORDS_SIZE];
     char release[NUMBER_SIZE];
 
+    table_set_content(table, "STATE", TABLE_STATES);
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < apps[i]->n_replicas; k++) {
             const Fly__V1__AppReplica *replica = apps[i]->replicas[k];
@@ -299,6 +301,7 @@ static void put_processes(const Fly__V1__AppStatus *status)
     char desired[NUMBER_SIZE];
     char healthy[NUMBER_SIZE];
 
+    table_set_content(table, "CAUSE", TABLE_EXPLANATIONS);
     for (size_t i = 0; i < status->n_processes; i++) {
         const Fly__V1__AppProcessStatus *process = status->processes[i];
         char size[COMMAND_SIZE_TEXT] = "";
@@ -331,7 +334,7 @@ static void put_events(const Fly__V1__App *app)
     table_finish(table, stdout);
 }
 
-void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
+static void put_overview(struct command *command, const Fly__V1__AppStatus *status)
 {
     const Fly__V1__App *app = status->app;
     char address[APP_ADDRESS_SIZE];
@@ -366,6 +369,13 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
             command_put_line("warning", app->superseded[i]->text);
         }
     }
+}
+
+void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__App *app = status->app;
+
+    put_overview(command, status);
     if (status->n_processes > 0) {
         (void)putchar('\n');
         put_processes(status);
@@ -387,4 +397,49 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         (void)putchar('\n');
         put_events(app);
     }
+}
+
+static bool is_uneventful(const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__App *app = status->app;
+    const bool has_failed =
+        app->n_history > 0 && app->history[0]->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED;
+
+    return status->desired > 0 && status->healthy == status->desired && app->rollout == NULL &&
+           !has_failed && !app_outage_hides_replicas(status) &&
+           (status->health == NULL || status->health->n_problems == 0);
+}
+
+static void put_machines(const Fly__V1__AppStatus *status)
+{
+    char *names[MACHINES_SHOWN + 1] = {0};
+    char line[RPC_TEXT_SIZE];
+    size_t count = 0;
+
+    for (size_t i = 0; i < status->n_replicas && count <= MACHINES_SHOWN; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        bool is_new = vm != NULL;
+        for (size_t k = 0; k < count; k++) {
+            is_new = is_new && strcmp(names[k], vm->machine) != 0;
+        }
+        if (is_new) {
+            names[count] = count < MACHINES_SHOWN ? vm->machine : "and others";
+            count++;
+        }
+    }
+    command_put_line("runs on", app_databases_join(names, count, line));
+}
+
+void app_put_status(struct command *command, const Fly__V1__AppStatus *status)
+{
+    char line[RPC_TEXT_SIZE];
+
+    if (isatty(STDOUT_FILENO) == 0 || !is_uneventful(status)) {
+        app_put_details(command, status);
+        return;
+    }
+    put_overview(command, status);
+    put_machines(status);
+    (void)snprintf(line, sizeof line, "flyrpc apps show %s", status->app->name);
+    command_put_line("details", line);
 }

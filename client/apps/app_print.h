@@ -20,6 +20,8 @@ void app_put_service_summary(const Fly__V1__AppStatus *status, const char *servi
 void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count);
 /* The summary, settings, processes, replicas and recent events. */
 void app_put_details(struct command *command, const Fly__V1__AppStatus *status);
+/* The same, but a terminal gets only an overview of a healthy app. */
+void app_put_status(struct command *command, const Fly__V1__AppStatus *status);
 /* "ada, ci" */
 void app_put_collaborators(const Fly__V1__App *app);
 

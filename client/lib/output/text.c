@@ -2,11 +2,12 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 
-enum { DISTANCE_TEXT_MAX = 63, CELL_SIZE = 512 };
+enum { DISTANCE_TEXT_MAX = 63, USUAL_TERMINAL_WIDTH = 80 };
 
 void text_clean(const char *text, char *out, size_t max)
 {
@@ -154,121 +155,42 @@ const char *text_nearest(const char *text, const char *const *words, size_t coun
     return best;
 }
 
-struct table {
-    struct table_column columns[TABLE_COLUMNS_MAX];
-    size_t widths[TABLE_COLUMNS_MAX];
-    size_t column_count;
-    char **rows; /* the cells of each in one block, with a NUL behind each; a note begins with \n */
-    size_t row_count;
-    size_t room;
-};
-
-struct table *table_create(const struct table_column *columns, size_t count)
+size_t text_terminal_width(FILE *out)
 {
-    struct table *table = calloc(1, sizeof *table);
+    struct winsize window;
 
-    FLY_CHECK(count >= 1 && count <= TABLE_COLUMNS_MAX);
-    FLY_CHECK(table != NULL);
-    table->column_count = count;
-    for (size_t i = 0; i < count; i++) {
-        table->columns[i] = columns[i];
-        table->widths[i] = text_width(columns[i].title);
+    if (ioctl(fileno(out), TIOCGWINSZ, &window) != 0) {
+        return SIZE_MAX;
     }
-    return table;
+    return window.ws_col > 0 ? window.ws_col : USUAL_TERMINAL_WIDTH;
 }
 
-static bool add_row(struct table *table, const char *row, size_t size)
+size_t text_line_size(const char *text, size_t width)
 {
-    if (table->row_count == table->room) {
-        size_t room = table->room == 0 ? 32 : table->room * 2;
-        char **grown = realloc(table->rows, room * sizeof *grown);
-        if (grown == NULL) {
-            return false;
-        }
-        table->rows = grown;
-        table->room = room;
-    }
-    char *copy = malloc(size);
-    if (copy == NULL) {
-        return false;
-    }
-    memcpy(copy, row, size);
-    table->rows[table->row_count++] = copy;
-    return true;
-}
-
-bool table_add(struct table *table, const char *const *cells)
-{
-    char row[TABLE_COLUMNS_MAX * CELL_SIZE];
     size_t size = 0;
+    size_t used = 0;
 
-    for (size_t i = 0; i < table->column_count; i++) {
-        char *cell = row + size;
-        text_clean(cells[i] != NULL && cells[i][0] != '\0' ? cells[i] : "<none>", cell, CELL_SIZE);
-        size_t width = text_width(cell);
-        table->widths[i] = width > table->widths[i] ? width : table->widths[i];
-        size += strlen(cell) + 1;
-    }
-    return add_row(table, row, size);
-}
-
-bool table_add_note(struct table *table, const char *text)
-{
-    char row[TABLE_COLUMNS_MAX * CELL_SIZE] = "\n";
-
-    text_clean(text, row + 1, sizeof row - 1);
-    return add_row(table, row, strlen(row) + 1);
-}
-
-static void print_row(const struct table *table, const char *const *cells, FILE *out)
-{
-    for (size_t i = 0; i < table->column_count; i++) {
-        int pad = (int)(table->widths[i] - text_width(cells[i]));
-        bool last = i + 1 == table->column_count;
-        if (table->columns[i].right) {
-            (void)fprintf(out, "%*s%s%s", pad, "", cells[i], last ? "\n" : "  ");
-        } else {
-            (void)fprintf(out, "%s%*s%s", cells[i], last ? 0 : pad, "", last ? "\n" : "  ");
+    for (size_t at = 0; text[at] != '\0' && (size == 0 || used <= width);) {
+        uint32_t c = 0;
+        size_t columns = 0;
+        at += text_character(text + at, &c, &columns);
+        used += columns;
+        const bool ends_word = text[at] == '\0' || (c != ' ' && text[at] == ' ');
+        if (ends_word && (size == 0 || used <= width)) {
+            size = at;
         }
     }
+    return size;
 }
 
-void table_print(const struct table *table, FILE *out)
+void text_put_wrapped(const char *text, size_t indent, size_t width, FILE *out)
 {
-    const char *cells[TABLE_COLUMNS_MAX];
+    int margin = 0;
 
-    for (size_t i = 0; i < table->column_count; i++) {
-        cells[i] = table->columns[i].title;
-    }
-    print_row(table, cells, out);
-    for (size_t at = 0; at < table->row_count; at++) {
-        const char *cell = table->rows[at];
-        if (cell[0] == '\n') {
-            (void)fprintf(out, "%s\n", cell + 1);
-            continue;
-        }
-        for (size_t i = 0; i < table->column_count; i++) {
-            cells[i] = cell;
-            cell += strlen(cell) + 1;
-        }
-        print_row(table, cells, out);
-    }
-}
-
-void table_destroy(struct table *table)
-{
-    if (table == NULL) {
-        return;
-    }
-    for (size_t i = 0; i < table->row_count; i++) {
-        free(table->rows[i]);
-    }
-    free(table->rows);
-    free(table);
-}
-
-void table_finish(struct table *table, FILE *out)
-{
-    table_print(table, out);
-    table_destroy(table);
+    do {
+        const size_t size = text_line_size(text, width > indent ? width - indent : 0);
+        (void)fprintf(out, "%*s%.*s\n", margin, "", (int)size, text);
+        text += size + strspn(text + size, " ");
+        margin = (int)indent;
+    } while (*text != '\0');
 }

@@ -185,6 +185,66 @@ static void test_table(void **state)
     table_destroy(table);
 }
 
+static void test_fitted_table(void **state)
+{
+    static const struct table_column columns[] = {{"NAME", false},
+                                                  {"CORES FREE", true},
+                                                  {"STATE", false},
+                                                  {"ADDRESS", false},
+                                                  {"HOST", false}};
+    static const char *const rows[][5] = {
+        {"shop", "2", "down: its machine is off", "https://shop.example.org", "in São Paulo"},
+        {"  db", "16", "up", "", "-"}};
+    static const struct {
+        size_t width;
+        const char *text;
+    } cases[] = {
+        {82, "NAME  CORES FREE  STATE                     ADDRESS                   HOST\n"
+             "shop           2  down: its machine is off  https://shop.example.org  in São Paulo\n"
+             "  db          16  up                        <none>                    -\n"},
+        {44, "NAME  CORES  STATE  ADDRESS\n"
+             "       FREE\n"
+             "shop      2  down   https://shop.example.org\n"
+             "  db     16  up     <none>\n"
+             "\nSTATE\nshop: its machine is off\n"
+             "\nHOST\nshop: in São Paulo\n"},
+        {43, "NAME  CORES FREE  STATE\n"
+             "shop           2  down\n"
+             "    ADDRESS: https://shop.example.org\n"
+             "  db          16  up\n"
+             "\nSTATE\nshop: its machine is off\n"
+             "\nHOST\nshop: in São Paulo\n"},
+    };
+    static const char *const words[] = {"16", "down", "off", "https://shop.example.org", "Paulo"};
+    struct table *table = table_create(columns, 5);
+
+    (void)state;
+    table_set_content(table, "STATE", TABLE_STATES);
+    table_set_content(table, "HOST", TABLE_EXPLANATIONS);
+    assert_true(table_add(table, rows[0]) && table_add(table, rows[1]));
+    for (size_t width = 1; width < 90; width++) {
+        char *text = NULL;
+        size_t size = 0;
+        FILE *out = open_memstream(&text, &size);
+        table_print_within(table, width, out);
+        assert_int_equal(fclose(out), 0);
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+            if (cases[i].width == width) {
+                assert_string_equal(text, cases[i].text);
+            }
+        }
+        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+            assert_non_null(strstr(text, words[i]));
+        }
+        for (char *rest = text; rest != NULL;) { /* only a single word may be too long */
+            const char *line = strsep(&rest, "\n");
+            assert_true(text_width(line) <= width || strchr(line + strspn(line, " "), ' ') == NULL);
+        }
+        free(text);
+    }
+    table_destroy(table);
+}
+
 static void test_shell_word(void **state)
 {
     static const struct {
@@ -357,7 +417,7 @@ int main(void)
         cmocka_unit_test(test_width),      cmocka_unit_test(test_distance),
         cmocka_unit_test(test_nearest),    cmocka_unit_test(test_table),
         cmocka_unit_test(test_shell_word), cmocka_unit_test(test_region_orders),
-        cmocka_unit_test(test_shapes),
+        cmocka_unit_test(test_shapes),     cmocka_unit_test(test_fitted_table),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
