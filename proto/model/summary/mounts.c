@@ -220,8 +220,7 @@ static void compare_files(const struct comparison *c)
         }
     }
     if (c->was != NULL && c->is != NULL && !have_same_files(c->was, c->is)) {
-        summary_report(c, SUMMARY_ENTRY(SUMMARY_CHANGED, "file", ""),
-                       "%s gets another version of the project's files", c->service);
+        summary_report(c, SUMMARY_ENTRY(SUMMARY_CHANGED, "file", ""), "%s: new code", c->service);
     }
 }
 

@@ -19,15 +19,35 @@ static const char *cores_of(const struct summary_process *p, char out[static COR
     return millicores_format(reserved != 0 ? reserved : (uint64_t)p->cores * MILLICORES, out);
 }
 
+static bool shares_memory(const struct summary_process *p)
+{
+    return reservation_is_partial(p->reservation) && p->reservation.memory_bytes < p->memory_bytes;
+}
+
 static const char *reservation_of(const struct summary_process *p)
 {
-    const bool shares_memory =
-        reservation_is_partial(p->reservation) && p->reservation.memory_bytes < p->memory_bytes;
-
     if (reservation_shares_cpu(p->reservation)) {
-        return shares_memory ? "shared cores and memory" : "shared cores";
+        return shares_memory(p) ? "shared cores and memory" : "shared cores";
     }
-    return shares_memory ? "shared memory" : "reserved cores and memory";
+    return shares_memory(p) ? "shared memory" : "reserved cores and memory";
+}
+
+static void compare_reservation(const struct comparison *c)
+{
+    const bool shares_cores = reservation_shares_cpu(c->is->reservation);
+    const bool of_cores = shares_cores != reservation_shares_cpu(c->was->reservation);
+    const bool of_memory = shares_memory(c->is) != shares_memory(c->was);
+    const char *cores = shares_cores ? "shares its cores" : "reserves its cores";
+    const char *memory = shares_memory(c->is) ? "shares its memory" : "reserves its memory";
+    struct summary_entry entry = SUMMARY_ENTRY(SUMMARY_CHANGED, "setting", "reservation");
+
+    entry.from = reservation_of(c->was);
+    entry.to = reservation_of(c->is);
+    if (of_cores || of_memory) {
+        summary_report(c, entry, "%s now %s%s%s", c->service[0] != '\0' ? c->service : "the app",
+                       of_cores ? cores : "", of_cores && of_memory ? " and " : "",
+                       of_memory ? memory : "");
+    }
 }
 
 /* The first volume that the process can write to; NULL: there is none. */
@@ -78,7 +98,7 @@ static void compare_size(const struct comparison *c)
     fly_size_format(c->is->memory_bytes, to);
     summary_report_setting(c, "memory", from, to);
     summary_report_setting(c, "cores", cores_of(c->was, from), cores_of(c->is, to));
-    summary_report_setting(c, "reservation", reservation_of(c->was), reservation_of(c->is));
+    compare_reservation(c);
 }
 
 /* --- any field of a message, so that a new field needs no code here --- */
