@@ -35,7 +35,7 @@ const char *argp_program_version = "flyrpc " FLY_VERSION;
 #undef HEADING
 #undef COMMAND
 
-#define HEADING(text) {.name = (text)},
+#define HEADING(text) {.names = (text)},
 #define COMMAND(name, function, help, example) {name, function, help, example},
 static const struct command_entry commands[] = {
 #include "client/commands.h"
@@ -86,9 +86,10 @@ static int run_command(int argc, char **argv)
         argv[argc - named] = NULL;
         return command_launch(argc - named, argv);
     }
-    return command_dispatch(
-        "flyrpc", "The client for a Flylight cluster. In an app's directory, you can omit the app.",
-        commands, FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch_or(
+        NULL, "flyrpc",
+        "The client for a Flylight cluster. In an app's directory, you can omit the app.", commands,
+        FLY_ARRAY_COUNT(commands), argc, argv);
 }
 
 /* Runs in the sandbox. The command borrows from the order, which therefore stays. */

@@ -301,7 +301,8 @@ static int run_run(int argc, char **argv)
     }
     parse_settings(
         argc, argv, &config, options,
-        (struct fly_help){"--state /var/lib/flylight --host", " state host machines "},
+        (struct fly_help){.example = "--state /var/lib/flylight --host",
+                          .usual = " state host machines "},
         "Runs a cluster node that was set up with `flynode init` or `flynode join`.\v" PRECEDENCE);
     return check_and_run(&config);
 }

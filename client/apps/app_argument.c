@@ -8,7 +8,10 @@
 
 #include "client/apps/app_calls.h"
 #include "client/apps/app_directory.h"
+#include "client/apps/app_service.h"
+#include "client/cli/vm_word.h"
 #include "client/lib/config/context.h"
+#include "client/lib/output/shape_app.h"
 #include "proto/base/id.h"
 
 /* What the current directory says. It is static because a refusal ends the process. */
@@ -16,17 +19,18 @@ static struct {
     char named[FLY_NAME_SIZE]; /* by a configuration file; "": none */
     json_t *marks;
     json_t *elsewhere;
+    char doubt[RPC_TEXT_SIZE]; /* why no app was chosen; "": the directory names none */
 } here;
 
-static _Noreturn __attribute__((format(printf, 1, 2))) void refuse(const char *format, ...)
+/* Returns NULL, in place of an app. */
+static __attribute__((format(printf, 1, 2))) const char *doubt(const char *format, ...)
 {
-    char doubt[RPC_TEXT_SIZE];
     va_list values;
 
     va_start(values, format);
-    (void)vsnprintf(doubt, sizeof doubt, format, values);
+    (void)vsnprintf(here.doubt, sizeof here.doubt, format, values);
     va_end(values);
-    command_usage("name the app with -a: %s", doubt);
+    return NULL;
 }
 
 enum presence { ABSENT, MARKED, ANOTHER };
@@ -64,8 +68,8 @@ static const char *choose_named(const char *cluster)
 {
     here.elsewhere = app_directory_mark_of(cluster, here.named);
     if (here.elsewhere != NULL) {
-        refuse("this directory names %s, but you deployed that app from %.200s", here.named,
-               app_directory_text(here.elsewhere, "directory"));
+        return doubt("this directory names %s, but you deployed that app from %.200s", here.named,
+                     app_directory_text(here.elsewhere, "directory"));
     }
     return here.named;
 }
@@ -79,26 +83,28 @@ static const char *choose_marked(struct command *command)
     const bool is_named = strcmp(here.named, name) == 0;
 
     if (look_up(command, name, latest) == ANOTHER) {
-        refuse("%s was created anew or restored since you deployed it from this directory", name);
+        return doubt("%s was created anew or restored since you deployed it from this directory",
+                     name);
     }
     if (!is_named && here.named[0] != '\0' &&
         (strcmp(here.named, app_directory_text(latest, "named")) != 0 ||
          look_up(command, here.named, NULL) != ABSENT)) {
-        refuse("this directory names %s, but was last deployed as %s", here.named, name);
+        return doubt("this directory names %s, but was last deployed as %s", here.named, name);
     }
     for (size_t i = 1; !is_named && i < json_array_size(here.marks); i++) {
         const json_t *mark = json_array_get(here.marks, i);
         if (look_up(command, app_directory_text(mark, "app"), mark) == MARKED) {
-            refuse("this directory was deployed as %s and as %s", app_directory_text(mark, "app"),
-                   name);
+            return doubt("this directory was deployed as %s and as %s",
+                         app_directory_text(mark, "app"), name);
         }
     }
     return name;
 }
 
 /* Says only what the user cannot see from the prompt: another name, or one of several clusters. */
-static void say_choice(const struct command *command, const char *name, bool was_deployed)
+static void say_choice(const struct command *command, const char *name)
 {
+    const bool was_deployed = json_array_size(here.marks) > 0;
     static char contexts[CONTEXTS_MAX][CONTEXT_NAME_SIZE];
     const char *context = context_names(contexts) > 1 ? command->settings.context : "";
     char directory[PATH_MAX];
@@ -113,15 +119,18 @@ static void say_choice(const struct command *command, const char *name, bool was
                              : "this directory's configuration file names");
 }
 
-/* NULL: the directory names no app. */
-static const char *choose(struct command *command)
+/* False: the directory names no app. */
+static bool read_directory(void)
 {
     app_directory_name(".", here.named);
     here.marks = app_directory_marks(".");
+    return json_array_size(here.marks) > 0 || here.named[0] != '\0';
+}
+
+/* NULL: there is a doubt. */
+static const char *choose(struct command *command)
+{
     const bool was_deployed = json_array_size(here.marks) > 0;
-    if (!was_deployed && here.named[0] == '\0') {
-        return NULL;
-    }
     const char *cluster = connect_to_cluster(command);
     for (size_t i = json_array_size(here.marks); i-- > 0;) {
         if (strcmp(app_directory_text(json_array_get(here.marks, i), "cluster"), cluster) != 0) {
@@ -129,16 +138,15 @@ static const char *choose(struct command *command)
         }
     }
     if (was_deployed && json_array_size(here.marks) == 0) {
-        refuse("this directory was deployed to another cluster, but not to this one; see 'flyrpc "
-               "context list'");
+        return doubt(
+            "this directory was deployed to another cluster, but not to this one; see 'flyrpc "
+            "context list'");
     }
-    const char *name = was_deployed ? choose_marked(command) : choose_named(cluster);
-    say_choice(command, name, was_deployed);
-    return name;
+    return was_deployed ? choose_marked(command) : choose_named(cluster);
 }
 
 /* An app may be called 2048. Without an answer, the word keeps its place. */
-static bool may_be_app(struct command *command, const char *word)
+bool app_argument_may_be_app(struct command *command, const char *word)
 {
     struct app_view view = {0};
     struct failure failure = {0};
@@ -157,10 +165,13 @@ static const char *find(struct command *command, const struct command_spec *spec
     const bool too_few = command->word_count < spec->words_min;
 
     if (!too_few && (first == NULL || spec->follows_app == NULL || !spec->follows_app(first) ||
-                     may_be_app(command, first))) {
+                     app_argument_may_be_app(command, first))) {
         return NULL;
     }
-    const char *name = choose(command);
+    const char *name = read_directory() ? choose(command) : NULL;
+    if (here.doubt[0] != '\0') {
+        command_usage("name the app with -a: %s", here.doubt);
+    }
     if (name == NULL && too_few && first != NULL) {
         command_usage("an argument is missing: expected %s", spec->args_doc);
     }
@@ -169,12 +180,63 @@ static const char *find(struct command *command, const struct command_spec *spec
                       "command in a directory that you have deployed",
                       (int)strcspn(spec->args_doc, " "), spec->args_doc);
     }
+    say_choice(command, name);
     return name;
 }
 
-const struct command_app app_argument = {
-    .help = "The app, in place of the argument (default: the app of the current directory)",
-    .find = find};
+static bool has_service(struct command *command, const char *app, const char *service)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+    const bool exists =
+        app_try_get(command, "", app, &view, &failure) == FLY_OK && app_has_release(view.app);
+    const Fly__V1__AppRelease *release = exists ? shape_app_release(view.app) : NULL;
+    bool has = false;
+
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        has = has || strcmp(release->processes[i]->name, service) == 0;
+    }
+    has = has && (release->n_processes > 1 || app_service_is_project(release));
+    app_view_fini(&view);
+    failure_fini(&failure);
+    return has;
+}
+
+void app_argument_find_service(struct command *command)
+{
+    static char qualified[2 * FLY_NAME_SIZE];
+    const char *word = command->word_count > 0 ? command->words[0] : "";
+
+    if (command->names_app || word[0] == '\0' || strpbrk(word, "/:") != NULL || !read_directory()) {
+        return;
+    }
+    (void)connect_to_cluster(command);
+    const bool is_free =
+        !app_argument_may_be_app(command, word) && !command_word_may_be_vm(command, 0);
+    const char *app = is_free ? choose(command) : NULL;
+    if (app != NULL && has_service(command, app, word)) {
+        say_choice(command, app);
+        (void)snprintf(qualified, sizeof qualified, "%s/%s", app, word);
+        command->words[0] = qualified;
+        command->names_app = true;
+    }
+    session_limit(&command->session, 0, 0); /* the command may run for a long time */
+}
+
+static const char *find_app_or_service(struct command *command, const struct command_spec *spec)
+{
+    const char *app = find(command, spec);
+
+    if (app == NULL) {
+        app_argument_find_service(command);
+    }
+    return app;
+}
+
+#define APP_HELP "The app, in place of the argument (default: the app of the current directory)"
+
+const struct command_app app_argument = {.help = APP_HELP, .find = find};
+const struct command_app app_argument_or_service = {.help = APP_HELP, .find = find_app_or_service};
 const struct command_app app_argument_explicit = {.help = "The app, in place of the argument"};
 
 bool app_argument_is_number(const char *word)

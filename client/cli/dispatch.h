@@ -1,9 +1,10 @@
 /*
- * dispatch - tables of subcommands.
+ * dispatch - tables of subcommands, and the grammar that all of them share.
  */
 #ifndef FLY_CLIENT_CLI_DISPATCH_H
 #define FLY_CLIENT_CLI_DISPATCH_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* One subcommand: argv[0] is its name. Returns the exit code. */
@@ -14,19 +15,32 @@ typedef int command_main(int argc, char **argv);
     command_main function;                                                                         \
     int function(int argc, char **argv)
 
-/* A table of subcommands: finds argv[1] and runs it; --help lists them, `help NAME` is NAME's. */
 struct command_entry {
-    const char *name;
+    const char *names;   /* separated by spaces; the help shows only the first */
     command_main *run;   /* NULL: a heading */
-    const char *help;    /* NULL: another name of one that is listed */
+    const char *help;    /* NULL: the help omits it */
     const char *example; /* what follows its name; NULL: nothing */
 };
+
+/* Runs the entry that argv[1] names, or `list` if there are only options. `ls` means `list`, and
+ * `rm` means `remove`. --help lists the entries, and `help NAME` is the help of one. */
 int command_dispatch(const char *name, const char *doc, const struct command_entry *entries,
                      size_t count, int argc, char **argv);
-/* The example of the entry that led to this command; NULL: it has none. */
-const char *command_dispatched_example(void);
-/* Refuses `word`, which is none of the subcommands `names` of the command `name`. */
-_Noreturn void command_refuse_unknown(const char *name, const char *word, const char *const *names,
-                                      size_t count);
+/* The same with another entry than `list` as the default; NULL: there is no default. */
+int command_dispatch_or(const char *implied, const char *name, const char *doc,
+                        const struct command_entry *entries, size_t count, int argc, char **argv);
+
+/* How the tables led to this command. All zero if they did not. */
+struct command_route {
+    const char *spelling; /* as typed: "flyrpc volumes ls" */
+    const char *example;  /* may be NULL */
+    bool is_implied;      /* the noun stood alone */
+    bool ends_help;       /* the noun's help is printed, except for this command's options */
+};
+const struct command_route *command_route(void);
+/* Refuses a first argument that was meant as the subcommand, as in `secrets --json set`. */
+void command_check_first_word(const char *word);
+/* For a noun without a table: whether the word is `list` or `ls`. */
+bool command_is_list_word(const char *word);
 
 #endif

@@ -150,6 +150,9 @@ static error_t parse_own(int key, char *arg, struct argp_state *state)
         }
         return 0;
     case ARGP_KEY_ARG:
+        if (parse->command->word_count == 0) {
+            command_check_first_word(arg);
+        }
         if (parse->command->word_count == parse->spec->words_max) {
             usage_refuse_word(parse->spec, arg);
         }
@@ -164,6 +167,11 @@ static error_t parse_own(int key, char *arg, struct argp_state *state)
         }
         return ARGP_ERR_UNKNOWN;
     }
+}
+
+static const char *typed_name(const struct command_spec *spec)
+{
+    return command_route()->spelling != NULL ? command_route()->spelling : spec->name;
 }
 
 /* Returns the value of -a, or NULL. */
@@ -186,11 +194,16 @@ static const char *parse_line(struct command *command, const struct command_spec
         .children = children,
     };
     const struct fly_help help = {
-        spec->example != NULL ? spec->example : command_dispatched_example(), spec->usual};
+        .example = spec->example != NULL ? spec->example : command_route()->example,
+        .usual = spec->usual,
+        .groups = spec->groups,
+        .same_as = strcmp(typed_name(spec), spec->name) != 0 ? spec->name : NULL,
+        .only_options = command_route()->ends_help,
+    };
 
     FLY_CHECK(spec->app == NULL || !spec->local);
     app_options[0].doc = spec->app != NULL ? spec->app->help : NULL;
-    argv[0] = (char *)(uintptr_t)spec->name;
+    argv[0] = (char *)(uintptr_t)typed_name(spec);
     argp_err_exit_status = EXIT_USAGE;
     if (fly_help_parse(&argp, help, argc, argv, &parse) != 0) {
         command_usage("invalid command line");
@@ -285,7 +298,7 @@ static const char *name_in_messages(const struct command_spec *spec)
     static const char prefix[] = "flyrpc ";
 
     return strncmp(program_invocation_name, prefix, strlen(prefix)) == 0 ? program_invocation_name
-                                                                         : spec->name;
+                                                                         : typed_name(spec);
 }
 
 void command_begin(struct command *command, const struct command_spec *spec, int argc, char **argv)
@@ -295,6 +308,7 @@ void command_begin(struct command *command, const struct command_spec *spec, int
                                                 spec->local ? NULL : edge_options, print_options};
 
     *command = (struct command){.name = name_in_messages(spec), .timeout_ms = TIMEOUT_DEFAULT_MS};
+    usage_set_name(typed_name(spec));
     int end = usage_check(spec, tables, FLY_ARRAY_COUNT(tables), argc, argv);
     if (spec->program && end < argc) {
         const int first = strcmp(argv[end], "--") == 0 ? end + 1 : end;
@@ -306,7 +320,7 @@ void command_begin(struct command *command, const struct command_spec *spec, int
         argc = end;
     }
     const char *app = parse_line(command, spec, argc, argv);
-    usage_set(spec->name, command->json);
+    usage_set(command->name, command->json);
     command->takes_app = spec->app != NULL;
     const bool finds_app = app == NULL && spec->app != NULL && spec->app->find != NULL;
     if (!finds_app) {

@@ -100,6 +100,7 @@ _Noreturn void usage_refuse_word(const struct command_spec *spec, const char *wo
 }
 
 struct known {
+    const char *command; /* in its usual spelling */
     const char *names[OPTIONS_MAX];
     bool valued[OPTIONS_MAX];
     bool optional[OPTIONS_MAX]; /* its value only behind = */
@@ -156,7 +157,8 @@ static _Noreturn void refuse_option(const struct known *known, const char *word)
     char typed[48];
 
     (void)snprintf(typed, sizeof typed, "%.*s", (int)strcspn(word, "="), word);
-    const struct familiar *other = familiar_option(usage_name, typed, known->names, known->count);
+    const struct familiar *other =
+        familiar_option(known->command, typed, known->names, known->count);
     const char *near = other != NULL ? other->meant : NULL;
     if (other != NULL && near == NULL) {
         command_usage("unknown option '%s': %s", typed, other->note);
@@ -218,7 +220,7 @@ static char *translate(const struct known *known, char *word)
     const bool is_known = word[1] == '-' ? find_option(known, word + 2, strlen(word + 2)) != -1
                                          : strchr(known->letters, word[1]) != NULL;
     const struct familiar *other =
-        is_known ? NULL : familiar_option(usage_name, word, known->names, known->count);
+        is_known ? NULL : familiar_option(known->command, word, known->names, known->count);
 
     return other != NULL && other->meant != NULL ? (char *)(uintptr_t)other->meant : word;
 }
@@ -247,12 +249,11 @@ int usage_check(const struct command_spec *spec, const struct argp_option *const
         {.name = "usage"},
         {.name = "version"},
         {0}};
-    struct known known = {.letters = "jh?V"};
+    struct known known = {.command = spec->name, .letters = "jh?V"};
     bool has_app = false;
     int words = 0;
     int i = 1;
 
-    usage_name = spec->name;
     for (size_t k = 0; k < table_count; k++) {
         know(&known, tables[k]);
     }

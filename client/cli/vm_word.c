@@ -221,6 +221,19 @@ bool command_word_is_id(struct command *command, int index)
     return true;
 }
 
+bool command_word_may_be_vm(struct command *command, int index)
+{
+    char id[VMID_TEXT_SIZE] = "";
+    struct search search = {.name = command->words[index], .id = id};
+    struct failure failure = {0};
+
+    (void)keytext_vm(search.name, id);
+    (void)look(command, &search, &failure);
+    failure_fini(&failure);
+    free(search.copies);
+    return search.count > 0 || !search.whole;
+}
+
 static const char *resolve(struct command *command, int index, bool name_wins,
                            char out[static VMID_TEXT_SIZE])
 {

@@ -8,9 +8,15 @@
 #include <argp.h>
 #include <stdbool.h>
 
+#define FLY_HELP_SAME_AS "This is the same as '%s'."
+
 struct fly_help {
     const char *example; /* what follows the command's name; NULL: nothing */
     const char *usual;   /* " state json ": between blanks; NULL: all that are not of children */
+    /* Titles for the options' groups 1, 2 and so on, and then NULL. May be NULL. */
+    const char *const *groups;
+    const char *same_as; /* the usual spelling of the command; NULL: argv[0] is that */
+    bool only_options;   /* it continues the help of a noun, whose default command is `same_as` */
 };
 
 /* As argp_parse without flags. argv[0] is the command's name. */

@@ -17,6 +17,9 @@
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 
+command_main command_logs, command_open, command_releases, command_restart, command_scale,
+    command_start, command_stop;
+
 static const char *ps_service; /* NULL: all processes */
 
 /* Runs a command that prints all apps, or the app that its argument names. */
@@ -129,6 +132,8 @@ static int put_list(struct command *command, const struct app_list *list)
         return EXIT_DONE;
     }
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    table_set_content(table, "STATE", TABLE_STATES);
+    table_set_content(table, "SURVIVES HOST LOSS", TABLE_STATES);
     add_rows(table, command, list);
     table_finish(table, stdout);
     return EXIT_DONE;
@@ -199,7 +204,7 @@ COMMAND_MAIN(command_ps)
     const struct command_spec spec = {
         .name = "flyrpc ps",
         .args_doc = "APP[/SERVICE]",
-        .app = &app_argument,
+        .app = &app_argument_or_service,
         .doc = "Lists the replicas of an app, and says how many of the desired ones are healthy.\v"
                "Exit code 75 means that a host does not answer, so its replicas are unknown.",
         .words_min = 1,
@@ -224,41 +229,38 @@ static int show_main(int argc, char **argv)
     return show_apps(&spec, argc, argv, put_details);
 }
 
+static int list_main(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc apps list",
+        .doc = "Lists apps with their healthy and desired replicas.\v"
+               "An app's own databases are indented below it.",
+    };
+
+    return show_apps(&spec, argc, argv, put_list);
+}
+
 COMMAND_MAIN(command_apps)
 {
-    static const struct {
-        const char *name;
-        command_main *run;
-    } subcommands[] = {{"show", show_main},          {"set", apps_set_main},
-                       {"keep", apps_keep_main},     {"outdated", apps_outdated_main},
-                       {"remote", apps_remote_main}, {"destroy", apps_destroy_main},
-                       {"share", apps_share_main},   {"unshare", apps_unshare_main}};
-    const struct command_spec spec = {
-        .name = "flyrpc apps",
-        .doc = "Lists apps with their healthy and desired replicas.\v"
-               "An app's own databases are indented below it.\n"
-               "'flyrpc apps show APP' shows one app in detail.\n"
-               "'flyrpc apps set APP OPTION...' changes ports, schedules or volumes.\n"
-               "'flyrpc apps keep APP' moves the files that an app has written into volumes.\n"
-               "'flyrpc apps outdated [APP]' checks whether image tags have moved.\n"
-               "'flyrpc apps remote APP' shows how to deploy with git push.\n"
-               "'flyrpc apps share APP [USER...]' lists or adds collaborators.\n"
-               "'flyrpc apps unshare APP USER...' removes collaborators.\n"
-               "'flyrpc apps destroy APP' destroys an app and its replicas.",
+    static const struct command_entry commands[] = {
+        {"list", list_main, "List apps with their state and address", NULL},
+        {"show", show_main, "Show one app in detail", NULL},
+        {"set", apps_set_main, "Change ports, schedules, volumes or other settings", NULL},
+        {"keep", apps_keep_main, "Move the files that an app has written into volumes", NULL},
+        {"outdated", apps_outdated_main, "Check whether image tags have moved", NULL},
+        {"remote", apps_remote_main, "Show how to deploy with git push", NULL},
+        {"share", apps_share_main, "List or add collaborators", NULL},
+        {"unshare", apps_unshare_main, "Remove collaborators", NULL},
+        {"destroy", apps_destroy_main, "Destroy an app and its replicas", NULL},
+        {"logs", command_logs, NULL, "shop"},
+        {"open", command_open, NULL, "shop"},
+        {"releases", command_releases, NULL, "shop"},
+        {"restart", command_restart, NULL, "shop"},
+        {"scale", command_scale, NULL, "shop"},
+        {"start", command_start, NULL, "shop"},
+        {"stop", command_stop, NULL, "shop"},
     };
-    const char *names[FLY_ARRAY_COUNT(subcommands) + 1] = {"list"};
 
-    if (argc < 2 || argv[1][0] == '-') {
-        return show_apps(&spec, argc, argv, put_list);
-    }
-    if (strcmp(argv[1], "list") == 0 || strcmp(argv[1], "ls") == 0) {
-        return show_apps(&spec, argc - 1, argv + 1, put_list);
-    }
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(subcommands); i++) {
-        names[i + 1] = subcommands[i].name;
-        if (strcmp(argv[1], subcommands[i].name) == 0) {
-            return subcommands[i].run(argc - 1, argv + 1);
-        }
-    }
-    command_refuse_unknown(spec.name, argv[1], names, FLY_ARRAY_COUNT(names));
+    return command_dispatch("flyrpc apps", "Manages the apps that 'flyrpc deploy' creates.",
+                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }

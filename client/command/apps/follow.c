@@ -477,7 +477,7 @@ static int revoked_line(int argc, char **argv)
 COMMAND_MAIN(command_follow)
 {
     static const struct command_entry commands[] = {
-        {"status", status, "Show the branch and its last commit", "shop"},
+        {"status list", status, "Show the branch and its last commit", "shop"},
         {"webhook", webhook, "Show or rotate the secret of the branch's webhook", "shop"},
         {"stop", stop, "Stop following the branch", "shop"},
         {"record", record_line, NULL, NULL},

@@ -5,6 +5,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/near_app.h"
 #include "client/cli/print.h"
+#include "client/cli/usage.h"
 #include "client/command/apps/release_change.h"
 #include "client/deploy/deploy_target.h"
 #include "client/lib/output/text.h"
@@ -102,22 +103,40 @@ static void put_json(const struct deploy_target *t)
     command_end_json_elements(of->count);
 }
 
+/* `releases list [APP]` is the same as `releases [APP]`, unless an app is called list. */
+static const char *find_app(struct command *command, const struct command_spec *spec)
+{
+    if (command->word_count > 0 && command_is_list_word(command->words[0]) &&
+        (command->word_count > 1 || !app_argument_may_be_app(command, command->words[0]))) {
+        command->words[0] = command->words[1];
+        command->word_count--;
+    }
+    if (command->word_count > 1) {
+        usage_refuse_word(spec, command->words[1]);
+    }
+    return app_argument.find(command, spec);
+}
+
 COMMAND_MAIN(command_releases)
 {
     static struct deploy_target target;
     const struct deploy_releases *releases = &target.releases;
+    const struct command_app argument = {.help = app_argument.help, .find = find_app};
     const struct command_spec spec = {
         .name = "flyrpc releases",
         .args_doc = "APP",
-        .app = &app_argument,
+        .app = &argument,
         .doc = "Lists the releases of an app that are stored on its hosts.\v"
                "'flyrpc rollback APP' restores an earlier release.",
         .words_min = 1,
-        .words_max = 1,
+        .words_max = 2,
     };
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
+    if (command.word_count > 1 && !command_is_list_word(command.words[1])) {
+        command_usage("too many arguments: the app is already %.80s", command.words[0]);
+    }
     deploy_target_init(&target, &command, command_plain(command.words[0]));
     int code = deploy_target_read(&target, DEPLOY_TO_READ);
     const Fly__V1__App *app = target.view.app;

@@ -112,7 +112,7 @@ COMMAND_MAIN(command_run)
     const struct command_spec spec = {
         .name = "flyrpc run",
         .args_doc = "APP[/SERVICE] -- PROGRAM [ARGUMENT...]",
-        .app = &app_argument,
+        .app = &app_argument_or_service,
         .doc = "Runs a one-off program, such as a migration or a console, in a temporary replica "
                "of an app.\v"
                "Input, output, terminal and exit code are passed through. The replica shares the "

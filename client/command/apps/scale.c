@@ -15,7 +15,7 @@
 #include "client/workload/program_settings.h"
 #include "proto/base/check.h"
 
-enum { KEY_DETACH = 0x200, KEY_DOWNTIME, KEY_PROCESS, COUNT_MAX = 1000 };
+enum { KEY_DETACH = 0x200, KEY_DOWNTIME, KEY_PROCESS, COUNT_MAX = 1000, BARE_MEGABYTES_MIN = 128 };
 
 struct scale {
     struct deploy_target target;
@@ -43,10 +43,11 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-/* flyctl's form is "count 3". */
-static bool is_count(const char *word)
+/* flyctl's forms are "count 3" and "memory 512". */
+static bool follows_app(const char *word)
 {
-    return app_argument_is_number(word) || strchr(word, '=') != NULL || strcmp(word, "count") == 0;
+    return app_argument_is_number(word) || strchr(word, '=') != NULL ||
+           strcmp(word, "count") == 0 || strcmp(word, "memory") == 0;
 }
 
 static void add_count(struct scale *s, const char *process, size_t size, uint32_t count)
@@ -75,6 +76,23 @@ static void take_count(struct scale *s, const char *word)
             "--process cannot be combined with PROCESS=REPLICAS, and neither can APP/SERVICE");
     }
     add_count(s, equals != NULL ? word : s->process, size, count);
+}
+
+/* A bare number means MB to flyctl, but GB to --memory. A small one could be meant either way. */
+static void take_memory(struct scale *s, const struct command *command)
+{
+    static char size[48];
+
+    if (command->word_count != 3 || s->size.memory != NULL) {
+        command_usage("give one size, as in 'flyrpc scale APP --memory 512MB'");
+    }
+    const char *word = command->words[2];
+    const bool is_bare = word[strspn(word, "0123456789.")] == '\0';
+    if (is_bare && strtod(word, NULL) < BARE_MEGABYTES_MIN) {
+        command_usage("the size needs a unit: %.20sMB or %.20sGB", word, word);
+    }
+    (void)snprintf(size, sizeof size, "%.40s%s", word, is_bare ? "MB" : "");
+    workload_setting_take(app_setting_named("memory"), size, &s->size);
 }
 
 /* `web`, and `worker` for an app without a port, also name the main process. */
@@ -157,8 +175,8 @@ COMMAND_MAIN(command_scale)
     const struct command_spec spec = {
         .name = "flyrpc scale",
         .args_doc = "APP[/SERVICE] [[PROCESS=]REPLICAS...]",
-        .app = &app_argument,
-        .follows_app = is_count,
+        .app = &app_argument_or_service,
+        .follows_app = follows_app,
         .doc = "Changes the replica count, size or region of an app.\v"
                "Settings that you omit are unchanged, and later deploys keep the new ones. A size "
                "applies to the processes that you name, or else to the main process. An app with 0 "
@@ -178,6 +196,10 @@ COMMAND_MAIN(command_scale)
     command_begin(&command, &spec, argc, argv);
     const char *service = app_service_take(&command, s.process[0] != '\0' ? s.process : NULL);
     s.process = service != NULL ? service : "";
+    if (command.word_count > 1 && strcmp(command.words[1], "memory") == 0) {
+        take_memory(&s, &command);
+        return run(&command, &s);
+    }
     const bool says_count = command.word_count > 2 && strcmp(command.words[1], "count") == 0;
     for (int i = says_count ? 2 : 1; i < command.word_count; i++) {
         take_count(&s, command.words[i]);

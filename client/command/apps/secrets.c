@@ -411,7 +411,6 @@ COMMAND_MAIN(command_secrets)
 {
     static const struct command_entry commands[] = {
         {"list", secrets_list_main, "List the names of secrets", "shop"},
-        {"ls", secrets_list_main, NULL, NULL},
         {"set", secrets_set, "Set secrets", "shop API_KEY=abc"},
         {"unset", secrets_unset, "Remove secrets", "shop API_KEY"},
     };
@@ -426,7 +425,6 @@ COMMAND_MAIN(command_env)
 {
     static const struct command_entry commands[] = {
         {"list", env_list_main, "List environment variables", "shop"},
-        {"ls", env_list_main, NULL, NULL},
         {"set", env_set, "Set environment variables", "shop LOG=debug"},
         {"unset", env_unset, "Remove environment variables", "shop LOG"},
     };

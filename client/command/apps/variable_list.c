@@ -124,7 +124,7 @@ int secrets_list_main(int argc, char **argv)
 {
     const struct command_spec spec = {.name = "flyrpc secrets list",
                                       .args_doc = "APP[/SERVICE]",
-                                      .app = &app_argument,
+                                      .app = &app_argument_or_service,
                                       .doc = "Lists the names of an app's secrets.",
                                       .words_min = 1,
                                       .words_max = 1};
@@ -137,7 +137,7 @@ int env_list_main(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc env list",
         .args_doc = "APP[/SERVICE]",
-        .app = &app_argument,
+        .app = &app_argument_or_service,
         .doc = "Lists the environment variables of an app's main process, except its secrets.",
         .words_min = 1,
         .words_max = 1};

@@ -41,7 +41,26 @@ static json_t *shape(const char *name, bool used, const struct settings *setting
     return object;
 }
 
-static int list(int argc, char **argv)
+/* A token from the environment or from this machine's node takes the place of the context's. */
+static void say_user(const struct command *command)
+{
+    struct settings settings = {0};
+    struct fly_error error = {0};
+    const bool is_resolved = settings_resolve(&command->flags, &settings, &error) == FLY_OK;
+    const struct token_claims claims = claims_of(&settings);
+
+    (void)fflush(stdout);
+    if (!is_resolved) {
+        command_say(command, "%s", error.text);
+    } else if (claims.subject[0] != '\0') {
+        command_say(command, "commands use a token of %s", claims.subject);
+    } else {
+        command_say(command, "you are not signed in: run 'flyrpc login INVITE'");
+    }
+    explicit_bzero(&settings, sizeof settings);
+}
+
+static int list_contexts(int argc, char **argv, bool says_user)
 {
     static const struct table_column columns[] = {
         {"USED", false}, {"NAME", false}, {"SUBJECT", false}, {"EXPIRES", false}, {"EDGES", false}};
@@ -86,7 +105,20 @@ static int list(int argc, char **argv)
         table_print(table, stdout);
     }
     table_destroy(table);
+    if (says_user) {
+        say_user(&command);
+    }
     return command_end(&command, EXIT_DONE);
+}
+
+static int list(int argc, char **argv)
+{
+    return list_contexts(argc, argv, false);
+}
+
+COMMAND_MAIN(command_whoami)
+{
+    return list_contexts(argc, argv, true);
 }
 
 static int use(int argc, char **argv)

@@ -139,7 +139,7 @@ static int create(int argc, char **argv)
     struct create_input input = {
         .roles = {"peer", "edge"}, .role_count = 2, .life_ms = 3600 * 1000, .uses = 1};
     const struct command_spec spec = {
-        .name = "flyrpc join-token create",
+        .name = "flyrpc cluster join-token create",
         .doc = "Creates a token that lets a new node join the cluster, and prints it once.\v"
                "A node with the role admit receives the cluster's keys. Needs a token with scope "
                "admin.",
@@ -211,7 +211,7 @@ static void put_table(const struct command *command, const Fly__V1__ListJoinToke
 static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc join-token list",
+        .name = "flyrpc cluster join-token list",
         .doc = "Lists join tokens by id. The secret tokens are never shown.\v"
                "Needs a token with scope admin.",
     };
@@ -247,7 +247,7 @@ static int list(int argc, char **argv)
 static int revoke(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc join-token revoke",
+        .name = "flyrpc cluster join-token revoke",
         .args_doc = "ID",
         .doc = "Revokes a join token, given its id or a unique id prefix.\v"
                "Nodes that already joined with the token stay in the cluster. Needs a token with "
@@ -288,7 +288,7 @@ COMMAND_MAIN(command_join_token)
         {"revoke", revoke, "Revoke a token", "3fa1"},
     };
 
-    return command_dispatch("flyrpc join-token",
+    return command_dispatch("flyrpc cluster join-token",
                             "Manages the tokens that let nodes join the cluster.", commands,
                             FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -116,7 +116,7 @@ static int rotate(int argc, char **argv)
     };
     bool retire = false;
     const struct command_spec spec = {
-        .name = "flyrpc keys rotate",
+        .name = "flyrpc cluster keys rotate",
         .args_doc = "gossip|token",
         .doc = "Replaces the gossip key or the token key, without downtime.\v"
                "The cluster finishes the rotation even if you interrupt the command. While a "
@@ -157,7 +157,7 @@ static int rotate(int argc, char **argv)
 static int retire(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc keys retire",
+        .name = "flyrpc cluster keys retire",
         .doc = "Rejects all tokens and invites of the earlier token keys, at once and for good.\v"
                "Your own login is renewed first. Other users whose token has an earlier key need a "
                "new invite. Needs a token with scope admin.",
@@ -225,7 +225,7 @@ static int await_store(struct command *command)
 static int share(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc keys share",
+        .name = "flyrpc cluster keys share",
         .args_doc = "NODE...",
         .doc = "Makes nodes key holders, so that the cluster survives the loss of any one node.\v"
                "The nodes get the roles admit and dash, and restart one after the other. Their "
@@ -270,10 +270,6 @@ COMMAND_MAIN(command_keys)
         {"retire", retire, "Reject the tokens of earlier token keys", NULL},
     };
 
-    if (argc == 1 || (argv[1][0] == '-' && strncmp(argv[1], "--help", strlen("--help")) != 0 &&
-                      strcmp(argv[1], "-h") != 0 && strcmp(argv[1], "-?") != 0)) {
-        return command_keys_list(argc, argv);
-    }
-    return command_dispatch("flyrpc keys", "Manages the cluster's keys.", commands,
+    return command_dispatch("flyrpc cluster keys", "Manages the cluster's keys.", commands,
                             FLY_ARRAY_COUNT(commands), argc, argv);
 }

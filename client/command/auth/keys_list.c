@@ -130,7 +130,7 @@ static void put_list(const Fly__V1__ListKeysReply *list)
 COMMAND_MAIN(command_keys_list)
 {
     const struct command_spec spec = {
-        .name = "flyrpc keys list",
+        .name = "flyrpc cluster keys list",
         .doc =
             "Shows the cluster's keys, the nodes that hold them, and the revoked nodes.\v"
             "A key is exposed if a revoked node knew it. Needs a token with scope read or admin.",

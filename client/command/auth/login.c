@@ -113,7 +113,7 @@ COMMAND_MAIN(command_invite)
 {
     struct invite_input input = {0};
     const struct command_spec spec = {
-        .name = "flyrpc invite",
+        .name = "flyrpc users invite",
         .args_doc = "NAME",
         .doc = "Creates a one-time invite code for user NAME, for 'flyrpc login INVITE'.\v"
                "Needs a token with scope admin, and grants only scopes that this token has. Anyone "

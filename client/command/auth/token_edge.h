@@ -12,5 +12,6 @@ int token_ask_edge(struct command *command, const char *subject, uint32_t scopes
 
 command_main token_list;
 command_main token_revoke;
+command_main token_remove_user;
 
 #endif

@@ -4,11 +4,14 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/command/auth/token_edge.h"
 #include "client/lib/output/shape_user.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+
+command_main command_invite, command_quota;
 
 enum { CELL_SIZE = 96, DATE_LENGTH = 10, NAMES_SHOWN = 4 };
 
@@ -63,7 +66,7 @@ static void add_row(struct table *table, const Fly__V1__User *user)
     free(trashed);
 }
 
-COMMAND_MAIN(command_users)
+static int list(int argc, char **argv)
 {
     static const struct table_column columns[] = {{"USER", false},
                                                   {"APPS", false},
@@ -71,7 +74,7 @@ COMMAND_MAIN(command_users)
                                                   {"IN THE TRASH", false},
                                                   {"TOKENS", false}};
     const struct command_spec spec = {
-        .name = "flyrpc users",
+        .name = "flyrpc users list",
         .doc = "Lists the users of the cluster, with their apps and valid tokens.\v"
                "--json has every app and token. The tokens are those of 'flyrpc token list'. Needs "
                "a token with scope admin.",
@@ -106,4 +109,17 @@ COMMAND_MAIN(command_users)
     table_destroy(table);
     command_free_pages(pages, page_count);
     return command_end(&command, code);
+}
+
+COMMAND_MAIN(command_users)
+{
+    static const struct command_entry commands[] = {
+        {"list", list, "List the users, with their apps and tokens", NULL},
+        {"invite", command_invite, "Create a one-time invite code for a user", "ada"},
+        {"remove", token_remove_user, "End a user's access; the user's apps keep running", "ada"},
+        {"quota quotas", command_quota, "Manage per-user resource limits", NULL},
+    };
+
+    return command_dispatch("flyrpc users", "Manages the users of the cluster. For admins.",
+                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }

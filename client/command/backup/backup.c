@@ -370,9 +370,7 @@ COMMAND_MAIN(command_backup)
         {"off", off, "Turn off backups", NULL},
     };
 
-    if (argc == 1 || (argv[1][0] == '-' && strcmp(argv[1], "--help") != 0)) {
-        return status(argc, argv);
-    }
-    return command_dispatch("flyrpc backup", "Backs up and restores volumes, apps and the cluster.",
-                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch_or(strcmp(argv[0], "backups") == 0 ? "list" : "status", "flyrpc backup",
+                               "Backs up and restores volumes, apps and the cluster.", commands,
+                               FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -157,7 +157,7 @@ static void put(const struct command *command, const struct survey *s)
 COMMAND_MAIN(command_audience)
 {
     const struct command_spec spec = {
-        .name = "flyrpc audience",
+        .name = "flyrpc cluster audience",
         .args_doc = "[lan|everyone]",
         .doc = "Shows or sets who reaches the stable ports and host ports of apps.\v"
                "With lan, they accept only the LAN, unless an app is public. "

@@ -61,7 +61,7 @@ static int run(int argc, char **argv, const struct command_spec *spec, bool cord
 COMMAND_MAIN(command_cordon)
 {
     const struct command_spec spec = {
-        .name = "flyrpc cordon",
+        .name = "flyrpc machines cordon",
         .args_doc = "NAME",
         .doc = "Stops placing new VMs on a node's machines, or on one machine.\v"
                "Existing VMs keep running. Use 'flyrpc uncordon' to undo. Needs a token with scope "
@@ -76,7 +76,7 @@ COMMAND_MAIN(command_cordon)
 COMMAND_MAIN(command_uncordon)
 {
     const struct command_spec spec = {
-        .name = "flyrpc uncordon",
+        .name = "flyrpc machines uncordon",
         .args_doc = "NAME",
         .doc = "Allows new VMs again on a node's machines, or on one machine.\v"
                "Needs a token with scope admin.",

@@ -331,7 +331,7 @@ int drain_node(struct command *command, const char *name)
 COMMAND_MAIN(command_drain)
 {
     const struct command_spec spec = {
-        .name = "flyrpc drain",
+        .name = "flyrpc machines drain",
         .args_doc = "NAME",
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
                "A moved allocation gets a new id. App replicas are replaced with zero downtime, "

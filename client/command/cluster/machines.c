@@ -18,6 +18,8 @@
 #include "proto/base/time.h"
 #include "proto/model/machine.h"
 
+command_main command_cordon, command_drain, command_uncordon;
+
 enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, HOST_TEXT_SIZE = 512 };
 
 static const struct argp_option options[] = {
@@ -105,6 +107,7 @@ static void put_table(const struct machine_list *shown)
                                                   {"HOST", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_hosts(shown));
 
+    table_set_content(table, "HOST", TABLE_EXPLANATIONS);
     machine_list_sort(shown->machines, shown->count);
     for (size_t i = 0; i < shown->count; i++) {
         const Fly__V1__Machine *m = shown->machines[i];
@@ -127,16 +130,14 @@ static void put_json(const struct machine_list *shown)
     command_end_json_elements(shown->count);
 }
 
-COMMAND_MAIN(command_machines)
+static int list(int argc, char **argv)
 {
     struct input input = {.prefix = ""};
     const struct command_spec spec = {
-        .name = "flyrpc machines",
+        .name = "flyrpc machines list",
         .doc = "Lists the machines and their free capacity, as known to the edge.\v"
                "A cordoned machine accepts no new VMs. HOST describes a machine that runs a node; "
-               "its free memory also reflects programs outside Flylight. 'flyrpc machines add "
-               "USER@HOST' installs a new machine, 'flyrpc machines remove NAME' removes one, "
-               "and 'flyrpc machines upgrade' upgrades all.",
+               "its free memory also reflects programs outside Flylight.",
         .options = options,
         .take = take,
         .user = &input,
@@ -144,18 +145,6 @@ COMMAND_MAIN(command_machines)
     struct machine_list shown = {0};
     struct command command;
 
-    if (argc > 1 && strcmp(argv[1], "add") == 0) {
-        return command_machines_add(argc - 1, argv + 1);
-    }
-    if (argc > 1 && strcmp(argv[1], "remove") == 0) {
-        return command_machines_remove(argc - 1, argv + 1);
-    }
-    if (argc > 1 && strcmp(argv[1], "upgrade") == 0) {
-        return command_machines_upgrade(argc - 1, argv + 1);
-    }
-    if (argc > 1 && strcmp(argv[1], "remote") == 0) {
-        return machines_remote_main(argc - 1, argv + 1);
-    }
     command_begin(&command, &spec, argc, argv);
     int code = machine_list_fetch(&command, input.region, input.prefix, input.limit, &shown);
     if (code == EXIT_DONE && command.json) {
@@ -168,4 +157,21 @@ COMMAND_MAIN(command_machines)
     }
     machine_list_fini(&shown);
     return command_end(&command, code);
+}
+
+COMMAND_MAIN(command_machines)
+{
+    static const struct command_entry commands[] = {
+        {"list", list, "List machines with their free capacity", "--region SIN"},
+        {"add", command_machines_add, "Install Flylight on a machine over ssh", NULL},
+        {"upgrade", command_machines_upgrade, "Upgrade Flylight on all machines", NULL},
+        {"cordon", command_cordon, "Stop placing new VMs on a node or machine", "beta"},
+        {"uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta"},
+        {"drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta"},
+        {"remove", command_machines_remove, "Remove a machine from the cluster", NULL},
+        {"remote", machines_remote_main, NULL, NULL},
+    };
+
+    return command_dispatch("flyrpc machines", "Manages the machines of the cluster.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -130,16 +130,15 @@ static void put_paragraph(const char *text)
     }
 }
 
-COMMAND_MAIN(command_members)
+COMMAND_MAIN(command_members_list)
 {
     bool wide = false;
     const struct command_spec spec = {
-        .name = "flyrpc members",
+        .name = "flyrpc members list",
         .doc = "Lists the nodes of the cluster with their states, roles and slices.\v"
                "Needs a token with scope read. A \"stalled\" node is alive but does not answer "
                "calls, and gets no new VMs. RTT is the round-trip time measured by the answering "
-               "node. 'flyrpc members forget NAME' releases the name of a lost node, and "
-               "'flyrpc members revoke NAME' also revokes its credential.",
+               "node.",
         .options = options,
         .take = command_take_flag,
         .user = &wide,
@@ -149,15 +148,6 @@ COMMAND_MAIN(command_members)
     struct command command;
     int code = EXIT_DONE;
 
-    if (argc > 1 && strcmp(argv[1], "forget") == 0) {
-        return command_members_forget(argc - 1, argv + 1);
-    }
-    if (argc > 1 && strcmp(argv[1], "revoke") == 0) {
-        return command_members_revoke(argc - 1, argv + 1);
-    }
-    if (argc > 1 && strcmp(argv[1], "allow") == 0) {
-        return command_members_allow(argc - 1, argv + 1);
-    }
     command_begin(&command, &spec, argc, argv);
     if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__MembersReply *message = (const Fly__V1__MembersReply *)reply.message;
@@ -180,4 +170,17 @@ COMMAND_MAIN(command_members)
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);
+}
+
+COMMAND_MAIN(command_members)
+{
+    static const struct command_entry commands[] = {
+        {"list", command_members_list, "List the nodes with their states, roles and slices", NULL},
+        {"forget", command_members_forget, "Release the name of a lost node", NULL},
+        {"revoke", command_members_revoke, "Revoke the credential of a node", NULL},
+        {"allow", command_members_allow, "Accept a node that the cluster's list lacks", NULL},
+    };
+
+    return command_dispatch("flyrpc members", "Manages the nodes of the cluster.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -169,7 +169,7 @@ COMMAND_MAIN(command_notify)
 {
     static const struct command_entry commands[] = {
         {"set", notify_set, "Set the webhook", "https://chat.example/hooks/abc"},
-        {"show", notify_show, "Show the webhook and the open alerts", NULL},
+        {"show list", notify_show, "Show the webhook and the open alerts", NULL},
         {"test", notify_test, "Send a test notification", NULL},
         {"heartbeat", notify_heartbeat, "Set a URL to request every minute",
          "https://ping.example/abc"},

@@ -91,7 +91,7 @@ static int show(const struct command *command, const Fly__V1__QuotasReply *all)
 static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc quota list",
+        .name = "flyrpc users quota list",
         .doc = "Shows your quota and usage. With scope admin, shows all users.",
     };
     const Fly__V1__QuotasRequest request = FLY__V1__QUOTAS_REQUEST__INIT;
@@ -212,7 +212,7 @@ static int set(int argc, char **argv)
     return change(
         argc, argv,
         (struct command_spec){
-            .name = "flyrpc quota set",
+            .name = "flyrpc users quota set",
             .doc = "Limits a user's resources across the cluster.\v"
                    "A limit that you omit stays, and the value 'any' lifts one. Existing VMs "
                    "are not affected. Needs a token with scope admin.",
@@ -224,7 +224,7 @@ static int take_away(int argc, char **argv)
 {
     return change(
         argc, argv,
-        (struct command_spec){.name = "flyrpc quota remove",
+        (struct command_spec){.name = "flyrpc users quota remove",
                               .doc = "Removes a user's quota.\vNeeds a token with scope admin."});
 }
 
@@ -236,9 +236,6 @@ COMMAND_MAIN(command_quota)
         {"remove", take_away, "Remove a user's quota", "ada"},
     };
 
-    if (argc == 1 || (argv[1][0] == '-' && strcmp(argv[1], "--help") != 0)) {
-        return list(argc, argv);
-    }
-    return command_dispatch("flyrpc quota", "Manages per-user resource limits.", commands,
+    return command_dispatch("flyrpc users quota", "Manages per-user resource limits.", commands,
                             FLY_ARRAY_COUNT(commands), argc, argv);
 }

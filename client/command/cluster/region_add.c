@@ -10,7 +10,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
-command_main command_regions;
+command_main command_regions_list;
 
 enum { KEY_COUNTRY = 1, KEY_AT, KEY_STATUS };
 
@@ -90,7 +90,7 @@ static int add(int argc, char **argv)
 {
     Fly__V1__Region region = FLY__V1__REGION__INIT;
     const struct command_spec spec = {
-        .name = "flyrpc region add",
+        .name = "flyrpc regions add",
         .args_doc = "CODE NAME",
         .doc =
             "Adds a custom region to the cluster.\v"
@@ -131,13 +131,13 @@ static int add(int argc, char **argv)
     return command_end(&command, exit_code);
 }
 
-COMMAND_MAIN(command_region_change)
+COMMAND_MAIN(command_regions)
 {
     static const struct command_entry commands[] = {
+        {"list", command_regions_list, "List regions with their machines and free capacity", NULL},
         {"add", add, "Add or update a custom region", "CELLAR Cellar --at 52.52,13.40"},
-        {"list", command_regions, "List regions with their machines and free capacity", NULL},
     };
 
-    return command_dispatch("flyrpc region", "Manages regions.", commands,
+    return command_dispatch("flyrpc regions", "Lists regions, or adds one.", commands,
                             FLY_ARRAY_COUNT(commands), argc, argv);
 }

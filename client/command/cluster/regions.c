@@ -140,11 +140,11 @@ static void put_json(Fly__V1__Region *const *regions, size_t count)
     command_end_json_elements(count);
 }
 
-COMMAND_MAIN(command_regions)
+COMMAND_MAIN(command_regions_list)
 {
     struct input input = {.order = REGIONS_BY_CODE};
     const struct command_spec spec = {
-        .name = "flyrpc regions",
+        .name = "flyrpc regions list",
         .over_nng = true,
         .doc = "Lists the regions with their machines and free capacity.",
         .options = options,

@@ -48,11 +48,9 @@ static void put_table(const Fly__V1__ReplicasReply *reply)
 static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc store",
+        .name = "flyrpc cluster store list",
         .doc = "Shows which nodes run an etcd member, and which nodes may fail.\v"
-               "'flyrpc store local' moves each slice back to its own node, and 'together' undoes "
-               "that. 'rescue' continues from one member when the quorum is lost. 'flyrpc "
-               "replicas' is another name for this command. Needs a token with scope read.",
+               "Needs a token with scope read.",
     };
     Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -98,13 +96,12 @@ static void put_settled(const struct command *command, const Fly__V1__SettleRepl
 static int settle(int argc, char **argv, bool home)
 {
     const struct command_spec spec = {
-        .name = home ? "flyrpc store local" : "flyrpc store together",
+        .name = home ? "flyrpc cluster store local" : "flyrpc cluster store together",
         .doc = home ? "Moves each slice back to its own node, regardless of cluster size.\v"
                       "Launches continue during the move. The failover of apps is suspended until "
-                      "`flyrpc store together`. Needs a token with scope admin.\n"
-                      "Alias: flyrpc replicas local"
+                      "`flyrpc store together`. Needs a token with scope admin."
                     : "Replicates slices in etcd again when the cluster has three or more nodes.\v"
-                      "Needs a token with scope admin.\nAlias: flyrpc replicas together",
+                      "Needs a token with scope admin.",
     };
     Fly__V1__SettleRequest request = FLY__V1__SETTLE_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -150,10 +147,9 @@ static int rescue(int argc, char **argv)
     };
     bool yes = false;
     const struct command_spec spec = {
-        .name = "flyrpc store rescue",
+        .name = "flyrpc cluster store rescue",
         .doc = "Restarts the store from one etcd member when the quorum is permanently lost.\v"
-               "Select the surviving node with --addr. Needs a token with scope admin.\n"
-               "Alias: flyrpc replicas rescue",
+               "Select the surviving node with --addr. Needs a token with scope admin.",
         .options = options,
         .take = command_take_flag,
         .user = &yes,
@@ -187,15 +183,26 @@ static int rescue(int argc, char **argv)
     return command_end(&command, code);
 }
 
+static int local(int argc, char **argv)
+{
+    return settle(argc, argv, true);
+}
+
+static int together(int argc, char **argv)
+{
+    return settle(argc, argv, false);
+}
+
 COMMAND_MAIN(command_replicas)
 {
-    const char *word = argc > 1 ? argv[1] : "";
+    static const struct command_entry commands[] = {
+        {"list", list, "Show the etcd members, and which nodes may fail", NULL},
+        {"local", local, "Move each slice back to its own node", NULL},
+        {"together", together, "Replicate the slices in etcd again", NULL},
+        {"rescue", rescue, "Continue from one member when the quorum is lost", NULL},
+    };
 
-    if (strcmp(word, "local") == 0 || strcmp(word, "together") == 0) {
-        return settle(argc - 1, argv + 1, strcmp(word, "local") == 0);
-    }
-    if (strcmp(word, "rescue") == 0) {
-        return rescue(argc - 1, argv + 1);
-    }
-    return list(argc, argv);
+    return command_dispatch("flyrpc cluster store",
+                            "Manages etcd, which replicates the cluster's state.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -85,7 +85,7 @@ static void put_table(Fly__V1__SliceInfo *const *slices, size_t count)
 static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc slice list",
+        .name = "flyrpc cluster slice list",
         .doc = "Lists the slices with their owners, states and free capacity.\v"
                "Needs a token with scope read.",
     };
@@ -154,7 +154,7 @@ static bool comes_to_lead(struct command *command, const char *slice, const char
 static int move(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc slice move",
+        .name = "flyrpc cluster slice move",
         .args_doc = "SLICE NODE",
         .doc = "Transfers leadership of a slice to another peer, or back to the slice's node.\v"
                "Launches continue during the move. While another peer leads, the slice's machines "
@@ -239,7 +239,7 @@ static int forget(int argc, char **argv)
     };
     bool yes = false;
     const struct command_spec spec = {
-        .name = "flyrpc slice forget",
+        .name = "flyrpc cluster slice forget",
         .args_doc = "SLICE",
         .doc = "Declares a slice permanently lost. Use only if its owner will never come back.\v"
                "The slice's VMs are considered gone. If the owner does come back, the slice stays "
@@ -289,6 +289,7 @@ COMMAND_MAIN(command_slice)
     };
 
     return command_dispatch(
-        "flyrpc slice", "Manages slices: shards of cluster state, each for a group of machines.",
-        commands, FLY_ARRAY_COUNT(commands), argc, argv);
+        "flyrpc cluster slice",
+        "Manages slices: shards of cluster state, each for a group of machines.", commands,
+        FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -404,7 +404,7 @@ COMMAND_MAIN(command_add)
     static const struct command_app app = {"The same as --to (default: the app of this directory)",
                                            find_app};
     const struct command_spec spec = {
-        .name = "flyrpc add",
+        .name = "flyrpc databases add",
         .args_doc = "postgres|mariadb|redis --to APP[/SERVICE]",
         .doc = "Creates a private database, and gives an app its link and its URL as a secret.\v"
                "The database is an app of its own, with a volume, a health check and a generated "
@@ -440,7 +440,7 @@ int add_order_main(const Fly__V1__StartDeployRequest *order)
 {
     static struct addition a;
 
-    command_begin_for_node(&a.command, "flyrpc add", order->app);
+    command_begin_for_node(&a.command, "flyrpc databases add", order->app);
     a.to = order->app;
     a.service = given(order->process);
     a.name = given(order->database->name);

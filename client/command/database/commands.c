@@ -4,9 +4,14 @@
 #include "client/cli/dispatch.h"
 #include "proto/base/check.h"
 
-COMMAND_MAIN(command_database)
+command_main command_add;
+
+COMMAND_MAIN(command_databases)
 {
     static const struct command_entry commands[] = {
+        {"add", command_add, "Add a PostgreSQL, MariaDB or Redis database to an app",
+         "postgres --to shop"},
+        {"list", database_list_command, "List databases with the apps that use them", NULL},
         {"update", database_update_command, "Update a database's image, and keep its variant",
          "shop-postgres"},
         {"upgrade", database_upgrade_command, "Upgrade PostgreSQL to a new major version",
@@ -15,6 +20,6 @@ COMMAND_MAIN(command_database)
          "Change the password in a database and in the apps that use it", "shop-postgres"},
     };
 
-    return command_dispatch("flyrpc database", "Maintains the databases that 'flyrpc add' creates.",
-                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch("flyrpc databases", "Manages the databases of apps.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -336,7 +336,7 @@ int database_run_quietly(const struct command *command, const char *const *argv)
 int database_ask(const struct deploy_target *database, const char *script, int output)
 {
     const char *server = stack_format("%s/%s", database->name, database->live->processes[0]->name);
-    const char *const argv[] = {"flyrpc", "exec", server, "--", "sh", NULL};
+    const char *const argv[] = {database->command->name, "exec", server, "--", "sh", NULL};
     const int input = scratch_file();
     pid_t child = -1;
 

@@ -374,7 +374,7 @@ int database_password_command(int argc, char **argv)
     static const struct argp_option options[] = {
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST), DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME), {0}};
     const struct command_spec spec = {
-        .name = "flyrpc database password",
+        .name = "flyrpc databases password",
         .args_doc = "DATABASE",
         .doc = "Gives a database a new generated password, and updates every app that uses it.\v"
                "The database and those apps restart, and connections with the old password end. "

@@ -116,7 +116,7 @@ int database_update_command(int argc, char **argv)
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         {0}};
     const struct command_spec spec = {
-        .name = "flyrpc database update",
+        .name = "flyrpc databases update",
         .args_doc = "DATABASE",
         .doc =
             "Updates a database to the newest image of its tag, or to another version.\v"

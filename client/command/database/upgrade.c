@@ -112,7 +112,7 @@ static int redeploy(struct upgrade *u, const char *text)
 /* A process can deploy only once, so another one does the rest. */
 static int continue_in_child(const struct upgrade *u)
 {
-    const char *argv[DATABASE_ARGUMENTS_MAX] = {"flyrpc",
+    const char *argv[DATABASE_ARGUMENTS_MAX] = {u->command.name,
                                                 "database",
                                                 "upgrade",
                                                 u->database.app.name,
@@ -154,7 +154,7 @@ static int follow_copy(struct upgrade *u, struct app_view *view)
     while (code == EXIT_DONE && u->replica[0] != '\0') {
         const bool has_failed =
             view->app->rollout->failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE;
-        const char *const argv[] = {"flyrpc",
+        const char *const argv[] = {u->command.name,
                                     "exec",
                                     u->replica,
                                     "--",
@@ -375,7 +375,7 @@ int database_upgrade_command(int argc, char **argv)
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         {0}};
     const struct command_spec spec = {
-        .name = "flyrpc database upgrade",
+        .name = "flyrpc databases upgrade",
         .args_doc = "DATABASE --to VERSION",
         .doc = "Upgrades PostgreSQL to a new major version, by dump and restore into a new "
                "volume.\v"

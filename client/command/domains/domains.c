@@ -432,11 +432,9 @@ COMMAND_MAIN(command_domains)
     static const struct command_entry commands[] = {
         {"add", add_main, "Serve an app at a domain, with HTTPS", "shop shop.example.org"},
         {"list", domain_list_main, "List domains", "shop"},
-        {"ls", domain_list_main, NULL, NULL},
         {"show", domain_show_main, "Show a domain and its certificate", "shop.example.org"},
         {"renew", renew_main, "Order a new certificate now", "shop.example.org"},
         {"remove", remove_main, "Remove a domain", "shop shop.example.org"},
-        {"rm", remove_main, NULL, NULL},
     };
 
     return command_dispatch("flyrpc domains", "Manages the domains of apps and their certificates.",

@@ -356,6 +356,7 @@ COMMAND_MAIN(command_cp)
         (void)snprintf(t.copy.error, sizeof t.copy.error, "%s: %s", t.local, strerror(errno));
         return command_end(&t.command, command_fail_text(&t.command, t.copy.error));
     }
+    app_argument_find_service(&t.command);
     t.target.process = app_service_take(&t.command, NULL);
     const int code = exec_target_choose(&t.command, &t.target);
     return command_end(&t.command, code == EXIT_DONE ? run(&t) : code);

@@ -161,6 +161,7 @@ COMMAND_MAIN(command_proxy)
         take_ports(&in, command.words[1]);
     }
     union address at = parse_address(&in);
+    app_argument_find_service(&command);
     target.process = app_service_take(&command, NULL);
     int code = exec_target_choose(&command, &target);
     if (code == EXIT_DONE && in.port == 0) {

@@ -459,7 +459,6 @@ COMMAND_MAIN(command_trash)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List what can be restored", NULL},
-        {"ls", list, NULL, NULL},
         {"restore", restore, "Restore a volume, an app or files", "shop"},
         {"empty", empty, "Permanently delete entries", NULL},
     };

@@ -101,6 +101,10 @@ COMMAND_MAIN(command_candidates)
     int code = EXIT_DONE;
 
     launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 2);
+    if (argc > 1 && command_is_list_word(argv[1])) {
+        argc--;
+        argv++;
+    }
     command_begin(&command, &spec, argc, argv);
     launch_check(&query.input);
     request.region = query.input.region;

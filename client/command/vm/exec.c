@@ -385,7 +385,7 @@ COMMAND_MAIN(command_exec)
     const struct command_spec spec = {
         .name = "flyrpc exec",
         .args_doc = "APP[/SERVICE]|VM [[--] PROGRAM [ARGUMENT...]]",
-        .app = &app_argument,
+        .app = &app_argument_or_service,
         .doc =
             "Runs a program in a replica of an app, or in a VM. The default program is a shell.\v"
             "For an app, a healthy replica is preferred. The program gets the app's environment "

@@ -70,15 +70,13 @@ static void put_freed(const struct command *command, const Fly__V1__ImagesReply 
     }
 }
 
-COMMAND_MAIN(command_images)
+static int run(int argc, char **argv, bool prune)
 {
-    const bool prune = argc > 1 && strcmp(argv[1], "prune") == 0;
     const struct command_spec specs[] = {
-        {.name = "flyrpc images",
+        {.name = "flyrpc images list",
          .doc = "Lists the images cached on hosts, and how many VMs use each image.\v"
                 "SIZE includes layers that are shared with other images. Needs a token with scope "
-                "read. 'flyrpc images prune' removes unused images, and 'flyrpc images cache' "
-                "lists build caches."},
+                "read."},
         {.name = "flyrpc images prune",
          .doc = "Removes unused image data from all hosts.\v"
                 "The next launch of a removed image uploads it again. Data uploaded in the last "
@@ -91,10 +89,7 @@ COMMAND_MAIN(command_images)
     struct command command;
     int code = EXIT_DONE;
 
-    if (argc > 1 && strcmp(argv[1], "cache") == 0) {
-        return images_cache(argc - 1, argv + 1);
-    }
-    command_begin(&command, &specs[prune], argc - prune, argv + prune);
+    command_begin(&command, &specs[prune], argc, argv);
     if (command_call(&command, prune ? &rpc_edge_prune_images : &rpc_edge_images,
                      prune ? &prune_request.base : &list_request.base, prune, &reply,
                      &code) == FLY_OK) {
@@ -115,4 +110,26 @@ COMMAND_MAIN(command_images)
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);
+}
+
+static int list_main(int argc, char **argv)
+{
+    return run(argc, argv, false);
+}
+
+static int prune_main(int argc, char **argv)
+{
+    return run(argc, argv, true);
+}
+
+COMMAND_MAIN(command_images)
+{
+    static const struct command_entry commands[] = {
+        {"list", list_main, "List cached images", NULL},
+        {"prune", prune_main, "Remove unused images", NULL},
+        {"cache", images_cache, "List or delete build caches", NULL},
+    };
+
+    return command_dispatch("flyrpc images", "Manages the images and build caches on hosts.",
+                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }

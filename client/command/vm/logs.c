@@ -288,7 +288,7 @@ COMMAND_MAIN(command_logs)
     const struct command_spec spec = {
         .name = "flyrpc logs",
         .args_doc = "APP[/SERVICE]|VM",
-        .app = &app_argument,
+        .app = &app_argument_or_service,
         .doc = "Shows the output of an app's replicas, or of the program in a VM.\v"
                "Each line has a timestamp, a source (out, err, or fly for Flylight's messages) and "
                "the text. The host keeps the last 4 to 8 MB of each VM.\n\n"

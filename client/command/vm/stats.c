@@ -219,6 +219,7 @@ COMMAND_MAIN(command_stats)
 
     command_begin(&input.command, &spec, argc, argv);
     if (input.command.word_count > 0) {
+        app_argument_find_service(&input.command);
         code = app_word_existing(&input.command, &input.view, &input.service);
     }
     if (code != EXIT_DONE) {

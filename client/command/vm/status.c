@@ -216,7 +216,7 @@ static int put_app(struct command *command, const Fly__V1__AppStatus *whole, con
         (void)putchar('\n');
         app_put_replicas((const Fly__V1__AppStatus *const[]){&status}, 1);
     } else {
-        app_put_details(command, whole);
+        app_put_status(command, whole);
     }
     if (!command->json) {
         written_put(command, &status);
@@ -312,7 +312,7 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     const struct command_spec spec = {
         .name = about->name,
         .args_doc = "VM|APP[/SERVICE]",
-        .app = &app_argument,
+        .app = &app_argument_or_service,
         .doc = about->doc,
         .options = asks ? NULL : options,
         .take = asks ? NULL : command_take_flag,

@@ -480,7 +480,6 @@ COMMAND_MAIN(command_volume)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List volumes with their VMs and snapshots", NULL},
-        {"ls", list, NULL, NULL},
         {"snapshot", snapshot, "Take a snapshot of a volume", "pg"},
         {"restore", restore, "Restore a volume from a snapshot", "pg"},
         {"move", standby_move_command, "Move a volume and its app to another host", "pg host2"},

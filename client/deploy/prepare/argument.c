@@ -113,7 +113,7 @@ bool deploy_argument_check(struct deploy *d)
         if (is_yaml && strchr(word, ':') == NULL) {
             command_usage("%.200s: %s", word, strerror(errno));
         }
-        return errno != ENOENT || check_missing(d->command, word);
+        return errno != ENOENT || d->request->is_image || check_missing(d->command, word);
     }
     if (S_ISREG(info.st_mode) && is_yaml) {
         take_as_compose_file(d, word);

@@ -3,12 +3,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "client/apps/app_directory.h"
 #include "client/cli/setting_option.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/source/detect/app.h"
 #include "proto/base/check.h"
 
-enum { KEY_UNTRUSTED_SOURCE = 0x200, PASSED_NAME_SIZE = 48 };
+enum { KEY_UNTRUSTED_SOURCE = 0x200, KEY_IMAGE, KEY_ISOLATED, PASSED_NAME_SIZE = 48 };
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
@@ -77,11 +80,47 @@ static const char *hide_value(const char *argument)
     return copy;
 }
 
+/* As an argument, a name would rather mean a directory that has that name. */
+static void take_image(struct deploy_request *request, const char *name)
+{
+    struct stat info;
+
+    if (request->is_image || name[0] == '\0') {
+        command_usage("--image takes one image");
+    }
+    request->is_image = true;
+    request->source = name;
+    if (stat(name, &info) != 0 || !S_ISDIR(info.st_mode) || app_has(name, "oci-layout")) {
+        return;
+    }
+    if (name[0] == '.' || name[0] == '/' || strpbrk(name, ":@") != NULL) {
+        command_usage("--image: %.200s is a directory: deploy it without --image", name);
+    }
+    request->source = json_string_value(persistent_hold(json_sprintf("%s:latest", name)));
+}
+
+/* flyctl would deploy the image as the directory's app. Here the image would name another app. */
+static void require_name_for_image(const struct deploy_request *request)
+{
+    char named[FLY_NAME_SIZE];
+
+    app_directory_name(".", named);
+    if (named[0] != '\0' && !request_has(request, "name")) {
+        command_usage("--image reads no settings from this directory, which names the app %s: "
+                      "choose the app with --name",
+                      named);
+    }
+}
+
 static void take(int key, const char *value, void *user)
 {
     struct deploy_request *request = user;
 
-    if (key != KEY_UNTRUSTED_SOURCE) {
+    if (key == KEY_IMAGE) {
+        take_image(request, value);
+    } else if (key == KEY_ISOLATED) {
+        request_add(request, app_setting_named("isolated"), NULL);
+    } else if (key != KEY_UNTRUSTED_SOURCE) {
         const struct app_setting *setting = setting_option_find(key);
         request_add(request, setting, is_build_arg(setting) ? hide_value(value) : value);
     } else if (strcmp(value, "image") == 0) {
@@ -94,14 +133,21 @@ static void take(int key, const char *value, void *user)
 void deploy_options_parse(struct command *command, struct deploy_request *request, int argc,
                           char **argv)
 {
-    /* A node of 0.13 gives its worker a command line with this option. */
-    static struct argp_option options[1 + APP_SETTINGS_MAX + 1] = {
-        {"untrusted-source", KEY_UNTRUSTED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0}};
+    static const struct argp_option hidden[] = {
+        /* A node of 0.13 gives its worker a command line with this option. */
+        {"untrusted-source", KEY_UNTRUSTED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0},
+        {"image", KEY_IMAGE, "IMAGE", OPTION_HIDDEN, NULL, 0},
+        /* A released abbreviation, which --image would make ambiguous. */
+        {"i", KEY_ISOLATED, NULL, OPTION_HIDDEN, NULL, 0},
+    };
+    static struct argp_option options[APP_SETTINGS_MAX + FLY_ARRAY_COUNT(hidden) + 1];
+    const char *groups[SETTING_GROUP_COUNT + 1] = {0};
     const struct command_spec spec = {
         .name = "flyrpc deploy",
         .args_doc = "[DIR|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
-        .usual = " plan file name memory count port secret ",
+        .usual = " plan file name memory count port secret env volume publish ",
+        .groups = groups,
         .words_max = 1,
         .options = options,
         .take = take,
@@ -109,9 +155,22 @@ void deploy_options_parse(struct command *command, struct deploy_request *reques
         .program = true,
     };
 
-    (void)deploy_options_list(SETTING_IN_DEPLOY, options + 1);
+    const size_t count = deploy_options_list(SETTING_IN_DEPLOY, options);
+    for (size_t i = 0; i < count; i++) {
+        options[i].group = 1 + (int)app_setting_named(options[i].name)->group;
+    }
+    memcpy(options + count, hidden, sizeof hidden);
+    for (size_t i = 0; i < SETTING_GROUP_COUNT; i++) {
+        groups[i] = app_setting_groups[i].title;
+    }
     command_begin(command, &spec, argc, argv);
-    request->source = command->word_count > 0 ? command->words[0] : NULL;
+    if (!request->is_image) {
+        request->source = command->word_count > 0 ? command->words[0] : NULL;
+    } else if (command->word_count > 0) {
+        command_usage("--image cannot be combined with the source '%.80s'", command->words[0]);
+    } else {
+        require_name_for_image(request);
+    }
     request->command = command->program;
     request->command_count = command->program_count;
 }

@@ -4,18 +4,20 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 step "help is on stdout, and everywhere"
-expect_exit 0 flyrpc --help
-for word in regions launch list status destroy cancel watch members dash slice join-token token version; do
+expect_exit 0 flyrpc --help=all
+for word in regions launch list status destroy cancel watch members dash cluster token version; do
     expect_text "$out" "$word"
 done
-for word in deploy machines add protect backup regions launch watch; do
+expect_exit 0 flyrpc --help
+for word in deploy machines databases doctor login restart protect backup regions launch watch; do
     grep -qE "^  $word +[A-Z]" "$out" || fail "the short help has no summary of $word"
 done
 helps() { # helps COMMAND... - it and all below it
-    local word
+    local word lines=30
+    [ "$*" != "flyrpc deploy" ] || lines=55 # the groups of its other options follow the first screen
     expect_exit 0 "$@" --help
     expect_text <(head -n 1 "$out") "Example: $*"
-    [ "$(wc -l <"$out")" -le 30 ] && [ "$(wc -L <"$out")" -le 80 ] || fail "the help of $* fits no screen"
+    [ "$(wc -l <"$out")" -le "$lines" ] && [ "$(wc -L <"$out")" -le 80 ] || fail "the help of $* fits no screen"
     if [ "$1" = flyrpc ] && ! grep -q '^Usage: .* COMMAND ' "$out"; then
         word=$(sed -n '1{s/^Example: //; s/ <.*//; s/$FLYRPC_TOKEN/x/; p}' "$out")
         (cd "$tmp" && FLYRPC_EDGE=127.0.0.1:$port eval "timeout -s KILL 0.3 $word") >"$out" 2>"$err" </dev/null
@@ -24,7 +26,7 @@ helps() { # helps COMMAND... - it and all below it
     fi
     expect_exit 0 "$@" --help=all
     for word in $(awk '/^  [a-z][a-z-]* +[A-Za-z]/ && $1 != "version" { print $1 }' "$out"); do
-        [ "${2:-}$word" = regionlist ] || helps "$@" "$word"
+        helps "$@" "$word"
     done
 }
 free_port
@@ -57,7 +59,7 @@ for command in "" "nonsense" "launch" "launch --region SIN" "status" "destroy" "
     "regions --filter" "regions --sort nonsense" "regions --nonsense" \
     "launch --region SIN --memory 6 --cores 0" "launch --region SIN --memory -6 --cores 4" \
     "launch --region SIN --memory six --cores 4" "launch --region SIN --memory 6 --cores 1.5x" \
-    "launch --region SIN --memory 6 --cores 4 --timeout 5" "watch --since nonsense" "slice" \
+    "launch --region SIN --memory 6 --cores 4 --timeout 5" "watch --since nonsense" "slice nonsense" \
     "slice forget 0a1b2c" "slice forget nonsense --yes" "join-token create --roles king" \
     "slice move 0a1b2c" "slice move nonsense alpha" "join-token create --uses 0" "join-token revoke" "regions --ca /nowhere" \
     "regions --addr h:0"; do
@@ -71,6 +73,7 @@ while read -r typed meant; do
     expect_text "$err" "did you mean '$meant'?"
 done <<'END'
 lanuch launch
+drian machines drain
 create launch
 rm destroy
 nodes members
@@ -86,11 +89,13 @@ rm|'flyrpc apps destroy APP' destroys an app
 down|'flyrpc stop' stops an app
 apps create shop|the first 'flyrpc deploy' creates an app
 apps shwo shop|did you mean 'show'?
-volume rm data|did you mean 'remove'?
+volume delete data|did you mean 'remove'?
 secrets import|did you mean 'set'?
 -a shop logs|options go after the command
 launch|use 'flyrpc deploy'
-deploy --image nginx|give the image as the argument
+deploy . --image nginx|cannot be combined
+secrets -a shop set|options go after the command
+run -d nginx|'flyrpc deploy IMAGE'
 deploy --replicas=2|did you mean '--count'?
 destroy -a shop|'flyrpc apps destroy APP'
 ps -addr x|did you mean '--addr'?

@@ -43,6 +43,11 @@ push pg17 17.2
 echo 'worker: exec sleep 1000' >"$tmp/api/Procfile"
 expect_exit 0 flyrpc deploy "$tmp/api" --stop-timeout 1s
 expect_exit 0 flyrpc add postgres --to api --name db --image "$registry/vector:pg17"
+refuse_text "$err" "flyrpc scale:"
+expect_exit 0 flyrpc databases --json
+expect_json 'map([.name, .database_kind, .database_of]) == [["db", "postgres", "api"]]'
+expect_exit 0 flyrpc databases
+grep -qE '^db +postgres +api ' "$out" || fail "the table lacks the database"
 first=$(url_of_db)
 [[ $first == */app ]] || fail "the URL has a query"
 expect_output "$first" api 'echo $DATABASE_URL'

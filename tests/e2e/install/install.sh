@@ -22,7 +22,7 @@ export PATH=$tmp/p/bin:$PATH
 [ "$(command -v flynode)" = "$tmp/p/bin/flynode" ] || fail "flynode is not installed"
 
 [ -s "$tmp/p/share/man/man1/flyrpc-launch.1" ] || fail "no man page"
-[ -s "$tmp/p/share/man/man1/flyrpc-backup-setup.1" ] || fail "no man page for a subcommand that --help=all omits"
+[ -s "$tmp/p/share/man/man1/flyrpc-backup-setup.1" ] || fail "no man page for a subcommand"
 # shellcheck disable=SC1090
 complete_word() { # WORD... - what bash offers for the last one
     . "$tmp/p/share/bash-completion/completions/$1"
@@ -31,8 +31,8 @@ complete_word() { # WORD... - what bash offers for the last one
     printf '%s' "${COMPREPLY[*]}"
 }
 expect_equal "$(complete_word flyrpc lau)" launch completion
-expect_equal "$(complete_word flyrpc apps s)" "set share show" completion
-expect_equal "$(complete_word flyrpc slice forget --tok)" "--token= --token-file=" completion
+expect_equal "$(complete_word flyrpc apps s)" "show set share" completion
+expect_equal "$(complete_word flyrpc cluster slice forget --tok)" "--token= --token-file=" completion
 expect_equal "$(complete_word flynode run --reg)" "--region= --regions= --regions-file=" completion
 
 step "a node with what ships inside it: regions, machines, the dashboard's page"

@@ -14,7 +14,7 @@ import sys
 OPTION = re.compile(r"(?<![\w-])--[a-z][a-z0-9-]*")
 # A command line ends at a closing quote, a shell operator, punctuation or the next command.
 LINE = re.compile(
-    r"\b(flyrpc|flynode) ([a-z][a-z-]*)( [a-z]+\b)?"
+    r"\b(flyrpc|flynode) ([a-z][a-z-]*)((?: [a-z][a-z-]*\b){0,2})"
     r"((?: '[^'\n]*'(?= )| \"[^\"\n]*\"|"
     r"(?!fly(?:rpc|node) | -- |[.,:] | \| | #)[^\n`'\";&()])*)"
 )
@@ -79,7 +79,7 @@ def texts(mode, *arguments):
     if mode == "files":
         yield from ((path, read(path), None) for path in arguments)
     elif mode == "output":
-        yield "output", read(arguments[0]), resolve("flyrpc", *arguments[1:3])
+        yield "output", read(arguments[0]), resolve("flyrpc", *arguments[1:4])
     else:
         commands = [("flyrpc",)]
         for command in commands:

@@ -118,8 +118,8 @@ class Cell:
 
     def follow_password_advice(self):
         """Older data may have an older password. Without that advice, the app must be able to sign in anyway."""
-        if any(command_of(words) == "database password" for words in self.advice):
-            self.follow("database password")
+        if any(command_of(words) == "databases password" for words in self.advice):
+            self.follow("databases password")
 
     def write_project(self, name, files):
         for path, text in files.items():

@@ -9,25 +9,26 @@ def names(text):
     return {" ".join(name.split()) for name in text.split(",")}
 
 
-READS = names("""apps, apps outdated, apps remote, apps show, status, logs, secrets list, domains list, domains show,
-    backup check, backup keys, backup list, backup status, machines, regions, watch, ps, releases, env list, open,
-    stats, proxy, follow status, volume list, trash list, images, work status, work result, work list, work dead,
-    work workers, work stats, list, candidates, place, why, quota list, top, dash, history, trace, notify show,
-    rpc list, rpc describe, rpc metrics, rpc health, version, doctor, members, store, slice list, keys list,
-    context list, users, token list, token inspect, credentials list, join-token list""")
+READS = names("""apps list, apps outdated, apps remote, apps show, status, logs, secrets list, domains list,
+    domains show, backup check, backup keys, backup list, backup status, machines list, regions list, watch, ps,
+    releases, env list, open, stats, proxy, follow status, volume list, trash list, images list, work status,
+    work result, work list, work dead, work workers, work stats, list, candidates, place, why, users quota list, top,
+    dash, history, trace, notify show, rpc list, rpc describe, rpc metrics, rpc health, version, doctor, members list,
+    cluster store list, cluster slice list, cluster keys list, context list, users list, token list, token inspect,
+    credentials list, cluster join-token list, databases list""")
 REASONS = {
     "it only reads": READS,
     "it changes only the user's computer": names("login, context use, context remove, token narrow"),
-    "it changes who may do what, and no running app": names("""invite, token create, token revoke, credentials set,
-        credentials remove, join-token create, join-token revoke, quota set, quota remove, keys share, keys rotate,
-        keys retire, members allow"""),
+    "it changes who may do what, and no running app": names("""users invite, users remove, token create, token revoke,
+        credentials set, credentials remove, cluster join-token create, cluster join-token revoke, users quota set,
+        users quota remove, cluster keys share, cluster keys rotate, cluster keys retire, members allow"""),
     "it changes a queue or a launch, which belong to no app": names("""work put, work cron, work run, work retry,
         work cancel, work set, cancel"""),
     "it changes a setting or a cache that no running app uses": names("""notify set, notify test, notify heartbeat,
-        notify off, region add, backup setup, backup off, images cache"""),
-    "it moves the cluster's log, which is the same for all apps: see tests/e2e/cluster": names("""store local,
-        store rescue, store together, slice move"""),
-    "it gives up a lost or stolen machine: see tests/e2e/cluster": names("slice forget, members revoke"),
+        notify off, regions add, backup setup, backup off, images cache"""),
+    "it moves the cluster's log, which is the same for all apps: see tests/e2e/cluster": names("""cluster store local,
+        cluster store rescue, cluster store together, cluster slice move"""),
+    "it gives up a lost or stolen machine: see tests/e2e/cluster": names("""cluster slice forget, members revoke"""),
     "it needs ssh and systemd: see tests/e2e/system/fleet": names("machines add, machines upgrade"),
     "it needs a certificate authority, and changes only a certificate": names("domains renew"),
     "it needs a followed branch: see the model's variant `sources`": names("follow stop, follow webhook"),
@@ -35,11 +36,16 @@ REASONS = {
 }
 WITH_REASON = set().union(*REASONS.values())
 WITH_ROW = set()  # each row adds its commands
+TAUGHT = {"add": "databases add", "database": "databases", "audience": "cluster audience",  # rows use either spelling
+          **{word: f"machines {word}" for word in ("cordon", "uncordon", "drain")}}
 
 
 def command_of(words):
-    pair = " ".join(map(str, words[:2]))
-    return pair if pair in WITH_REASON or pair in WITH_ROW else words[0]
+    """The name under which the reference has the command."""
+    words = [*TAUGHT.get(words[0], words[0]).split(), *map(str, words[1:3])]
+    prefixes = [" ".join(words[:size]) for size in (3, 2, 1)]
+    known = WITH_REASON | WITH_ROW
+    return next((name for name in (*prefixes, *(f"{prefix} list" for prefix in prefixes)) if name in known), words[0])
 
 
 def client_commands():

@@ -195,7 +195,7 @@ def domain(c, w):
         c.do("domains", "remove", w.subject, "shop.example.test")
 
 
-@row("audience", refused=())
+@row("cluster audience", refused=())
 def audience(c, w):
     c.attempt("audience", "lan", user="admin")
     c.check()

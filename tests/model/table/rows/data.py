@@ -9,12 +9,12 @@ HOME = "host"  # the first node
 
 # --- databases ---
 
-@row("database password", refused=NO_ADDED_DATABASE, restarts="unit")
+@row("databases password", refused=NO_ADDED_DATABASE, restarts="unit")
 def database_password(c, w):
     c.attempt("database", "password", w.database or w.subject)
 
 
-@row("database update", refused=NO_ADDED_DATABASE, restarts="unit")
+@row("databases update", refused=NO_ADDED_DATABASE, restarts="unit")
 def database_update(c, w):
     version = next_server_version(w) if w.server else f"{major()}.2"
     if c.attempt("database", "update", w.database or w.subject, "--image", postgres_image(version)):
@@ -157,7 +157,7 @@ def volume_machine(c, w):
     return next((each["machine"] for each in c.read("volume", "list") if each["name"] == w.volume), None)
 
 
-@row("cordon, uncordon", refused=())
+@row("machines cordon, machines uncordon", refused=())
 def cordon(c, w):
     c.attempt("cordon", HOME, user="admin")
     c.check()
@@ -205,7 +205,7 @@ def machine_of(c, w):
     return volume_machine(c, w) or (replicas[0]["machine"] if replicas else HOME)
 
 
-@row("drain", refused=(), restarts="all")
+@row("machines drain", refused=(), restarts="all")
 def drain(c, w):
     machine = machine_of(c, w)
     c.attempt("drain", machine, user="admin")
@@ -215,7 +215,7 @@ def drain(c, w):
 
 # --- commands that change the kind of the app ---
 
-@row("database upgrade", refused=NO_ADDED_DATABASE, restarts="unit")
+@row("databases upgrade", refused=NO_ADDED_DATABASE, restarts="unit")
 def database_upgrade(c, w):
     if c.attempt(*upgrade_words(w)) and c.column != "upgraded":
         w.server_version, c.spent = (major(), 1), w.subject == w.database
@@ -224,7 +224,7 @@ def database_upgrade(c, w):
         check_server_version(c, w)
 
 
-@row("add", refused=DATABASES | {"compose"}, restarts="unit")
+@row("databases add", refused=DATABASES | {"compose"}, restarts="unit")
 def add_database(c, w):
     if w.subject == w.database:
         c.attempt(*add_words(w))
