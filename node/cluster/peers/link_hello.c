@@ -1,5 +1,6 @@
 #include "node/cluster/peers/link_hello.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "fly/v1/edge.pb-c.h"
@@ -8,10 +9,19 @@
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/id.h"
 #include "proto/model/old_member.h"
 #include "proto/wire/validate.h"
 
-enum { ARENA_SIZE = 64 * 1024 };
+enum { ARENA_SIZE = 64 * 1024, TLS_NAME_BYTES = 20 };
+
+void link_server_name(const struct credential *node, char out[static LINK_SERVER_NAME_SIZE])
+{
+    char hex[2 * TLS_NAME_BYTES + 1];
+
+    fly_hex_encode(node->tls_hash, TLS_NAME_BYTES, hex);
+    (void)snprintf(out, LINK_SERVER_NAME_SIZE, "%s.node.flylight", hex);
+}
 
 static struct hello_handshake handshake_of(const struct link_hello *l, const uint8_t *client_nonce,
                                            const uint8_t *server_nonce)

@@ -21,4 +21,8 @@ enum fly_status link_hello_check(void *user, const uint8_t client_nonce[static F
                                  const uint8_t server_nonce[static FRAME_NONCE_SIZE],
                                  struct fly_bytes bytes, struct fly_error *error);
 
+enum { LINK_SERVER_NAME_SIZE = 80 };
+/* The name that the node's TLS certificate must have. */
+void link_server_name(const struct credential *node, char out[static LINK_SERVER_NAME_SIZE]);
+
 #endif

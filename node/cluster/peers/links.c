@@ -1,6 +1,5 @@
 #include "node/cluster/peers/links.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,10 +8,7 @@
 #include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/base/id.h"
 #include "proto/base/log.h"
-
-enum { SERVER_NAME_SIZE = 80, TLS_NAME_BYTES = 20 };
 
 /* One connection, from its opening to its last callback. Pollers read what is const. */
 struct attempt {
@@ -30,7 +26,7 @@ struct link {
     struct node_id id;
     enum link_state state;
     char url[DIRECTORY_URL_SIZE];
-    char server_name[SERVER_NAME_SIZE];
+    char server_name[LINK_SERVER_NAME_SIZE];
     bool tls;
     bool queued;             /* to be opened when fewer others are */
     bool alive;              /* as gossip said last */
@@ -274,13 +270,12 @@ void links_deliver(enum mail_kind kind, void *what, int64_t now_ms)
     open_queued(l, now_ms);
 }
 
-/* A place for another node; NULL: there is none. When all are taken, that of one whom nobody knows
- * any more. */
+/* The node's link, or a new one, which may replace that of an unlisted node. NULL: no room. */
 static struct link *link_make(struct links *l, const struct directory *d, const struct node_id *id)
 {
-    struct link *k = NULL;
+    struct link *k = link_find(l, id);
 
-    if (l->count < LINKS_MAX) {
+    if (k == NULL && l->count < LINKS_MAX) {
         k = calloc(1, sizeof *k);
         FLY_CHECK(k != NULL);
         l->slots[l->count++] = k;
@@ -336,21 +331,15 @@ static void cut_unknown(struct links *l, const struct directory *d)
 
 static void link_set_target(struct link *k, const struct gossip_member *m)
 {
-    char hex[2 * TLS_NAME_BYTES + 1];
-
     directory_rpc_url(m, k->url);
     k->tls = m->meta.tls;
-    fly_hex_encode(m->credential.tls_hash, TLS_NAME_BYTES, hex);
-    (void)snprintf(k->server_name, sizeof k->server_name, "%s.node.flylight", hex);
+    link_server_name(&m->credential, k->server_name);
 }
 
 void links_add_unlisted(struct links *l, const struct directory *d, const struct gossip_member *m)
 {
-    struct link *k = link_find(l, &m->credential.id);
+    struct link *k = link_make(l, d, &m->credential.id);
 
-    if (k == NULL) {
-        k = link_make(l, d, &m->credential.id);
-    }
     if (k != NULL && k->url[0] == '\0') {
         link_set_target(k, m);
         k->retry_ms = 0;
@@ -364,9 +353,9 @@ void links_update(struct links *l, const struct directory *d)
     cut_unknown(l, d);
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        struct link *k = link_find(l, &m->credential.id);
+        struct link *k = m->self ? NULL : link_make(l, d, &m->credential.id);
         char url[DIRECTORY_URL_SIZE];
-        if (m->self || (k == NULL && (k = link_make(l, d, &m->credential.id)) == NULL)) {
+        if (k == NULL) {
             continue;
         }
         directory_rpc_url(m, url);
