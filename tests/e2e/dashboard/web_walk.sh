@@ -17,7 +17,7 @@ needs redis-cli redis-check-rdb
 base_tree "$tmp/image" /usr/bin/{printenv,redis-cli,redis-check-rdb}
 mv "$tmp"/image/usr/bin/redis-{check-rdb,server}
 DASH_REDIS_VERSION=$(redis-cli --version | cut -d' ' -f2)
-export DASH_REDIS_VERSION image_variable=REDIS_VERSION=$DASH_REDIS_VERSION
+export DASH_REDIS_VERSION image_config="\"WorkingDir\":\"/data\",\"Env\":[\"REDIS_VERSION=$DASH_REDIS_VERSION\"]"
 . "$root/tests/e2e/lib/nginx_image.sh"
 
 step "a node with the dashboard"
@@ -28,8 +28,9 @@ use a regions,launch,run,read,destroy,watch,exec
 export DASH_TOKEN=$FLYRPC_TOKEN
 has_host() { flyrpc machines --json 2>/dev/null | jq -e 'any(.programs)' >/dev/null; }
 wait_for 30 "the host" has_host
-DASH_BOB=$(flyrpc token create --state "$tmp/a/state" --subject bob --scope regions,launch,run,read,destroy --ttl 48h)
-export DASH_BOB
+DASH_BOB=$(flyrpc token create --state "$tmp/a/state" --subject bob --scope regions,launch,run,read,destroy,watch --ttl 48h)
+DASH_ADMIN=$(token_of a regions,read,run,watch,admin)
+export DASH_BOB DASH_ADMIN
 FLYRPC_TOKEN=$DASH_BOB expect_exit 0 flyrpc apps
 
 export DASH_SEED=${DASH_SEED:-$default_seed} DASH_STEPS=${DASH_STEPS:-34}

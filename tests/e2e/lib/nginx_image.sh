@@ -1,5 +1,5 @@
 # nginx_image.sh - serves $git_host/nginx:1, an image with /nginx, /bin/sh and /bin/sed. After git_server.sh.
-# It also gets the files in $tmp/image, and the variable in `image_variable`, such as A=1.
+# It also gets the files in $tmp/image, and the JSON members in `image_config`.
 # shellcheck shell=bash disable=SC2154
 
 needs skopeo
@@ -26,8 +26,8 @@ printf 'root:x:0:\nnogroup:x:65534:\n' >"$tree/etc/group"
 start_git_server
 mkdir -p "$tmp/git/v2/nginx/"{blobs,manifests}
 tar -C "$tree" -cf "$tmp/layer" .
-printf '{"architecture":"%s","os":"linux","config":{"Env":[%s]},"rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
-    "$(dpkg --print-architecture)" "${image_variable:+\"$image_variable\"}" \
+printf '{"architecture":"%s","os":"linux","config":{%s},"rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
+    "$(dpkg --print-architecture)" "${image_config:-}" \
     "$(sha256sum <"$tmp/layer" | cut -d' ' -f1)" >"$tmp/image.json"
 manifest=$tmp/git/v2/nginx/manifests/1
 printf '{"schemaVersion":2,"config":%s,"layers":[%s]}' "$(blob config.v1+json "$tmp/image.json")" \

@@ -17,7 +17,8 @@
   const related = $derived([...databases, ...(app?.sharedDatabases ?? [])])
   const hasDatabases = $derived(related.length > 0)
   const reached = $derived([...new Set(app?.entrances.filter((one) => one.direction === 'out' || one.direction === 'both').map((one) => one.address))])
-  const blocked = $derived(page.blocked('share'))
+  /** A collaborator's rollout must not delay that user's removal. */
+  const blocked = $derived(page.doing === '' ? page.denied('share') : page.blocked('share'))
   let heading: HTMLElement | undefined
   let sharing: Question
   let removing: Question

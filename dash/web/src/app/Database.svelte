@@ -55,7 +55,7 @@
         <div data-fact="backup">
           <dt>Backup</dt>
           <dd>
-            {@render look(backupLook(volume, backups))}
+            {@render look({ ...backupLook(volume, backups), ...(backups?.enabled === false ? { tone: 'warn' } : {}) })}
             {#if backups !== null && live.has('admin')}<a class="small" href="/backups?app={name}">{backups.enabled ? 'Back up or restore' : 'Set up backups'}</a>{/if}
           </dd>
         </div>
@@ -84,7 +84,7 @@
       {#if page.denied('exec') === ''}
         <p class="muted small">Open a console:</p>
         <Command text="flyrpc exec {name} -- {kind.client}" />
-        <p class="muted small">For a tool on your computer, read the password, and forward the port to 127.0.0.1:</p>
+        <p class="muted small">For a tool on your computer, read the password and forward the port:</p>
         <Command text="flyrpc exec {name} -- printenv {kind.passwords[0]}" />
         <Command text="flyrpc proxy {name} {kind.port}" />
       {/if}

@@ -17,13 +17,15 @@
     untrack(() => void log.refresh())
   })
   const all = $derived(log.value?.lines.filter((line) => line.vm === event.replica) ?? [])
-  const lines = $derived(withoutRepeats(all).map((line) => logText(line.text)))
+  /** After a crash, the keeper's lines only repeat the exit code. */
+  const outputOnly = $derived(event.failure === 'crash' && all.some((line) => line.from !== 'fly'))
+  const lines = $derived(withoutRepeats(all).filter((line) => !outputOnly || line.from !== 'fly').map((line) => logText(line.text)))
 </script>
 
 {#if lines.length > 0}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <pre tabindex="0" role="region" aria-label="Log of the failed replica" data-failure-log>{lines.join('\n')}</pre>
-  {#if lines.length < all.length}<p class="muted small">Repeated output is left out. <a href="/app/{page.name}?tab=logs&release={event.release}">Open the whole log</a></p>{/if}
+  {#if lines.length < all.length}<p class="muted small">Repeats are left out. <a href="/app/{page.name}?tab=logs&release={event.release}">Whole log</a></p>{/if}
 {:else if log.error !== ''}
   <p class="muted small">The replica's log could not be read: {log.error}</p>
 {:else if log.value !== null}
@@ -33,7 +35,7 @@
 <style>
   pre {
     max-height: 18rem;
-    margin-top: var(--s2);
+    margin: var(--s1) 0;
     padding: var(--s2) var(--s3);
     border-radius: var(--r-small);
     background: var(--raised);

@@ -260,6 +260,9 @@
     .search {
       flex-basis: 60%;
     }
+    .log {
+      height: max(16rem, 100dvh - 29rem);
+    }
     .unfold {
       display: inline-flex;
     }

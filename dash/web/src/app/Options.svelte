@@ -43,7 +43,7 @@
 <section class="sect" aria-labelledby="options-title" data-list="options">
   <div class="bar">
     <h2 id="options-title">Options</h2>
-    <span class="muted small">Later deploys keep them. Where none is set, the app's files or the defaults decide.</span>
+    <span class="muted small">later deploys keep them</span>
     {#if compose && names.length > 1}
       <select class="field end" aria-label="Service" value={process} onchange={({ currentTarget }) => (wanted = currentTarget.value)} data-service>
         {#each names as name (name)}<option value={name}>Service {name}</option>{/each}
@@ -63,7 +63,7 @@
               {@const verb = value === '' ? 'Set' : 'Change'}
               <li data-option={setting.name}>
                 <span title={helpOf(setting)} data-label>{setting.label}</span>
-                {#if value}<code>{value}</code>{:else}<span class="muted small">{value === null ? 'hidden: it contains a secret' : 'not set'}</span>{/if}
+                {#if value}<code>{value}</code>{:else}<span class="muted small">{value === null ? 'hidden: it contains a secret' : 'files or default'}</span>{/if}
                 <div class="acts"><Act class="slim" denied={page.blocked('change')} onpress={() => ask({ setting, value })} aria-label="{verb} {setting.label}" data-edit>{verb}…</Act></div>
               </li>
             {/each}

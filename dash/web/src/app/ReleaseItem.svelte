@@ -25,7 +25,7 @@
   const { number, state: outcome, event } = $derived(row)
   const readable = $derived(page.denied('run') === '')
   /** The name of a deployed directory says nothing if it is also the app's. */
-  const source = $derived(row.source === page.name ? null : row.source)
+  const source = $derived(row.source === page.name || page.database ? null : row.source)
   const what = $derived(event?.what ? event.what.charAt(0).toUpperCase() + event.what.slice(1) : null)
   let showsOutput = $derived(newest)
   let compares = $state(false)
@@ -36,7 +36,7 @@
   <span class="tag"><Shape tone={TONES[outcome]} />{outcome}</span>
   <div class="what">
     <strong>{what ?? (source || (number === 1 ? 'First deploy' : 'Deploy'))}</strong>
-    {#if what !== null && source && !page.database}<span class="muted small">{source}</span>{/if}
+    {#if what !== null && source}<span class="muted small">{source}</span>{/if}
     {#if number !== 1 && readable}<Summary source={event?.attempted ?? event} />{/if}
     {#if outcome === 'failed'}<span class="small error" data-error>{event?.text}</span>{/if}
     {#if event?.warning}<span class="small">{event.warning}</span>{/if}

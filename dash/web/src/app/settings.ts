@@ -43,8 +43,8 @@ export function deploySettings(all: readonly Setting[], compose: boolean, git: b
   return all.filter((one) => useOf(one, compose).not_in_deploy === null && !OF_DEPLOY_PAGE.includes(one.name) && (git || one.name !== 'follow') && (replaces || !one.name.startsWith('un')))
 }
 
-/** A database has one replica and no HTTP port, and a link would make it an ordinary app. */
-const NOT_OF_DATABASE = ['count', 'spread', 'link', 'port', 'sleep', 'http2', 'sticky', 'health', 'health-header']
+/** A database has one replica, no HTTP port and no repository, and a link would make it an ordinary app. */
+const NOT_OF_DATABASE = ['count', 'spread', 'link', 'port', 'sleep', 'http2', 'sticky', 'health', 'health-header', 'subdirectory']
 
 export function appSettings(all: readonly Setting[], compose: boolean, database: boolean): Setting[] {
   return all.filter((one) => one.kept && useOf(one, compose).not_in_settings === null && !OF_TABS.includes(one.name) && !(database && NOT_OF_DATABASE.includes(one.name)))

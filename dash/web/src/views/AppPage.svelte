@@ -92,6 +92,7 @@
   {/if}
 </div>
 
+{#if app !== null}<Tabs app={name} {tab} {pane} />{/if}
 <Rollout {page} pane={pane.id} />
 {#if app === null}
   <p class="muted gap">
@@ -104,7 +105,6 @@
   {#if live.who !== null && page.denied('change') !== ''}
     <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>
   {/if}
-  <Tabs app={name} {tab} {pane} />
   {#if pane.id === 'overview' || pane.id === 'source'}<MovedTags {page} withUnknown={pane.id === 'source'} />{/if}
   <div class="tab">
     {#if pane.id === 'overview' && page.database}<Database {page} kind={page.database} /><Processes {page} /><RecentLog {page} />

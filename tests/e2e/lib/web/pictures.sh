@@ -4,8 +4,8 @@
 #   tests/runner/isolate tests/e2e/lib/web/pictures.sh
 #
 # Install the font Inter first.
-# Four apps get requests for SECONDS (default: 720), which fills the charts. One release of `photos` answers with errors
-# and is rolled back. The machine has another name here, so no picture shows the real one.
+# Four apps get requests for SECONDS (default: 720), which fills the charts. One release of `photos` fails, and another
+# answers with errors and is rolled back. The machine has another name here, so no picture shows the real one.
 # shellcheck disable=SC2154
 if [ -z "${FLY_OWN_NAME:-}" ]; then
     FLY_OWN_NAME=1 exec unshare --uts bash -c 'hostname oak && exec bash "$@"' bash "$0" "$@"
@@ -85,6 +85,10 @@ sleep $((seconds * 3 / 10))
 commit photos "Share albums by link"
 expect_exit 0 flyrpc deploy "$tmp/photos"
 sleep $((seconds * 2 / 10))
+sed -i '1i import exif' "$tmp/photos/app.py"
+commit photos "Show where a photo was taken"
+expect_exit 1 flyrpc deploy "$tmp/photos"
+sed -i 1d "$tmp/photos/app.py"
 commit photos "Cache thumbnails"
 expect_exit 0 flyrpc deploy "$tmp/photos" --env THUMB_DIR=/data/thumb
 sleep $((seconds / 20))

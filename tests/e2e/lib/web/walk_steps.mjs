@@ -1,9 +1,9 @@
 /*
  * walk_steps - the steps of the random walk for releases, access and the database "walk-redis", and what those panes
- * must show. DASH_BOB is the token of a user whom the cluster knows.
+ * must show. DASH_BOB is the token of a user whom the cluster knows, and DASH_ADMIN an admin's.
  */
 import { execFileSync } from 'node:child_process'
-import { check, token, until, url } from './lib.mjs'
+import { check, page, signIn, token, until, url } from './lib.mjs'
 
 export const get = async (path) => (await fetch(`${url}/v1/${path}`, { headers: { Authorization: `Bearer ${token}` } })).json()
 const ERROR = 'the cart is broken'
@@ -26,8 +26,19 @@ export function furtherSteps(one, open, look) {
   async function showsErrorOnce() {
     await shows('[data-failure-log]', ERROR)
     const text = await one.innerText('main')
-    const [log, sentences] = [await one.innerText('[data-failure-log]'), text.split(`release ${failures.at(-1)} failed`)]
-    check(log.split(ERROR).length === 2 && sentences.length === 2, `the error is repeated: ${text}`)
+    check([ERROR, `release ${failures.at(-1)} failed`].every((part) => text.split(part).length === 2), `the error is repeated: ${text}`)
+  }
+  async function asUser(userToken, visit) {
+    const other = await page(one.context().browser())
+    await signIn(other, userToken)
+    await visit(other)
+    check(other.wrong.length === 0, `another user's page complained: ${other.wrong.join('; ')}`)
+    await other.context().close()
+  }
+  async function protect(enabled) {
+    const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }
+    const end = await (await fetch(`${url}/v1/apps/walk/protection?wait=1m`, { method: 'POST', headers, body: JSON.stringify({ enabled }) })).json()
+    check(end.exit_code === 0, `the protection has not changed: ${JSON.stringify(end)}`)
   }
   async function share(user) {
     await open('access')
@@ -52,10 +63,22 @@ export function furtherSteps(one, open, look) {
       await shows('[data-audience="everyone"]', /8099\S* \(added by bob\)/)
       await panes.access()
       await look('access-shared')
+      await asUser(process.env.DASH_ADMIN, async (admin) => {
+        await admin.goto(`${url}/users`)
+        await admin.locator('[data-user="bob"] [data-remove]').click()
+        await admin.locator('[data-added]', { hasText: 'walk: published port 8099' }).waitFor()
+      })
       await press('[data-collaborator="bob"] [data-remove]')
       await shows('dialog[open] [data-added]', /walk: published port 8099\S*, open to everyone/)
       await look('unshare')
-      await submit()
+      await asUser(process.env.DASH_BOB, async (bob) => {
+        await bob.goto(`${url}/app/walk?tab=access`)
+        await bob.locator('[data-share][aria-disabled="true"][title^="Only the owner"]').waitFor()
+        await submit()
+        await bob.goto(`${url}/app/walk?tab=releases`)
+        await bob.locator('[data-outcome="current"]').waitFor()
+        check((await bob.locator('[data-release] :is(a, button, details, [data-summary])').count()) === 0, 'a former collaborator is offered the releases')
+      })
       collaborators = collaborators.filter((user) => user !== 'bob')
     },
     async fail() {
@@ -68,6 +91,7 @@ export function furtherSteps(one, open, look) {
       await showsErrorOnce()
       for (const pane of ['overview', 'releases']) {
         await open(pane)
+        await shows(pane === 'overview' ? '[data-recent-log] .line' : '[data-release]')
         await showsErrorOnce()
         await look(`failed-${pane}`)
       }
@@ -80,7 +104,7 @@ export function furtherSteps(one, open, look) {
       await open('overview', 'walk-redis')
       await shows('[data-fact="app"] a', /^walk$/)
       await shows('[data-fact="version"]', `Redis ${process.env.DASH_REDIS_VERSION}`)
-      await shows('[data-fact="backup"]', /backups are off|unknown/)
+      await shows('[data-fact="backup"]', 'backups are off')
       await shows('[data-fact="protection"]', 'Protection is off')
       const [address, client, password] = await one.locator('[data-connect] code').allInnerTexts()
       const run = (command) => execFileSync('sh', ['-c', command], { encoding: 'utf8' }).trim()
@@ -102,6 +126,11 @@ export function furtherSteps(one, open, look) {
         await lacks(refused)
         await look(`database-${pane}`)
       }
+      await protect(true)
+      await shows('a[href="/app/walk?tab=volumes"]', 'together with walk')
+      await lacks('[data-protect], [data-set-standby], [data-move]')
+      await look('database-protected')
+      await protect(false)
     },
   }
 
