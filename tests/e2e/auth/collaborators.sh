@@ -139,7 +139,8 @@ step "an admin lists the users"
 as boss 0 token create --subject eve --scope read
 as boss 0 users --json
 expect_json 'map([.name, .apps, .shared_apps, (.tokens | map(.scope))]) ==
-    [["ada", ["private", "shop"], [], []], ["bob", [], ["ada/shop"], []], ["eve", [], [], ["read"]]]'
+    [["ada", ["private", "shop"], [], []], ["bob", [], ["ada/shop"], []], ["carol", [], [], ["read"]],
+     ["eve", [], [], ["read"]]]'
 
 step "a removed collaborator has no access, and does not see where the code comes from"
 as bob 0 rpc call --json fly.v1.Apps/Get '{"name":"shop"}'
