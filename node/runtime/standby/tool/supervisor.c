@@ -19,6 +19,7 @@
 #include "node/runtime/standby/tool/containers.h"
 #include "node/runtime/standby/tool/keepers.h"
 #include "node/runtime/standby/tool/stream_watch.h"
+#include "node/standby/core/ending.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -275,8 +276,14 @@ void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed
     loop_run(&s.loop);
     loop_close(&s.loop, &s.renewals);
     const bool exported = !exits_within(pidfd, 0);
-    const bool unmounted = unmount_within_limit(&g, exported, relay_pid != 0 ? &s.stream : NULL);
-    end_daemon(pidfd, s.shuts_down);
+    bool unmounted = false;
+    for (size_t i = 0; ending_step_at(i) != ENDING_DONE; i++) {
+        if (ending_step_at(i) == ENDING_UNMOUNT) {
+            unmounted = unmount_within_limit(&g, exported, relay_pid != 0 ? &s.stream : NULL);
+        } else {
+            end_daemon(pidfd, s.shuts_down);
+        }
+    }
     if (!unmounted) {
         keepers_note_loss(&g);
     }
