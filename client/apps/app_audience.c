@@ -9,6 +9,7 @@
 #include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
+#include "proto/model/cause.h"
 #include "proto/model/software.h"
 
 bool app_is_lan_only(const Fly__V1__AppStatus *status)
@@ -150,6 +151,7 @@ int app_audience_require(struct command *command, const char *feature)
     }
     (void)snprintf(failure.message, sizeof failure.message,
                    "%s requires 0.14.0 on every node; nothing was changed", feature);
+    failure.cause = CAUSE(NEEDS_UPGRADE);
     (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade: see `flyrpc members`");
     return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
 }

@@ -5,6 +5,7 @@
 
 #include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
+#include "proto/model/cause.h"
 #include "proto/model/software.h"
 
 int app_databases_require_version(struct command *command)
@@ -16,6 +17,7 @@ int app_databases_require_version(struct command *command)
     }
     (void)snprintf(failure.message, sizeof failure.message,
                    "--with-databases requires 0.15.0 on every node; nothing was changed");
+    failure.cause = CAUSE(NEEDS_UPGRADE);
     (void)snprintf(failure.hint, sizeof failure.hint,
                    "finish the upgrade, or run the command for the app and for each database");
     return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
@@ -35,6 +37,7 @@ int app_databases_require_stop_is_kept(struct command *command, const Fly__V1__A
     (void)snprintf(failure.message, sizeof failure.message,
                    "nodes older than 0.16.0 would start what is stopped in %s; nothing was changed",
                    app->name);
+    failure.cause = CAUSE(NEEDS_UPGRADE);
     (void)snprintf(failure.hint, sizeof failure.hint,
                    "finish the upgrade, or first run `flyrpc start %s`", app->name);
     return command_fail_as(command, &failure, EXIT_TRY_AGAIN);

@@ -7,6 +7,8 @@
 #include "client/apps/app_print.h"
 #include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
+#include "proto/base/id.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/git_source.h"
 
 enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
@@ -137,7 +139,8 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__Me
     const char *host = status->unreachable[0];
     const char *repair =
         has_failed_disk(members, host) ? "repair the disk of" : "start the node on";
-    const char *replicated = NULL; /* a volume with a standby */
+    const bool has_name = fly_name_ok(host); /* otherwise the cluster knows only its slice */
+    const char *replicated = NULL;           /* a volume with a standby */
     bool has_volume = false;
     bool needs_start = false;
     bool replaces = status->app->protection != NULL; /* also replicas without a port */
@@ -167,8 +170,7 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__Me
     } else if (replicated != NULL) {
         (void)snprintf(fix, TEXT_SIZE, "%s %.64s, or use the standby: flyrpc volume promote %.63s",
                        repair, host, replicated);
-    } else if (has_volume && (is_former_member(members, host) ||
-                              strncmp(host, "of slice ", strlen("of slice ")) == 0)) {
+    } else if (has_volume && (is_former_member(members, host) || !has_name)) {
         (void)snprintf(fix, TEXT_SIZE,
                        "if that host was removed or is lost, restore its volumes: "
                        "flyrpc backup restore --app %.64s --skip-existing",
@@ -329,7 +331,7 @@ void app_branch_findings(const Fly__V1__App *app, app_finding *report, void *use
     char problem[TEXT_SIZE];
     char fix[TEXT_SIZE];
 
-    if (app->follow != NULL && strcmp(app->follow->failure, GIT_FOLLOW_REVOKED) == 0) {
+    if (app->follow != NULL && compat_follow_failure(app->follow) == CAUSE(TOKEN_REVOKED)) {
         (void)snprintf(problem, sizeof problem,
                        "%.64s no longer deploys the branch %.64s, because " GIT_FOLLOW_REVOKED,
                        app->name, app->follow->branch);

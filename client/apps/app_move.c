@@ -7,6 +7,7 @@
 #include "client/apps/app_calls.h"
 #include "client/apps/trash/written.h"
 #include "proto/base/clock.h"
+#include "proto/model/cause.h"
 #include "proto/model/host_tie.h"
 #include "proto/model/service.h"
 
@@ -137,8 +138,7 @@ static int ask(struct command *command, const struct move *move, struct app_view
         if (busy) {
             command_say(command, "waiting for the rollout of %s to end", request.name);
             code = app_wait(command, request.owner, request.name, &wait, view);
-        } else if (refused &&
-                   refusal_needs_upgrade(failure.status, failure.message, failure.hint)) {
+        } else if (refused && failure_cause(&failure) == CAUSE(NEEDS_UPGRADE)) {
             code = app_fail(command, &failure);
         } else if (refused) {
             (void)snprintf(why, RPC_TEXT_SIZE, "%s", failure.message);

@@ -6,6 +6,7 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/databases.h"
 
 enum { USERS_SIZE = 256 };
@@ -146,7 +147,8 @@ void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__A
     for (size_t i = 0; database_secrets_are_in_data(app) && i < app->n_history; i++) {
         const Fly__V1__AppEvent *event = app->history[i];
         if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED &&
-            event->time_ms > time_ms && strstr(event->text, DATABASE_PASSWORD_EVENT) != NULL) {
+            event->time_ms > time_ms &&
+            compat_deployed_change(event).purpose == APP_PURPOSE(PASSWORD_CHANGE)) {
             command_say(command,
                         "warning: the snapshot has an earlier password of %s, so its apps cannot "
                         "sign in until you run `flyrpc database password %s`",

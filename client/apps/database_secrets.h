@@ -8,8 +8,6 @@
 #include "fly/v1/apps.pb-c.h"
 #include "fly/v1/edge.pb-c.h"
 
-#define DATABASE_PASSWORD_EVENT "database password changed" /* in the history of an app */
-
 /* The name of the secret with the password; NULL: the app is not a database of `flyrpc add`. */
 const char *database_secrets_password(const Fly__V1__App *app);
 /* Whether the app is a database that stores its password with its data. */

@@ -24,6 +24,7 @@
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 #include "proto/base/time.h"
+#include "proto/model/cause.h"
 #include "proto/model/key.h"
 #include "proto/model/vmid.h"
 
@@ -174,7 +175,7 @@ int command_fail_as(const struct command *command, const struct failure *told, i
         command_put_json(shape_error(failure));
     }
     return (code == EXIT_ERROR || code == EXIT_USAGE) &&
-                   refusal_needs_upgrade(hinted.status, hinted.message, hinted.hint)
+                   failure_cause(&hinted) == CAUSE(NEEDS_UPGRADE)
                ? EXIT_TRY_AGAIN
                : code;
 }
@@ -445,6 +446,7 @@ void command_explain_old(const struct command *command, struct failure *failure)
     const Fly__V1__HelloReply *hello = command->session.hello;
 
     if (failure->status == FLY_UNIMPLEMENTED && failure->refusal == NULL && hello != NULL) {
+        failure->cause = CAUSE(NEEDS_UPGRADE);
         (void)snprintf(failure->message, sizeof failure->message,
                        "the edge %.64s runs Flylight %.32s, which does not support this request",
                        hello->node, hello->version);

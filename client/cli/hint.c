@@ -9,6 +9,7 @@
 #include "client/lib/app_settings.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/env.h"
 
 static const char *options[HINT_OPTIONS_MAX];
@@ -113,11 +114,9 @@ void hint_word_advice(struct failure *failure)
 
 void hint_explain_old_limit(struct failure *failure)
 {
-    static const char words[] = "variables are too large (";
-    const char *size = strstr(failure->message, words);
-
-    if (failure->status == FLY_INVALID_ARGUMENT && size != NULL &&
-        strtoul(size + strlen(words), NULL, 10) <= ENV_BYTES_MAX) {
+    if (failure->status == FLY_INVALID_ARGUMENT &&
+        compat_refused_variables_size(failure->message) <= ENV_BYTES_MAX) {
+        failure->cause = CAUSE(NEEDS_UPGRADE);
         (void)fly_copy_string(failure->hint, sizeof failure->hint,
                               "upgrade all nodes to 0.14.0, which allows this size");
     }

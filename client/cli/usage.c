@@ -23,6 +23,7 @@ enum { OPTIONS_MAX = HINT_OPTIONS_MAX };
 static const char *usage_name = "flyrpc";
 static bool usage_json;
 static const char *usage_place;
+static Fly__V1__Cause usage_cause;
 static char *trial_refusal; /* set only in the child of usage_try, and shared with its parent */
 
 void usage_set(const char *name, bool json)
@@ -63,7 +64,7 @@ bool usage_try(void (*check)(const void *subject), const void *subject,
 
 _Noreturn void command_usage(const char *format, ...)
 {
-    struct failure failure = {.status = FLY_INVALID_ARGUMENT};
+    struct failure failure = {.status = FLY_INVALID_ARGUMENT, .cause = usage_cause};
     char text[RPC_TEXT_SIZE];
     va_list args;
 
@@ -85,6 +86,12 @@ _Noreturn void command_usage(const char *format, ...)
         command_put_json(object);
     }
     exit(EXIT_USAGE);
+}
+
+_Noreturn void command_usage_because(Fly__V1__Cause cause, const char *text)
+{
+    usage_cause = cause;
+    command_usage("%s", text);
 }
 
 _Noreturn void usage_refuse_word(const struct command_spec *spec, const char *word)

@@ -6,7 +6,7 @@
 #include "client/cli/cluster_version.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/removal_note.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/software.h"
 
 static bool same(const char *a, const char *b)
@@ -78,12 +78,7 @@ static size_t find_members(const Fly__V1__MembersReply *all, const char *word,
 
 static bool was_stopped(const Fly__V1__Member *member)
 {
-    for (size_t i = 0; i < member->n_notes; i++) {
-        if (same(member->notes[i], REMOVAL_NOTE)) {
-            return true;
-        }
-    }
-    return false;
+    return compat_member_note(member) == NOTE_KIND(REMOVED);
 }
 
 static bool claims_slice(const Fly__V1__Member *member, const char *slice)
@@ -337,9 +332,7 @@ static enum fly_status check_quorum(const Fly__V1__ReplicasReply *store,
                              "start or remove that node first",
                              node->name, down);
     }
-    /* The summary is that of node/cluster/managed_etcd/replicas.c. */
-    static const char lost[] = "Slices are unavailable";
-    if (strncmp(store->summary, lost, strlen(lost)) == 0) {
+    if (compat_store(store->store, store->summary).state == STORE_STATE(UNAVAILABLE)) {
         return fly_error_set(error, FLY_UNAVAILABLE,
                              "etcd has no quorum: start its members, or if they are lost, first "
                              "run 'flyrpc store rescue'");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/machines/preflight.h"
+#include "proto/model/compat/sentences.h"
 
 enum { REPLICATING_PEERS = 3 };
 
@@ -24,12 +25,6 @@ unsigned upgrade_rank(const Fly__V1__Member *node, const char *root_slice,
     return !member_has_role(node, "peer") ? 4 : member_has_role(node, "edge") ? 3 : 2;
 }
 
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
-/* The summary is that of node/cluster/managed_etcd/replicas.c, in this release and in 0.13. */
 enum fly_status upgrade_may_restart(const Fly__V1__MembersReply *all, struct fly_error *error)
 {
     size_t peers = 0;
@@ -48,8 +43,9 @@ enum fly_status upgrade_may_restart(const Fly__V1__MembersReply *all, struct fly
     if (all->n_missing > 0) {
         return fly_error_set(error, FLY_UNAVAILABLE, "the node %s is missing", all->missing[0]);
     }
-    if (peers >= REPLICATING_PEERS && !starts_with(all->copies, "Slices are not replicated") &&
-        strstr(all->copies, " may die") == NULL) {
+    const Fly__V1__StoreState store = compat_store(all->store, all->copies).state;
+    if (peers >= REPLICATING_PEERS && store != STORE_STATE(LOCAL) &&
+        store != STORE_STATE(TOLERANT)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "the cluster cannot spare a node: %s",
                              all->copies);
     }

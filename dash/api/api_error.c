@@ -2,6 +2,7 @@
  * idempotency-key-header 2.7 (422: used for another request, 409: the first is under way). */
 #include "client/lib/output/exits.h"
 #include "dash/api/api_internal.h"
+#include "proto/model/cause.h"
 
 static unsigned of_status(enum fly_status status)
 {
@@ -97,7 +98,7 @@ void api_refuse_failure(struct http_call *call, const struct failure *failure, b
     unsigned status = api_http_status(failure->status, reason);
     bool again = failure->retryable || lost ||
                  (reason == FLY__V1__REASON__REASON_NONE && (status == 503 || status == 504));
-    if (refusal_needs_upgrade(failure->status, failure->message, failure->hint)) {
+    if (failure_cause(failure) == CAUSE(NEEDS_UPGRADE)) {
         status = 503; /* but not `again`: an upgrade takes longer than a client should wait */
     }
     const char *code = reason != FLY__V1__REASON__REASON_NONE ? reason_name(reason)

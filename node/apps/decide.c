@@ -204,5 +204,6 @@ Fly__V1__ChangeAppReply *decide(struct reconciler *r, const struct app_view *vie
     }
     refusal_set(refusal, why.status, why.reason, why.retryable, why.hint, "%s", why.text);
     refusal->advice = why.advice;
+    refusal->cause = why.cause;
     return NULL;
 }

@@ -6,6 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/text.h"
 #include "proto/base/time_zone.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/local_cron.h"
 #include "proto/model/vmid.h"
 
@@ -81,14 +82,6 @@ static const struct work_job *find_failure(const struct work *work, const struct
     return worked == NULL || worked->number < failed->number ? failed : NULL;
 }
 
-/* The errors are those of node/jobs/front_work_cron.c. */
-static bool was_interrupted(const char *error)
-{
-    return strncmp(error, "in replica ", strlen("in replica ")) == 0 ||
-           strncmp(error, "exit code 137:", strlen("exit code 137:")) == 0 ||
-           strncmp(error, "exit code 143:", strlen("exit code 143:")) == 0;
-}
-
 static void describe_failure(const struct work *work, uint32_t slice, const struct work_job *job,
                              struct pool *pool, Fly__V1__AppScheduleReport *out)
 {
@@ -104,7 +97,7 @@ static void describe_failure(const struct work *work, uint32_t slice, const stru
     out->error = pool_take(pool, ERROR_SIZE, 1);
     fly_text_copy(error[0] != '\0' ? error : "it was cancelled, or its node stopped", out->error,
                   ERROR_SIZE, FLY_TEXT_LINE);
-    out->interrupted = error[0] == '\0' || was_interrupted(error);
+    out->interrupted = error[0] == '\0' || compat_run_was_interrupted(error);
 }
 
 void schedule_runs_report(const struct work *work, uint32_t slice, struct pool *pool,

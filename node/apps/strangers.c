@@ -2,6 +2,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/access/entrances.h"
+#include "proto/model/cause.h"
 #include "proto/model/ports/audience.h"
 
 static char nothing[] = "";
@@ -41,6 +42,7 @@ static void hide_branch(Fly__V1__AppFollow *follow)
         follow->commit = nothing;
         follow->waiting_commit = nothing;
         follow->failure = follow->failure[0] != '\0' ? hidden : nothing;
+        follow->failure_kind = CAUSE(OTHER);
         follow->hook_salt = 0;
     }
 }

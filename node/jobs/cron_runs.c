@@ -11,6 +11,7 @@
 #include "node/cluster/peers/ends.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/compat/sentences.h"
 
 enum { LINE_SIZE = 1024 };
 
@@ -55,7 +56,9 @@ static void on_keeper(struct end *keeper)
     json_t *told = json_loadb(r->line, r->size, JSON_DISABLE_EOF_CHECK, NULL);
     const json_t *code = json_object_get(told, "exit_code");
     const char *fault = json_string_value(json_object_get(told, "error"));
-    const bool refused = fault != NULL && strcmp(fault, "the VM is not running") == 0;
+    const json_t *running = json_object_get(told, "running");
+    const bool refused =
+        running != NULL ? json_is_false(running) : fault != NULL && compat_keeper_is_stopped(fault);
     finish(r, refused ? CRON_NOT_BEGUN : (uint32_t)json_integer_value(code),
            code != NULL    ? NULL
            : fault != NULL ? fault

@@ -5,6 +5,7 @@
 #include "node/apps/direct.h"
 #include "node/auth/auth.h"
 #include "node/auth/key_holder.h"
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/loop/front.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
@@ -97,9 +98,8 @@ static const void *field(const struct front_request *in, const char *name, Proto
 static void on_host_reply(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
 {
     if (reply->status == FLY_UNIMPLEMENTED) {
-        rpc_call_fail(call, FLY_FAILED_PRECONDITION,
-                      "this VM's node is too old to support the request: upgrade the node",
-                      (struct fly_bytes){.size = 0});
+        refuse_until_upgrade(call, NULL,
+                             "this VM's node is too old to support the request: upgrade the node");
     } else {
         front_relay(f, call, reply);
     }

@@ -19,6 +19,7 @@
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
+#include "proto/model/compat/sentences.h"
 
 enum { ROLES_MAX = 4, NOTES_MAX = 6, ADDRESS_SIZE = DIRECTORY_URL_SIZE };
 
@@ -178,6 +179,7 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.unconfined = from->meta.unconfined;
     m->pb.runtime_obstacle = (char *)runtime_obstacle_text(from->meta.runtime_obstacle);
     m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
+    m->pb.note_kind = compat_note_kind(from->meta.note_kind, from->meta.note);
     add_note(m, from->meta.note);
     fill_foreign(m, from);
     fill_disk(m, from);
@@ -245,7 +247,9 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     if (n->gossip != NULL) {
         missing_text(&n->forgotten_members, n->peers, &n->directory, n->keys.store, missing);
     }
-    seating_summary(&n->directory, missing, copies);
+    struct store_health health = seating_summary(&n->directory, missing, copies);
+    Fly__V1__StoreHealth store = store_health_message(&health);
+    reply.store = &store;
     reply.copies = copies;
     reply.earlier_ca_expires_at_ms = renewal_earlier_ca_end_ms(&n->identity, now.wall_ms);
     reply.n_members = count;

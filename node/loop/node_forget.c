@@ -137,8 +137,7 @@ void node_forget_word(struct node *n, struct rpc_call *call)
 
 /* --- an admin says it --- */
 
-/* Whether the slice's own node serves it or may in a moment: it starts, stalls or is suspect.
- * Only one in quarantine will not: no other note begins with the slice. */
+/* Whether the slice's own node serves it, or may in a moment. */
 static bool in_use(const struct node *n, uint32_t tag)
 {
     const struct gossip_member *host = directory_host(&n->directory, tag);
@@ -146,8 +145,7 @@ static bool in_use(const struct node *n, uint32_t tag)
     if (tag == n->tag) {
         return n->standing_applied != STANDING_QUARANTINED;
     }
-    return host != NULL && (host->state == GOSSIP_ALIVE || host->state == GOSSIP_SUSPECT) &&
-           (host->meta.serving || strncmp(host->meta.note, "slice ", strlen("slice ")) != 0);
+    return host != NULL && directory_may_serve(host);
 }
 
 /* The slice that is named, or 0: refused here. */

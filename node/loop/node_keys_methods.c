@@ -4,6 +4,7 @@
 
 #include "fly/v1/keys.rpc.h"
 #include "node/cluster/keys/change.h"
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 
@@ -111,10 +112,9 @@ static bool members_allow(const struct node *n, const struct key_change *change,
                 return false;
             }
         } else if (m->meta.keys.trust == 0 && (target || !shares)) {
-            front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                            "upgrade that node, or if it is lost, run `flyrpc members forget`",
-                            "node %s is too old for changes to the cluster's keys",
-                            m->credential.name);
+            refuse_until_upgrade(
+                call, "upgrade that node, or if it is lost, run `flyrpc members forget`",
+                "node %s is too old for changes to the cluster's keys", m->credential.name);
             return false;
         }
     }

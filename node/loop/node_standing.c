@@ -16,6 +16,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/model/compat/sentences.h"
 
 enum { SEEN_CALL_MS = 1000, ORPHANS_MAX = 10000 };
 
@@ -88,6 +89,7 @@ static void apply_verdict(struct node *n, bool again)
         }
     } else if (state == STANDING_QUARANTINED) {
         owner_quarantine(owner, FLY_FAILED_PRECONDITION, text_intern(standing_text(&n->standing)));
+        n->note_kind = NOTE_KIND(QUARANTINE);
         (void)snprintf(n->note, sizeof n->note, "slice %06x: %.80s", n->tag,
                        standing_text(&n->standing));
         fly_log_error("slice.quarantined", F_STR("reason", standing_text(&n->standing)),

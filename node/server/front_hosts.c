@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/server/handler.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -401,12 +402,12 @@ bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t ne
     (void)snprintf(version, sizeof version, "%u.%u.%u", m->meta.software >> 16,
                    m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
     if (m->meta.software < SOFTWARE_OLDEST_MEMBER) {
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        OLD_MEMBER_STEPS, OLD_MEMBER_FORMAT, m->credential.name, version);
+        refuse_until_upgrade(call, OLD_MEMBER_STEPS, OLD_MEMBER_FORMAT, m->credential.name,
+                             version);
     } else {
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        "this feature is available once all nodes are upgraded",
-                        "node %s runs Flylight %s: upgrade it first", m->credential.name, version);
+        refuse_until_upgrade(call, "this feature is available once all nodes are upgraded",
+                             "node %s runs Flylight %s: upgrade it first", m->credential.name,
+                             version);
     }
     return false;
 }

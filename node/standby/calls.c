@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "fly/v1/standby_nodes.rpc.h"
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
+#include "proto/model/compat/sentences.h"
 
 struct pending {
     struct standby *standby;
@@ -36,6 +38,13 @@ static void end(struct pending *p)
     free(p);
 }
 
+static void note_failure(const struct pending *p, Fly__V1__Cause cause)
+{
+    if (p->group != NULL) {
+        p->group->failure = cause;
+    }
+}
+
 static void on_told(void *user, uint64_t context, const struct agent_told *told)
 {
     struct pending *p = user;
@@ -48,6 +57,10 @@ static void on_told(void *user, uint64_t context, const struct agent_told *told)
                         : answer->error[0] != '\0'   ? answer->error
                                                      : NULL;
 
+    if (error != NULL) {
+        note_failure(p, answer != NULL ? compat_volume_cause(answer->error_kind, error)
+                                       : CAUSE(OTHER));
+    }
     p->order_done(p->user, context, error == NULL ? answer : NULL, error);
     message_free(answer);
     end(p);
@@ -65,6 +78,7 @@ static void send_order(struct pending *p, const Fly__V1__StandbyOrder *order, ui
                       fetch_ask(fetch, AGENT_STANDBY, &about, on_told, p, context);
     free(packed);
     if (!sent) {
+        note_failure(p, CAUSE(OTHER));
         p->order_done(p->user, context, NULL, "the host's agent is busy or not running");
         end(p);
     }
@@ -109,6 +123,9 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
         p->exchange_done(p->group, context, (const Fly__V1__StandbyExchangeReply *)reply->message,
                          NULL);
     } else {
+        const Fly__V1__Cause cause =
+            compat_volume_cause(refusal_stated_cause(reply->detail), reply->text);
+        note_failure(p, cause == CAUSE(NO_SPACE) ? CAUSE(STANDBY_NO_SPACE) : CAUSE(OTHER));
         fail_exchange(p, context,
                       reply->status == FLY_UNIMPLEMENTED ? "too old for standby volumes: upgrade it"
                                                          : reply->text,
@@ -135,6 +152,7 @@ void calls_exchange(struct group *g, uint32_t slice, Fly__V1__StandbyExchangeReq
     request->id = g->id;
     if (g->standby->closed || remote.to == NULL || !directory_serves(remote.to) ||
         !front_send(f, &remote, on_reply, p, context)) {
+        note_failure(p, CAUSE(OTHER));
         fail_exchange(p, context, "unreachable", true);
         end(p);
     }

@@ -75,6 +75,7 @@ static void add(Fly__V1__StandbyCopiesReply *reply, struct pool *pool,
     fill_age(one, copy, g);
     if (g != NULL) {
         one->cause = (char *)(uintptr_t)cause_of(g, pool);
+        one->cause_kind = one->cause == g->cause ? g->cause_kind : CAUSE(OTHER);
         one->round_ms = g->round_ms;
         one->round_bytes = g->round_bytes;
         one->round_sent_bytes = g->round_sent_bytes;

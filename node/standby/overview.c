@@ -98,6 +98,7 @@ static void add_told(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
 
     if (current && slice == entry->primary) {
         g->cause = told->cause;
+        g->cause_kind = told->cause_kind;
         g->round_ms = told->round_ms;
         g->round_bytes = told->round_bytes;
         g->round_sent_bytes = told->round_sent_bytes;

@@ -9,6 +9,7 @@
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
 #include "node/standby/core/duty.h"
+#include "proto/model/cause.h"
 
 #define STANDBY_TOPIC(name) FLY__V1__STANDBY_TOPIC__STANDBY_TOPIC_##name
 
@@ -58,7 +59,8 @@ struct group {
     bool hashed;          /* since the primary last read the hashes */
     bool hashing_failed;
     bool attention;
-    bool disconnected; /* the exchange that has just failed got no answer */
+    bool disconnected;      /* the exchange that has just failed got no answer */
+    Fly__V1__Cause failure; /* of the step's last failed order or exchange */
 
     bool permitting;
     int64_t permitted_ms;    /* the lease that the tracker has */
@@ -73,7 +75,8 @@ struct group {
     uint32_t round_ms;
     uint64_t round_bytes;
     uint64_t round_sent_bytes;
-    char cause[CAUSE_SIZE];        /* why the last step failed */
+    char cause[CAUSE_SIZE]; /* why the last step failed */
+    Fly__V1__Cause cause_kind;
     char move_failure[CAUSE_SIZE]; /* of duty.failed_move */
 };
 

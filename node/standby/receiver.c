@@ -62,8 +62,11 @@ static void on_answer(void *user, uint64_t ticket, const Fly__V1__StandbyAnswer 
     struct rpc_call *call = front_slot_give(&g->standby->front->served, ticket);
 
     if (call != NULL && error != NULL) {
-        front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL, "%s",
-                     error);
+        struct refusal r;
+        refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL, "%s",
+                    error);
+        r.cause = g->failure;
+        refusal_send(call, &r);
     } else if (call != NULL) {
         reply(g, call, answer, false);
     }
@@ -99,6 +102,7 @@ static void on_hashes_read(void *user, uint64_t ticket, const Fly__V1__StandbyAn
     Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
 
     if (error == NULL || g->hashing_failed || g->hashed) {
+        g->failure = g->hashing_failed ? g->cause_kind : g->failure;
         on_answer(g, ticket, answer, error != NULL && g->hashing_failed ? g->cause : error);
         g->hashing_failed = g->hashed = false;
         return;

@@ -124,6 +124,7 @@ static void begin_step(struct group *g, const struct duty_facts *facts)
 {
     Fly__V1__StandbyExchangeRequest status = FLY__V1__STANDBY_EXCHANGE_REQUEST__INIT;
 
+    g->failure = CAUSE(OTHER);
     g->step = duty_next(&g->duty, facts);
     g->step = handoff_delays(g, g->step) ? DUTY_WAIT : g->step;
     if (g->step == DUTY_ASK) {

@@ -123,6 +123,7 @@ void group_set_cause(struct group *g, const char *cause)
         fly_log_warn("standby.failed", F_STR("app", g->app), F_STR("error", cause));
     }
     (void)fly_copy_string(g->cause, sizeof g->cause, cause != NULL ? cause : "");
+    g->cause_kind = cause != NULL ? g->failure : CAUSE(OTHER);
 }
 
 /* --- the agent's list --- */

@@ -4,6 +4,7 @@
 
 #include "client/cli/cluster_version.h"
 #include "proto/base/time.h"
+#include "proto/model/cause.h"
 #include "proto/model/failover.h"
 
 enum { DAY_MS = 86400000, MAX_LOSS_MIN_MS = 2000, MAX_LOSS_MAX_MS = 7 * DAY_MS };
@@ -49,6 +50,7 @@ int standby_require_version(struct command *command, const char *option)
     }
     (void)snprintf(failure.message, sizeof failure.message,
                    "%s requires 0.15.0 on every node; nothing was changed", option);
+    failure.cause = CAUSE(NEEDS_UPGRADE);
     (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade");
     return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
 }

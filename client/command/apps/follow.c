@@ -22,6 +22,7 @@
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/git_source.h"
 
 /* AppFollow.failure begins with this while the commit will be tried again. */
@@ -93,7 +94,7 @@ static const char *pause_cause(const Fly__V1__App *app)
     for (size_t i = 0; i < app->n_collaborators; i++) {
         member = member || strcmp(app->collaborators[i], app->follow->by) == 0;
     }
-    return strcmp(app->follow->failure, GIT_FOLLOW_REVOKED) == 0 ? GIT_FOLLOW_REVOKED
+    return compat_follow_failure(app->follow) == CAUSE(TOKEN_REVOKED) ? GIT_FOLLOW_REVOKED
            : !member      ? "the user who began following is not the owner or a collaborator"
            : app->stopped ? "the app is stopped"
                           : NULL;
@@ -319,7 +320,7 @@ static int get_own_follow(const char *app_name)
 
 /* Updates the `follow` that was read. The cluster refuses if a user has stopped or replaced it in
  * the meantime. `commit` NULL: it stays. */
-static int store(const char *commit, const char *failure)
+static int store(const char *commit, Fly__V1__Cause kind, const char *failure)
 {
     const Fly__V1__AppFollow *old = view.app->follow;
     Fly__V1__AppFollow follow = *old;
@@ -328,6 +329,7 @@ static int store(const char *commit, const char *failure)
     fly_text_copy(failure, text, sizeof text, FLY_TEXT_LINE);
     follow.commit = commit != NULL ? (char *)(uintptr_t)commit : follow.commit;
     follow.failure = text;
+    follow.failure_kind = kind;
     follow.waiting_commit = (char *)(uintptr_t) "";
     return strcmp(follow.commit, old->commit) != 0 || strcmp(text, old->failure) != 0
                ? set_follow(&follow)
@@ -363,11 +365,11 @@ static int deploy_commit(const struct branch *branch, const char *commit)
                        outcome.exit_code);
     }
     if (!outcome.temporary) {
-        return store(commit, outcome.error);
+        return store(commit, CAUSE(OTHER), outcome.error);
     }
     (void)snprintf(text, sizeof text, RETRYING "commit %.*s: %s", BRANCH_SHORT_COMMIT, commit,
                    outcome.error);
-    (void)store(NULL, text);
+    (void)store(NULL, CAUSE(TEMPORARY), text);
     command_say(&command, "%s", text);
     return EXIT_TRY_AGAIN;
 }
@@ -376,18 +378,18 @@ static int deploy_commit(const struct branch *branch, const char *commit)
 static int sync_branch(const Fly__V1__AppFollow *follow, bool has_turn)
 {
     const struct branch branch = {follow->url, follow->branch, true};
-    const bool retrying = strncmp(follow->failure, RETRYING, strlen(RETRYING)) == 0;
+    const bool retrying = compat_follow_failure(follow) == CAUSE(TEMPORARY);
     char commit[BRANCH_COMMIT_SIZE];
 
     if (!git_url_is_allowed(branch.url) || !git_branch_ok(branch.name)) {
-        return store(NULL, "the cluster cannot follow this URL or branch");
+        return store(NULL, CAUSE(OTHER), "the cluster cannot follow this URL or branch");
     }
     if (!branch_head(&branch, commit)) {
         char unreadable[RPC_TEXT_SIZE];
         (void)snprintf(unreadable, sizeof unreadable, RETRYING "cannot read the branch: %s",
                        private_git_advice(branch.url));
         if (retrying || follow->failure[0] == '\0') { /* a broken commit's failure stays */
-            (void)store(NULL, unreadable);
+            (void)store(NULL, CAUSE(TEMPORARY), unreadable);
         }
         command_say(&command, "%s", unreadable);
         return EXIT_TRY_AGAIN;
@@ -400,7 +402,7 @@ static int sync_branch(const Fly__V1__AppFollow *follow, bool has_turn)
     if (is_new) {
         return deploy_commit(&branch, commit);
     }
-    return retrying ? store(NULL, "") : EXIT_DONE;
+    return retrying ? store(NULL, CAUSE(OTHER), "") : EXIT_DONE;
 }
 
 static int run_step(const Fly__Worker__Follow *order)
@@ -417,7 +419,8 @@ static int run_step(const Fly__Worker__Follow *order)
     if (code != EXIT_DONE) {
         return end(code);
     }
-    return end(syncs ? sync_branch(view.app->follow, has_turn) : store(NULL, GIT_FOLLOW_REVOKED));
+    return end(syncs ? sync_branch(view.app->follow, has_turn)
+                     : store(NULL, CAUSE(TOKEN_REVOKED), GIT_FOLLOW_REVOKED));
 }
 
 int follow_order_main(const Fly__Worker__Follow *order)

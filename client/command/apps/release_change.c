@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "proto/model/compat/sentences.h"
 
 bool release_change_find(const Fly__V1__App *app, uint32_t number,
                          char out[static RELEASE_CHANGE_SIZE])
@@ -16,7 +17,8 @@ bool release_change_find(const Fly__V1__App *app, uint32_t number,
         }
         if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED &&
             event->release == number) {
-            (void)sscanf(event->text, "%*[^(](%63[^)]", out);
+            const struct deployed_change change = compat_deployed_change(event);
+            (void)snprintf(out, RELEASE_CHANGE_SIZE, "%s", change.what);
             return true;
         }
     }
@@ -25,15 +27,19 @@ bool release_change_find(const Fly__V1__App *app, uint32_t number,
 
 uint32_t release_change_find_undoing(const Fly__V1__App *app, uint32_t number)
 {
-    static const char prefix[] = "rollback to release ";
-    char change[RELEASE_CHANGE_SIZE];
-
     for (size_t i = 0; i < app->n_history; i++) {
-        const uint32_t later = app->history[i]->release;
-        (void)release_change_find(app, later, change);
-        if (later > number && strncmp(change, prefix, strlen(prefix)) == 0 &&
-            command_number(change + strlen(prefix), 9) < number) {
-            return later;
+        const Fly__V1__AppEvent *event = app->history[i];
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED) {
+            break;
+        }
+        if (event->kind != FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED ||
+            event->release <= number) {
+            continue;
+        }
+        const struct deployed_change change = compat_deployed_change(event);
+        if (change.purpose == APP_PURPOSE(ROLLBACK) && change.rollback_service[0] == '\0' &&
+            change.rollback_release < number) {
+            return event->release;
         }
     }
     return 0;

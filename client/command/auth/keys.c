@@ -12,6 +12,7 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/compat/sentences.h"
 
 command_main command_keys_list;
 
@@ -192,15 +193,15 @@ static const char *share_step(const Fly__V1__ListKeysReply *list,
     return node->has_ca_key && node->has_token_key ? NULL : "copying the keys to the node";
 }
 
-/* The summary is that of node/cluster/managed_etcd/replicas.c. */
 static bool tolerates_failure(struct command *command)
 {
     const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
     struct rpc_reply reply = {0};
+    const enum fly_status status = session_call_again(
+        &command->session, &rpc_admin_members, &request.base, command->timeout_ms, &reply, NULL);
+    const Fly__V1__MembersReply *all = (const Fly__V1__MembersReply *)reply.message;
     const bool tolerates =
-        session_call_again(&command->session, &rpc_admin_members, &request.base,
-                           command->timeout_ms, &reply, NULL) == FLY_OK &&
-        strstr(((const Fly__V1__MembersReply *)reply.message)->copies, " may die") != NULL;
+        status == FLY_OK && compat_store(all->store, all->copies).state == STORE_STATE(TOLERANT);
 
     rpc_reply_fini(&reply);
     return tolerates;

@@ -9,6 +9,7 @@
 #include "client/machines/roster.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/old_member.h"
 #include "proto/model/ports/firewall.h"
 
@@ -52,12 +53,9 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
                    m->name, m->name);
 }
 
-/* The summary is that of node/cluster/managed_etcd/replicas.c. */
 bool doctor_lacks_quorum(const Fly__V1__MembersReply *all)
 {
-    static const char start[] = "Slices are unavailable";
-
-    return strncmp(all->copies, start, strlen(start)) == 0;
+    return compat_store(all->store, all->copies).state == STORE_STATE(UNAVAILABLE);
 }
 
 static bool has_absent(const Fly__V1__MembersReply *all)
@@ -72,8 +70,7 @@ static bool has_absent(const Fly__V1__MembersReply *all)
 
 static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 {
-    const char *alone = strstr(all->copies, " Only ");
-    const char *refused = strstr(all->copies, " The etcd on ");
+    const struct store_health store = compat_store(all->store, all->copies);
 
     if (doctor_lacks_quorum(all)) {
         doctor_put(
@@ -81,14 +78,19 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
             "start the unreachable nodes; running programs continue, unless they have a failover "
             "time; if those nodes are permanently lost: flyrpc store rescue --addr ADDRESS, with "
             "the address of a member that flyrpc store lists");
-    } else if (refused != NULL) {
-        doctor_put(d, FINDING_STORE_MEMBER_REFUSED, NULL,
-                   doctor_text(d, "%.*s", (int)strcspn(refused + 1, ":"), refused + 1),
-                   "install Flylight's package there, which contains a newer etcd, or put the "
-                   "other members' version of etcd first in that node's PATH");
-    } else if (alone != NULL && has_absent(all)) {
-        doctor_put(d, FINDING_QUORUM_FRAGILE, NULL, alone + 1,
-                   "start the other nodes; if you shut this one down too, start it first");
+    } else if (store.outdated_nodes[0] != '\0') {
+        doctor_put(
+            d, FINDING_STORE_MEMBER_REFUSED, NULL,
+            doctor_text(d, "The etcd on %s is older than the other members, and cannot join them",
+                        store.outdated_nodes),
+            "install Flylight's package there, which contains a newer etcd, or put the "
+            "other members' version of etcd first in that node's PATH");
+    } else if (store.last_member[0] != '\0' && has_absent(all)) {
+        doctor_put(
+            d, FINDING_QUORUM_FRAGILE, NULL,
+            doctor_text(d, "Only %s stores the slices: if it stops, the other nodes wait for it.",
+                        store.last_member),
+            "start the other nodes; if you shut this one down too, start it first");
     }
 }
 
@@ -161,10 +163,10 @@ static bool has_successor(const Fly__V1__MembersReply *all, const Fly__V1__Membe
     return false;
 }
 
-static void advise_on_note(const Fly__V1__Member *m, const char *note,
+static void advise_on_note(const Fly__V1__Member *m, size_t note,
                            char advice[static DOCTOR_TEXT_SIZE])
 {
-    if (strstr(note, "without TLS") != NULL) {
+    if (note == 0 && compat_member_note(m) == NOTE_KIND(NO_TLS)) {
         (void)snprintf(advice, DOCTOR_TEXT_SIZE,
                        "on %s: journalctl -u flynode --grep names; the traffic is encrypted again "
                        "once HAProxy listens there",
@@ -206,7 +208,7 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
             leave_node_unknown(d, m->name);
         }
         for (size_t j = 0; j < m->n_notes && !(lives(m) && m->disk_failed); j++) {
-            advise_on_note(m, m->notes[j], fix);
+            advise_on_note(m, j, fix);
             doctor_put(d, FINDING_NODE_FAULT, m->name,
                        doctor_text(d, "%s: %s", m->name, m->notes[j]), fix);
         }

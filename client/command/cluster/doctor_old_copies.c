@@ -5,6 +5,7 @@
 
 #include "client/lib/output/old_copy.h"
 #include "proto/base/time.h"
+#include "proto/model/compat/sentences.h"
 
 /* The machine comes first, so that one prefix covers the copies of a host that does not answer. */
 #define ALERT_PREFIX "old_copy:"
@@ -35,13 +36,9 @@ static void look_at_lead(struct doctor *d, const Fly__V1__VolumeGroup *g,
     doctor_alert(d, ALERT_PREFIX "%s/%s/%s", copy->machine, g->owner, g->volumes[0]);
 }
 
-/* The primary puts the standby's name before that host's errors. */
 bool doctor_standby_lacks_space(const Fly__V1__VolumeGroup *g)
 {
-    char prefix[DOCTOR_TEXT_SIZE];
-
-    (void)snprintf(prefix, sizeof prefix, "host %s: ", g->standby_machine);
-    return strncmp(g->cause, prefix, strlen(prefix)) == 0 && strstr(g->cause, " space") != NULL;
+    return compat_group_cause(g) == CAUSE(STANDBY_NO_SPACE);
 }
 
 static void look_at_space(struct doctor *d, const Fly__V1__VolumeGroup *g,

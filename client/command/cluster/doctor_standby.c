@@ -6,6 +6,7 @@
 #include "client/command/cluster/doctor_old_copies.h"
 #include "client/lib/output/shape_app.h"
 #include "fly/v1/standby.rpc.h"
+#include "proto/model/compat/sentences.h"
 
 #define ALERT_KEY "standby:%s/%s"
 #define BEHIND_KEY "behind:%s/%s"
@@ -21,8 +22,7 @@ static void advise(const Fly__V1__VolumeGroup *g, bool is_silent, char out[stati
     } else if (doctor_standby_lacks_space(g)) {
         first = "free disk space on the standby's host, where the trash may hold an old copy "
                 "(flyrpc trash list)";
-    } else if (strncmp(g->cause, "volume '", strlen("volume '")) == 0 &&
-               strstr(g->cause, "does not exist on the host") != NULL) {
+    } else if (compat_group_cause(g) == CAUSE(VOLUME_MISSING)) {
         (void)snprintf(out, DOCTOR_TEXT_SIZE,
                        "mount the disk that has the volume on %.63s, or use the standby: flyrpc "
                        "volume promote %.63s --force",

@@ -18,6 +18,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
 #include "proto/base/check.h"
+#include "proto/model/compat/sentences.h"
 
 enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, EARLIER_MAX = 16, UNCHANGED = -2 };
 
@@ -80,7 +81,8 @@ static int roll_out(struct rotation *r, const char *name,
     t->preset_use = DEPLOY_PRESET_AFTER_FAILURE;
     t->allow_single_host = r->allow_single_host;
     t->allow_downtime = r->allow_downtime;
-    (void)snprintf(t->what, sizeof t->what, DATABASE_PASSWORD_EVENT);
+    t->purpose = APP_PURPOSE(PASSWORD_CHANGE);
+    (void)snprintf(t->what, sizeof t->what, "database password changed");
     return deploy_rollout_change(t, apply, r);
 }
 

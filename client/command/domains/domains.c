@@ -19,6 +19,7 @@
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
+#include "proto/model/cause.h"
 #include "proto/model/ports/proxy_options.h"
 #include "proto/model/software.h"
 
@@ -258,6 +259,7 @@ static int fail_for_old_node(const struct command *command)
                                     .message =
                                         "TLS passthrough and the options for a prefix or exempt "
                                         "paths require 0.15.0 on every node; nothing was changed",
+                                    .cause = CAUSE(NEEDS_UPGRADE),
                                     .hint = "finish the upgrade: see `flyrpc members`"};
 
     return command_fail_as(command, &failure, EXIT_TRY_AGAIN);

@@ -21,6 +21,7 @@
 #include "client/deploy/rollout/spec.h"
 #include "client/deploy/rollout/watch_rollout.h"
 #include "proto/base/clock.h"
+#include "proto/model/compat/sentences.h"
 
 static const char *named_release; /* NULL: the default */
 
@@ -247,6 +248,9 @@ static int restore_service(struct deploy_target *t, const char *word)
             strcmp(p->digest, deploy_target_live(t, p->name)->digest) != 0) {
             rollback_say(t, notes);
             deploy_release_mix(&t->of, p->digest, sizeof p->digest);
+            t->purpose = APP_PURPOSE(ROLLBACK);
+            t->rollback_release = release->number;
+            (void)fly_copy_string(t->rollback_service, sizeof t->rollback_service, p->name);
             (void)snprintf(t->what, sizeof t->what, "rollback of %.28s to release %u", p->name,
                            release->number);
             return rollback_data_choose(t, &data, release->number);
@@ -335,6 +339,8 @@ static int restore(struct deploy_target *t, void *user)
     if (t->previous->workload.n_volumes > 0) { /* they cannot move */
         (void)fly_copy_string(t->of.region, sizeof t->of.region, now.region);
     }
+    t->purpose = APP_PURPOSE(ROLLBACK);
+    t->rollback_release = to->number;
     (void)snprintf(t->what, sizeof t->what, "rollback to release %u", to->number);
     return rollback_data_choose(t, &data, to->number);
 }

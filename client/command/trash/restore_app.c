@@ -12,6 +12,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/software.h"
 
 #define NO_REASON FLY__V1__REASON__REASON_NONE
@@ -167,6 +168,7 @@ static int want_release(struct revival *r)
     if (r->app->public_ports) {
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
     }
+    t->purpose = APP_PURPOSE(TRASH_RESTORE);
     (void)snprintf(t->what, sizeof t->what, "restored from the trash");
     return EXIT_DONE;
 }

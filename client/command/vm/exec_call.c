@@ -9,6 +9,7 @@
 #include "client/command/vm/app_word.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
+#include "proto/model/compat/sentences.h"
 
 enum { PAUSE_MS = 200 };
 
@@ -150,8 +151,8 @@ void exec_call_run(const struct exec_call *call, struct failure *failure)
 
 void exec_call_explain(struct failure *failure)
 {
-    if (failure->status == FLY_INVALID_ARGUMENT &&
-        strcmp(failure->message, "a command is required") == 0) {
+    if (failure->status == FLY_INVALID_ARGUMENT && compat_misses_command(failure->message)) {
+        failure->cause = CAUSE(NEEDS_UPGRADE);
         failure->status = FLY_FAILED_PRECONDITION;
         failure->reason = FLY__V1__REASON__REASON_NONE;
         (void)fly_copy_string(failure->message, sizeof failure->message,

@@ -8,7 +8,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_standby.h"
 #include "fly/v1/standby.rpc.h"
-#include "proto/model/trash_detail.h"
+#include "proto/model/compat/sentences.h"
 
 enum { REMOVE_MS = 120000 };
 
@@ -25,7 +25,7 @@ static bool is_new(const struct trash_change *trash, const Fly__V1__TrashEntry *
             return false;
         }
     }
-    return strstr(entry->detail, "old copy") != NULL;
+    return compat_trash_is_old_copy(entry);
 }
 
 static bool lacks_trash(const Fly__V1__TrashReply *told, uint32_t slice)
@@ -43,7 +43,7 @@ static void say_kept(const struct command *command, const Fly__V1__TrashEntry *e
     command_say(command,
                 "%s (%s) is in the trash for up to 7 days: flyrpc trash restore %s --name NEW",
                 e->name, e->detail, e->id);
-    if (strstr(e->detail, TRASH_DETAIL_HELD) != NULL) {
+    if (compat_trash_is_held(e)) {
         command_say(command,
                     "for one day, %s keeps that entry even if it needs the disk space, for example "
                     "for a standby; to free the space now: flyrpc trash empty %s",

@@ -29,9 +29,9 @@ enum first_answer first_test_choose(const struct app *app, const Fly__V1__Worklo
                                                      : FIRST_ANSWER_NO_ERROR;
 }
 
-const char *first_test_hint(const char *cause, char out[static RPC_TEXT_SIZE])
+const char *first_test_hint(Fly__V1__Cause cause, char out[static RPC_TEXT_SIZE])
 {
-    if (strstr(cause, "GET / with 400") != NULL) {
+    if (cause == CAUSE(HOST_NAME_REJECTED)) {
         (void)snprintf(out, RPC_TEXT_SIZE,
                        "add the host name of the app's address, or '.localhost' and '.local', to "
                        "ALLOWED_HOSTS; to add a domain afterwards instead, deploy with %s",

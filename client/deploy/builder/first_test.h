@@ -6,12 +6,13 @@
 
 #include "client/cli/command.h"
 #include "client/source/detect/app.h"
+#include "proto/model/cause.h"
 #include "proto/model/first_answer.h"
 
 /* `workload` is the main process, already with the HEALTHCHECK of its image. */
 enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload,
                                     struct command *command);
-/* What the user can do about a failed test. `cause` is the cluster's text. */
-const char *first_test_hint(const char *cause, char out[static RPC_TEXT_SIZE]);
+/* What the user can do about a failed test. */
+const char *first_test_hint(Fly__V1__Cause cause, char out[static RPC_TEXT_SIZE]);
 
 #endif

@@ -25,6 +25,7 @@
 #include "client/deploy/rollout/front_page.h"
 #include "client/lib/advice.h"
 #include "proto/base/check.h"
+#include "proto/model/cause.h"
 
 struct job {
     struct deploy *d;
@@ -59,7 +60,9 @@ static void set_name(struct deploy *d, const char *own)
         return;
     }
     if (name[0] == '\0' && !d->inherit.only_plan) {
-        command_usage("the app needs a name: give one in the request, or with the key name");
+        command_usage_because(
+            CAUSE(NEEDS_NAME),
+            "the app needs a name: give one in the request, or with the key name");
     }
     d->plan.named = own[0] != '\0' && strcmp(own, d->plan.source.name) != 0;
     (void)fly_copy_string(input->name_text, sizeof input->name_text,

@@ -285,7 +285,7 @@ json_t *record_infer(const Fly__V1__Workload *workload, const struct app *detect
         record_set(options, "health", health);
     }
     if (start != NULL && strcmp(start, detected->start) != 0 &&
-        (strcmp(start, APP_OLD_DJANGO_START) != 0 || strcmp(detected->why, "manage.py") != 0)) {
+        (strcmp(start, APP_OLD_DJANGO_START) != 0 || detected->basis != APP_BY_DJANGO)) {
         (void)json_object_set_new(options, "command", split_shell_text(start));
     }
     if (workload->disk_bytes != 0) {

@@ -19,6 +19,7 @@
 #include "client/source/files/placeholders.h"
 #include "client/worker/foreign_source.h"
 #include "proto/base/check.h"
+#include "proto/model/cause.h"
 
 enum { LIKELY_WORKER_MS = 10000 };
 
@@ -33,7 +34,7 @@ static void take_words(struct deploy_plan *plan)
     }
     app->kind = APP_PROGRAM;
     app->build[0] = '\0';
-    (void)fly_copy_string(app->why, sizeof app->why, "the command line");
+    app_set_basis(app, APP_BY_OTHER, "the command line");
 }
 
 void deploy_plan_detect(struct deploy_plan *plan)
@@ -54,7 +55,7 @@ void deploy_plan_detect(struct deploy_plan *plan)
         }
         plan->app.kind = APP_IMAGE;
         (void)fly_copy_string(plan->app.image, sizeof plan->app.image, plan->source.path);
-        (void)fly_copy_string(plan->app.why, sizeof plan->app.why, "the command line");
+        app_set_basis(&plan->app, APP_BY_OTHER, "the command line");
         return;
     }
     enum fly_status status = app_find(&plan->app, plan->source.path, &plan->undetected);
@@ -258,7 +259,8 @@ void deploy_plan_make(struct deploy_plan *plan)
     plan->named = input->name != NULL || plan->app.name[0] != '\0';
     plan->renamed = input->name != NULL && name[0] != '\0' && strcmp(input->name, name) != 0;
     if (input->name == NULL && name[0] == '\0') {
-        command_usage("the app needs a name: give one in the request, or in flylight.toml");
+        command_usage_because(CAUSE(NEEDS_NAME),
+                              "the app needs a name: give one in the request, or in flylight.toml");
     }
     if (input->name == NULL) {
         (void)fly_copy_string(input->name_text, sizeof input->name_text, name);

@@ -1,10 +1,13 @@
 #include "client/deploy/prepare/expected.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
+
+#include "proto/model/cause.h"
 
 #define HEX "0123456789abcdef"
 #define DIGEST_MARK "@sha256:"
-#define REFUSED FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE
 
 enum { COMMIT_DIGITS_MIN = 7 };
 
@@ -49,6 +52,19 @@ static bool is_commit(const char *commit, const char *wanted)
     return size > 0 && strncmp(commit, wanted, strnlen(wanted, size)) == 0;
 }
 
+__attribute__((format(printf, 2, 3))) static int refuse_moved(const struct deploy *d,
+                                                              const char *format, ...)
+{
+    struct failure failure = {
+        .status = FLY_FAILED_PRECONDITION, .cause = CAUSE(SOURCE_MOVED), .connected = true};
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(failure.message, sizeof failure.message, format, arguments);
+    va_end(arguments);
+    return command_fail(d->command, &failure);
+}
+
 int expected_check_commit(const struct deploy *d)
 {
     char commit[WORKLOAD_SOURCE_MAX + 1];
@@ -62,10 +78,10 @@ int expected_check_commit(const struct deploy *d)
             command_usage("--expect-commit requires the URL of a git repository");
         }
         if (!is_commit(commit, wanted)) {
-            return deploy_refuse(d->command, REFUSED,
-                                 "nothing was deployed, because the branch has moved from %.12s "
-                                 "to %s",
-                                 wanted, commit);
+            return refuse_moved(d,
+                                "nothing was deployed, because the branch has moved from %.12s "
+                                "to %s",
+                                wanted, commit);
         }
     }
     return EXIT_DONE;
@@ -120,10 +136,10 @@ static int check_image(const struct deploy *d, const char *wanted)
         }
         is_used = true;
         if (!is_expected(d, image)) {
-            return deploy_refuse(d->command, REFUSED,
-                                 "nothing was deployed, because the tag %.100s has moved from "
-                                 "%.19s to %.19s",
-                                 image->name, wanted + strlen(image->name) + 1, image->manifest);
+            return refuse_moved(d,
+                                "nothing was deployed, because the tag %.100s has moved from "
+                                "%.19s to %.19s",
+                                image->name, wanted + strlen(image->name) + 1, image->manifest);
         }
     }
     if (!is_used) {

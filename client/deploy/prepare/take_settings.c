@@ -244,6 +244,7 @@ static void take_detach(struct deploy *d, const struct request_value *value)
 #define DEPLOY_SETTING(take, ...) take,
 static take_function *const functions[] = {
 #include "client/lib/app_setting_rows.h"
+#include "proto/model/cause.h"
 };
 
 static void check_choice(const struct app_setting *setting, const char *text)
@@ -431,6 +432,7 @@ int deploy_require_software(const struct deploy *d)
     (void)snprintf(failure.message, sizeof failure.message,
                    "--%s requires 0.%u.0 on every node; nothing was changed", setting->name,
                    setting->software >> 8);
+    failure.cause = CAUSE(NEEDS_UPGRADE);
     (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade: see `flyrpc members`");
     return command_fail_as(d->command, &failure, EXIT_TRY_AGAIN);
 }

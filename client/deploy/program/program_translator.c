@@ -80,7 +80,7 @@ static void refuse_guessed_site(const struct deploy *d)
     const Fly__V1__Workload *live = &d->target.previous->workload;
     const char *origin = json_string_value(json_object_get(d->inherit.record, "origin"));
     const bool is_guess = app->kind == APP_SITE && app->command == NULL && !app->states_root &&
-                          !app_has_steps(app) && strstr(app->why, "index.html") != NULL;
+                          !app_has_steps(app) && app->basis == APP_BY_INDEX_PAGE;
 
     if (is_guess && d->target.live != NULL && d->target.current != NULL && live->service == NULL &&
         !workload_is_site(live) && json_object_get(d->inherit.unset, "command") == NULL &&

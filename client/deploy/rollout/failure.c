@@ -10,6 +10,7 @@
 #include "client/lib/output/app_state.h"
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/model/compat/sentences.h"
 
 void deploy_failure_put_log(struct command *command, const char *vm)
 {
@@ -61,7 +62,8 @@ static void say_if_unbuilt(const struct deploy_target *t, const Fly__V1__AppEven
 int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *failed,
                           bool command_output_shown)
 {
-    struct failure failure = {.status = FLY_INTERNAL, .connected = true};
+    struct failure failure = {
+        .status = FLY_INTERNAL, .cause = compat_event_cause(failed), .connected = true};
     struct log_signs signs = {0};
     const char *hint = "";
     char worded[RPC_TEXT_SIZE];
@@ -80,7 +82,7 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
         break;
     case FLY__V1__APP_FAILURE__APP_FAILURE_HTTP:
         hint = t->first_answer != FIRST_ANSWER_UNTESTED
-                   ? first_test_hint(failed->text, worded)
+                   ? first_test_hint(failure.cause, worded)
                    : "if the app needs files that it has written, run `flyrpc apps keep APP` and "
                      "deploy again; `flyrpc deploy --health tcp` skips this test";
         break;
@@ -90,11 +92,11 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
     default:
         break;
     }
-    if (strstr(failed->text, "exited with code 127") != NULL) {
+    if (failure.cause == CAUSE(PROGRAM_MISSING)) {
         hint = "a program was not found: check the command, and that its script has no Windows "
                "line ends (CRLF)";
     } else if (t->first_answer != FIRST_ANSWER_UNTESTED && hint[0] == '\0' &&
-               strstr(failed->text, "exited with code 0") != NULL) {
+               failure.cause == CAUSE(PROGRAM_FINISHED)) {
         hint = "the start command ends without an error, as a library or a tool does: unless its "
                "log shows another cause, name the "
                "command that runs the app's server in the foreground, in a Procfile or as the "

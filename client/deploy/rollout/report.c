@@ -16,6 +16,7 @@
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_app.h"
 #include "proto/base/clock.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/software.h"
 
 enum {
@@ -373,7 +374,7 @@ void deploy_report_warning(const struct deploy_target *t, const Fly__V1__AppEven
         command_say(t->command, "warning: %s", event->warning);
     }
     say_clauses(t, "", event->note);
-    if (strstr(event->note, "--with-data") != NULL) {
+    if (compat_deployed_change(event).undoable) {
         app_databases_say_outside_snapshot(t->command, t->view.status);
     }
     if (t->restore_count > 0 && event->note[0] == '\0' &&

@@ -14,6 +14,7 @@
 #include "proto/base/time.h"
 #include "proto/base/time_zone.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/container/host_access.h"
 #include "proto/model/local_cron.h"
 #include "proto/model/service.h"
@@ -397,6 +398,9 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->release = describe_release(t);
     out->command = t->release_command.program != NULL ? describe_release_command(t) : NULL;
     out->what = t->what;
+    out->purpose = t->purpose != APP_PURPOSE(UNSTATED) ? t->purpose : APP_PURPOSE(OTHER);
+    out->rollback_release = t->rollback_release;
+    out->rollback_service = t->rollback_service;
     out->allow_downtime = t->allow_downtime;
     out->restores = t->restores;
     out->n_restores = t->restore_count;

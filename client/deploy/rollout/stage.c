@@ -8,6 +8,7 @@
 #include "fly/v1/apps.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/compat/sentences.h"
 
 enum { HOSTS_WANTED = 2, HOSTS_TRIED_MAX = 8, PAUSE_MAX_MS = 200, CALL_MS = 15000 };
 
@@ -101,10 +102,7 @@ static bool may_run(const struct deploy_process *p, const Fly__V1__AppHost *host
  */
 static size_t distance(const struct failure *denial)
 {
-    const bool lacks_settings =
-        strstr(denial->message, ": add {") != NULL && strstr(denial->message, ", because ") == NULL;
-
-    return lacks_settings ? strcspn(strchr(denial->message, '{'), "}") : 0;
+    return compat_missing_access(denial->message);
 }
 
 /* True: placement will avoid the host for this service. */

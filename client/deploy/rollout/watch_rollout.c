@@ -13,6 +13,7 @@
 #include "client/deploy/rollout/report.h"
 #include "client/lib/logs.h"
 #include "proto/base/clock.h"
+#include "proto/model/cause.h"
 
 enum {
     FIRST_PROGRESS_MS = 3000,
@@ -275,7 +276,7 @@ static int cancel(struct watch *w)
     request.any_revision = true;
     request.number = w->number;
     const enum fly_status status = app_try_change(w->t->command, &request, &reply, &failure);
-    if (refusal_needs_upgrade(status, failure.message, failure.hint) ||
+    if (failure_cause(&failure) == CAUSE(NEEDS_UPGRADE) ||
         (status != FLY_OK && status != FLY_NOT_FOUND && status != FLY_FAILED_PRECONDITION)) {
         code = app_fail(w->t->command, &failure);
     }

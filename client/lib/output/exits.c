@@ -79,37 +79,6 @@ int exit_code(enum fly_status status, uint32_t reason)
     }
 }
 
-/* How nodes begin their advice, in the hint or after a colon in the message. */
-static bool advises_upgrade(const char *text)
-{
-    static const char *const advice[] = {
-        "finish the upgrade", "upgrade all nodes", "upgrade it",
-        "upgrade node ",      "upgrade that node", "upgrade the edge",
-        "upgrade the host",   "upgrade the node",  "upgrade this node",
-    };
-
-    for (size_t i = 0; i < sizeof advice / sizeof advice[0]; i++) {
-        if (strncmp(text, advice[i], strlen(advice[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool refusal_needs_upgrade(enum fly_status status, const char *message, const char *hint)
-{
-    const char *colon = strrchr(message, ':');
-
-    if (status == FLY_UNIMPLEMENTED &&
-        (strcmp(message, "no such method") == 0 || strstr(message, "edge is too old") != NULL)) {
-        return true;
-    }
-    return (status == FLY_FAILED_PRECONDITION || status == FLY_UNIMPLEMENTED ||
-            status == FLY_INVALID_ARGUMENT) &&
-           (advises_upgrade(hint) ||
-            (colon != NULL && colon[1] == ' ' && advises_upgrade(colon + 2)));
-}
-
 const char *reason_name(uint32_t reason)
 {
     static const char prefix[] = "REASON_";

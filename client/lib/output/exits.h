@@ -25,10 +25,6 @@ enum {
 /* reason: fly.v1.Reason, 0 when the server gave none. Never 0 unless status is FLY_OK. */
 int exit_code(enum fly_status status, uint32_t reason);
 
-/* Whether a request was refused only because some node is too old for it. The caller should then
- * try again after the upgrade. No Reason says this, because the old nodes refuse too. */
-bool refusal_needs_upgrade(enum fly_status status, const char *message, const char *hint);
-
 /* "TOO_LARGE" for REASON_TOO_LARGE; "NONE" for 0; "UNKNOWN" for numbers of a newer server. */
 const char *reason_name(uint32_t reason);
 

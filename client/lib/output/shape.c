@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/lib/output/exits.h"
+#include "client/lib/output/shape_cause.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -490,6 +491,7 @@ json_t *shape_error(const struct failure *failure)
     put(&object, "code", json_string(fly_status_name(failure->status)));
     put(&object, "reason", json_string(reason_name(failure->reason)));
     put(&object, "message", shape_text(failure->message));
+    shape_add_cause(object, failure_cause(failure));
     put(&object, "retryable", json_boolean(failure->retryable));
     put(&object, "hint", text_or_null(failure->hint));
     put(&whole, "error", object);

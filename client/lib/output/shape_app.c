@@ -7,6 +7,7 @@
 #include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_address.h"
+#include "client/lib/output/shape_cause.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/shape_standby.h"
 #include "client/lib/output/shape_summary.h"
@@ -125,7 +126,7 @@ json_t *shape_app_event(const Fly__V1__AppEvent *event)
                            event->release != 0 ? number(event->release) : json_null(), "failure",
                            NAME_OF(failures, event->failure), "replica", text_or_null(event->vm),
                            "warning", text_or_null(event->warning)),
-                 change_of(event));
+                 shape_add_rollback(change_of(event), event));
 }
 
 static json_t *events(Fly__V1__AppEvent *const *list, size_t count)

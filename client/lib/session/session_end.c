@@ -10,6 +10,7 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
+#include "proto/model/compat/sentences.h"
 
 void session_limit(struct session *session, int64_t time_ms, uint64_t bytes)
 {
@@ -58,6 +59,7 @@ void failure_from_reply(struct failure *failure, const struct rpc_reply *reply)
     }
     failure->refusal = refusal;
     failure->reason = (uint32_t)refusal->reason;
+    failure->cause = refusal->cause;
     failure->retryable = refusal->retryable;
     if (refusal->message[0] != '\0') {
         (void)fly_copy_string(failure->message, sizeof failure->message, refusal->message);
@@ -71,6 +73,11 @@ void failure_from_reply(struct failure *failure, const struct rpc_reply *reply)
         (void)fly_copy_string(failure->advice.lead, sizeof failure->advice.lead,
                               refusal->advice->lead);
     }
+}
+
+Fly__V1__Cause failure_cause(const struct failure *failure)
+{
+    return compat_refusal_cause(failure->cause, failure->status, failure->message, failure->hint);
 }
 
 void session_say_time_over(const struct session *session, struct failure *failure)

@@ -3,6 +3,7 @@
 
 #include "client/lib/session/session.h"
 #include "client/lib/session/session_parts.h"
+#include "proto/model/cause.h"
 
 enum fly_status session_need(struct session *session, unsigned minor, int64_t timeout_ms,
                              struct failure *failure)
@@ -18,5 +19,7 @@ enum fly_status session_need(struct session *session, unsigned minor, int64_t ti
     if (major > 0 || its_minor >= minor) {
         return FLY_OK;
     }
-    return failure_set(failure, FLY_UNIMPLEMENTED, "the edge is too old for this request");
+    (void)failure_set(failure, FLY_UNIMPLEMENTED, "the edge is too old for this request");
+    failure->cause = CAUSE(NEEDS_UPGRADE);
+    return FLY_UNIMPLEMENTED;
 }

@@ -25,6 +25,7 @@
 enum { ANSWER_MS = 20000, WORDS_MAX = 32, OPTION_SIZE = 1024, NOT_FOUND_BY_SHELL = 127 };
 
 static struct capture git;
+static bool lacks_git;
 static struct fly_error last; /* of a stored credential; FLY_OK: none was tried */
 
 /* --- one run of git --- */
@@ -127,6 +128,7 @@ static enum git_outcome judge(int code, struct fly_error *error)
         return GIT_DONE;
     }
     if (code == CAPTURE_STOPPED || code == CAPTURE_MISSING || code == NOT_FOUND_BY_SHELL) {
+        lacks_git = code != CAPTURE_STOPPED;
         (void)fly_error_set(error, FLY_UNAVAILABLE, "%s",
                             code == CAPTURE_STOPPED ? "the server did not answer in time" : NO_GIT);
         return GIT_UNREACHABLE;
@@ -227,8 +229,7 @@ static enum git_outcome conclude(const Fly__V1__CredentialEntry *entry, enum git
                             cause.text, c->target,
                             is_key ? "shows the key to allow" : "replaces the token");
     }
-    return !is_key && strcmp(cause.text, NO_GIT) == 0 && outcome != GIT_DONE ? GIT_ANONYMOUS
-                                                                             : outcome;
+    return !is_key && lacks_git && outcome != GIT_DONE ? GIT_ANONYMOUS : outcome;
 }
 
 static void take_line(char *out, size_t max)
@@ -305,6 +306,7 @@ enum git_outcome private_git_archive(const char *url, const char *branch, int ar
 
 void private_git_note_missing(void)
 {
+    lacks_git = true;
     (void)fly_error_set(&last, FLY_UNAVAILABLE, NO_GIT);
 }
 

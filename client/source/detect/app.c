@@ -128,7 +128,23 @@ enum fly_status app_file_refuse(const struct app_file *file, unsigned line, cons
     return fly_error_set(file->error, FLY_INVALID_ARGUMENT, "%s", text);
 }
 
-void app_start(struct app *app, const char *why, const char *format, ...)
+void app_set_basis(struct app *app, enum app_basis basis, const char *format, ...)
+{
+    va_list arguments;
+
+    app->basis = basis;
+    va_start(arguments, format);
+    (void)vsnprintf(app->why, sizeof app->why, format, arguments);
+    va_end(arguments);
+}
+
+bool app_is_from_package(const struct app *app)
+{
+    return app->basis == APP_BY_PACKAGE || app->basis == APP_BY_SVELTEKIT ||
+           app->basis == APP_BY_VITEPRESS;
+}
+
+void app_start(struct app *app, enum app_basis basis, const char *why, const char *format, ...)
 {
     va_list arguments;
 
@@ -137,7 +153,7 @@ void app_start(struct app *app, const char *why, const char *format, ...)
     va_end(arguments);
     if (size > 0 && size < (int)sizeof app->start) {
         app->kind = APP_PROGRAM;
-        (void)snprintf(app->why, sizeof app->why, "%s", why);
+        app_set_basis(app, basis, "%s", why);
     }
 }
 

@@ -145,8 +145,8 @@ enum fly_status shipwreck_toml_read(struct app_file *file, char lang[static APP_
 enum fly_status procfile_read(struct app_file *file, char *text);
 
 /* It starts with this command, as `why` says; if it has room. */
-__attribute__((format(printf, 3, 4))) void app_start(struct app *app, const char *why,
-                                                     const char *format, ...);
+__attribute__((format(printf, 4, 5))) void app_start(struct app *app, enum app_basis basis,
+                                                     const char *why, const char *format, ...);
 
 /* What the files of a language say: fills `start` if they do, and `packages`. */
 enum fly_status python_find(struct app *app, const char *folder, struct fly_error *error);

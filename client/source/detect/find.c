@@ -64,7 +64,7 @@ static enum fly_status find_site(struct app *app, const char *folder, struct fly
         const char *line = strstr(text, "\nroot:");
         const char *root = strncmp(text, "root:", 5) == 0 ? text : line != NULL ? line + 1 : NULL;
         app->kind = APP_SITE;
-        (void)snprintf(app->why, sizeof app->why, "Staticfile");
+        app_set_basis(app, APP_BY_OTHER, "Staticfile");
         if (root != NULL) {
             root += 5 + strspn(root + 5, " \t");
             (void)snprintf(app->site, sizeof app->site, "%.*s", (int)strcspn(root, " \t\r\n"),
@@ -75,14 +75,14 @@ static enum fly_status find_site(struct app *app, const char *folder, struct fly
     (void)snprintf(page, sizeof page, "%.200s/index.html", app->document_root);
     if (app->states_root && app_has(folder, page)) {
         app->kind = APP_SITE;
-        (void)snprintf(app->why, sizeof app->why, "%s", page + (page[0] == '/'));
+        app_set_basis(app, APP_BY_INDEX_PAGE, "%s", page + (page[0] == '/'));
         (void)snprintf(app->site, sizeof app->site, "%s", app->document_root);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(folders) && app->kind == APP_UNKNOWN; i++) {
         (void)snprintf(page, sizeof page, "%s%sindex.html", folders[i], i > 0 ? "/" : "");
         if (app_has(folder, page)) {
             app->kind = APP_SITE;
-            (void)snprintf(app->why, sizeof app->why, "%s", page);
+            app_set_basis(app, APP_BY_INDEX_PAGE, "%s", page);
             (void)snprintf(app->site, sizeof app->site, "%s", folders[i]);
         }
     }
@@ -105,7 +105,7 @@ static enum fly_status find_shipwreck(struct app *app, const char *folder, struc
         status = find_site(app, folder, error);
         if (app->kind == APP_UNKNOWN) { /* `deploy` will say that it has no page */
             app->kind = APP_SITE;
-            (void)snprintf(app->why, sizeof app->why, "%s: config.lang", file.name);
+            app_set_basis(app, APP_BY_OTHER, "%s: config.lang", file.name);
         }
     }
     return status;
@@ -129,7 +129,7 @@ static enum fly_status find_dockerfile(struct app *app, const char *folder)
         return FLY_NOT_FOUND;
     }
     app->kind = APP_BUILD;
-    (void)snprintf(app->why, sizeof app->why, "Dockerfile");
+    app_set_basis(app, APP_BY_OTHER, "Dockerfile");
     (void)snprintf(app->build, sizeof app->build, "Dockerfile");
     return FLY_OK;
 }
@@ -214,7 +214,7 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
         compose_find(folder) == NULL && node_depends_on(package, "vitepress") &&
         node_script(package, "docs:build") != NULL) {
         app->kind = APP_SITE;
-        (void)snprintf(app->why, sizeof app->why, "package.json: vitepress");
+        app_set_basis(app, APP_BY_VITEPRESS, "package.json: vitepress");
     }
     if (app->kind == APP_UNKNOWN && compose_find(folder) == NULL &&
         json_object_get(package, "module") != NULL && node_find_bun_lock(folder) != NULL) {
@@ -247,8 +247,8 @@ static enum fly_status find_start_or_refuse(struct app *app, const char *folder,
     const enum fly_status status = find_start(app, folder, package, error);
     const bool builds =
         node_script(package, "build") != NULL || node_script(package, "heroku-postbuild") != NULL;
-    const bool guessed =
-        status == FLY_OK && app->kind == APP_SITE && !builds && strcmp(app->why, "index.html") == 0;
+    const bool guessed = status == FLY_OK && app->kind == APP_SITE && !builds &&
+                         app->basis == APP_BY_INDEX_PAGE && app->site[0] == '\0';
     const bool nothing =
         app->kind == APP_UNKNOWN &&
         (status == FLY_OK ||

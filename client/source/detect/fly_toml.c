@@ -78,14 +78,14 @@ static void take_build(const struct app_file *file)
     }
     if (app_take_text(build, "image", app->image, sizeof app->image) && app->image[0] != '\0') {
         app->kind = APP_IMAGE;
-        (void)snprintf(app->why, sizeof app->why, "%s: build.image", file->name);
+        app_set_basis(app, APP_BY_OTHER, "%s: build.image", file->name);
         app_ignore(file, build, NULL, "build.image is run, so nothing is built");
         return;
     }
     if (app_take_text(build, "dockerfile", app->build, sizeof app->build) &&
         app->build[0] != '\0') {
         app->kind = APP_BUILD;
-        (void)snprintf(app->why, sizeof app->why, "%s: build.dockerfile", file->name);
+        app_set_basis(app, APP_BY_OTHER, "%s: build.dockerfile", file->name);
     }
     fly_toml_take_build_settings(file, build);
 }

@@ -8,7 +8,7 @@
 static void take_site(struct app *app, const char *framework)
 {
     app->kind = APP_SITE;
-    (void)snprintf(app->why, sizeof app->why, "package.json: %s", framework);
+    app_set_basis(app, APP_BY_PACKAGE, "package.json: %s", framework);
 }
 
 static bool config_contains(const char *folder, const char *stem, const char *text)
@@ -54,6 +54,7 @@ static enum fly_status find_sveltekit(struct app *app, const char *folder, const
 {
     if (uses_svelte_adapter(folder, package, "@sveltejs/adapter-static")) {
         take_site(app, "SvelteKit");
+        app->basis = APP_BY_SVELTEKIT;
         app->single_page = config_contains(folder, "svelte", "index.html") ||
                            config_contains(folder, "vite", "index.html");
         return FLY_OK;
@@ -65,7 +66,7 @@ static enum fly_status find_sveltekit(struct app *app, const char *folder, const
                              "adapter-auto in its configuration and in package.json");
     }
     /* Without the header, SvelteKit assumes HTTPS and rejects forms that are sent over HTTP. */
-    app_start(app, "package.json: SvelteKit",
+    app_start(app, APP_BY_SVELTEKIT, "package.json: SvelteKit",
               "PROTOCOL_HEADER=${PROTOCOL_HEADER-x-forwarded-proto} node build");
     return FLY_OK;
 }
@@ -89,13 +90,14 @@ enum fly_status frontend_find(struct app *app, const char *folder, const json_t 
         return FLY_OK;
     }
     if (next) {
-        app_start(app, "package.json: Next.js", "next start");
+        app_start(app, APP_BY_PACKAGE, "package.json: Next.js", "next start");
     } else if (node_depends_on(package, "nuxt")) {
-        app_start(app, "package.json: Nuxt", "node .output/server/index.mjs");
+        app_start(app, APP_BY_PACKAGE, "package.json: Nuxt", "node .output/server/index.mjs");
     } else if (node_depends_on(package, "@sveltejs/kit")) {
         return find_sveltekit(app, folder, package, error);
     } else if (node_depends_on(package, "@astrojs/node")) {
-        app_start(app, "package.json: Astro", "HOST=0.0.0.0 node dist/server/entry.mjs");
+        app_start(app, APP_BY_PACKAGE, "package.json: Astro",
+                  "HOST=0.0.0.0 node dist/server/entry.mjs");
     } else if (node_depends_on(package, "astro")) {
         if (check_adapter(package, "@astrojs/", error) != FLY_OK) {
             return FLY_NOT_FOUND;
@@ -133,10 +135,9 @@ const char *frontend_cleanup(const struct app *app, const char *folder, const js
         return "rm -rf node_modules"; /* .output has its own copies */
     }
     /* SvelteKit bundles the development packages. */
-    if (strcmp(app->why, "package.json: SvelteKit") == 0 ||
-        (node_depends_on(package, "@sveltejs/adapter-node") &&
-         (strcmp(app->start, "node build") == 0 ||
-          strcmp(app->start, "node build/index.js") == 0))) {
+    if (app->basis == APP_BY_SVELTEKIT || (node_depends_on(package, "@sveltejs/adapter-node") &&
+                                           (strcmp(app->start, "node build") == 0 ||
+                                            strcmp(app->start, "node build/index.js") == 0))) {
         return prune;
     }
     return strcmp(app->start, "next start") == 0 && !next_loads_dev_packages(folder, package)

@@ -152,8 +152,7 @@ enum fly_status go_find(struct app *app, const char *folder, struct fly_error *e
     char word[APP_WORD_SIZE];
     char commands[APP_TEXT_SIZE];
 
-    if (!app_has(folder, "go.mod") || app->kind == APP_SITE ||
-        strncmp(app->why, "package.json", strlen("package.json")) == 0) {
+    if (!app_has(folder, "go.mod") || app->kind == APP_SITE || app_is_from_package(app)) {
         return FLY_OK;
     }
     if (command[0] != '\0') {
@@ -169,6 +168,6 @@ enum fly_status go_find(struct app *app, const char *folder, struct fly_error *e
     (void)snprintf(commands, sizeof commands, "%s%sneed go golang-go && run go build -o bin/app %s",
                    GO_ENVIRONMENT, tags, word);
     detect_add_build(app, commands);
-    app_start(app, "go.mod", "bin/app");
+    app_start(app, APP_BY_OTHER, "go.mod", "bin/app");
     return FLY_OK;
 }

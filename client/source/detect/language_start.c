@@ -129,7 +129,7 @@ static void start_php(struct app *app, const char *folder, const char *why)
         take_heroku_php(app, folder);
     } else if (app->kind == APP_UNKNOWN &&
                (page != NULL || app->states_root || language_has_directory_index(folder))) {
-        app_start(app, why, "apache2-foreground");
+        app_start(app, APP_BY_OTHER, why, "apache2-foreground");
     }
 }
 
@@ -145,7 +145,7 @@ static bool has_gem(const char *folder, const char *name)
 
 bool language_lacks_puma(const struct app *app, const char *folder)
 {
-    return strcmp(app->why, "config.ru") == 0 && strstr(app->start, "bundle exec puma") != NULL &&
+    return app->basis == APP_BY_RACK && strstr(app->start, "bundle exec puma") != NULL &&
            !has_gem(folder, "puma");
 }
 
@@ -153,10 +153,10 @@ bool language_lacks_puma(const struct app *app, const char *folder)
 static void start_rack(struct app *app, const char *folder)
 {
     if (has_gem(folder, "thin") && !has_gem(folder, "puma")) {
-        app_start(app, "config.ru", "bundle exec thin start -e production -p $PORT");
+        app_start(app, APP_BY_RACK, "config.ru", "bundle exec thin start -e production -p $PORT");
         return;
     }
-    app_start(app, "config.ru", "%spuma -b tcp://0.0.0.0:$PORT",
+    app_start(app, APP_BY_RACK, "config.ru", "%spuma -b tcp://0.0.0.0:$PORT",
               app_has(folder, "Gemfile") ? "bundle exec " : "");
     if (language_lacks_puma(app, folder)) {
         note(app, "Gemfile", "the build adds the gem puma, which serves the app");
@@ -169,7 +169,8 @@ static void start_ruby(struct app *app, const char *folder, const char *why)
     const char *file = find_first(folder, files);
 
     if (app_has(folder, "config/application.rb") && app_has(folder, "bin/rails")) {
-        app_start(app, "bin/rails", "bundle exec ruby bin/rails server -b 0.0.0.0 -p $PORT");
+        app_start(app, APP_BY_OTHER, "bin/rails",
+                  "bundle exec ruby bin/rails server -b 0.0.0.0 -p $PORT");
         if (app->release[0] == '\0' && app_has(folder, "db/migrate")) {
             note(app, "db/migrate",
                  "no migration runs: add 'release: bin/rails db:prepare' to a Procfile");
@@ -177,7 +178,7 @@ static void start_ruby(struct app *app, const char *folder, const char *why)
     } else if (app_has(folder, "config.ru")) {
         start_rack(app, folder);
     } else if (file != NULL) {
-        app_start(app, why, "bundle exec ruby %s", file);
+        app_start(app, APP_BY_OTHER, why, "bundle exec ruby %s", file);
     }
 }
 
@@ -200,7 +201,7 @@ static void start_rust(struct app *app, const char *folder, const char *why)
         }
         const char *word = json_string_value(name);
         if (word != NULL && word[0] != '\0' && word[strspn(word, PLAIN)] == '\0') {
-            app_start(app, why, "%starget/release/%s",
+            app_start(app, APP_BY_OTHER, why, "%starget/release/%s",
                       json_object_get(json_object_get(toml.root, "dependencies"), "rocket") != NULL
                           ? "ROCKET_ADDRESS=0.0.0.0 ROCKET_PORT=$PORT "
                           : "",
@@ -219,13 +220,13 @@ static void start_deno(struct app *app, const char *folder, const char *why)
     const char *file = find_first(folder, files);
 
     if (detect_contains(folder, why, "\"start\":") && !detect_contains(folder, why, " dev.ts\"")) {
-        app_start(app, why, "deno task start");
+        app_start(app, APP_BY_OTHER, why, "deno task start");
     } else if (file != NULL && detect_contains(folder, file, "export default") &&
                !detect_contains(folder, file, "serve(") &&
                !detect_contains(folder, file, ".listen(")) {
-        app_start(app, file, "deno serve -A --port $PORT %s", file);
+        app_start(app, APP_BY_OTHER, file, "deno serve -A --port $PORT %s", file);
     } else if (file != NULL) {
-        app_start(app, file, "deno run -A %s", file);
+        app_start(app, APP_BY_OTHER, file, "deno run -A %s", file);
     }
 }
 
@@ -242,7 +243,7 @@ void language_find_start(struct app *app, const char *folder, const char *why)
     } else if (app->language == APP_DENO) {
         start_deno(app, folder, why);
     } else if (app->language == APP_JAVA) { /* for Spring Boot, Quarkus and Micronaut */
-        app_start(app, why,
+        app_start(app, APP_BY_OTHER, why,
                   "java -Dserver.port=$PORT -Dquarkus.http.port=$PORT "
                   "-Dmicronaut.server.port=$PORT -jar " APP_JAR);
     }
@@ -268,7 +269,7 @@ void language_find_bun(struct app *app, const char *folder, const json_t *packag
     const bool starts = app->kind == APP_UNKNOWN && app->command == NULL && entry != NULL &&
                         (declared || typed || is_locked);
     if (starts) {
-        app_start(app, entry, "bun %s", entry);
+        app_start(app, APP_BY_OTHER, entry, "bun %s", entry);
     }
     if (starts || declared || app_runs(app, "bun bunx") ||
         (build != NULL && detect_has_word(build, "bun bunx"))) {

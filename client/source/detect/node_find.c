@@ -228,7 +228,7 @@ enum fly_status node_find_start(struct app *app, const char *folder, const json_
             "package.json: scripts.start runs a development server, which would "
             "publish the app's source: add a build script, or give a start command");
     }
-    app_start(app, "package.json: scripts.start", "%s%s%s", before, then, start);
+    app_start(app, APP_BY_PACKAGE, "package.json: scripts.start", "%s%s%s", before, then, start);
     drop_inspector(app);
     export_package(app, package);
     return FLY_OK;
@@ -257,11 +257,11 @@ void node_find_file(struct app *app, const char *folder, const json_t *package)
 
     if (app->kind == APP_UNKNOWN && entry != NULL && entry[0] != '\0' && app_has(folder, entry) &&
         !is_page_script(folder, entry) && strstr(entry, ".config.") == NULL) {
-        app_start(app, "package.json: main", "node %s", entry);
+        app_start(app, APP_BY_PACKAGE, "package.json: main", "node %s", entry);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
         if (app_has(folder, files[i]) && !is_page_script(folder, files[i])) {
-            app_start(app, files[i], "node %s", files[i]);
+            app_start(app, APP_BY_OTHER, files[i], "node %s", files[i]);
         }
     }
 }
@@ -274,7 +274,7 @@ void node_find_nested_server(struct app *app, const char *folder)
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
         if (detect_contains(folder, files[i], ".listen(")) {
-            app_start(app, files[i], "node %s", files[i]);
+            app_start(app, APP_BY_OTHER, files[i], "node %s", files[i]);
             app->yields_to_compose = true;
         }
     }

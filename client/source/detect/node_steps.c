@@ -205,8 +205,7 @@ static bool starts_with_dev_package(const struct app *app, const json_t *package
 const char *node_build_script(const struct app *app, const json_t *package)
 {
     static const char *const names[] = {"heroku-postbuild", "build", "docs:build"};
-    const size_t count =
-        FLY_ARRAY_COUNT(names) - (strcmp(app->why, "package.json: vitepress") != 0);
+    const size_t count = FLY_ARRAY_COUNT(names) - (app->basis == APP_BY_VITEPRESS ? 0 : 1);
 
     for (size_t i = 0; i < count; i++) {
         if (node_script(package, names[i]) != NULL) {

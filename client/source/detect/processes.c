@@ -196,7 +196,7 @@ static enum fly_status take_main(const struct app_file *file, unsigned line, con
     if (has_program(process)) {
         (void)snprintf(app->start, sizeof app->start, "%s", command != NULL ? command : "");
         (void)snprintf(app->image, sizeof app->image, "%s", image != NULL ? image : "");
-        (void)snprintf(app->why, sizeof app->why, "%s: processes.%.64s", file->name, name);
+        app_set_basis(app, APP_BY_OTHER, "%s: processes.%.64s", file->name, name);
         app->kind = image != NULL ? APP_IMAGE : APP_PROGRAM;
     }
     json_decref(process);

@@ -126,7 +126,7 @@ enum fly_status procfile_read(struct app_file *file, char *text)
         app_set_place_at(file, p.chosen_line, p.chosen, "command");
         app->worker = strcmp(p.chosen, "web") != 0;
         (void)app_process_name(p.chosen, app->main);
-        (void)snprintf(app->why, sizeof app->why, "%s: %.64s", file->name, p.chosen);
+        app_set_basis(app, APP_BY_OTHER, "%s: %.64s", file->name, p.chosen);
     }
     return status;
 }

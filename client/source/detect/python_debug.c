@@ -282,7 +282,8 @@ void python_start_django(struct app *app)
 {
     FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "manage_without_debug='%s'; ",
                                django_program) < sizeof app->exports);
-    app_start(app, "manage.py", "python3 -c \"$manage_without_debug\" 0.0.0.0:$PORT");
+    app_start(app, APP_BY_DJANGO, "manage.py",
+              "python3 -c \"$manage_without_debug\" 0.0.0.0:$PORT");
     app->turns_debug_off = app->command == NULL;
 }
 
@@ -361,7 +362,7 @@ void python_start_flask(struct app *app, const char *file, const char *module, c
 {
     FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "flask_with_gunicorn='%s'; ",
                                flask_program) < sizeof app->exports);
-    app_start(app, file, "python3 -c \"$flask_with_gunicorn\" %s%s%s $PORT", module,
+    app_start(app, APP_BY_OTHER, file, "python3 -c \"$flask_with_gunicorn\" %s%s%s $PORT", module,
               name[0] != '\0' ? ":" : "", name);
     if (!installs && app->command == NULL) {
         app_note(&(struct app_file){.app = app, .name = file}, 0,

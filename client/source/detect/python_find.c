@@ -74,12 +74,13 @@ static bool find_framework(struct app *app, const char *folder, const char *need
         }
         if (find_made(text, "FastAPI(", name) ||
             (strstr(text, "FastAPI(") != NULL && find_made(text, "create_app(", name))) {
-            app_start(app, file, "python3 -m uvicorn %s:%s --host 0.0.0.0 --port $PORT", module,
-                      name);
+            app_start(app, APP_BY_OTHER, file,
+                      "python3 -m uvicorn %s:%s --host 0.0.0.0 --port $PORT", module, name);
         } else if (!find_flask(text, needs, name)) {
             continue;
         } else if (strcasestr(needs, "gunicorn") != NULL) {
-            app_start(app, file, "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module, name);
+            app_start(app, APP_BY_OTHER, file, "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module,
+                      name);
         } else if (strstr(text, "__main__") == NULL || python_starts_debugger(text)) {
             python_start_flask(app, file, module, name, installs);
             if (strstr(text, "__main__") != NULL) {
@@ -294,7 +295,8 @@ enum fly_status python_find_file(struct app *app, const char *folder, struct fly
         } else { /* the variable overrides .flaskenv and the app's own configuration */
             const bool flask = (read && strcasestr(text, "flask") != NULL) ||
                                detect_contains(folder, "requirements.txt", "lask");
-            app_start(app, files[i], "%spython3 %s", flask ? "FLASK_DEBUG=0 " : "", files[i]);
+            app_start(app, APP_BY_OTHER, files[i], "%spython3 %s", flask ? "FLASK_DEBUG=0 " : "",
+                      files[i]);
         }
     }
     free(text);

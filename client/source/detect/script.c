@@ -48,7 +48,7 @@ const char app_site_script[] =
 void app_site_directory(const struct app *app, char out[static APP_WORD_SIZE + 2])
 {
     out[0] = '\0';
-    if (strncmp(app->why, "package.json", strlen("package.json")) != 0) {
+    if (!app_is_from_package(app)) {
         (void)snprintf(out, APP_WORD_SIZE + 2, "./%s", app->site);
     }
 }

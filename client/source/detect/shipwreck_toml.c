@@ -55,7 +55,7 @@ enum fly_status shipwreck_toml_read(struct app_file *file, char lang[static APP_
     app_take_name(file, json_object_get(file->toml.root, "app"), "name");
     if (app_take_text(config, "run", app->start, sizeof app->start) && app->start[0] != '\0') {
         app->kind = APP_PROGRAM;
-        (void)snprintf(app->why, sizeof app->why, "%s: config.run", file->name);
+        app_set_basis(app, APP_BY_OTHER, "%s: config.run", file->name);
         app_set_place(file, config, "run", "command");
     }
     (void)app_value_text(json_object_get(config, "lang"), lang, APP_WORD_SIZE);

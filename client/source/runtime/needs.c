@@ -43,8 +43,8 @@ bool runtime_is_used(const struct app *app, enum app_language language)
         return !app_runs(app, "bun bunx") || app_runs(app, "node npm npx");
     }
     if (language == APP_NODE) {
-        return !own_packages && (app->npm[0] != '\0' || app_runs(app, "node npm npx") ||
-                                 strncmp(app->why, "package.json", strlen("package.json")) == 0);
+        return !own_packages &&
+               (app->npm[0] != '\0' || app_runs(app, "node npm npx") || app_is_from_package(app));
     }
     if (language == APP_PYTHON) {
         return !own_packages && (app->pip[0] != '\0' || app_runs(app, "python python3"));

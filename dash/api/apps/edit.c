@@ -21,6 +21,7 @@
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/cause.h"
 
 enum {
     BUSY_MS = 600000,   /* for a rollout that is in the way */
@@ -99,7 +100,7 @@ static void fail_call(struct edit *edit, const struct failure *failure)
     } else {
         fail(edit,
 
-             refusal_needs_upgrade(failure->status, failure->message, failure->hint)
+             failure_cause(failure) == CAUSE(NEEDS_UPGRADE)
                  ? EXIT_TRY_AGAIN
                  : exit_code(failure->status, failure->reason),
              failure);

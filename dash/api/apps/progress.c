@@ -4,7 +4,9 @@
 
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_cause.h"
 #include "proto/base/check.h"
+#include "proto/model/compat/sentences.h"
 
 json_t *progress_json(const char *id, Fly__V1__DeployState state, int exit_code, json_t *said,
                       json_t *result)
@@ -46,8 +48,12 @@ static json_t *result_of(const Fly__V1__Deploy *deploy)
         json_decref(result);
         result = NULL;
     }
-    if (deploy->state <= FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED ||
-        json_object_get(result, "error") != NULL) {
+    json_t *error = json_object_get(result, "error");
+    if (error != NULL && json_object_get(error, "cause") == NULL) { /* the edge may be older */
+        shape_add_cause(error,
+                        compat_refusal_cause(CAUSE(UNSTATED), failure.status, deploy->error, ""));
+    }
+    if (deploy->state <= FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED || error != NULL) {
         return result;
     }
     (void)fly_copy_string(failure.message, sizeof failure.message, deploy->error);

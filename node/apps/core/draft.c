@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/text.h"
+#include "proto/model/cause.h"
 
 static void copy_array(void *to, const void *from, size_t count, size_t size)
 {
@@ -238,6 +239,7 @@ Fly__V1__AppEvent *draft_event(struct app_draft *d, Fly__V1__AppEventKind kind, 
     event->text = d->texts[d->event_count - 1];
     fly_text_copy(text, event->text, APP_TEXT_SIZE, FLY_TEXT_LINE);
     event->kind = kind;
+    event->cause = CAUSE(OTHER);
     event->time_ms = time_ms;
     event->by = (char *)(uintptr_t)by;
     event->revision = app->revision;

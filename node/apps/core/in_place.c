@@ -1,5 +1,7 @@
 #include "node/apps/core/in_place.h"
 
+#include "proto/model/cause.h"
+
 #define LOST FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST
 
 /* Slots of the current release that count as lost for the moment, and their real states. */
@@ -161,6 +163,7 @@ static bool make_room(const struct search *s, Fly__V1__AppProcess *p, struct app
                          "the cluster has no spare capacity, so this change needs downtime: the "
                          "last replica of %s must stop first (--allow-downtime permits that)",
                          least.down->name);
+        refusal->cause = CAUSE(NEEDS_DOWNTIME);
         refusal->advice = (struct setting_advice){"free capacity first, or repeat the change with",
                                                   "allow-downtime", ""};
         return false;

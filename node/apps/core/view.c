@@ -38,7 +38,8 @@ enum app_replica_state app_vm_state(const Fly__V1__Vm *vm)
     }
 }
 
-static void describe_exit(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
+/* NULL: the host knows no reason for the exit. */
+static const char *describe_reason(const Fly__V1__Vm *vm)
 {
     static const char *const reasons[] = {
         [FLY__V1__VM_REASON__VM_REASON_MEMORY] = "ran out of memory",
@@ -50,12 +51,20 @@ static void describe_exit(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
         [FLY__V1__VM_REASON__VM_REASON_HOST] = "lost its lease",
     };
     const unsigned reason = (unsigned)vm->reason;
-    int size = 0;
 
     if (vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY) {
-        size = snprintf(out, APP_TEXT_SIZE, "was killed because its host ran out of memory");
-    } else if (reason != 0 && reason < sizeof reasons / sizeof reasons[0]) {
-        size = snprintf(out, APP_TEXT_SIZE, "%s", reasons[reason]);
+        return "was killed because its host ran out of memory";
+    }
+    return reason < sizeof reasons / sizeof reasons[0] ? reasons[reason] : NULL;
+}
+
+static void describe_exit(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
+{
+    const char *reason = describe_reason(vm);
+    int size = 0;
+
+    if (reason != NULL) {
+        size = snprintf(out, APP_TEXT_SIZE, "%s", reason);
     } else if (vm->signal != 0) {
         size = snprintf(out, APP_TEXT_SIZE, "was killed by signal %u", vm->signal);
     } else {
@@ -67,7 +76,8 @@ static void describe_exit(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
     }
 }
 
-void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
+/* NULL: its last exit says more. */
+static const char *describe_state(const Fly__V1__Vm *vm)
 {
     const enum app_replica_state state = app_vm_state(vm);
     const char *text = NULL;
@@ -87,6 +97,18 @@ void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
     } else if (!app_vm_exited(vm) && vm->restarts == 0) {
         text = state == APP_REPLICA_HEALTHY ? "is healthy" : "is starting";
     }
+    return text;
+}
+
+bool app_vm_shows_exit_code(const Fly__V1__Vm *vm)
+{
+    return describe_state(vm) == NULL && describe_reason(vm) == NULL && vm->signal == 0;
+}
+
+void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
+{
+    const char *text = describe_state(vm);
+
     if (text != NULL) {
         (void)snprintf(out, APP_TEXT_SIZE, "%s", text);
     } else {

@@ -88,6 +88,8 @@ bool app_vm_exited(const Fly__V1__Vm *vm);
 bool app_vm_interrupted(const Fly__V1__Vm *vm);
 /* Completes "replica ID …". */
 void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE]);
+/* Whether its exit code is the best description of the VM. */
+bool app_vm_shows_exit_code(const Fly__V1__Vm *vm);
 
 /* Never NULL: an unknown slice is a host that does not answer. */
 const struct app_host *view_host(const struct app_view *v, uint32_t slice);

@@ -17,6 +17,7 @@
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/base/timeline.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/edge_worker.h"
 #include "proto/model/git_source.h"
 
@@ -93,7 +94,8 @@ static struct gate_peer user_of(const Fly__V1__AppFollow *follow)
 static bool is_followed(const struct front *f, const Fly__V1__App *app)
 {
     if (app == NULL || app->follow == NULL || app->current == NULL || app->stopped ||
-        !fly_name_ok(app->follow->by) || strcmp(app->follow->failure, GIT_FOLLOW_REVOKED) == 0) {
+        !fly_name_ok(app->follow->by) ||
+        compat_follow_failure(app->follow) == CAUSE(TOKEN_REVOKED)) {
         return false;
     }
     const struct gate_peer user = user_of(app->follow);
@@ -116,7 +118,7 @@ static void keep_revocations(struct front *f, struct owner_now now)
 
     for (size_t i = 0; i < apps_count(f); i++) {
         const Fly__V1__AppFollow *follow = apps_at(f, i)->follow;
-        if (follow == NULL || strcmp(follow->failure, GIT_FOLLOW_REVOKED) == 0) {
+        if (follow == NULL || compat_follow_failure(follow) == CAUSE(TOKEN_REVOKED)) {
             continue;
         }
         const int64_t revoked_ms =

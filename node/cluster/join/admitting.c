@@ -164,10 +164,9 @@ static struct join_now now(void)
     return (struct join_now){.boot_ms = fly_clock_boot_ms(), .wall_ms = fly_clock_wall_ms()};
 }
 
-static void refuse(struct rpc_call *call, const struct fly_error *error)
+static void refuse(struct rpc_call *call, const struct fly_error *error, bool expired)
 {
     struct refusal r;
-    bool expired = strstr(error->text, "expired") != NULL;
 
     refusal_set(&r, error->status,
                 error->status != FLY_PERMISSION_DENIED ? FLY__V1__REASON__REASON_NONE
@@ -187,7 +186,7 @@ static void begin(struct admitting *a, struct rpc_call *call)
                           now(), &answer, &error) == FLY_OK) {
         rpc_call_reply(call, &answer.message.base);
     } else {
-        refuse(call, &error);
+        refuse(call, &error, false);
     }
 }
 
@@ -224,7 +223,7 @@ static void admit(struct admitting *a, struct rpc_call *call)
     if (join_server_admit(a->server, (const Fly__V1__JoinAdmitRequest *)rpc_call_request(call), at,
                           answer, &error) != FLY_OK) {
         log_refused(a, &error, call);
-        refuse(call, &error);
+        refuse(call, &error, answer->token_expired);
     } else if (answer->probed) {
         rpc_call_reply(call, &answer->message.base);
     } else {
@@ -299,7 +298,7 @@ static void create_token(struct admitting *a, struct rpc_call *call)
     }
     status = status == FLY_OK ? replicate(a, &error) : status;
     if (status != FLY_OK) {
-        refuse(call, &error);
+        refuse(call, &error, false);
         return;
     }
     (void)join_token_encode(&token, text);
@@ -367,7 +366,7 @@ static void revoke_token(struct admitting *a, struct rpc_call *call)
     struct fly_error error;
 
     if (admission_book_revoke(a->book, q->id, now().wall_ms, &error) != FLY_OK) {
-        refuse(call, &error);
+        refuse(call, &error, false);
     } else if (replicate(a, &error) != FLY_OK) {
         (void)fly_error_wrap(&error, "other key holders may still accept the token");
         rpc_call_fail(call, error.status, error.text, (struct fly_bytes){.size = 0});

@@ -110,6 +110,7 @@ struct join_admit_answer {
     uint8_t sealed[JOIN_WELCOME_MAX + JOIN_SEAL_OVERHEAD];
     struct credential credential; /* of who was admitted: for the log */
     bool probed;                  /* the call asked only for a probe, so nobody was admitted */
+    bool token_expired;           /* why the call was refused */
 };
 
 /* identity (with has_admission) and book are lent until destroy. */

@@ -451,15 +451,23 @@ static bool renews(const struct join_server *s, const struct wish *wish, uint32_
            strcmp(wish->grant.name, wish->held.name) == 0;
 }
 
+/* A node removes a token a day after it has expired, so an unknown token counts as expired. */
+static enum fly_status refuse_token(enum admission_outcome outcome,
+                                    struct join_admit_answer *answer)
+{
+    answer->token_expired = outcome == ADMISSION_EXPIRED || outcome == ADMISSION_UNKNOWN;
+    return outcome == ADMISSION_FAILED ? FLY_INTERNAL : FLY_PERMISSION_DENIED;
+}
+
 static enum fly_status use_token(struct join_server *s, struct wish *wish, int64_t now_ms,
-                                 struct fly_error *error)
+                                 struct join_admit_answer *answer, struct fly_error *error)
 {
     const struct admission_tags tags = {.known = s->hooks.tag_known, .user = s->hooks.user};
     const enum admission_outcome outcome =
         admission_book_admit(s->book, &wish->request, &tags, now_ms, &wish->grant.slice_tag, error);
 
     if (outcome != ADMISSION_OK) {
-        return outcome == ADMISSION_FAILED ? FLY_INTERNAL : FLY_PERMISSION_DENIED;
+        return refuse_token(outcome, answer);
     }
     return s->hooks.confirm != NULL ? s->hooks.confirm(s->hooks.user, &wish->request, error)
                                     : FLY_OK;
@@ -469,9 +477,11 @@ static enum fly_status probe(struct join_server *s, const struct wish *wish, int
                              struct join_admit_answer *answer, struct fly_error *error)
 {
     struct join_probe_result result = {.source = ""};
+    const enum admission_outcome outcome =
+        admission_book_check(s->book, &wish->request, now_ms, error);
 
-    if (admission_book_check(s->book, &wish->request, now_ms, error) != ADMISSION_OK) {
-        return FLY_PERMISSION_DENIED;
+    if (outcome != ADMISSION_OK) {
+        return refuse_token(outcome, answer);
     }
     s->hooks.probe(s->hooks.user, &wish->probe, &result);
     (void)fly_copy_string(result.source, sizeof result.source, wish->grant.address);
@@ -501,7 +511,7 @@ static enum fly_status admit(struct join_server *s, struct wish *wish, struct jo
     if (status == FLY_OK && renews(s, wish, granted, now.wall_ms)) {
         wish->grant.slice_tag = wish->held.slice_tag;
     } else if (status == FLY_OK) {
-        status = use_token(s, wish, now.wall_ms, error);
+        status = use_token(s, wish, now.wall_ms, answer, error);
     }
     return status == FLY_OK ? give(s, wish, now.wall_ms, answer, error) : status;
 }
@@ -525,6 +535,7 @@ enum fly_status join_server_admit(struct join_server *server,
 {
     struct wish wish = {.admits = false};
 
+    answer->token_expired = false;
     take_address(now.remote, wish.grant.address);
     if (!take_rate(server, now.boot_ms)) {
         return limited(error);

@@ -32,6 +32,7 @@ struct replicas_message {
     char off[NAMES_SIZE];     /* nodes that are shut down or missing */
     bool has_guest;           /* a node whose own slice is local leads another one */
     char summary[SEATING_SUMMARY_SIZE];
+    struct store_health health;
 };
 
 void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name)
@@ -103,7 +104,9 @@ static void sum_up(struct replicas_message *m)
 {
     const size_t all = m->pb.n_replicas;
 
+    m->health.state = STORE_STATE(FRAGILE);
     if (m->together == 0) {
+        m->health.state = STORE_STATE(LOCAL);
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices are not replicated: if a node dies, its VMs cannot be managed until "
                        "it is back.");
@@ -115,15 +118,18 @@ static void sum_up(struct replicas_message *m)
                 m->without);
         }
     } else if (all == 0 && m->led > 0) {
+        m->health.state = STORE_STATE(TOLERANT);
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices are stored in an external etcd: any peer may die as long as etcd is "
                        "available.");
     } else if (m->silent[0] == '\0' && m->led == 0) {
+        m->health.state = STORE_STATE(UNAVAILABLE);
         (void)snprintf(
             m->summary, sizeof m->summary,
             "Slices are unavailable: more etcd members must come back, because only %zu %s up.",
             m->up, m->up == 1 ? "is" : "are");
     } else if (m->up <= all / 2) {
+        m->health.state = STORE_STATE(UNAVAILABLE);
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices are unavailable: %s must come back, because only %zu of %zu etcd "
                        "members are up.",
@@ -144,6 +150,7 @@ static void sum_up(struct replicas_message *m)
             "These nodes' slices are not replicated, and are unavailable if the node dies: %s.",
             m->alone);
     } else {
+        m->health.state = STORE_STATE(TOLERANT);
         (void)snprintf(m->summary, sizeof m->summary, "Any %s may die.",
                        m->up - 2 <= all / 2 ? "one node" : "two nodes");
     }
@@ -162,6 +169,8 @@ static void name_last_member(struct replicas_message *m)
         (void)snprintf(end, room, " Start %s: the node that stopped last has the current slices.",
                        m->off);
     } else if (m->together > 0 && m->pb.n_replicas == 1 && m->up == 1 && m->led > 1) {
+        (void)fly_copy_string(m->health.last_member, sizeof m->health.last_member,
+                              m->replicas[0].node);
         (void)snprintf(end, room,
                        " Only %s stores the slices: if it stops, the other nodes wait for it.",
                        m->replicas[0].node);
@@ -173,6 +182,8 @@ static void name_refused(struct replicas_message *m)
     const size_t used = strlen(m->summary);
 
     if (m->refused[0] != '\0' && m->up < COUNCIL_LEAST) {
+        (void)fly_copy_string(m->health.outdated_nodes, sizeof m->health.outdated_nodes,
+                              m->refused);
         (void)snprintf(m->summary + used, sizeof m->summary - used,
                        " The etcd on %s is older than the other members, and cannot join them: "
                        "install Flylight's package or a newer etcd there.",
@@ -234,7 +245,9 @@ void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
     struct replicas_message *m = gather(cluster->directory, cluster->missing);
     char *active[APPS_MAX];
     char *suspended[APPS_MAX];
+    Fly__V1__StoreHealth store = store_health_message(&m->health);
 
+    m->pb.store = &store;
     m->pb.failover_apps = active;
     m->pb.n_failover_apps = name_apps(apps, m->together > 0, ACTIVE, active);
     m->pb.suspended_apps = suspended;
@@ -243,14 +256,16 @@ void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
     free(m);
 }
 
-void seating_summary(const struct directory *directory, const char *missing,
-                     char out[static SEATING_SUMMARY_SIZE])
+struct store_health seating_summary(const struct directory *directory, const char *missing,
+                                    char out[static SEATING_SUMMARY_SIZE])
 {
     struct replicas_message *m = gather(directory, missing);
+    const bool has_others = m->pb.n_slices > 1 || m->together > 0;
+    const struct store_health health = has_others ? m->health : (struct store_health){0};
 
-    (void)fly_copy_string(out, SEATING_SUMMARY_SIZE,
-                          m->pb.n_slices > 1 || m->together > 0 ? m->summary : "");
+    (void)fly_copy_string(out, SEATING_SUMMARY_SIZE, has_others ? m->summary : "");
     free(m);
+    return health;
 }
 
 const char *seating_note(const struct gossip_member *m)

@@ -14,6 +14,7 @@
 #include "node/cluster/peers/links.h"
 #include "node/etcd/etcd.h"
 #include "node/slice/host.h"
+#include "proto/model/store_health.h"
 #include "proto/rpc/server.h"
 
 struct seating;
@@ -68,8 +69,8 @@ bool seating_call(struct seating *s, const struct seating_cluster *cluster, stru
 void seating_tell(const struct seating *s, struct gossip_meta *meta);
 /* For people: what may die, and what is in the way; empty with only one peer. */
 enum { SEATING_SUMMARY_SIZE = 512 };
-void seating_summary(const struct directory *directory, const char *missing,
-                     char out[static SEATING_SUMMARY_SIZE]);
+struct store_health seating_summary(const struct directory *directory, const char *missing,
+                                    char out[static SEATING_SUMMARY_SIZE]);
 /* The same of one node. */
 const char *seating_note(const struct gossip_member *m);
 /* It has a member. NULL is fine. */

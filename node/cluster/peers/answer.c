@@ -7,6 +7,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/cause.h"
 #include "proto/wire/trace.h"
 
 enum { DETAIL_MAX = 16 * 1024 };
@@ -185,6 +186,7 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     r->leader[0] = '\0';
     r->slice = 0;
     r->settled = false;
+    r->cause = CAUSE(UNSTATED);
     va_start(args, format);
     (void)vsnprintf(r->message, sizeof r->message, format, args);
     va_end(args);
@@ -202,6 +204,7 @@ size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
     pb.leader = (char *)r->leader;
     pb.slice = r->slice;
     pb.settled = r->settled;
+    pb.cause = r->cause;
     if (r->advice.setting != NULL) {
         advice.setting = (char *)r->advice.setting;
         advice.value = (char *)r->advice.value;

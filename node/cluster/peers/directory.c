@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/software.h"
 
 void directory_init(struct directory *d)
@@ -237,6 +238,13 @@ bool directory_led_by_another(const struct directory *d, uint32_t tag)
 bool directory_serves(const struct gossip_member *m)
 {
     return m->state == GOSSIP_ALIVE && m->meta.serving;
+}
+
+bool directory_may_serve(const struct gossip_member *m)
+{
+    return (m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT) &&
+           (m->meta.serving ||
+            compat_note_kind(m->meta.note_kind, m->meta.note) != NOTE_KIND(QUARANTINE));
 }
 
 bool directory_takes_replicas(const struct gossip_member *m)

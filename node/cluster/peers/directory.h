@@ -89,6 +89,9 @@ const struct gossip_member *directory_acting_chair(const struct directory *d);
 bool directory_shares_slice(const struct gossip_member *m);
 /* Alive and its loop runs: new work may go there. */
 bool directory_serves(const struct gossip_member *m);
+/* Whether the node serves or may in a moment: it starts, stalls or is suspect, but is not in
+ * quarantine. */
+bool directory_may_serve(const struct gossip_member *m);
 /* It serves, runs programs, and its disk has not failed. */
 bool directory_takes_replicas(const struct gossip_member *m);
 

@@ -8,7 +8,7 @@
 #include "gossip/packet.h"
 #include "node/loop/cluster/parts.h"
 #include "node/loop/node_clock.h"
-#include "proto/model/removal_note.h"
+#include "proto/model/compat/sentences.h"
 
 uint64_t node_random_u64(void)
 {
@@ -32,6 +32,26 @@ static void say_leads(struct gossip_meta *meta, uint32_t tag, struct owner *owne
     if (owner != NULL && meta->slice_count < GOSSIP_SLICES_MAX) {
         meta->slices[meta->slice_count++] =
             (struct gossip_slice){.tag = tag, .epoch = slice_totals(owner_state(owner))->term};
+    }
+}
+
+static void set_note(struct gossip_meta *meta, unsigned kind, const char *note)
+{
+    (void)fly_copy_string(meta->note, sizeof meta->note, note);
+    meta->note_kind = (uint8_t)(note[0] != '\0' ? kind : NOTE_KIND(UNSTATED));
+}
+
+static void choose_note(const struct node *n, struct gossip_meta *meta)
+{
+    if (n->leaves_for_good) {
+        set_note(meta, NOTE_KIND(REMOVED), "stopped by flyrpc machines remove");
+    } else if (n->note[0] != '\0') {
+        set_note(meta, n->note_kind, n->note);
+    } else {
+        set_note(meta, NOTE_KIND(OTHER), lan_problem(n->lan));
+    }
+    if (meta->note[0] == '\0' && n->directory.member_count > 1) {
+        set_note(meta, NOTE_KIND(NO_TLS), ingress_hosts_problem(n->ingress));
     }
 }
 
@@ -65,14 +85,7 @@ void node_tell(struct node *n)
         const struct standby *s = &n->standbys[i];
         say_leads(&meta, s->tag, s->leads && meta.shares ? host_owner(s->host) : NULL);
     }
-    (void)fly_copy_string(meta.note, sizeof meta.note,
-                          n->note[0] != '\0' ? n->note : lan_problem(n->lan));
-    if (meta.note[0] == '\0' && n->directory.member_count > 1) {
-        (void)fly_copy_string(meta.note, sizeof meta.note, ingress_hosts_problem(n->ingress));
-    }
-    if (n->leaves_for_good) {
-        (void)fly_copy_string(meta.note, sizeof meta.note, REMOVAL_NOTE);
-    }
+    choose_note(n, &meta);
     if (!packet_meta_same(&meta, &n->told)) {
         n->told = meta;
         gossip_thread_set_meta(n->gossip, &meta);

@@ -6,6 +6,7 @@
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/software.h"
 
 enum { DUPLICATE_CHANGES_MAX = 64 };
@@ -123,6 +124,7 @@ void node_cordon_duplicates(struct node *n, struct owner_now now)
     if (n->standing_applied == STANDING_SERVE) {
         n->note[0] = '\0';
         if (n->duplicate.count > 0) {
+            n->note_kind = NOTE_KIND(OTHER);
             (void)snprintf(n->note, sizeof n->note,
                            "%u machines cordoned: also in slice %06x (%.24s)", n->duplicate.count,
                            n->duplicate.elder, n->duplicate.name);

@@ -104,6 +104,7 @@ static void take_question(struct tunnel *t, const json_t *request)
     } else if (t->udp != (t->carried >= 0) || (t->udp && !descriptors_spare(t->carried))) {
         tunnel_fail_with(t, FLY_UNAVAILABLE, "the node is out of file descriptors");
     } else if (where_leads(&t->all->config, from, &wish, &target, &error) != FLY_OK) {
+        t->starting = target.starting;
         tunnel_fail(t, &error);
     } else {
         tunnel_reach(t, &target);

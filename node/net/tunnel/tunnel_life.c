@@ -10,6 +10,7 @@
 #include "node/runtime/keeper/base/packet.h"
 #include "node/runtime/keeper/net/relay.h"
 #include "proto/base/check.h"
+#include "proto/model/cause.h"
 #include "proto/model/vmid.h"
 
 void tunnel_finish(struct tunnel *t)
@@ -67,11 +68,12 @@ void tunnel_fail(struct tunnel *t, const struct fly_error *error)
     }
     if (t->end[ASKER].fd >= 0) {
         const char *key = error->status == FLY_UNAVAILABLE ? "again" : "error";
-        tunnel_answer(t, json_pack("{s:s}", key, error->text), -1);
+        tunnel_answer(t, json_pack("{s:s, s:b}", key, error->text, "starting", t->starting), -1);
     }
     if (t->call != NULL) {
         refusal_set(&r, error->status, FLY__V1__REASON__REASON_NONE,
                     error->status == FLY_UNAVAILABLE, NULL, "%s", error->text);
+        r.cause = t->starting ? CAUSE(STARTING) : CAUSE(UNSTATED);
         refusal_send(t->call, &r);
     }
     t->carried = t->entry.done != NULL ? -1 : t->carried;

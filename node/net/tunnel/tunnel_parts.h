@@ -14,6 +14,7 @@
 enum which { ASKER, KEEPER, SOCKET, CLIENT, ENDS };
 
 struct tunnel {
+    bool starting; /* it fails because the program is starting */
     struct fly_list link;
     struct tunnels *all;
     struct bell *bell;

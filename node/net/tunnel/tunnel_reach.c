@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/net/tunnel/tunnel_parts.h"
 #include "node/runtime/keeper/base/packet.h"
 #include "node/runtime/keeper/net/relay.h"
@@ -13,6 +14,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
+#include "proto/model/compat/sentences.h"
 
 /* --- to a VM on this host --- */
 
@@ -62,12 +64,15 @@ void tunnel_on_keeper(struct end *end)
     if (t->carried >= 0 && json_is_true(json_object_get(all, "ok"))) {
         tunnel_confirm(t, -1);
         tunnel_finish(t);
-    } else if (why != NULL && strncmp(why, "\"do\" must be", 12) == 0) {
+    } else if (why != NULL && compat_keeper_is_too_old(why)) {
         tunnel_fail_with(t, FLY_FAILED_PRECONDITION,
                          "the VM was started before its host was upgraded: restart the VM");
     } else if (why != NULL) {
         tunnel_fail_with(t, FLY_FAILED_PRECONDITION, "%s", why);
     } else {
+        const json_t *starting = json_object_get(all, "starting");
+        t->starting = starting != NULL ? json_is_true(starting)
+                                       : again != NULL && compat_keeper_is_starting(again);
         tunnel_fail_with(t, FLY_UNAVAILABLE, "%s", again != NULL ? again : "the VM has stopped");
     }
     json_decref(all);
@@ -100,6 +105,7 @@ void tunnels_opened(struct tunnels *all, uint64_t ticket, int fd, const struct f
         if (fd >= 0) {
             ask_keeper(t, fd);
         } else if (vm != NULL && vm->state == VM_CREATING) { /* it has no keeper yet */
+            t->starting = true;
             tunnel_fail_with(t, FLY_UNAVAILABLE, LINK_STARTING);
         } else {
             tunnel_fail(t, error);
@@ -190,6 +196,8 @@ void tunnel_hear_away(struct tunnel *t)
             t, FLY_FAILED_PRECONDITION,
             "node %s, which runs the VM, is too old to support links: upgrade the node", t->node);
     } else if (next == RPC_NEXT_END) {
+        t->starting = compat_refusal_cause(refusal_stated_cause(got.detail), got.status, got.text,
+                                           "") == CAUSE(STARTING);
         tunnel_fail_with(t, got.status, "%s",
                          got.text[0] != '\0' ? got.text
                                              : "the connection to the VM's node was lost");

@@ -118,6 +118,7 @@ enum fly_status where_leads(const struct tunnels_config *node, uint64_t from,
     const struct tunnel_view view = where_view(node);
     struct local_vm asker;
 
+    out->starting = false;
     /* A destroyed VM needs its links until its last requests have finished. */
     if (!find_local(node, from, true, &asker, error)) {
         return error->status;
@@ -125,6 +126,7 @@ enum fly_status where_leads(const struct tunnels_config *node, uint64_t from,
     const struct tunnel_wish own = wish_of(&asker, wish);
     const struct named_vm *vm = tunnel_choose(&view, &own, randombytes_random(), error);
     if (vm == NULL) {
+        out->starting = error->status == FLY_UNAVAILABLE && registry_complete(node->registry);
         return registry_complete(node->registry)
                    ? error->status
                    : fly_error_set(error, FLY_UNAVAILABLE,

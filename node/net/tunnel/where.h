@@ -16,6 +16,7 @@ struct tunnel_target {
     uint64_t vm;
     const struct gossip_member *owner; /* the node that has it; NULL: this one */
     char subject[FLY_SUBJECT_SIZE];    /* whose VM asks */
+    bool starting;                     /* after a failure: a replica is about to run */
 };
 
 /* Where a name leads the VM `from`, which is here. The wish's subject and own app are not read.

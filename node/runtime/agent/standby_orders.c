@@ -19,6 +19,7 @@
 #include "proto/base/file.h"
 #include "proto/base/id.h"
 #include "proto/base/sibling.h"
+#include "proto/model/cause.h"
 
 enum { PATH_SIZE = PATH_MAX + 256, PAGE_COPIES = 64, ANSWER_MAX = 16384, RUNS_MAX = 64 };
 enum { SNAPSHOTS_MAX = 512 }; /* of a copy, so that it fits into a page */
@@ -35,14 +36,21 @@ struct run {
     int output; /* likewise, for the round of a CUT or the key of a stream; -1: none */
 };
 
-static void tell_error(struct agent *a, uint64_t ticket, const char *what, const char *why)
+static void tell_failure(struct agent *a, uint64_t ticket, Fly__V1__Cause cause, const char *what,
+                         const char *why)
 {
     Fly__V1__StandbyAnswer answer = FLY__V1__STANDBY_ANSWER__INIT;
     char text[AGENT_TEXT_SIZE];
 
     (void)snprintf(text, sizeof text, "%s: %s", what, why);
+    answer.error_kind = cause;
     answer.error = text;
     standbys_tell(a, ticket, &answer);
+}
+
+static void tell_error(struct agent *a, uint64_t ticket, const char *what, const char *why)
+{
+    tell_failure(a, ticket, CAUSE(OTHER), what, why);
 }
 
 /* `name` "": the directory of all groups. */
@@ -389,8 +397,9 @@ static void perform(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_
     if (dir >= 0 && carry_out(a, dir, order, &answer)) {
         standbys_tell(a, ticket, &answer);
     } else {
-        tell_error(a, ticket, for_tracker ? "cannot reach the tracker" : "cannot transfer a round",
-                   strerror(errno));
+        tell_failure(a, ticket, errno == ENOSPC ? CAUSE(NO_SPACE) : CAUSE(OTHER),
+                     for_tracker ? "cannot reach the tracker" : "cannot transfer a round",
+                     strerror(errno));
     }
     if (dir >= 0) {
         (void)close(dir);

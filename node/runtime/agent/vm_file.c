@@ -6,6 +6,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/compat/sentences.h"
 #include "proto/model/mounts.h"
 #include "proto/model/ports/subnet.h"
 #include "proto/model/workload.h"
@@ -261,20 +262,34 @@ static enum vm_state state_parse(const char *name)
     return VM_CREATING;
 }
 
-/* The keeper's words are for people; the log has a number for the few that matter to programs. */
-static uint8_t find_reason(const struct agent_folder *f, bool ended)
+/* `name` is NULL if the keeper is older than 0.16.0. */
+static Fly__V1__VmReason find_limit(const char *name, const char *reason)
 {
-    if (strstr(f->text, STATE_OVER_MEMORY) != NULL) {
-        return FLY__V1__VM_REASON__VM_REASON_MEMORY;
+    static const Fly__V1__VmReason reasons[] = {
+        [LIMIT_PROCESSES] = FLY__V1__VM_REASON__VM_REASON_PROCESSES,
+        [LIMIT_DISK] = FLY__V1__VM_REASON__VM_REASON_DISK,
+        [LIMIT_READ_ONLY] = FLY__V1__VM_REASON__VM_REASON_VOLUME_READ_ONLY,
+        [LIMIT_MEMORY] = FLY__V1__VM_REASON__VM_REASON_MEMORY,
+    };
+
+    if (name == NULL) {
+        return compat_keeper_limit(reason);
     }
-    if (strstr(f->text, STATE_VOLUME_READ_ONLY) != NULL) {
-        return FLY__V1__VM_REASON__VM_REASON_VOLUME_READ_ONLY;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(reasons); i++) {
+        if (strcmp(name, state_limit_name((enum life_limit)i)) == 0) {
+            return reasons[i];
+        }
     }
-    if (strstr(f->text, STATE_OVER_DISK) != NULL) {
-        return FLY__V1__VM_REASON__VM_REASON_DISK;
-    }
-    if (strstr(f->text, STATE_OVER_PROCESSES) != NULL) {
-        return FLY__V1__VM_REASON__VM_REASON_PROCESSES;
+    return FLY__V1__VM_REASON__VM_REASON_NONE;
+}
+
+static uint8_t find_reason(const struct agent_folder *f, const json_t *state, bool ended)
+{
+    const Fly__V1__VmReason limit =
+        find_limit(json_string_value(json_object_get(state, "limit")), f->text);
+
+    if (limit != FLY__V1__VM_REASON__VM_REASON_NONE) {
+        return (uint8_t)limit;
     }
     if (f->state == VM_FAILED && !ended) {
         return FLY__V1__VM_REASON__VM_REASON_RUNTIME;
@@ -313,7 +328,7 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
                                      .signal = (uint8_t)signal,
                                      .healthy = healthy != 0};
         (void)fly_copy_string(out->text, sizeof out->text, reason);
-        out->seen.reason = find_reason(out, code >= 0 || signal != 0);
+        out->seen.reason = find_reason(out, all, code >= 0 || signal != 0);
         if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
             json_is_true(json_object_get(all, "refused"))) {
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_RUNTIME;

@@ -149,6 +149,18 @@ void ctl_end_lost(struct loop_timer *timer)
     }
 }
 
+static void refuse_command(struct ctl_client *client, const char *fault)
+{
+    json_t *answer =
+        json_pack("{s:s, s:b}", "error", fault, "running", client->ctl->vm_lives(client->ctl));
+    char *line = json_dumps(answer, JSON_COMPACT);
+
+    FLY_CHECK(line != NULL);
+    ctl_answer(client, line, -1);
+    free(line);
+    json_decref(answer);
+}
+
 static const char *find_fault(const struct ctl_client *client, const json_t *request, bool terminal)
 {
     const char *fault = exec_process_fault(client->ctl->vm, request);
@@ -219,7 +231,7 @@ static void start_command(struct ctl_client *client, const json_t *request)
     const char *fault = find_fault(client, request, terminal != NULL);
     if (fault != NULL) {
         ctl_close_fds(client);
-        ctl_refuse(client, "%s", fault);
+        refuse_command(client, fault);
         return;
     }
     char *text = exec_process_describe(client->ctl->vm, request);

@@ -189,8 +189,7 @@ static void on_disk(struct disk *disk, const char *words)
     enum fly_status status = run_claim_network(&k->run, &error);
     status = status == FLY_OK ? root_open(&k->root, &k->vm, &error) : status;
     if (status == FLY_ABORTED) {
-        life_health(&k->life, false, error.text);
-        status_publish(k);
+        status_publish_wait(k, error.text);
         disk_open_again(disk);
         return;
     }

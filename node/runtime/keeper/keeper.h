@@ -77,8 +77,9 @@ struct keeper {
     bool looking;            /* `look` is set */
     uint64_t forks_refused;  /* when that was looked at last */
     char over[KEEPER_OVER_SIZE];
-    int64_t remount_ms; /* no read-only volume restarts the program before */
-    bool ending;        /* with the VM, so does the keeper; nobody can change that */
+    enum life_limit limit; /* that `over` describes */
+    int64_t remount_ms;    /* no read-only volume restarts the program before */
+    bool ending;           /* with the VM, so does the keeper; nobody can change that */
     int64_t turn;
     int64_t since_ms;
     enum life_state since_state;

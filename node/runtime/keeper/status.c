@@ -50,9 +50,9 @@ void status_publish(struct keeper *k)
     if (!k->life.alive) { /* before the agent learns of the end */
         start_watch_rest(&k->start);
     }
-    if (strstr(k->over, STATE_VOLUME_READ_ONLY) != NULL &&
-        volume_mounts_find_failed(&k->root.volumes) == NULL) {
+    if (k->limit == LIMIT_READ_ONLY && volume_mounts_find_failed(&k->root.volumes) == NULL) {
         k->over[0] = '\0';
+        k->limit = LIMIT_NONE;
     }
     if (k->since_ms == 0 || life.state != k->since_state) {
         k->since_ms = fly_clock_wall_ms();
@@ -67,6 +67,7 @@ void status_publish(struct keeper *k)
                                 .pid = k->sleep.sleeping ? 0 : k->run.first.pid,
                                 .child_killed = k->memory.killed,
                                 .over = k->over,
+                                .limit = k->limit,
                                 .missing = k->missing};
     state_encode(&state, line);
     if (strcmp(line, k->line) == 0) {
@@ -97,13 +98,17 @@ void status_check_limits(struct keeper *k)
     char size[FLY_TIME_TEXT_SIZE];
 
     k->over[0] = '\0';
+    k->limit = LIMIT_NONE;
     if (read_only != NULL) {
+        k->limit = LIMIT_READ_ONLY;
         (void)snprintf(k->over, sizeof k->over, STATE_VOLUME_READ_ONLY "%.50s", read_only);
     } else if (disk_use(&k->disk, &use) && use.full) {
         fly_size_format(k->vm.disk_bytes, size);
+        k->limit = LIMIT_DISK;
         (void)snprintf(k->over, sizeof k->over, STATE_OVER_DISK "%s",
                        use.host_full ? "the host is out of disk space" : size);
     } else if (refused > k->forks_refused) {
+        k->limit = LIMIT_PROCESSES;
         (void)snprintf(k->over, sizeof k->over, STATE_OVER_PROCESSES "%u", k->vm.processes_max);
     }
     k->forks_refused = refused;
@@ -225,4 +230,14 @@ void status_init(struct keeper *k)
 const char *status_line(struct ctl *ctl)
 {
     return FLY_CONTAINER(ctl, struct keeper, ctl)->line;
+}
+
+void status_publish_wait(struct keeper *k, const char *reason)
+{
+    life_health(&k->life, false, reason);
+    if (k->root.volumes.awaits_writable) {
+        k->life.limit = LIMIT_READ_ONLY;
+    }
+    k->root.volumes.awaits_writable = false; /* the next attempt may wait for something else */
+    status_publish(k);
 }

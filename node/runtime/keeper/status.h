@@ -9,6 +9,8 @@
 void status_init(struct keeper *k);
 /* Reports the state if it has changed. */
 void status_publish(struct keeper *k);
+/* The VM cannot start yet. */
+void status_publish_wait(struct keeper *k, const char *reason);
 void status_publish_soon(struct keeper *k);
 /* Notes which limits the VM has reached. */
 void status_check_limits(struct keeper *k);

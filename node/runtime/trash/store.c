@@ -22,6 +22,8 @@
 #define HELD "held"
 #define UNFINISHED "new"
 
+#define OLD_COPY_LINE "old-copy\n" /* may follow the detail */
+
 enum { TEXT_SIZE = 512, NUMBER_SIZE = 24, PENDING_MS = 3600000 };
 
 int trash_open(int at, const char *path)
@@ -162,9 +164,9 @@ bool trash_begin(int trash, struct trash_entry *entry)
         fly_crockford_encode(random >> 4, TRASH_ID_DIGITS, entry->id);
     }
     fly_text_copy(entry->detail, detail, sizeof detail, FLY_TEXT_LINE);
-    const int size =
-        snprintf(text, sizeof text, "%s %" PRId64 " %" PRIu64 " %s %s\n%s\n", entry->kind,
-                 entry->deleted_ms, entry->bytes, entry->owner, entry->name, detail);
+    const int size = snprintf(text, sizeof text, "%s %" PRId64 " %" PRIu64 " %s %s\n%s\n%s",
+                              entry->kind, entry->deleted_ms, entry->bytes, entry->owner,
+                              entry->name, detail, entry->of_old_copy ? OLD_COPY_LINE : "");
     if (mkdirat(trash, entry->id, 0700) != 0) {
         return false;
     }
@@ -192,6 +194,8 @@ static bool parse(const char *text, struct trash_entry *out)
     }
     out->deleted_ms = strtoll(time, NULL, 10);
     out->bytes = strtoull(bytes, NULL, 10);
+    const char *flags = strchr(detail + 1, '\n');
+    out->of_old_copy = flags != NULL && strcmp(flags + 1, OLD_COPY_LINE) == 0;
     (void)snprintf(out->detail, sizeof out->detail, "%.*s", (int)strcspn(detail + 1, "\n"),
                    detail + 1);
     return true;

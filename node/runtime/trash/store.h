@@ -3,7 +3,7 @@
  *
  * The trash is the directory `.trash` among the volumes, so a volume enters it by a rename.
  *
- *   ID/entry     "KIND DELETED_MS BYTES OWNER NAME", and a second line for people
+ *   ID/entry     "KIND DELETED_MS BYTES OWNER NAME", a line for people, and maybe "old-copy"
  *   ID/data      the deleted data: a file, or a directory of files. It appears last, by a rename
  *   ID/held      exists while the entry is exempt from eviction; expiry removes it after a day
  *   ID/evicted   `entry` after the host has needed the space; its modification time says when
@@ -63,7 +63,8 @@ struct trash_entry {
     int64_t evicted_ms;
     int64_t written_ms; /* the modification time of its file; trash_read sets it */
     enum trash_state state;
-    bool held; /* no lack of space evicts it, because its owner may be about to restore it */
+    bool held;        /* no lack of space evicts it, because its owner may be about to restore it */
+    bool of_old_copy; /* false in entries from before 0.16.0 */
 };
 
 struct trash_listing {

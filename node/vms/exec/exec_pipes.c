@@ -15,6 +15,7 @@
 #include "node/vms/exec/exec.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
+#include "proto/model/compat/sentences.h"
 
 enum { ENDS_MAX = 3 };
 
@@ -83,9 +84,7 @@ enum fly_status exec_check(const Fly__V1__ExecStart *start, struct fly_error *er
 
 const char *exec_keeper_error(const char *error)
 {
-    static const char unknown_request[] = "\"do\" must be";
-
-    return strncmp(error, unknown_request, strlen(unknown_request)) == 0
+    return compat_keeper_is_too_old(error)
                ? "the VM was started before its host was upgraded: restart it with 'flyrpc restart'"
                : error;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/apps/core/ports.h"
+#include "proto/model/compat/sentences.h"
 
 static bool visit_process(const Fly__V1__AppProcess *p, entrance_visitor *visit, void *user)
 {
@@ -86,16 +87,15 @@ bool entrances_vm_link_admits(const Fly__V1__App *target, const char *link_owner
     return target->entrances == NULL || target->entrances->named_ms <= vm_created_ms;
 }
 
-/* The descriptions are those of every client since 0.13.0. */
 enum deploy_origin entrances_origin(const Fly__V1__AppRollout *rollout, const Fly__V1__App *restore)
 {
-    static const char rollback[] = "rollback ";
 
     if (restore != NULL) {
         return ORIGIN_BACKUP;
     }
-    if (strncmp(rollout->what, rollback, strlen(rollback)) == 0) {
+    const Fly__V1__AppPurpose purpose = compat_rollout_purpose(rollout);
+    if (purpose == APP_PURPOSE(ROLLBACK)) {
         return ORIGIN_ROLLBACK;
     }
-    return strcmp(rollout->what, "restored from the trash") == 0 ? ORIGIN_TRASH : ORIGIN_NEW;
+    return purpose == APP_PURPOSE(TRASH_RESTORE) ? ORIGIN_TRASH : ORIGIN_NEW;
 }

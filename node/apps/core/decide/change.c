@@ -13,6 +13,7 @@
 #include "node/apps/core/decide/rollout.h"
 #include "node/apps/core/services/stop_order.h"
 #include "node/apps/core/standby/standbys.h"
+#include "proto/model/cause.h"
 
 static Fly__V1__AppEvent *note(const struct change *c, Fly__V1__AppEventKind kind, const char *text)
 {
@@ -149,6 +150,8 @@ static bool follow(const struct change *c)
         return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, NULL,
                           "%s no longer follows that branch", d->app.name);
     }
+    /* An older node would change the text, and leave the kind. */
+    d->follow.failure_kind = c->v->keeps_causes ? given->failure_kind : CAUSE(UNSTATED);
     d->app.follow = &d->follow;
     return true;
 }

@@ -206,7 +206,9 @@ static bool check_deploy(const Fly__V1__ChangeAppRequest *q, struct app_refusal 
                        FAILOVER_MAX_S);
     }
     if (!is_short_line(release->region) || strlen(release->source) > TEXT_MAX ||
-        strlen(q->rollout->what) > TEXT_MAX || release->n_schedules > APP_SCHEDULES_MAX) {
+        strlen(q->rollout->what) > TEXT_MAX ||
+        strlen(q->rollout->rollback_service) >= FLY_NAME_SIZE ||
+        release->n_schedules > APP_SCHEDULES_MAX) {
         return INVALID(refusal,
                        "the release's region, source, description or schedules are too long");
     }

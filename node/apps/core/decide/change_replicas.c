@@ -13,6 +13,7 @@
 #include "node/apps/core/services/volume_group.h"
 #include "node/apps/core/slots.h"
 #include "proto/base/time.h"
+#include "proto/model/cause.h"
 #include "proto/model/region_list.h"
 
 /* --- quota --- */
@@ -220,6 +221,7 @@ static void take_rollout(const struct change *c)
     d->rollout.extended = d->rollout.undoes = false;
     d->rollout.warning = (char *)(uintptr_t) "";
     d->rollout.failure = FLY__V1__APP_FAILURE__APP_FAILURE_NONE;
+    d->rollout.failure_kind = CAUSE(OTHER);
     d->rollout.writer = d->rollout.failed_vm = d->rollout.failure_cause = (char *)(uintptr_t) "";
     d->rollout.by = (char *)(uintptr_t)c->caller->subject;
     d->command.count = 1;

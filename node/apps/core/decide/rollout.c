@@ -3,9 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/core/decide/end_time.h"
 #include "node/apps/core/decide/undo.h"
-#include "node/apps/core/decide/undo_report.h"
 #include "node/apps/core/decide/verdict.h"
 #include "node/apps/core/decide/writers.h"
 #include "node/apps/core/in_place.h"
@@ -27,108 +25,19 @@ enum {
     LOOK_GAP_MAX_MS = 5000,  /* a longer gap means that the coordinator could not observe */
 };
 
-/* --- the end --- */
-
-/* An older edge would show these fields to every user. */
-static void describe_release(const struct app_draft *d, const struct app_view *v,
-                             Fly__V1__AppEvent *event)
+/* Precedes rollout_fail or rollout_abort. The first failure of a rollout stands. */
+static void set_cause(struct app_draft *d, Fly__V1__Cause cause)
 {
-    if (!v->describes_releases) {
-        return;
-    }
-    event->source = d->next.pb.source;
-    event->what = d->rollout.what;
-    if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED) {
-        event->attempted = d->rollout.summary;
+    if (!app_rollout_has_failed(&d->app)) {
+        d->rollout.failure_kind = cause != CAUSE(UNSTATED) ? cause : CAUSE(OTHER);
     }
 }
 
-void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
-                   const char *vm, const char *cause)
+static void fail_placement(struct app_draft *d, const struct app_view *v,
+                           const struct app_refusal *why)
 {
-    Fly__V1__App *app = &d->app;
-    const uint32_t number = d->next.pb.number;
-    Fly__V1__AppEvent *event = draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED, v->wall_ms,
-                                           d->rollout.by, "release %u failed: %s", number, cause);
-
-    event->release = number;
-    event->failure = failure;
-    event->vm = (char *)(uintptr_t)vm;
-    event->unwatched = failure != FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED &&
-                       (d->rollout.unwatched || d->rollout.extended); /* clients leave then */
-    describe_release(d, v, event);
-    undo_report_failure(d, v, event);
-    draft_set_rollout(d, NULL);
-    draft_drop_orphans(d);
-    if (app->current == NULL && number == 1) { /* the next attempt is release 1 again */
-        app->last_number = 0;
-        app->destroyed_ms = app_end_time_ms(app, v->wall_ms);
-    } else {
-        draft_discard(d, number);
-    }
-    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
-        Fly__V1__AppProcess *p = &d->current.processes[i];
-        if (app_slots(app, p, 0, SLOTS_ACTIVE) == 0 && !p->completed) {
-            services_hold(d, p);
-        }
-        (void)slots_repair(d, v, p, INT64_MAX);
-    }
-}
-
-void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
-                  const char *vm, const char *cause)
-{
-    if (app_rollout_has_failed(&d->app)) {
-        failure = d->rollout.failure;
-        vm = d->rollout.failed_vm;
-        cause = d->rollout.failure_cause;
-    } else if (writers_defer_failure(d, v, failure, vm, cause)) {
-        return;
-    }
-    if (!undo_defer_failure(d, v, failure, vm, cause)) {
-        rollout_abort(d, v, failure, vm, cause);
-    }
-}
-
-/* An absent host's slots pass to the new release as lost ones, so that the replicas spread again
- * when the host returns. */
-static void remember_absent_hosts(struct app_draft *d, const struct app_view *v)
-{
-    for (size_t i = 0; i < d->app.n_slots; i++) {
-        Fly__V1__AppSlot *slot = &d->slots[i];
-        const Fly__V1__AppProcess *old = app_process_of(&d->app, slot->release, slot->digest);
-        const Fly__V1__AppProcess *p =
-            old != NULL ? app_process_named(&d->next.pb, old->name) : NULL;
-        if (p != NULL && p != old && !app_is_kept(&d->app, p) && !app_is_pinned(p) &&
-            p->count > 1 && !app_is_leased(&d->app, p) && view_host(v, slot->slice)->up == NULL) {
-            slot->release = p->release;
-            slot->digest = p->digest;
-            slot->state = FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST;
-        }
-    }
-}
-
-void rollout_succeed(struct app_draft *d, const struct app_view *v)
-{
-    const char *what = d->rollout.what;
-    Fly__V1__AppEvent *event =
-        draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED, v->wall_ms, d->rollout.by,
-                    "deployed release %u%s%s%s", d->next.pb.number, what[0] != '\0' ? " (" : "",
-                    what, what[0] != '\0' ? ")" : "");
-
-    event->release = d->next.pb.number;
-    event->summary = d->rollout.summary;
-    d->app.public_ports = d->app.public_ports || d->rollout.becomes_public;
-    describe_release(d, v, event);
-    undo_report_success(d, v, event);
-    services_hand_over(d);
-    remember_absent_hosts(d, v);
-    draft_set_current(d, &d->next.pb);
-    draft_set_rollout(d, NULL);
-    draft_drop_orphans(d);
-    draft_set_preset(d, NULL);
-    /* Outranks every version in which a partitioned node has failed this rollout. */
-    d->app.step |= UINT32_MAX;
+    set_cause(d, why->cause);
+    rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", why->text);
 }
 
 /* --- phases --- */
@@ -196,11 +105,11 @@ static void enter_command(struct app_draft *d, const struct app_view *v)
     if (slice == 0 && d->app.current != NULL) {
         d->rollout.in_place = true;
         if (!in_place_make_room(d, v, command, &refusal)) {
-            rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
+            fail_placement(d, v, &refusal);
         }
     } else if (slice == 0 || draft_add_slot(d, command, slice) == NULL) {
         (void)place_explain(&d->app, v, command, &refusal);
-        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
+        fail_placement(d, v, &refusal);
     }
 }
 
@@ -213,6 +122,7 @@ static void enter_start(struct app_draft *d, const struct app_view *v)
     }
     turn_in_place(d, &refusal);
     if (refusal.status != FLY_UNAVAILABLE && !d->rollout.in_place) {
+        set_cause(d, refusal.cause);
         rollout_abort(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
     }
 }
@@ -295,7 +205,7 @@ static bool await_place(struct app_draft *d, const struct app_view *v, const Fly
     }
     const bool overdue = timers->blocked_ms != 0 && v->boot_ms - timers->blocked_ms >= BLOCKED_MS;
     if (blocked && !delay->failed && (overdue || !why.retryable)) {
-        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", why.text);
+        fail_placement(d, v, &why);
         delay->failed = true;
     }
     return blocked;
@@ -373,6 +283,7 @@ static struct delay step_command(struct app_draft *d, const struct app_view *v,
         return (struct delay){.paused = true};
     }
     if (vm != NULL && app_vm_exited(vm)) {
+        set_cause(d, verdict_exit_cause(vm));
         app_vm_describe(vm, how);
         (void)snprintf(cause, sizeof cause, "the release command %s", how);
     } else if (timers->waited_ms >= limit_ms) {
@@ -430,7 +341,7 @@ static void replace_next(struct app_draft *d, const struct app_view *v, struct a
     }
     timers->stuck_ms = timers->stuck_ms != 0 ? timers->stuck_ms : v->boot_ms;
     if (v->boot_ms - timers->stuck_ms >= BLOCKED_MS) {
-        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", why.text);
+        fail_placement(d, v, &why);
     }
 }
 
@@ -456,6 +367,7 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
     verdict_judge(d, v, writers_overdue_ms(d, v, timers, start_limit_ms(d, v)), timers, &verdict);
     verdict.waits = verdict.waits || undo_is_unfinished(&d->app);
     if (verdict.failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
+        set_cause(d, verdict.cause_kind);
         rollout_fail(d, v, verdict.failure, verdict.vm, verdict.cause);
     } else if (verdict.deployed && d->rollout.in_place && in_place_next(d) != NULL) {
         replace_next(d, v, timers, &delay);

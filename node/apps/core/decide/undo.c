@@ -230,7 +230,7 @@ bool undo_defer_failure(struct app_draft *d, const struct app_view *v, Fly__V1__
         d->rollout.failed_vm = (char *)(uintptr_t)vm;
         d->rollout.failure_cause = d->failure_cause;
     }
-    writers_warn(&d->app, v, d->warning); /* while the view has the new replicas */
+    writers_warn(d, v); /* while the view has the new replicas */
     d->rollout.warning = d->warning;
     d->rollout.writer = (char *)(uintptr_t) "";
     d->rollout.undoes = true;

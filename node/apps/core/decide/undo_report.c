@@ -97,6 +97,7 @@ void undo_report_success(struct app_draft *d, const struct app_view *v, Fly__V1_
     keep_snapshots(d, false);
     event->warning = d->data_warning;
     event->note = d->data_note;
+    event->undoable = offers;
 }
 
 /* The rollout was to replace the data with an earlier snapshot. */
@@ -135,7 +136,7 @@ static void warn_of_upgrade(struct app_draft *d, const Fly__V1__AppSnapshot *sna
     if (snapshot->state != SNAPSHOT_STATE(UNDOING) && snapshot->cause[0] == '\0') {
         return;
     }
-    if (strstr(d->data_warning, snapshot->volumes[0]) == NULL) {
+    if (!snapshot->warned) {
         say(d->data_warning, "%s", change);
     }
     if (snapshot->state == SNAPSHOT_STATE(UNDOING)) {
@@ -152,7 +153,7 @@ void undo_report_failure(struct app_draft *d, const struct app_view *v, Fly__V1_
     char names[NAMES_SIZE];
 
     if (!d->rollout.undoes) {
-        writers_warn(&d->app, v, d->warning);
+        writers_warn(d, v);
     }
     d->data_warning[0] = '\0';
     say(d->data_warning, "%s", d->rollout.undoes ? d->rollout.warning : d->warning);

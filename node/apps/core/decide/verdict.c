@@ -185,6 +185,19 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v, boo
     return t;
 }
 
+Fly__V1__Cause verdict_exit_cause(const Fly__V1__Vm *vm)
+{
+    enum { EXIT_NOT_FOUND = 127 };
+
+    if (!app_vm_shows_exit_code(vm)) {
+        return CAUSE(OTHER);
+    }
+    if (vm->exit_code == EXIT_NOT_FOUND) {
+        return CAUSE(PROGRAM_MISSING);
+    }
+    return vm->exit_code == 0 ? CAUSE(PROGRAM_FINISHED) : CAUSE(OTHER);
+}
+
 static void fail_for(struct verdict *out, Fly__V1__AppFailure failure, const Fly__V1__Vm *vm,
                      const char *suffix)
 {
@@ -192,6 +205,7 @@ static void fail_for(struct verdict *out, Fly__V1__AppFailure failure, const Fly
 
     app_vm_describe(vm, how);
     out->failure = failure;
+    out->cause_kind = verdict_exit_cause(vm);
     out->vm = vm->id;
     (void)snprintf(out->cause, sizeof out->cause, "replica %s %s%s", vm->id, how, suffix);
 }
@@ -233,6 +247,7 @@ static bool judge_first_http(struct app_draft *d, const struct tally *t, int64_t
         return status != 0 || healthy_for_ms >= VERDICT_FIRST_ANSWER_MS + PROBE_MS;
     }
     if (rejects_host || healthy_for_ms >= warm_up_ms) {
+        out->cause_kind = rejects_host ? CAUSE(HOST_NAME_REJECTED) : CAUSE(OTHER);
         out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_HTTP;
         out->vm = t->worst->vm->id;
         (void)snprintf(out->cause, sizeof out->cause, "the app answers GET / with %u%s", status,

@@ -7,6 +7,7 @@
 #include "node/apps/core/draft.h"
 #include "node/apps/core/timers.h"
 #include "node/apps/core/view.h"
+#include "proto/model/cause.h"
 
 enum { VERDICT_NO_RESPONSE = 1 }; /* as in AppReplica.http_status */
 /* For a first release to answer GET / well. A server may listen before it has loaded the app. */
@@ -18,10 +19,13 @@ struct verdict {
     bool lacks_replicas; /* some have not been launched */
     bool observes_long;  /* a long minimum uptime is passing, which must not use up the timeout */
     Fly__V1__AppFailure failure;
+    Fly__V1__Cause cause_kind;
     const char *vm;
     char cause[2 * APP_TEXT_SIZE];
 };
 
+/* What the last exit of a failed replica or command suggests. */
+Fly__V1__Cause verdict_exit_cause(const Fly__V1__Vm *vm);
 /* The previous release's status for GET /; 0: a replica has yet to answer. */
 uint32_t verdict_baseline(const Fly__V1__App *app, const struct app_view *v);
 /* `overdue_ms` is the time waited if that exceeds the limit, or else 0. May change the rollout's

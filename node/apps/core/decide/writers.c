@@ -324,8 +324,19 @@ static void add_to_list(char list[static LIST_SIZE], const Fly__V1__AppProcess *
                    p->name, p->volumes[0], p->n_volumes > 1 ? " and others" : "");
 }
 
-void writers_warn(const Fly__V1__App *app, const struct app_view *v, char out[static APP_TEXT_SIZE])
+static void mark_warned(struct app_draft *d, const Fly__V1__AppProcess *p)
 {
+    for (size_t i = 0; i < d->rollout.n_snapshots; i++) {
+        if (strcmp(d->snapshots[i].process, p->name) == 0) {
+            d->snapshots[i].warned = true;
+        }
+    }
+}
+
+void writers_warn(struct app_draft *d, const struct app_view *v)
+{
+    const Fly__V1__App *app = &d->app;
+    char *out = d->warning;
     char changed[LIST_SIZE] = "";
     char cut_short[LIST_SIZE] = "";
     bool images = true;
@@ -340,10 +351,12 @@ void writers_warn(const Fly__V1__App *app, const struct app_view *v, char out[st
         if (old != NULL && writers_has_run(app, v, p) &&
             (!compares || strcmp(old->image, p->image) != 0)) {
             add_to_list(changed, p);
+            mark_warned(d, p);
             images = images && compares;
         }
         if (is_cut_short(app, v, p)) {
             add_to_list(cut_short, p);
+            mark_warned(d, p);
         }
     }
     out[0] = '\0';

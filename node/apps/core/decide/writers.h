@@ -33,8 +33,7 @@ bool writers_are_awaited(struct app_draft *d, const struct app_view *v,
 /* Whether a new process, or the release command in its place, may have run on its volumes. */
 bool writers_has_run(const Fly__V1__App *app, const struct app_view *v,
                      const Fly__V1__AppProcess *p);
-/* What the rollout, which fails now, may have done to volumes; empty: nothing. */
-void writers_warn(const Fly__V1__App *app, const struct app_view *v,
-                  char out[static APP_TEXT_SIZE]);
+/* Sets the draft's warning: what the rollout, which fails now, may have done to volumes. */
+void writers_warn(struct app_draft *d, const struct app_view *v);
 
 #endif

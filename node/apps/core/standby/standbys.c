@@ -11,8 +11,7 @@
 #include "node/standby/core/entry.h"
 #include "node/standby/core/lapse.h"
 #include "proto/base/timeline.h"
-
-#define ABANDONED "abandoned the move of volume %s: "
+#include "proto/model/compat/sentences.h"
 
 enum { WITNESSES_MAX = 16, EVACUATION_TRIES = 3, EVACUATION_MS = 120000 };
 
@@ -53,14 +52,12 @@ bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v)
 static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
                               const Fly__V1__AppStandby *entry)
 {
-    char prefix[APP_TEXT_SIZE];
     size_t count = 0;
 
-    (void)snprintf(prefix, sizeof prefix, ABANDONED, entry->volumes[0]);
     for (size_t i = 0; i < app->n_history; i++) {
         count += app->history[i]->time_ms > v->wall_ms - EVACUATION_MS &&
                  !timeline_is_ahead(app->history[i]->time_ms, v->wall_ms) &&
-                 strncmp(app->history[i]->text, prefix, strlen(prefix)) == 0;
+                 compat_abandons_move(app->history[i], entry->volumes[0]);
     }
     return count;
 }
@@ -206,8 +203,10 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           "ended the move of volume %s: %s", entry->volumes[0], entry->failure);
     } else if (change == ENTRY_MOVE_FAILED) {
-        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
-                          ABANDONED "%s", entry->volumes[0], entry->failure);
+        Fly__V1__AppEvent *event =
+            draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                        "abandoned the move of volume %s: %s", entry->volumes[0], entry->failure);
+        event->unmoved_volume = entry->volumes[0];
     } else if (change == ENTRY_MOVED) {
         const struct app_host *primary = view_host(v, entry->primary);
         standbys_keep_copied(entry, standbys_report(former, entry->id));

@@ -7,7 +7,6 @@
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
-#include "proto/model/trash_detail.h"
 
 enum { PAGE_BYTES = 16 << 10 };
 
@@ -45,15 +44,18 @@ static void append(struct page *page, struct trash_entry *entry, Fly__V1__Writte
     Fly__V1__TrashEntry pb = FLY__V1__TRASH_ENTRY__INIT;
     Fly__V1__TrashEntry *pointer = &pb;
     const struct timeline timeline = clock_watch_timeline();
-    char detail[TRASH_DETAIL_SIZE + sizeof TRASH_DETAIL_HELD];
+    static const char held[] = "; held for its first day";
+    char detail[TRASH_DETAIL_SIZE + sizeof held];
 
-    (void)snprintf(detail, sizeof detail, "%s%s", entry->detail,
-                   entry->held ? TRASH_DETAIL_HELD : "");
+    (void)snprintf(detail, sizeof detail, "%s%s", entry->detail, entry->held ? held : "");
     pb.id = entry->id;
     pb.kind = kind_of(entry);
     pb.subject = entry->owner;
     pb.name = entry->name;
     pb.detail = detail;
+    pb.origin = entry->of_old_copy ? FLY__V1__TRASH_ORIGIN__TRASH_ORIGIN_OLD_COPY
+                                   : FLY__V1__TRASH_ORIGIN__TRASH_ORIGIN_OTHER;
+    pb.held = entry->held;
     pb.bytes = entry->bytes;
     pb.deleted_ms = entry->deleted_ms;
     pb.expires_ms = trash_expires_ms(entry, &timeline);

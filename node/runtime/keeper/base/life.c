@@ -13,6 +13,7 @@ __attribute__((format(printf, 2, 3))) static void say(struct life *l, const char
     va_start(args, format);
     (void)vsnprintf(l->reason, sizeof l->reason, format, args);
     va_end(args);
+    l->limit = LIMIT_NONE;
 }
 
 static enum life_step run(struct life *l)
@@ -110,6 +111,9 @@ enum life_step life_ended(struct life *l, struct life_end end, const char *words
         say(l, "ended by signal %d (%s)", end.signal, strsignal(end.signal));
     } else {
         say(l, "exited with %d", end.code);
+    }
+    if (end.over_memory || end.over_processes) {
+        l->limit = end.over_memory ? LIMIT_MEMORY : LIMIT_PROCESSES;
     }
     if (l->failing) {
         l->draining = false;

@@ -43,10 +43,14 @@ struct life_end {
     bool known; /* false: it never did */
     int signal; /* 0: by itself, with `code` */
     int code;
-    bool evicted;     /* the host was short of memory, and killed it */
-    bool over_memory; /* it exceeded its own memory limit */
-    bool refused;     /* the host could not start it */
+    bool evicted;        /* the host was short of memory, and killed it */
+    bool over_memory;    /* it exceeded its own memory limit */
+    bool refused;        /* the host could not start it */
+    bool over_processes; /* it failed after it had reached its limit of processes */
 };
+
+/* A limit that the VM has met. Of two, the state reports the later value. */
+enum life_limit { LIMIT_NONE, LIMIT_PROCESSES, LIMIT_DISK, LIMIT_READ_ONLY, LIMIT_MEMORY };
 
 struct life {
     enum life_policy restart;
@@ -61,6 +65,7 @@ struct life {
     bool
         remounts; /* the next start is the keeper's own, for a read-only disk. The caller sets it */
     struct life_end end;
+    enum life_limit limit;         /* that `reason` describes */
     char reason[LIFE_REASON_SIZE]; /* for people; "": nothing to say */
 
     bool alive;       /* processes are there, or being made */

@@ -151,6 +151,7 @@ enum life_step sleep_stop(struct sleep *s, struct life *l, int64_t grace_ms, int
     if (s->phase == SLEEP_ASLEEP) { /* how it ended when it fell asleep is no news */
         l->end.known = false;
         l->reason[0] = '\0';
+        l->limit = LIMIT_NONE;
     }
     if (s->phase != SLEEP_AWAKE) {
         s->stops = false;

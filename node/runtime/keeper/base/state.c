@@ -24,6 +24,17 @@ void state_reason(const struct state *state, char out[static STATE_REASON_SIZE])
     }
 }
 
+const char *state_limit_name(enum life_limit limit)
+{
+    static const char *const names[] = {[LIMIT_NONE] = "none",
+                                        [LIMIT_PROCESSES] = "processes",
+                                        [LIMIT_DISK] = "disk",
+                                        [LIMIT_READ_ONLY] = "read_only",
+                                        [LIMIT_MEMORY] = "memory"};
+
+    return names[limit];
+}
+
 void state_encode(const struct state *state, char out[static STATE_SIZE])
 {
     const struct life *life = state->life;
@@ -43,6 +54,8 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
                             "since_ms", (json_int_t)state->since_ms, "boot_id", state->boot_id);
     FLY_CHECK(all != NULL);
     (void)json_object_set_new(all, "keeper", json_integer(STATE_KEEPER_REVISION));
+    const enum life_limit limit = state->limit > life->limit ? state->limit : life->limit;
+    (void)json_object_set_new(all, "limit", json_string(state_limit_name(limit)));
     if (life->end.known) {
         (void)json_object_set_new(
             all, life->end.signal != 0 ? "signal" : "exit_code",

@@ -6,6 +6,7 @@
  *
  * "exit_code" or "signal" tell how the program ended last, if it ever did. `pid` is the VM's
  * process 1, if there is one. Another boot_id than the host's: this was before its last start.
+ * "limit" is the one that "reason" describes, or "none"; keepers before 0.16.0 omit it.
  * "sleeping":true stands beside "started" and "healthy" while the program sleeps (sleep.h).
  * A keeper that is told to end, as all are when the host is, does not store that its VM ended with
  * it: the next one is to start it again.
@@ -38,12 +39,15 @@ struct state {
     int64_t since_ms; /* wall clock, when the state became what it is */
     const char *boot_id;
     pid_t pid;
-    const char *over;    /* what it wants too much of, now; "" */
-    const char *missing; /* said when there is nothing worse; "" */
+    const char *over;      /* what it wants too much of, now; "" */
+    enum life_limit limit; /* that `over` describes */
+    const char *missing;   /* said when there is nothing worse; "" */
 };
 
 /* Pure: why it is so, for people; "": nothing to say. */
 void state_reason(const struct state *state, char out[static STATE_REASON_SIZE]);
+/* Pure: the value of "limit". */
+const char *state_limit_name(enum life_limit limit);
 /* Pure: a line without its end. */
 void state_encode(const struct state *state, char out[static STATE_SIZE]);
 /* Shell: state.json in the current folder is this line now, or what it was. False: errno.

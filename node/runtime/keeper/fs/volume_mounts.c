@@ -177,6 +177,7 @@ enum fly_status volume_mounts_attach(struct volume_mounts *m, const struct vm *v
             continue; /* volume_bind names what is missing */
         }
         if (errno == EROFS && find(m, source) != NULL) {
+            m->awaits_writable = true;
             return fly_error_set(error, FLY_ABORTED,
                                  STATE_VOLUME_READ_ONLY
                                  "%s; waiting until the other VMs that use it have stopped",

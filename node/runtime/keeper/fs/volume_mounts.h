@@ -44,9 +44,10 @@ struct volume_mounts {
     struct volume_setup setup;
     struct mounted_volume *list;
     size_t count;
-    size_t bound;        /* the entries before it are at VOLUME_MOUNT */
-    bool tried_subpath;  /* of the next entry */
-    struct child writer; /* creates a subpath, or sets an owner */
+    size_t bound;         /* the entries before it are at VOLUME_MOUNT */
+    bool tried_subpath;   /* of the next entry */
+    bool awaits_writable; /* a volume was read-only at the last attempt to attach it */
+    struct child writer;  /* creates a subpath, or sets an owner */
     struct loop_timer check;
     /* At each check while a volume is read-only or has lost writes. It may release the mounts. The
      * caller sets it. */

@@ -79,6 +79,7 @@ void keeper_verdict_judge(struct run *run, int status)
                            told.number, size);
         }
     } else if (run->end.code != 0 && cgroup_forks_refused(run->cgroup) > 0) {
+        run->end.over_processes = true;
         (void)snprintf(run->words, sizeof run->words, "exited with %d: " STATE_OVER_PROCESSES "%u",
                        run->end.code, run->vm->processes_max);
     }

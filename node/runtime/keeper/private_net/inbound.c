@@ -16,6 +16,7 @@
 enum { STARTING_MS = 5000 };
 
 struct request {
+    bool starting; /* the program refused the connection while it starts */
     struct inbound *inbound;
     struct loop_watch control;
     int carried;
@@ -63,7 +64,8 @@ static void refuse(struct request *r, const char *key, const char *why)
 {
     char value[200];
 
-    (void)snprintf(value, sizeof value, "\"%s\"", why);
+    (void)snprintf(value, sizeof value, "\"%s\",\"starting\":%s", why,
+                   r->starting ? "true" : "false");
     (void)answer(r, key, value, -1);
     end(r);
 }
@@ -78,6 +80,7 @@ static void on_dialled(struct dial *dial, int fd, int error)
         (void)snprintf(why, sizeof why, "cannot connect to the VM's port %u: %s",
                        dial->port != 0 ? dial->port : r->inbound->vm->port,
                        starting ? LINK_STARTING : strerror(error));
+        r->starting = starting;
         refuse(r, starting ? "again" : "error", why);
         return;
     }

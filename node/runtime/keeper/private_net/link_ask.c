@@ -140,11 +140,10 @@ static bool ask_neighbor(struct dial *dial)
                                   (int)dial->port, "stranger", neighbor.stranger));
 }
 
-static void retry(struct dial *dial, const char *why)
+static void retry(struct dial *dial, const char *why, bool starting)
 {
     const int64_t elapsed_ms = fly_clock_boot_ms() - dial->ask.since_ms;
     const int64_t pause_ms = RETRY_MIN_MS + elapsed_ms / 4;
-    const bool starting = strstr(why, LINK_STARTING) != NULL;
 
     note_addresses(dial, link_names_find(&dial->ask.asker->names, dial->ask.name), NULL);
     if (dial->ask.kind <= RESOLVE && !dial->ask.direct && !starting && ask_neighbor(dial)) {
@@ -212,9 +211,13 @@ static void on_answer(struct loop_watch *watch, uint32_t events)
         note_addresses(dial, link_names_find(&dial->ask.asker->names, dial->ask.name), answer);
         refuse(dial, error);
     } else {
-        retry(dial, again != NULL      ? again
-                    : dial->ask.direct ? "the VM has stopped"
-                                       : "this host's node is down or at its connection limit");
+        /* An older keeper does not say, but a start is its usual cause. */
+        const json_t *starting = json_object_get(answer, "starting");
+        retry(dial,
+              again != NULL      ? again
+              : dial->ask.direct ? "the VM has stopped"
+                                 : "this host's node is down or at its connection limit",
+              starting != NULL ? json_is_true(starting) : dial->ask.direct && again != NULL);
     }
     json_decref(answer);
 }
@@ -258,7 +261,7 @@ static void ask_node(struct dial *dial)
     if (dial->ask.kind == IDENTIFY) {
         finish(dial, -1, errno);
     } else {
-        retry(dial, "this host's node is down");
+        retry(dial, "this host's node is down", false);
     }
 }
 
@@ -271,7 +274,7 @@ static void on_time(struct loop_timer *timer)
     } else if (connects(dial)) {
         refuse(dial, "the VM or a node is not responding");
     } else {
-        retry(dial, "this host's node is not responding");
+        retry(dial, "this host's node is not responding", false);
     }
 }
 

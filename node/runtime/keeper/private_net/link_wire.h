@@ -19,7 +19,7 @@
  *
  * If the line carries a socket, the keeper serves it and answers {"ok":true}. Otherwise the answer
  * carries a socket. Every request may fail with {"error":"…"}, or with {"again":"…"} if a retry may
- * succeed.
+ * succeed. Since 0.16.0, "starting" says whether the program is starting: callers then wait longer.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_LINK_WIRE_H
 #define FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_LINK_WIRE_H
@@ -27,7 +27,7 @@
 /* Relative to a keeper's directory. The agent listens there for the node. */
 #define LINKS_SOCKET "../../links"
 
-/* Ends an "again" for which callers wait longer. */
+/* Ends the text of an "again" with "starting", because keepers before 0.16.0 search for it. */
 #define LINK_STARTING "the program is still starting"
 
 enum { LINKS_PACKET_MAX = 4096, LINK_ADDRESSES_MAX = 16 };

@@ -57,8 +57,10 @@ static void check_space(const struct cut *c)
         require_minimal_space();
         require_space(file_bytes > SMALL_ROUND_BYTES ? SPACE_CHECK_BYTES : 0);
     } else if (file_bytes + snapshot_memory_bytes() > memory_limit()) {
-        fail("not enough disk space: the changes exceed the %llu MiB that fit into memory instead",
-             (unsigned long long)(memory_limit() >> 20));
+        fail_because(
+            CAUSE(NO_SPACE),
+            "not enough disk space: the changes exceed the %llu MiB that fit into memory instead",
+            (unsigned long long)(memory_limit() >> 20));
     }
 }
 

@@ -44,7 +44,7 @@ void finish(const Fly__V1__StandbyAnswer *answer)
     _exit(written && answer->error[0] == '\0' ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
-void fail(const char *format, ...)
+void fail_because(Fly__V1__Cause cause, const char *format, ...)
 {
     Fly__V1__StandbyAnswer answer = FLY__V1__STANDBY_ANSWER__INIT;
     void (*undo)(void) = failure_undo;
@@ -60,13 +60,15 @@ void fail(const char *format, ...)
         undo();
     }
     answer.error = text;
+    answer.error_kind = cause;
     finish(&answer);
 }
 
 void require(bool ok, const char *what)
 {
     if (!ok) {
-        fail("cannot %s: %s", what, strerror(errno));
+        fail_because(errno == ENOSPC || errno == EDQUOT ? CAUSE(NO_SPACE) : CAUSE(OTHER),
+                     "cannot %s: %s", what, strerror(errno));
     }
 }
 
@@ -104,9 +106,11 @@ void require_space(uint64_t bytes)
 
     if (spare_bytes < bytes &&
         !trash_make_room_at(AT_FDCWD, "../../volumes/" TRASH_DIRECTORY, bytes - spare_bytes)) {
-        fail("not enough disk space: %llu MiB are needed, and %llu MiB are free above the host's "
-             "reserve",
-             (unsigned long long)(bytes >> 20) + 1, (unsigned long long)(spare_bytes >> 20));
+        fail_because(
+            CAUSE(NO_SPACE),
+            "not enough disk space: %llu MiB are needed, and %llu MiB are free above the host's "
+            "reserve",
+            (unsigned long long)(bytes >> 20) + 1, (unsigned long long)(spare_bytes >> 20));
     }
 }
 
@@ -121,7 +125,8 @@ bool has_minimal_space(uint64_t bytes)
 void require_minimal_space(void)
 {
     if (!has_minimal_space(0)) {
-        fail("not enough disk space: less than %d MiB are free", MINIMAL_BYTES >> 20);
+        fail_because(CAUSE(NO_SPACE), "not enough disk space: less than %d MiB are free",
+                     MINIMAL_BYTES >> 20);
     }
 }
 

@@ -9,6 +9,7 @@
 #include <limits.h>
 
 #include "node/runtime/standby/layout.h"
+#include "proto/model/cause.h"
 
 /* The working directory is the group's. */
 struct group {
@@ -20,7 +21,9 @@ struct group {
 
 /* Writes the packed answer to standard error, and exits. */
 _Noreturn void finish(const Fly__V1__StandbyAnswer *answer);
-__attribute__((format(printf, 1, 2))) _Noreturn void fail(const char *format, ...);
+__attribute__((format(printf, 2, 3))) _Noreturn void fail_because(Fly__V1__Cause cause,
+                                                                  const char *format, ...);
+#define fail(...) fail_because(CAUSE(OTHER), __VA_ARGS__)
 /* Fails with "cannot WHAT: " and the text of errno, unless `ok`. */
 void require(bool ok, const char *what);
 /* `undo` runs before a failure is reported. NULL: nothing does. */

@@ -94,7 +94,8 @@ static void adopt(struct group *g, const Fly__V1__StandbyOrder *order)
     tracker_check();
     for (size_t i = 0; i < g->copy->n_volumes; i++) {
         if (!has_image(g, i)) {
-            fail("volume '%s' does not exist on the host", g->copy->volumes[i]);
+            fail_because(CAUSE(VOLUME_MISSING), "volume '%s' does not exist on the host",
+                         g->copy->volumes[i]);
         }
     }
     group_store(g);

@@ -136,7 +136,8 @@ static bool move_to_trash(struct trash_entry *entry, const char *file)
 static bool trash_file(const struct group *g, size_t volume, const char *file, const char *number,
                        bool held)
 {
-    struct trash_entry entry = {.deleted_ms = fly_clock_wall_ms(), .held = held};
+    struct trash_entry entry = {
+        .deleted_ms = fly_clock_wall_ms(), .held = held, .of_old_copy = true};
     char time[FLY_TIME_TEXT_SIZE];
     struct stat info;
 

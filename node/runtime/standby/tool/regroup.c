@@ -65,7 +65,8 @@ void regroup_primary(const struct group *g, const Fly__V1__StandbyCopy *wanted)
 
     for (size_t i = 0; i < copy.n_volumes; i++) {
         if (!includes(g->copy, copy.volumes[i]) && !is_live(&next, i)) {
-            fail("volume '%s' does not exist on the host", copy.volumes[i]);
+            fail_because(CAUSE(VOLUME_MISSING), "volume '%s' does not exist on the host",
+                         copy.volumes[i]);
         }
     }
     tracker_release(g);

@@ -222,7 +222,8 @@ static void start_daemon(const struct group *g, int64_t until_ms, uint64_t round
     for (size_t i = 0; i < count; i++) {
         images[i] = take_image(g, i, true);
         if (images[i] < 0) {
-            fail("volume '%s' does not exist on the host", g->copy->volumes[i]);
+            fail_because(CAUSE(VOLUME_MISSING), "volume '%s' does not exist on the host",
+                         g->copy->volumes[i]);
         }
         require(fcntl(images[i], F_SETFD, 0) == 0, "pass an image on");
     }

@@ -305,13 +305,6 @@ static void test_exit_codes(void **state)
             assert_int_not_equal(exit_code((enum fly_status)status, reason), 0);
         }
     }
-    assert_true(refusal_needs_upgrade(FLY_FAILED_PRECONDITION,
-                                      "node a runs Flylight 0.13.0: upgrade it first", ""));
-    assert_true(refusal_needs_upgrade(FLY_FAILED_PRECONDITION, "", "upgrade that node, or"));
-    assert_true(refusal_needs_upgrade(FLY_UNIMPLEMENTED, "no such method", ""));
-    assert_false(refusal_needs_upgrade(FLY_FAILED_PRECONDITION, "", "upgrade flyrpc to 0.13.0"));
-    assert_false(refusal_needs_upgrade(FLY_UNIMPLEMENTED, "HAProxy is missing: install it", ""));
-    assert_false(refusal_needs_upgrade(FLY_NOT_FOUND, "no such app: upgrade it", ""));
     assert_string_equal(reason_name(R(TOO_LARGE)), "TOO_LARGE");
     assert_string_equal(reason_name(R(NONE)), "NONE");
     assert_string_equal(reason_name(999), "UNKNOWN");

@@ -10,7 +10,6 @@
 #include <cmocka.h>
 
 #include "client/machines/removal_plan.h"
-#include "proto/model/removal_note.h"
 
 enum { NODES = 3, ALPHA = 0, BETA = 1, GAMMA = 2, GAMMA_TAG = 0xc };
 
@@ -156,7 +155,7 @@ static void expect_losses(enum removal_state state, const char *expected)
 
 static void test_names(void **state)
 {
-    static char *notes[] = {REMOVAL_NOTE};
+    static char *notes[] = {"stopped by flyrpc machines remove"};
 
     (void)state;
     expect_node("gamma", REMOVAL_LIVE, "00000c");

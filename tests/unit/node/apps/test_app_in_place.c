@@ -62,6 +62,8 @@ static void test_acceptance(void **state)
         const bool accepted = submit();
         if (accepted != (allowed ? rows[row].fits : rows[row].refusal == NULL) ||
             (!accepted && strstr(x.refusal.text, rows[row].refusal) == NULL) ||
+            (!accepted &&
+             (x.refusal.cause == FLY__V1__CAUSE__CAUSE_NEEDS_DOWNTIME) != rows[row].fits) ||
             (accepted && (bool)x.app->rollout->in_place != rows[row].in_place) ||
             app_slots(x.app, x.app->current->processes[0], 0, SLOTS_ACTIVE) +
                     rows[row].before.workers !=

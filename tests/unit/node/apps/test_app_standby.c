@@ -321,9 +321,9 @@ static void test_no_failover_without_etcd(void **state)
     assert_string_equal(spread(), "010");
 }
 
-static void test_shutdown_tries_three_moves(void **state)
+/* `alter` changes the event of each abandoned move. */
+static void try_three_moves(void (*alter)(Fly__V1__AppEvent *event))
 {
-    (void)state;
     arm();
     x.up[0].evacuating = true;
     for (int i = 0; i < 3; i++) {
@@ -334,11 +334,31 @@ static void test_shutdown_tries_three_moves(void **state)
         report.failed_move = x.app->standbys[0]->move;
         report.failure = TEXT("the standby's disk is full");
         assert_true(plan());
+        assert_string_not_equal(x.app->history[0]->unmoved_volume, "");
+        alter(x.app->history[0]);
     }
     report_from(2, 1, 1, 500);
     assert_false(plan());
     x.view.wall_ms += 3600000; /* the next shutdown */
     assert_true(plan());
+}
+
+static void scramble_text(Fly__V1__AppEvent *event)
+{
+    memset(event->text, 'x', strlen(event->text));
+}
+
+static void drop_new_fields(Fly__V1__AppEvent *event)
+{
+    event->cause = FLY__V1__CAUSE__CAUSE_UNSTATED;
+    event->unmoved_volume[0] = '\0';
+}
+
+static void test_shutdown_tries_three_moves(void **state)
+{
+    (void)state;
+    try_three_moves(scramble_text);
+    try_three_moves(drop_new_fields);
 }
 
 static void test_shutdown_and_destroy(void **state)

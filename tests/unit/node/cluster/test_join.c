@@ -388,6 +388,10 @@ static void test_refusals(void **state)
             (status != FLY_OK && error.status != status)) {
             fail_msg("%s: %s: %s", refusals[i].what, fly_status_name(status), error.text);
         }
+        if (status == FLY_PERMISSION_DENIED && change != EXPIRED_HERE && change != ROLE_HERE) {
+            assert_int_equal(joiner.admitted.token_expired,
+                             change == EXPIRED_THERE || change == UNKNOWN_TOKEN);
+        }
         if (status != FLY_OK) { /* a refusal takes no use and leaves nothing that runs */
             assert_int_equal(admission_book_at(world.book, 0)->bearer_count, uses);
             joiner_close(&joiner);

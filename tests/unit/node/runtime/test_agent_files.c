@@ -14,6 +14,7 @@
 #include <sodium.h>
 
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/keeper/base/state.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/workload.h"
@@ -90,6 +91,30 @@ static void test_states(void **state)
     assert_false(vm_state_decode("{\"ok\":true}", &file, "here", &got)); /* a command's answer */
     assert_false(vm_state_decode("{\"turn\":", &file, "here", &got));
     assert_int_equal(got.turn, 9);
+}
+
+static uint8_t reason_after(struct life_end end, const char *words)
+{
+    struct life life = {.state = LIFE_STARTED, .restart = LIFE_NEVER};
+    struct agent_folder got = {.there = true};
+    char line[STATE_SIZE];
+
+    end.known = true;
+    end.code = 1;
+    (void)life_ended(&life, end, words, 0);
+    state_encode(&(struct state){.life = &life, .boot_id = "here", .over = "", .missing = ""},
+                 line);
+    assert_true(vm_state_decode(line, &(struct vm_file){0}, "here", &got));
+    return got.seen.reason;
+}
+
+static void test_limit_ignores_words(void **state)
+{
+    (void)state;
+    assert_int_equal(reason_after((struct life_end){.over_processes = true}, "xyzzy"),
+                     FLY__V1__VM_REASON__VM_REASON_PROCESSES);
+    assert_int_equal(reason_after((struct life_end){0}, "its disk is full: 1 GB"),
+                     FLY__V1__VM_REASON__VM_REASON_NONE);
 }
 
 static void test_vm_file(void **state)
@@ -306,9 +331,8 @@ static void test_variables(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_states),
-        cmocka_unit_test(test_vm_file),
-        cmocka_unit_test(test_store),
+        cmocka_unit_test(test_states),    cmocka_unit_test(test_limit_ignores_words),
+        cmocka_unit_test(test_vm_file),   cmocka_unit_test(test_store),
         cmocka_unit_test(test_variables),
     };
 

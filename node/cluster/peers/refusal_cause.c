@@ -1,0 +1,30 @@
+#include "node/cluster/peers/refusal_cause.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+void refuse_until_upgrade(struct rpc_call *call, const char *hint, const char *format, ...)
+{
+    struct refusal r;
+    va_list arguments;
+
+    refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, hint, "%s", "");
+    r.cause = CAUSE(NEEDS_UPGRADE);
+    va_start(arguments, format);
+    (void)vsnprintf(r.message, sizeof r.message, format, arguments);
+    va_end(arguments);
+    refusal_turn_away(call, &r);
+}
+
+Fly__V1__Cause refusal_stated_cause(struct fly_bytes detail)
+{
+    Fly__V1__Refusal *refusal =
+        detail.size > 0 ? fly__v1__refusal__unpack(NULL, detail.size, detail.data) : NULL;
+
+    if (refusal == NULL) {
+        return CAUSE(UNSTATED);
+    }
+    const Fly__V1__Cause cause = refusal->cause;
+    fly__v1__refusal__free_unpacked(refusal, NULL);
+    return cause;
+}

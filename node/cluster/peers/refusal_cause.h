@@ -1,0 +1,14 @@
+/* refusal_cause - sends and reads the cause of a refusal. */
+#ifndef FLY_NODE_CLUSTER_PEERS_REFUSAL_CAUSE_H
+#define FLY_NODE_CLUSTER_PEERS_REFUSAL_CAUSE_H
+
+#include "node/cluster/peers/answer.h"
+#include "proto/model/cause.h"
+
+/* Turns the call away because a node is too old. `hint` may be NULL. */
+__attribute__((format(printf, 3, 4))) void
+refuse_until_upgrade(struct rpc_call *call, const char *hint, const char *format, ...);
+/* `detail` is that of a failed reply, and may be empty. */
+Fly__V1__Cause refusal_stated_cause(struct fly_bytes detail);
+
+#endif

@@ -1,0 +1,27 @@
+/* store_health - a fly.v1.StoreHealth that owns its texts. */
+#ifndef FLY_PROTO_MODEL_STORE_HEALTH_H
+#define FLY_PROTO_MODEL_STORE_HEALTH_H
+
+#include "fly/v1/common.pb-c.h"
+#include "proto/model/placement.h"
+
+#define STORE_STATE(name) FLY__V1__STORE_STATE__STORE_##name
+
+struct store_health {
+    Fly__V1__StoreState state;
+    char last_member[FLY_NAME_SIZE];
+    char outdated_nodes[4 * FLY_NAME_SIZE];
+};
+
+/* The message borrows the texts. */
+static inline Fly__V1__StoreHealth store_health_message(struct store_health *health)
+{
+    Fly__V1__StoreHealth message = FLY__V1__STORE_HEALTH__INIT;
+
+    message.state = health->state;
+    message.last_member = health->last_member;
+    message.outdated_nodes = health->outdated_nodes;
+    return message;
+}
+
+#endif
