@@ -10,7 +10,7 @@ import { withFindings } from '../src/lib/trouble'
 const at = (second: number) => new Date(second * 1000).toISOString()
 const history = [
   { type: 'app_accepted', release: 4, time: at(50), by: 'ann', text: 'began to deploy release 4' },
-  { type: 'app_deployed', release: 3, time: at(40), by: 'ann', text: 'deployed release 3 (rollback to release 1)' },
+  { type: 'app_deployed', release: 3, time: at(40), by: 'ann', text: 'xyzzy', rollback: { release: 1, service: null } },
   { type: 'app_accepted', release: 3, time: at(30), by: 'ann', text: 'began to deploy release 3' },
   { type: 'app_failed', release: 2, time: at(20), by: 'ann', text: 'release 2 failed: a replica exited with code 1' },
 ]
@@ -20,10 +20,10 @@ const change = (second: number, more: Partial<Change>): Change => ({
 })
 
 test.each([
-  ['deployed release 3 (rollback to release 1)', 'rolled back to release 1, as release 3'],
-  ['deployed release 7 (rollback of db to release 5)', 'rolled db back to release 5, as release 7'],
-  ['deployed release 2 (secrets changed)', 'deployed release 2 (secrets changed)'],
-])('%s', (recorded, shown) => expect(eventText(recorded)).toBe(shown))
+  ['xyzzy', 3, { release: 1, service: null }, 'rolled back to release 1, as release 3'],
+  ['plugh', 7, { release: 5, service: 'db' }, 'rolled db back to release 5, as release 7'],
+  ['deployed release 2 (secrets changed)', 2, undefined, 'deployed release 2 (secrets changed)'],
+])('%s', (recorded, release, rollback, shown) => expect(eventText(recorded, release, rollback)).toBe(shown))
 
 test('recent events name the rollback and the failure, but no replica that merely ended', () => {
   const changes = [change(45, { state: 'failed' }), change(42, { type: 'vm_destroyed' }), change(41, { name: 'job' })]

@@ -72,7 +72,7 @@
   </ul>
 </section>
 
-<Question bind:this={question} title="Add a database to {page.name}" verb="Add {KINDS[kind].title}" submit={add}>
+<Question bind:this={question} cause={page.cause} title="Add a database to {page.name}" verb="Add {KINDS[kind].title}" submit={add}>
   <label>
     Kind
     <select class="field" bind:value={kind} data-kind>

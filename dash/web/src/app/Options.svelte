@@ -74,7 +74,7 @@
   {/if}
 </section>
 
-<Question bind:this={question} title="Change a setting of {compose && edited?.setting.of_process ? process : page.name}" verb="Save and deploy" {submit}>
+<Question bind:this={question} cause={page.cause} title="Change a setting of {compose && edited?.setting.of_process ? process : page.name}" verb="Save and deploy" {submit}>
   {#if edited !== null}
     <SettingField setting={edited.setting} {compose} value={typed} required={!removable || edited.value === null} onedit={(value) => (typed = value)} />
     {#if removable && edited.value && edited.setting.type !== 'flag'}<p class="muted small">An empty field removes the setting.</p>{/if}

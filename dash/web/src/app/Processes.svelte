@@ -76,7 +76,7 @@
   </ul>
 </section>
 
-<Question bind:this={question} title="Scale {chosen}" verb="Scale {chosen}" submit={scale}>
+<Question bind:this={question} cause={page.cause} title="Scale {chosen}" verb="Scale {chosen}" submit={scale}>
   <label>
     Replicas <input class="field" type="number" min="0" max={single ? 1 : 1000} required bind:value={copies} data-copies />
     {#if single}<span class="muted small">A database has at most one replica, because two servers would destroy its files.</span>{/if}

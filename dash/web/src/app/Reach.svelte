@@ -40,7 +40,7 @@
   <Audiences entrances={page.detail?.audiences ?? []} />
 </div>
 
-<Question bind:this={question} title="Who can reach {page.name}?" verb="Save" {submit}>
+<Question bind:this={question} cause={page.cause} title="Who can reach {page.name}?" verb="Save" {submit}>
   {#if now !== undefined && cluster !== undefined}
     {@const value = wanted ?? now}
     <ReachChoice {value} {cluster} notPrivate={compose ? 'Remove the ports from the Compose file.' : ''} onchoose={(reach) => (chosen = reach)} onlimit={() => limiting.open()} />

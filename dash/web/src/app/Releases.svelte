@@ -91,6 +91,7 @@
   bind:this={question}
   title="Roll back to release {target}?"
   verb="Roll back to {target}"
+  cause={page.cause}
   submit={(more) => page.change(`Rolling back to release ${target}…`, 'POST', `${page.path}/rollback`, { release: target, restore_env: restoreEnv, ...more })}
 >
   <p>A new release gets the files and settings of release {target}:</p>

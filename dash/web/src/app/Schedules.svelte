@@ -46,7 +46,7 @@
   </ul>
 </section>
 
-<Question bind:this={setting} title={known ? `Change ${name}` : 'Add a schedule'} verb="Save and deploy" submit={(more) => send({ set: { [name]: `${times.trim()} ${command}` }, ...more })}>
+<Question bind:this={setting} title={known ? `Change ${name}` : 'Add a schedule'} verb="Save and deploy" cause={page.cause} submit={(more) => send({ set: { [name]: `${times.trim()} ${command}` }, ...more })}>
   {#if !known}<label>Name <input class="field" required pattern={'\\w{1,32}'} title="1 to 32 letters, digits and _" autocapitalize="off" spellcheck="false" bind:value={name} /></label>{/if}
   <label>
     Times: minute, hour, day, month and weekday, or @daily
@@ -54,6 +54,6 @@
   </label>
   <label>Shell command <textarea class="field mono" rows="2" required autocapitalize="off" spellcheck="false" bind:value={command}></textarea></label>
 </Question>
-<Question bind:this={removing} title="Remove the schedule {name}?" verb="Remove and deploy" danger submit={(more) => send({ unset: [name], ...more })}>
+<Question bind:this={removing} title="Remove the schedule {name}?" verb="Remove and deploy" danger cause={page.cause} submit={(more) => send({ unset: [name], ...more })}>
   <p>If the app's files declare this schedule, the next deploy adds it again.</p>
 </Question>

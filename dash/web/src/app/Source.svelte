@@ -1,7 +1,7 @@
 <!-- Source - where the live release came from. It deploys that source again, with any edits, after showing the plan. -->
 <script lang="ts">
   import { tick, untrack } from 'svelte'
-  import { changeApp, failureOf, reasonOf, type Json } from '../lib/api'
+  import { causeOf, changeApp, failureOf, reasonOf, type Json } from '../lib/api'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import { summaryOf } from '../lib/summary'
@@ -22,6 +22,7 @@
     readonly plan: Json | null
     readonly expected?: Expected
     readonly error: string
+    readonly cause?: string
   }
 
   const editor = untrack(() => editorOf(page.name))
@@ -73,7 +74,7 @@
     const { path } = page
     const end = await changeApp('POST', '/v1/apps/plan', JSON.parse(asked) as Json, () => undefined)
     if (end.code !== 0) {
-      return { request: asked, plan: null, error: failureOf(end) }
+      return { request: asked, plan: null, error: failureOf(end), cause: causeOf(end) }
     }
     const tags = updatesImages && imagesOf(end.result).length > 0 ? await changeApp('POST', `${path}/outdated`, undefined, () => undefined) : null
     return { request: asked, plan: end.result, expected: expectedOf(end.result, tags?.result ?? null), error: '' }
@@ -98,7 +99,7 @@
     window.scrollTo(0, 0) // to the progress
     const error = await page.change(`Redeploying ${page.name}…`, 'POST', '/v1/apps', { ...(JSON.parse(reviewed.request) as Json), ...reviewed.expected?.fields, ...(downtime ? { allow_downtime: true } : {}) })
     if (error !== '') {
-      review = error.includes(' has moved from ') ? { ...reviewed, plan: null, error: `${error}. Review the redeploy again.` } : { ...reviewed, error }
+      review = page.cause === 'SOURCE_MOVED' ? { ...reviewed, plan: null, error: `${error}. Review the redeploy again.` } : { ...reviewed, error, cause: page.cause }
       await tick()
       panel?.focus()
     }
@@ -172,7 +173,7 @@
             {/if}
             {#if shown.error !== ''}<p class="note bad" role="alert">{shown.error}</p>{/if}
             {#if shown.plan !== null && obstacles.length === 0}
-              {#if downtime || shown.error.includes('--allow-downtime')}
+              {#if downtime || shown.cause === 'NEEDS_DOWNTIME'}
                 <label class="check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
               {/if}
               <p><Act class="main" denied={blocked} onpress={() => void deploy(shown)} data-confirm>Redeploy {page.name}</Act></p>

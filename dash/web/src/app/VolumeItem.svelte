@@ -167,6 +167,7 @@
     title="Unmount {name}?"
     verb="Unmount and deploy"
     danger
+    cause={page.cause}
     submit={(more) => page.change(`Unmounting ${name}…`, 'POST', `${page.path}/mounts`, { unmount: [name], ...(process === '' ? {} : { process }), ...more })}
   >
     <p>The process no longer sees these files. The volume keeps its data until you run <code>flyrpc volume remove</code>.</p>

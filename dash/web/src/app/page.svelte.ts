@@ -1,7 +1,7 @@
 /*
  * page - the state that the parts of an app's page share: the app, its settings, and the change in progress.
  */
-import { ask, changeApp, failureOf, reasonOf, type AppChange, type Json } from '../lib/api'
+import { ask, causeOf, changeApp, failureOf, reasonOf, type AppChange, type Json } from '../lib/api'
 import { appOf, type App } from '../lib/apps'
 import { apps } from '../lib/apps.svelte'
 import { live } from '../lib/live.svelte'
@@ -110,6 +110,11 @@ export class Page {
           resolve(error)
         })
     })
+  }
+
+  /** Of the last change's failure. */
+  get cause(): string {
+    return causeOf(this.progress)
   }
 
   /** For a button without a dialog: the page shows any error. */

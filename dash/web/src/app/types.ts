@@ -47,6 +47,7 @@ export interface AppEvent {
   readonly what: string | null
   /** The summary of what a failed release would have changed. */
   readonly attempted: object | null
+  readonly rollback?: { readonly release: number; readonly service: string | null }
 }
 
 export interface Published {

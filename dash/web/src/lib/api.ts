@@ -444,6 +444,12 @@ export function failureOf(end: AppChange): string {
   return end.code === 0 ? '' : plain(end.error || (end.said.at(-1) ?? 'The operation failed.'))
 }
 
+/** The failure's cause for programs, such as NEEDS_DOWNTIME. Empty: it has none. */
+export function causeOf(end: AppChange | null): string {
+  const error = end?.result['error']
+  return isObject(error) ? text(error, 'cause') : ''
+}
+
 /** Begins it, and tells how it goes until it has ended. `archive` is the source of a deploy. */
 export async function changeApp(
   method: 'POST' | 'DELETE',

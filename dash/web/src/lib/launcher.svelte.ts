@@ -34,6 +34,8 @@ class Launcher {
   /** What is going on, in words. */
   message = $state('')
   hint = $state('')
+  /** The id of the last VM that was launched. */
+  vm = $state('')
   /** Of the click being timed; 0: none. */
   startedAt = $state(0)
   /** The last one's, once it ended. */
@@ -161,6 +163,7 @@ class Launcher {
     this.startedAt = 0
     if (launched !== null) {
       this.key = launched.key
+      this.vm = launched.vm.id
       this.message = `${launched.vm.id} is ${launched.vm.state || 'started'} on ${launched.vm.machine}.`
     }
     if (!this.useless) {

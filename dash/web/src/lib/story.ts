@@ -19,10 +19,14 @@ export interface Happening {
 const TONES: Readonly<Record<string, Tone>> = { app_failed: 'bad', app_superseded: 'warn', app_accepted: 'busy', app_stopped: 'idle' }
 const ENDS = ['app_deployed', 'app_failed']
 
+export interface Rollback {
+  readonly release: number
+  readonly service: string | null
+}
+
 /** The record calls a rollback "deployed release 3 (rollback to release 1)". */
-export function eventText(recorded: string): string {
-  const [, release, service, target] = /^deployed release (\d+) \(rollback(?: of (\S+))? to release (\d+)/.exec(recorded) ?? []
-  return release === undefined ? recorded : `rolled ${service === undefined ? '' : `${service} `}back to release ${target}, as release ${release}`
+export function eventText(recorded: string, release: number | null, rollback?: Rollback): string {
+  return rollback === undefined ? recorded : `rolled ${rollback.service === null ? '' : `${rollback.service} `}back to release ${rollback.release}, as release ${release}`
 }
 
 /** `history` is newest first. The beginning of a rollout is no news once the rollout has ended. */
@@ -37,7 +41,7 @@ export function happenings(app: string, history: readonly unknown[]): Happening[
       return []
     }
     const timeMs = Date.parse(text(event, 'time'))
-    const did = eventText(text(event, 'text'))
+    const did = eventText(text(event, 'text'), release, event['rollback'] as Rollback | undefined)
     return [{ key: `${app} ${timeMs} ${i}`, app, tone: TONES[type] ?? 'ok', did, href: `/app/${app}?tab=releases`, by: text(event, 'by'), timeMs }]
   })
 }

@@ -22,13 +22,13 @@
     name: string
     git: boolean
     /** Of the last attempt. */
-    failed: string
+    cause: string
     /** A new app gets the database before its deploy. */
     ondeploy: (settings: Json, database: DatabaseKind | '') => void
     /** The plan must be made for the name, because an app has it. */
     onrename: () => void
   }
-  let { plan, name = $bindable(), git, failed, ondeploy, onrename }: Props = $props()
+  let { plan, name = $bindable(), git, cause, ondeploy, onrename }: Props = $props()
 
   const table = new Resource<SettingTable>(() => '/v1/app-settings')
   let limiting: AudienceQuestion
@@ -147,7 +147,7 @@
     </details>
     {#if existing !== undefined}<p data-replaces>This replaces release {existing.release} of the existing app <strong>{name}</strong>.</p>{/if}
     {#if existing !== undefined && !stale}<Summary source={plan} />{/if}
-    {#if downtime || failed.includes('--allow-downtime')}
+    {#if downtime || cause === 'NEEDS_DOWNTIME'}
       <label class="check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
     {/if}
     {#if invalid !== ''}<p class="note bad" role="alert">{invalid}</p>{/if}

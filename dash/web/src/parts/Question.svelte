@@ -9,10 +9,12 @@
     danger?: boolean
     /** Returns the error, or "". `more` holds further fields for the request's body. */
     submit: (more: { allow_downtime?: true }) => Promise<string>
+    /** Of the error that `submit` has returned. */
+    cause?: string
     onclose?: () => void
     children: Snippet
   }
-  let { title, verb, danger = false, submit, onclose, children }: Props = $props()
+  let { title, verb, danger = false, submit, cause = '', onclose, children }: Props = $props()
 
   const id = $props.id()
   let dialog: HTMLDialogElement | undefined
@@ -57,7 +59,7 @@
       <h2 {id}>{title}</h2>
       {@render children()}
       {#if error !== ''}<p class="note bad" role="alert">{error}</p>{/if}
-      {#if downtime || error.includes('--allow-downtime')}
+      {#if downtime || (error !== '' && cause === 'NEEDS_DOWNTIME')}
         <label class="check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
       {/if}
       <div class="buttons">

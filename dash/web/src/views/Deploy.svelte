@@ -8,7 +8,7 @@
   import { pasted } from '../app/pasted.svelte'
   import { errorsIn } from '../app/source'
   import CodeField from '../editor/CodeField.svelte'
-  import { changeApp, failureOf, reasonOf, type AppChange } from '../lib/api'
+  import { causeOf, changeApp, failureOf, reasonOf, type AppChange } from '../lib/api'
   import { apps } from '../lib/apps.svelte'
   import { bytes, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
@@ -112,9 +112,9 @@
     part = 'plan'
     plan = null
     plan = (await work('/v1/apps/plan', wanted === '' ? {} : { name: wanted }))?.result ?? null
-    name = text(plan?.['name']) || (kind === 'upload' && failed.includes('needs a name') ? (upload?.name ?? '') : '') || name
+    name = text(plan?.['name']) || (kind === 'upload' && causeOf(now) === 'NEEDS_NAME' ? (upload?.name ?? '') : '') || name
     // Without a name, the plan does not compare the source with an app that has another origin.
-    if (wanted === '' && (plan === null ? failed.includes('needs a name') && name !== '' : apps.all.some((one) => one.name === name))) {
+    if (wanted === '' && (plan === null ? causeOf(now) === 'NEEDS_NAME' && name !== '' : apps.all.some((one) => one.name === name))) {
       plan = null
       plan = (await work('/v1/apps/plan', { name }))?.result ?? null
     }
@@ -253,7 +253,7 @@
     {/if}
     <li hidden={!ready}>
       {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
-      <DeploySettings bind:this={form} bind:name plan={ready && editing ? plan : null} git={kind === 'git'} {failed} ondeploy={(settings, database) => void deploy(settings, database)} onrename={() => void look(undefined, name)} />
+      <DeploySettings bind:this={form} bind:name plan={ready && editing ? plan : null} git={kind === 'git'} cause={causeOf(now)} ondeploy={(settings, database) => void deploy(settings, database)} onrename={() => void look(undefined, name)} />
     </li>
     {#if part === 'deploy'}
       <li>

@@ -44,7 +44,7 @@
   const status = $derived(gone > 0 ? 'destroyed' : (vm?.state ?? ''))
   const look = $derived((gone === 0 && vm !== null && status !== 'failed' ? vmTrouble(vm) : null) ?? vmLook(status, vm?.program?.reason))
   const ended = $derived(status === 'stopped' || status === 'failed')
-  const launchedHere = $derived(launcher.state === 'launched' && launcher.message.startsWith(vm?.id ?? ' '))
+  const launchedHere = $derived(launcher.state === 'launched' && launcher.vm === vm?.id)
   const runs = $derived(vm !== null && vm.program !== null && gone === 0)
   /** Why its program can only be looked at from afar. */
   const barred = $derived(
