@@ -375,6 +375,7 @@ static void decide_change(struct operation *op)
     struct app_refusal why;
     if (op->reply != NULL && !claim_ports(op, &why)) {
         refusal_set(&refusal, why.status, why.reason, false, why.hint, "%s", why.text);
+        refusal.advice = why.advice;
         finish(op, &refusal);
         return;
     }

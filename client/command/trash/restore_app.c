@@ -7,6 +7,7 @@
 #include "client/cli/cluster_version.h"
 #include "client/command/trash/restore.h"
 #include "client/deploy/rollout/rollout.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/domains.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -406,8 +407,8 @@ static void say_what_is_left_out(const struct revival *r)
     const struct command *command = r->target.command;
 
     if (r->app->follow != NULL) {
-        command_say(command, "the app no longer follows %s: deploy it with --follow again",
-                    r->app->follow->url);
+        command_say(command, "the app no longer follows %s: deploy it with %s again",
+                    r->app->follow->url, ADVISE_SETTING("follow", NULL));
     }
     if (r->app->had_standby && r->app->protection == NULL) {
         command_say(command, "its volumes have no standby any more: see `flyrpc volume standby`");
