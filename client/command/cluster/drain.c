@@ -89,15 +89,14 @@ static bool is_drained_slice(const struct drain *d, const char *slice)
 {
     Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    int code = EXIT_DONE;
+    struct failure ignored = {0};
     bool is_drained = true;
 
     if (d->slice[0] != '\0') {
         return strcmp(d->slice, slice) == 0;
     }
     request.name_prefix = (char *)(uintptr_t)d->machine;
-    if (command_call(d->command, &rpc_edge_machines, &request.base, false, &reply, &code) ==
-        FLY_OK) {
+    if (command_try(d->command, &rpc_edge_machines, &request.base, &reply, &ignored) == FLY_OK) {
         const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
         for (size_t i = 0; i < list->n_machines; i++) {
             if (strcmp(list->machines[i]->name, d->machine) == 0) {
@@ -106,13 +105,14 @@ static bool is_drained_slice(const struct drain *d, const char *slice)
         }
     }
     rpc_reply_fini(&reply);
+    failure_fini(&ignored);
     return is_drained;
 }
 
 /* A node that falls silent after the cordon must not look empty. */
 static int check_complete(const struct drain *d, const Fly__V1__ListReply *page)
 {
-    struct failure failure = {.status = FLY_UNAVAILABLE};
+    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE, .retryable = true};
 
     for (size_t i = 0; i < page->n_unreachable; i++) {
         if (is_drained_slice(d, page->unreachable[i])) {
