@@ -3,7 +3,6 @@
  *
  * The loop encodes the text at most once a second, and late_file writes it. A crash loses the last
  * second or so of what was seen, never the file. Shell.
- * second or so of what was seen, never the file. Shell.
  */
 #ifndef FLY_NODE_STATEDIR_PEERS_FILE_H
 #define FLY_NODE_STATEDIR_PEERS_FILE_H

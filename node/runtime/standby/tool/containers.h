@@ -4,8 +4,8 @@
 
 /* Sends SIGKILL to every process in the cgroup of the VM with this id. */
 void containers_kill(const char *vm);
-/* Sends SIGKILL to the processes of VMs that have mounted this image, whose path is canonical. It
- * reads only /proc and /sys, so it waits for no disk. */
+/* Sends SIGKILL to the processes of VMs that have mounted this image, whose path is canonical, and
+ * SIGTERM to their keepers. It reads only /proc and /sys, so it waits for no disk. */
 void containers_kill_users(const char *image);
 /* Sends them any signal, and leaves their keepers alone. */
 void containers_signal_users(const char *image, int number);
