@@ -129,10 +129,11 @@ void app_say_audience(const struct command *command, const Fly__V1__AppStatus *s
 
     say_passwords(command, status);
     if (app_is_exposed(status)) {
-        command_say(command,
-                    "warning: the automatic ports of %s accept everyone at the public address %s; "
-                    "an admin limits them with `flyrpc audience lan`, and --public confirms them",
-                    name, status->address->public_address);
+        command_say(
+            command,
+            "warning: the automatic ports of %s accept everyone at the public address %s; "
+            "an admin limits them with `flyrpc cluster audience lan`, and --public confirms them",
+            name, status->address->public_address);
     } else if (status->address != NULL && status->address->public_address[0] != '\0' &&
                audience_of(shape_audience_stable(status)) == AUDIENCE_LAN) {
         command_say(command,

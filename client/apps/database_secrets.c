@@ -107,7 +107,7 @@ static void warn_of_password(struct command *command, const Fly__V1__App *app, c
         (void)fly_append_string(users, sizeof users, json_string_value(json_array_get(names, i)));
     }
     command_say(command,
-                "warning: only the secret changes, and %s: `flyrpc database password %s` changes "
+                "warning: only the secret changes, and %s: `flyrpc databases password %s` changes "
                 "the password in the server%s",
                 effect, app->name, users);
     failure_fini(&failure);
@@ -137,7 +137,7 @@ static void warn_of_unknown_password(struct command *command, const Fly__V1__App
 {
     command_say(command,
                 "warning: if this data has another password than %s has now, its apps cannot sign "
-                "in until you run `flyrpc database password %s`",
+                "in until you run `flyrpc databases password %s`",
                 app->name, app->name);
 }
 
@@ -151,7 +151,7 @@ void database_secrets_warn_of_snapshot(struct command *command, const Fly__V1__A
             compat_deployed_change(event).purpose == APP_PURPOSE(PASSWORD_CHANGE)) {
             command_say(command,
                         "warning: the snapshot has an earlier password of %s, so its apps cannot "
-                        "sign in until you run `flyrpc database password %s`",
+                        "sign in until you run `flyrpc databases password %s`",
                         app->name, app->name);
             return;
         }

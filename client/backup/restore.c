@@ -296,7 +296,7 @@ bool backup_restore(struct backup_job *job)
             &r, is_whole(q)
                     ? "the restore limits automatic ports to the LAN, as the backup's cluster did"
                     : "the backup's cluster limited automatic ports to the LAN, but this cluster "
-                      "does not: see `flyrpc audience`");
+                      "does not: see `flyrpc cluster audience`");
     }
     describe_plan(&r);
     restore_summarise(&r);

@@ -67,7 +67,7 @@ static bool refuse_silence(const struct checking *c, uint32_t slice, const char 
         m != NULL ? m->name : backup_text(job, "of slice %06x", slice), what, volume,
         m != NULL ? backup_text(job, "`flyrpc members revoke %s`", m->name) : "",
         m != NULL && forgets ? " and " : "",
-        forgets ? backup_text(job, "`flyrpc slice forget %06x`", slice) : "");
+        forgets ? backup_text(job, "`flyrpc cluster slice forget %06x`", slice) : "");
 }
 
 /* The record of an app says which host has the volume. Without an app, any host may have it. */

@@ -147,7 +147,7 @@ static void note_password(struct restoring *r, const Fly__V1__SavedApp *saved)
         restore_note(r, backup_text(r->job,
                                     "the backup has another password of the database %s, with "
                                     "which its apps may be unable to sign in: after the restore, "
-                                    "run `flyrpc database password %s`",
+                                    "run `flyrpc databases password %s`",
                                     database->name, database->name));
     }
     app_snapshot_destroy(today);

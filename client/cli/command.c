@@ -107,11 +107,12 @@ static bool hint_new_login(const struct settings *settings, struct failure *fail
         return false;
     }
     token_scopes_format(claims.scopes, ',', scope);
-    (void)snprintf(failure->hint, sizeof failure->hint,
-                   "your login has expired: get a code with 'sudo flyrpc invite %s --scope %s' on "
-                   "a key holder, such as the cluster's first machine, which needs no login, or "
-                   "from an admin; then run 'flyrpc login CODE' here",
-                   claims.subject, scope);
+    (void)snprintf(
+        failure->hint, sizeof failure->hint,
+        "your login has expired: get a code with 'sudo flyrpc users invite %s --scope %s' on "
+        "a key holder, such as the cluster's first machine, which needs no login, or "
+        "from an admin; then run 'flyrpc login CODE' here",
+        claims.subject, scope);
     return true;
 }
 
@@ -133,9 +134,9 @@ static void add_hint(const struct settings *settings, struct failure *failure)
     } else if (failure->status == FLY_UNAUTHENTICATED) {
         (void)fly_copy_string(
             failure->hint, sizeof failure->hint,
-            "sign in with flyrpc login INVITE (an admin creates the code with flyrpc invite), or "
-            "on a key holder: export FLYRPC_TOKEN=$(flyrpc token create --state DIR --scope "
-            "regions,launch,run,read,destroy,watch)");
+            "sign in with flyrpc login INVITE (an admin creates the code with flyrpc users "
+            "invite), or on a key holder: export FLYRPC_TOKEN=$(flyrpc token create --state DIR "
+            "--scope regions,launch,run,read,destroy,watch)");
     } else if (failure->status == FLY_UNAVAILABLE && !failure->connected) {
         (void)fly_copy_string(
             failure->hint, sizeof failure->hint,

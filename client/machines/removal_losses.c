@@ -340,7 +340,8 @@ static void audit_slice(const struct audit *a)
         losses_add(a->losses, "invites", NULL, NULL,
                    "invites, for good, because the first node's slice records them and is not "
                    "replicated%s",
-                   is_up(a) ? ": three machines replicate it, as 'flyrpc store' shows" : "");
+                   is_up(a) ? ": three machines replicate it, as 'flyrpc cluster store' shows"
+                            : "");
     }
 }
 

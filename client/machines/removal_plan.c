@@ -181,10 +181,11 @@ static enum fly_status take_missing(const struct removal_cluster *cluster, const
     (void)fly_copy_string(out->name, sizeof out->name, name);
     out->state = REMOVAL_DOWN;
     if (find_orphan(cluster, cluster->members->n_missing == 1, out) > 0 && out->slice[0] == '\0') {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "the cluster no longer knows which slice belongs to %s: find it with "
-                             "'flyrpc slice list', and run 'flyrpc slice forget SLICE' first",
-                             name);
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "the cluster no longer knows which slice belongs to %s: find it with "
+            "'flyrpc cluster slice list', and run 'flyrpc cluster slice forget SLICE' first",
+            name);
     }
     return FLY_OK;
 }
@@ -303,9 +304,10 @@ static enum fly_status check_keys(const Fly__V1__ListKeysReply *keys,
                              node->name);
     }
     return own != NULL && own->alive
-               ? fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "only %s holds the cluster's keys: first run 'flyrpc keys share %s'",
-                               node->name, candidate)
+               ? fly_error_set(
+                     error, FLY_FAILED_PRECONDITION,
+                     "only %s holds the cluster's keys: first run 'flyrpc cluster keys share %s'",
+                     node->name, candidate)
                : fly_error_set(error, FLY_FAILED_PRECONDITION,
                                "no live node holds the cluster's keys: start a key holder, or "
                                "restore the cluster from a backup");
@@ -335,7 +337,7 @@ static enum fly_status check_quorum(const Fly__V1__ReplicasReply *store,
     if (compat_store(store->store, store->summary).state == STORE_STATE(UNAVAILABLE)) {
         return fly_error_set(error, FLY_UNAVAILABLE,
                              "etcd has no quorum: start its members, or if they are lost, first "
-                             "run 'flyrpc store rescue'");
+                             "run 'flyrpc cluster store rescue'");
     }
     return FLY_OK;
 }

@@ -122,7 +122,7 @@ static bool take_body(struct http_call *call, struct login *l)
 
     json_decref(root);
     if (!good) {
-        api_refuse_input(call, "create an invite with flyrpc invite NAME", "%s", error.text);
+        api_refuse_input(call, "create an invite with flyrpc users invite NAME", "%s", error.text);
     }
     return good;
 }

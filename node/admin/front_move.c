@@ -45,7 +45,8 @@ static const struct gossip_member *look_up(const struct front *f, struct rpc_cal
     const struct gossip_member *to = NULL;
 
     if (!slice_parse(q->slice, slice) || streams_find(f->config.streams, *slice) == NULL) {
-        refuse(call, FLY_NOT_FOUND, "list slices with 'flyrpc slice list'", "no such slice");
+        refuse(call, FLY_NOT_FOUND, "list slices with 'flyrpc cluster slice list'",
+               "no such slice");
         return NULL;
     }
     for (uint32_t i = 0; i < d->member_count; i++) {
@@ -58,7 +59,8 @@ static const struct gossip_member *look_up(const struct front *f, struct rpc_cal
                "no peer of that name is alive");
     } else if (to != host &&
                (!directory_shares_slice(to) || (host != NULL && !directory_shares_slice(host)))) {
-        refuse(call, FLY_FAILED_PRECONDITION, "'flyrpc store' shows what replication requires",
+        refuse(call, FLY_FAILED_PRECONDITION,
+               "'flyrpc cluster store' shows what replication requires",
                "a slice can only move between peers that store their logs in etcd");
     } else {
         return to;

@@ -270,14 +270,14 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
                "the invite does not belong to this cluster, or its key was retired", NULL);
     } else if ((int64_t)out->expires_s * 1000 <= wall_ms) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
-               "the invite has expired", "ask for a new invite code: flyrpc invite");
+               "the invite has expired", "ask for a new invite code: flyrpc users invite");
     } else if (timeline_is_ahead(invite_issued_ms(out), wall_ms)) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
                "the invite is dated in the future: a node's clock is wrong, or was wrong",
-               "ask for a new invite code: flyrpc invite");
+               "ask for a new invite code: flyrpc users invite");
     } else if (is_revoked(f, out)) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
-               "the invite was revoked", "ask for a new invite code: flyrpc invite");
+               "the invite was revoked", "ask for a new invite code: flyrpc users invite");
     } else {
         return true;
     }
@@ -309,7 +309,7 @@ static void login(struct front *f, const struct front_request *in)
         refuse(front_slot_give(&f->directs, claim.ticket), FLY_UNAVAILABLE,
                FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                "the owner of the cluster's first slice is unreachable: the invite was not used",
-               "try again; `flyrpc slice list` shows why");
+               "try again; `flyrpc cluster slice list` shows why");
     }
     sodium_memzero(token, sizeof token);
 }
@@ -330,7 +330,7 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
     if (a->replayed) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
                "the invite was already used: an invite is valid for one sign-in",
-               "ask for a new invite code: flyrpc invite");
+               "ask for a new invite code: flyrpc users invite");
         return;
     }
     if (!read_login(f, call, wall_ms, &invite)) {

@@ -118,12 +118,13 @@ static void refuse(const struct key_search *s)
     if (s->unreachable || s->count > 0) {
         front_turn_away(
             call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-            "`flyrpc keys` shows which nodes hold the key, and whether they are running",
+            "`flyrpc cluster keys` shows which nodes hold the key, and whether they are running",
             "no node with %s is reachable", key);
     } else {
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        "start a node that holds the key; `flyrpc keys` shows the key holders",
-                        "no running node has %s", key);
+        front_turn_away(
+            call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+            "start a node that holds the key; `flyrpc cluster keys` shows the key holders",
+            "no running node has %s", key);
     }
 }
 

@@ -275,7 +275,7 @@ enum fly_status bring_host(struct inventory *out, const struct config_run *run,
     if (strcmp(region, default_region) != 0 && inventory_find_region(out, region) == NULL) {
         inventory_warn(out,
                        "region %s is not in the regions file: treated as a custom region (`flyrpc "
-                       "region add`)",
+                       "regions add`)",
                        region);
     }
     enum fly_status status = bring_measure("/proc", "/sys/fs/cgroup", &host, error);

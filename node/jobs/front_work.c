@@ -69,7 +69,7 @@ int64_t front_work_deadline(const struct front_work *w)
 static void refuse_unreachable(struct rpc_call *call, uint32_t slice)
 {
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc slice list` shows why",
+                    "try again; `flyrpc cluster slice list` shows why",
                     "the node that owns this queue is unreachable: slice %06x", slice);
 }
 
@@ -172,7 +172,7 @@ static void on_located(struct front_work *w, struct rpc_call *call, enum home_ou
     if (outcome == HOME_UNREACHABLE) {
         front_turn_away(
             call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-            "start its node; if the node is permanently lost, use `flyrpc slice forget`",
+            "start its node; if the node is permanently lost, use `flyrpc cluster slice forget`",
             "slice %06x may hold this queue and is unreachable", search->silent);
     } else if (outcome == HOME_CONFLICT) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,

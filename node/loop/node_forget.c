@@ -163,7 +163,7 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
     if (tag == 0 || (owner == NULL && streams_find(n->streams, tag) == NULL &&
                      !seen_find(n->seen, tag, NULL, NULL, NULL))) {
         refuse(call, FLY_NOT_FOUND, "no such slice is known to this node",
-               "list slices with `flyrpc slice list`");
+               "list slices with `flyrpc cluster slice list`");
         return 0;
     }
     if (in_use(n, tag)) {

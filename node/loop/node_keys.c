@@ -68,7 +68,7 @@ static bool promote(struct node *n)
         fly_log_info("keys.promoted", F_STR("node", n->name));
     } else {
         fly_log_warn("keys.not_promoted", F_STR("error", error.text),
-                     F_STR("hint", "run `flyrpc keys share` for this node again"));
+                     F_STR("hint", "run `flyrpc cluster keys share` for this node again"));
     }
     sodium_memzero(copy, sizeof *copy);
     free(copy);

@@ -89,9 +89,10 @@ static bool may_revoke(const struct node *n, const struct gossip_member *m, bool
         return false;
     }
     if (m->self) {
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
-                        "use another key holder with --addr; `flyrpc keys share NODE` makes one",
-                        "node %s cannot revoke itself", m->credential.name);
+        front_turn_away(
+            call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
+            "use another key holder with --addr; `flyrpc cluster keys share NODE` makes one",
+            "node %s cannot revoke itself", m->credential.name);
         return false;
     }
     return true;

@@ -92,7 +92,7 @@ static void clear_slice(struct front *f, const struct front_request *in)
                         tag);
     } else if (owner == NULL) {
         front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        "`flyrpc slice list` names the leader",
+                        "`flyrpc cluster slice list` names the leader",
                         "this node does not lead slice %06x", tag);
     } else {
         reply.machines = slice_totals(owner_state(owner))->machines;

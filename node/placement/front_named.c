@@ -163,7 +163,7 @@ static void explain_unknown(const struct front *f, const char *machine, struct r
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     if (unheard.count > 0) {
         refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc slice list` shows why",
+                    "try again; `flyrpc cluster slice list` shows why",
                     "unknown machine '%s': this edge has not heard from slice %s", machine,
                     unheard.texts[0]);
     } else {

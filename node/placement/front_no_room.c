@@ -115,7 +115,7 @@ static void say_region(const struct front *f, const struct launch *l, struct ref
     const struct catalog_region *near =
         catalog_nearest_fit(f->config.catalog, region, launch_cores(spec), launch_memory(spec));
     const enum why why = why_full(spec, &l->result.full[l->result.region], &sizes);
-    const char *hint = why == OF_SILENCE ? "try again; `flyrpc slice list` shows why"
+    const char *hint = why == OF_SILENCE ? "try again; `flyrpc cluster slice list` shows why"
                                          : "request a smaller VM: no region has that much capacity";
     char place[REFUSAL_TEXT_SIZE];
 
@@ -218,7 +218,7 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
     } ends[] = {
         /* the most hopeful region counts */
         [OF_SILENCE] = {FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again; `flyrpc slice list` shows why"},
+                        "try again; `flyrpc cluster slice list` shows why"},
         [OF_NO_MACHINES] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, false,
                             "choose other regions; see `flyrpc regions`"},
         [OF_VMS] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,

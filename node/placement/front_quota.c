@@ -197,7 +197,7 @@ void front_quota_say(const struct front_quota *q, struct refusal *r)
     use_text(q->max, q->max, max);
     use_text(q->used, q->max, used);
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false,
-                "destroy a VM, or ask an admin to raise the quota: `flyrpc quota`",
+                "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
                 "the launch exceeds %s's quota of %s; in use: %s", q->subject, max, used);
 }
 

@@ -32,7 +32,7 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
     const struct catalog_sizes sizes = catalog_region_sizes(c, code, 0, 0);
     if (sizes.silent != 0 && (near == NULL || sizes.changing)) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                     "try again; `flyrpc slice list` shows why",
+                     "try again; `flyrpc cluster slice list` shows why",
                      "region '%.32s' is unknown, but slice %06x is unreachable", code,
                      sizes.silent);
         return NULL;

@@ -195,10 +195,11 @@ static enum fly_status accept_slice(const struct folder *folder, const char *sta
     }
     bool forgotten = false;
     if (status == FLY_OK && seen_find(seen, slice.sum.tag, NULL, NULL, &forgotten) && forgotten) {
-        status = fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "slice %s was declared lost by `flyrpc slice forget`, which cannot "
-                               "be undone: its %u VMs are orphans",
-                               slice.name, slice.sum.vms_started);
+        status = fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "slice %s was declared lost by `flyrpc cluster slice forget`, which cannot "
+            "be undone: its %u VMs are orphans",
+            slice.name, slice.sum.vms_started);
     }
     if (status == FLY_OK) {
         const struct accept_loss word = {

@@ -28,7 +28,7 @@ enum fly_status host_find_log(struct host *h, struct fly_error *error)
         return fly_error_set(
             error, FLY_FAILED_PRECONDITION,
             "%.200s: this slice's log is in the managed etcd: start the node without --etcd, and "
-            "move the logs to local disk first: flyrpc store local",
+            "move the logs to local disk first: flyrpc cluster store local",
             h->config.dir);
     }
     return fly_error_set(error, FLY_FAILED_PRECONDITION,

@@ -132,7 +132,7 @@ static bool may_change(struct front *f, const Fly__V1__App *app, const Fly__V1__
     if (change->failover_s != 0 && !store_is_used(apps_reconciler(f))) {
         return app_refuse(
             why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-            "see `flyrpc store`; without a quorum, use `flyrpc volume promote`",
+            "see `flyrpc cluster store`; without a quorum, use `flyrpc volume promote`",
             "failover needs a quorum, which forms a minute after a third peer has joined");
     }
     return !groups_find(app->current, change->volume, &group) ||

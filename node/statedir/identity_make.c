@@ -244,10 +244,11 @@ enum fly_status identity_keep_fresh(struct identity *id, int64_t now_ms, struct 
                              id->folder.dir, KEYFILE_ADMISSION, when);
     }
     node_roles_format(c->roles, ',', roles);
-    return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                         "%s/%s: expired at %s; get a join token (`flyrpc join-token create "
-                         "--roles %s`) and run `flynode join --state %s TOKEN`: data is kept",
-                         id->folder.dir, KEYFILE_CREDENTIAL, when, roles, id->folder.dir);
+    return fly_error_set(
+        error, FLY_FAILED_PRECONDITION,
+        "%s/%s: expired at %s; get a join token (`flyrpc cluster join-token create "
+        "--roles %s`) and run `flynode join --state %s TOKEN`: data is kept",
+        id->folder.dir, KEYFILE_CREDENTIAL, when, roles, id->folder.dir);
 }
 
 static enum fly_status make_member(struct identity *id, int64_t now_ms, struct fly_error *error)

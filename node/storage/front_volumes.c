@@ -249,13 +249,13 @@ void front_volumes_refuse(struct rpc_call *call, const struct fly_error *why)
 {
     bool silent = why->status == FLY_UNAVAILABLE;
 
-    front_refuse(call, why->status,
-                 silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE
-                        : FLY__V1__REASON__REASON_INVALID_SPEC,
-                 silent,
-                 silent ? "try again; if that host is permanently lost, use `flyrpc slice forget`"
-                        : "`flyrpc volume list` shows where volumes are",
-                 "%s", why->text);
+    front_refuse(
+        call, why->status,
+        silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE : FLY__V1__REASON__REASON_INVALID_SPEC,
+        silent,
+        silent ? "try again; if that host is permanently lost, use `flyrpc cluster slice forget`"
+               : "`flyrpc volume list` shows where volumes are",
+        "%s", why->text);
 }
 
 void front_volumes_of(struct front *f, struct rpc_call *call, const char *owner, round_done *done,

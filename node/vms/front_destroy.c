@@ -12,7 +12,7 @@
 static void refuse_unreached(struct rpc_call *call)
 {
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc slice list` shows why",
+                    "try again; `flyrpc cluster slice list` shows why",
                     "the owner of %s is unreachable: nothing was changed",
                     rpc_call_method(call) == &rpc_edge_login ? "the cluster's first slice"
                                                              : "the VM's slice");

@@ -112,7 +112,7 @@ static void refuse_vm(const struct query *q)
     } else if (q->unreachable_count > 0) {
         refusal_set(
             &r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-            "try again; `flyrpc slice list` shows why",
+            "try again; `flyrpc cluster slice list` shows why",
             "no VM id starts with '%s' in the slices that responded; slice %s is unreachable",
             q->text, q->unreachable[0]);
     } else {

@@ -30,7 +30,7 @@ static void explain_cordon(const struct deploy_target *t)
             if (m->programs && m->cordoned && strtoul(m->slice, NULL, 16) == slice) {
                 command_say(t->command,
                             "machine %s has the app's volumes and is cordoned: use 'flyrpc exec "
-                            "%s', or 'flyrpc uncordon %s'",
+                            "%s', or 'flyrpc machines uncordon %s'",
                             m->name, t->name, m->name);
             }
         }

@@ -96,9 +96,10 @@ static void put_created(struct command *command, const struct create_input *inpu
     char expires[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(message->expires_at_ms, expires);
-    command_did(command,
-                "join token %s was created; to revoke it, run 'flyrpc join-token revoke %s'",
-                message->id, message->id);
+    command_did(
+        command,
+        "join token %s was created; to revoke it, run 'flyrpc cluster join-token revoke %s'",
+        message->id, message->id);
     if (command->json) {
         json_t *array = json_array();
         for (size_t i = 0; i < input->role_count; i++) {

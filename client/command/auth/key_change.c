@@ -123,7 +123,7 @@ static int give_up(const struct command *command, const char *line)
 
     (void)snprintf(failure.message, sizeof failure.message, "the change is not complete: %s", line);
     (void)snprintf(failure.hint, sizeof failure.hint,
-                   "the cluster continues by itself; `flyrpc keys` shows its state");
+                   "the cluster continues by itself; `flyrpc cluster keys` shows its state");
     return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
 }
 

@@ -216,8 +216,9 @@ static int await_store(struct command *command)
             command_say(command, "waiting until the store tolerates the next restart");
         }
         if (fly_clock_boot_ms() >= until_ms || !session_pause(POLL_MS)) {
-            return command_fail_text(command, "the store has not recovered from the last restart: "
-                                              "check `flyrpc store`, then run this command again");
+            return command_fail_text(command,
+                                     "the store has not recovered from the last restart: "
+                                     "check `flyrpc cluster store`, then run this command again");
         }
     }
     return EXIT_DONE;

@@ -221,8 +221,8 @@ COMMAND_MAIN(command_login)
     const struct command_spec spec = {
         .name = "flyrpc login",
         .args_doc = "INVITE",
-        .doc = "Signs in with an invite code from 'flyrpc invite' or 'flynode init'. Use - to read "
-               "the code from stdin.\v"
+        .doc = "Signs in with an invite code from 'flyrpc users invite' or 'flynode init'. Use - "
+               "to read the code from stdin.\v"
                "flyrpc saves the cluster as a context for all shells: see 'flyrpc context'. "
                "FLYRPC_EDGE and FLYRPC_TOKEN override the context.",
         .words_min = 1,

@@ -28,8 +28,9 @@ static void report_revoked(struct command *command, const struct key_change *cha
     }
     command_did(command, "node %s was revoked", change->node);
     if (exposed) {
-        command_say(command, "the node had the token key: run 'flyrpc keys rotate token', and add "
-                             "--retire if someone else may have the machine's disk");
+        command_say(command,
+                    "the node had the token key: run 'flyrpc cluster keys rotate token', and add "
+                    "--retire if someone else may have the machine's disk");
     }
     (void)snprintf(line, sizeof line, "revoked  %.63s", change->node);
     key_change_report(command, change,
@@ -49,10 +50,11 @@ static void say_orphaned_slices(struct command *command)
         for (size_t i = 0; i < all->n_slices; i++) {
             const Fly__V1__SliceInfo *slice = all->slices[i];
             if (strcmp(slice->state, "unreachable") == 0 && slice->owner[0] == '\0') {
-                command_say(command,
-                            "slice %s has no leader: if 'flyrpc slice list' still says so in a "
-                            "minute, run 'flyrpc slice forget %s'",
-                            slice->slice, slice->slice);
+                command_say(
+                    command,
+                    "slice %s has no leader: if 'flyrpc cluster slice list' still says so in a "
+                    "minute, run 'flyrpc cluster slice forget %s'",
+                    slice->slice, slice->slice);
             }
         }
     }

@@ -64,8 +64,8 @@ COMMAND_MAIN(command_cordon)
         .name = "flyrpc machines cordon",
         .args_doc = "NAME",
         .doc = "Stops placing new VMs on a node's machines, or on one machine.\v"
-               "Existing VMs keep running. Use 'flyrpc uncordon' to undo. Needs a token with scope "
-               "admin.",
+               "Existing VMs keep running. Use 'flyrpc machines uncordon' to undo. Needs a token "
+               "with scope admin.",
         .words_min = 1,
         .words_max = 1,
     };

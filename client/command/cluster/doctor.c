@@ -165,6 +165,7 @@ static void look_at_audience(struct doctor *d, const Fly__V1__AppStatus *status)
                 .summary = doctor_text(
                     d, "the automatic ports of %.63s accept everyone at the public address %.63s",
                     status->app->name, status->address->public_address),
+                /* Older dashboards search for this spelling. */
                 .hint = "; to limit them: flyrpc audience lan"});
     }
 }
@@ -241,7 +242,7 @@ static void look_at_apps(struct doctor *d, const Fly__V1__MembersReply *all)
             d, "apps",
             doctor_text(d, "some apps could not be checked: slice %s does not answer",
                         list.missing),
-            "flyrpc slice list");
+            "flyrpc cluster slice list");
     }
     for (size_t i = 0; i < list.count; i++) {
         look_at_app(d, all, list.apps[i]);

@@ -76,8 +76,8 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
         doctor_put(
             d, FINDING_QUORUM_LOST, NULL, doctor_text(d, "etcd has no quorum. %s", all->copies),
             "start the unreachable nodes; running programs continue, unless they have a failover "
-            "time; if those nodes are permanently lost: flyrpc store rescue --addr ADDRESS, with "
-            "the address of a member that flyrpc store lists");
+            "time; if those nodes are permanently lost: flyrpc cluster store rescue --addr "
+            "ADDRESS, with the address of a member that flyrpc cluster store lists");
     } else if (store.outdated_nodes[0] != '\0') {
         doctor_put(
             d, FINDING_STORE_MEMBER_REFUSED, NULL,
@@ -172,7 +172,7 @@ static void advise_on_note(const Fly__V1__Member *m, size_t note,
                        "once HAProxy listens there",
                        m->name);
     } else {
-        (void)snprintf(advice, DOCTOR_TEXT_SIZE, "flyrpc slice list");
+        (void)snprintf(advice, DOCTOR_TEXT_SIZE, "flyrpc cluster slice list");
     }
 }
 
@@ -340,10 +340,11 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
         }
         first_ms = until_ms < first_ms ? until_ms : first_ms;
         if (until_ms - now_ms < 30 * DAY_MS) { /* half a year ago it should have got another one */
-            (void)snprintf(fix, sizeof fix,
-                           "start a key holder that has the CA keys (see flyrpc keys), and check "
-                           "that %s can reach it",
-                           m->name);
+            (void)snprintf(
+                fix, sizeof fix,
+                "start a key holder that has the CA keys (see flyrpc cluster keys), and check "
+                "that %s can reach it",
+                m->name);
             doctor_put(d, FINDING_NODE_CERTIFICATE_EXPIRING, m->name,
                        doctor_text(d,
                                    "the certificate of %s expires in %lld days and was not renewed",

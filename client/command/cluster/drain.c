@@ -335,10 +335,9 @@ COMMAND_MAIN(command_drain)
         .args_doc = "NAME",
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
                "A moved allocation gets a new id. App replicas are replaced with zero downtime, "
-               "except those with volumes, which move as in 'flyrpc volume move'. If "
-               "a VM or a volume cannot move, the command prints the reason and exits 2. Needs a "
-               "token with "
-               "all scopes. 'flyrpc uncordon' allows new VMs again.",
+               "except those with volumes, which move as in 'flyrpc volume move'. If a VM or a "
+               "volume cannot move, the command prints the reason and exits 2. Needs a token with "
+               "all scopes. 'flyrpc machines uncordon' allows new VMs again.",
         .words_min = 1,
         .words_max = 1,
     };

@@ -46,16 +46,17 @@ static void report_few_holders(const struct census *c, struct doctor *d)
         doctor_put(
             d, FINDING_NO_KEY_HOLDER, NULL,
             "no live node holds the cluster's keys: nobody can admit nodes or renew credentials",
-            "start a key holder, which flyrpc keys lists; if all are lost, restore the cluster "
-            "from a backup");
+            "start a key holder, which flyrpc cluster keys lists; if all are lost, restore the "
+            "cluster from a backup");
         return;
     }
     if (c->candidates[0] != '\0') {
-        (void)snprintf(fix, sizeof fix, "flyrpc keys share%s", c->candidates);
+        (void)snprintf(fix, sizeof fix, "flyrpc cluster keys share%s", c->candidates);
     } else {
-        (void)snprintf(fix, sizeof fix,
-                       "start another node, or add one with a token from flyrpc join-token create "
-                       "--roles peer,edge,dash,admit");
+        (void)snprintf(
+            fix, sizeof fix,
+            "start another node, or add one with a token from flyrpc cluster join-token create "
+            "--roles peer,edge,dash,admit");
     }
     doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL,
                "only one live node holds the cluster's keys: without it, nobody can sign in, admit "
@@ -80,7 +81,7 @@ static void look_at_holders(const Fly__V1__ListKeysReply *list, struct doctor *d
                    "upgrade all nodes with the role admit");
     } else if (c.token_keys < 2) {
         (void)snprintf(text, sizeof text, "live nodes that hold the token key: %zu", c.token_keys);
-        doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL, text, "flyrpc keys rotate token");
+        doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL, text, "flyrpc cluster keys rotate token");
     } else if (c.ca_keys < 2) {
         (void)snprintf(text, sizeof text,
                        "live nodes that hold the CA keys, which new key holders need: %zu",
@@ -103,17 +104,17 @@ static void look_at_exposure(const Fly__V1__ListKeysReply *list, struct doctor *
 
     if (gossip != NULL && gossip->exposed) {
         doctor_put(d, FINDING_KEY_EXPOSED, NULL, "a revoked node knows the gossip key",
-                   "flyrpc keys rotate gossip");
+                   "flyrpc cluster keys rotate gossip");
     }
     if (token != NULL && token->exposed) {
-        doctor_put(
-            d, FINDING_KEY_EXPOSED, NULL, "a revoked node knows the token key",
-            "flyrpc keys rotate token; add --retire if someone else may have that node's disk");
+        doctor_put(d, FINDING_KEY_EXPOSED, NULL, "a revoked node knows the token key",
+                   "flyrpc cluster keys rotate token; add --retire if someone else may have that "
+                   "node's disk");
     } else if (token != NULL && list->token_keys[list->n_token_keys - 1]->exposed) {
         doctor_pass(
             d, "keys",
             "the token key was rotated; the previous key, which a revoked node knows, is accepted "
-            "until you run flyrpc keys retire");
+            "until you run flyrpc cluster keys retire");
     }
 }
 
@@ -135,7 +136,8 @@ void doctor_check_keys(struct doctor *d)
                               "upgrade all nodes, then run flyrpc doctor again");
     } else {
         (void)snprintf(text, sizeof text, "cannot list the keys: %.300s", failure.message);
-        doctor_put_incomplete(d, "keys", text, "fix any unreachable nodes, then run flyrpc keys");
+        doctor_put_incomplete(d, "keys", text,
+                              "fix any unreachable nodes, then run flyrpc cluster keys");
     }
     failure_fini(&failure);
     rpc_reply_fini(&reply);

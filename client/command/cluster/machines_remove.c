@@ -111,7 +111,8 @@ static int report_failure(const struct removal *removal, const struct fly_error 
         command_say(command, "%s", repeat);
     }
     if (removal->is_cordoned) {
-        command_say(command, "%s is still a member, but cordoned: 'flyrpc uncordon %s' undoes that",
+        command_say(command,
+                    "%s is still a member, but cordoned: 'flyrpc machines uncordon %s' undoes that",
                     removal->node.name, removal->node.name);
     }
     return code;

@@ -42,7 +42,7 @@ static void say_slices(const struct command *command, const Fly__V1__MembersRepl
         for (size_t j = 0; strcmp(m->name, name) == 0 && j < m->n_slices; j++) {
             command_say(command,
                         "slice %s was led by %s: if the node's disk is also lost, run 'flyrpc "
-                        "slice forget %s'",
+                        "cluster slice forget %s'",
                         m->slices[j]->slice, name, m->slices[j]->slice);
         }
     }
@@ -135,7 +135,7 @@ COMMAND_MAIN(command_members_forget)
         .doc = "Removes a node that is dead or has left, so that a new or reinstalled machine can "
                "join with the same name.\v"
                "Needs a token with scopes admin and read. To remove the node's slice, use 'flyrpc "
-               "slice forget'.",
+               "cluster slice forget'.",
         .words_min = 1,
         .words_max = 1,
     };

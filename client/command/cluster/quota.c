@@ -77,7 +77,8 @@ static int show(const struct command *command, const Fly__V1__QuotasReply *all)
     } else if (all->n_quotas > 0) {
         table_print(table, stdout);
     } else {
-        command_say(command, "no quotas are set: create one with 'flyrpc quota set NAME --vms 10'");
+        command_say(command,
+                    "no quotas are set: create one with 'flyrpc users quota set NAME --vms 10'");
     }
     for (size_t i = 0; i < all->n_unreachable; i++) {
         command_say(command, "slice %s does not answer: its VMs are not counted",

@@ -410,7 +410,7 @@ enum fly_status removal_run(struct removal *r, struct fly_error *error)
     if (rotated && !r->has_uninstalled) {
         command_say(r->command,
                     "%s has the previous token key, which stays valid: if someone else may have "
-                    "its disk, run 'flyrpc keys retire', which signs other users out",
+                    "its disk, run 'flyrpc cluster keys retire', which signs other users out",
                     r->node.name);
     }
     return status;

@@ -77,10 +77,11 @@ static void put_settled(const struct command *command, const Fly__V1__SettleRepl
 
     suspension_names(reply->failover_apps, reply->n_failover_apps, names);
     if (reply->n_failover_apps > 0) {
-        command_say(command,
-                    home ? "the failover of %s is suspended first, until `flyrpc store together`"
-                         : "the failover of %s resumes once the slices are replicated",
-                    names);
+        command_say(
+            command,
+            home ? "the failover of %s is suspended first, until `flyrpc cluster store together`"
+                 : "the failover of %s resumes once the slices are replicated",
+            names);
     }
     if (reply->warning[0] != '\0') {
         command_say(command, "%s", reply->warning);
@@ -99,7 +100,7 @@ static int settle(int argc, char **argv, bool home)
         .name = home ? "flyrpc cluster store local" : "flyrpc cluster store together",
         .doc = home ? "Moves each slice back to its own node, regardless of cluster size.\v"
                       "Launches continue during the move. The failover of apps is suspended until "
-                      "`flyrpc store together`. Needs a token with scope admin."
+                      "`flyrpc cluster store together`. Needs a token with scope admin."
                     : "Replicates slices in etcd again when the cluster has three or more nodes.\v"
                       "Needs a token with scope admin.",
     };

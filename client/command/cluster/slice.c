@@ -180,7 +180,7 @@ static int move(int argc, char **argv)
     if (!comes_to_lead(&command, request.slice, request.node)) {
         command_say(&command,
                     "the move was requested, but %s is not yet seen as the leader: check 'flyrpc "
-                    "slice list'",
+                    "cluster slice list'",
                     request.node);
         return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN);
     }

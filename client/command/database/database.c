@@ -87,16 +87,16 @@ static int read_url(struct database *d)
     const Fly__V1__Variable *password =
         fits ? variables_get(&t->previous->variables, d->kind->secrets[0]) : NULL;
     if (password == NULL) {
-        return deploy_refuse(
-            t->command, DATABASE_REFUSED,
-            "the app %s exists, and is not a database of `flyrpc add %s`: choose another %s",
-            t->name, d->kind->name, ADVISE_ACTION(ADVICE_CHOOSE_NAME));
+        return deploy_refuse(t->command, DATABASE_REFUSED,
+                             "the app %s exists, and is not a database of `flyrpc databases add "
+                             "%s`: choose another %s",
+                             t->name, d->kind->name, ADVISE_ACTION(ADVICE_CHOOSE_NAME));
     }
     const Fly__V1__Image *image = t->previous->workload.image;
     if (d->image != NULL && image != NULL && strcmp(image->name, d->image) != 0) {
         return deploy_refuse(t->command, DATABASE_REFUSED,
                              "%s already runs %s, and --image applies only to a new database: omit "
-                             "the option, choose another %s, or see `flyrpc database --help`",
+                             "the option, choose another %s, or see `flyrpc databases --help`",
                              t->name, image->name, ADVISE_ACTION(ADVICE_CHOOSE_NAME));
     }
     d->url = database_kind_url(d->kind, t->name, password->value);
@@ -150,7 +150,8 @@ int database_open(struct database *d, struct command *command, const char *name,
     code = fits ? deploy_target_load(t) : EXIT_DONE;
     if (code == EXIT_DONE && (!fits || t->previous->workload.image == NULL)) {
         return deploy_refuse(command, DATABASE_REFUSED,
-                             "%s is not a database of `flyrpc add`: see `flyrpc apps`", name);
+                             "%s is not a database of `flyrpc databases add`: see `flyrpc apps`",
+                             name);
     }
     return code;
 }
@@ -182,9 +183,10 @@ int database_refuse_upgrading(const struct database *d)
         return EXIT_DONE;
     }
     const Fly__V1__Variable *version = variables_get(&d->app.previous->variables, "NEW_VERSION");
-    return deploy_refuse(d->app.command, DATABASE_REFUSED,
-                         "an upgrade of %s is unfinished: run `flyrpc database upgrade %s --to %s`",
-                         d->app.name, d->app.name, version != NULL ? version->value : "VERSION");
+    return deploy_refuse(
+        d->app.command, DATABASE_REFUSED,
+        "an upgrade of %s is unfinished: run `flyrpc databases upgrade %s --to %s`", d->app.name,
+        d->app.name, version != NULL ? version->value : "VERSION");
 }
 
 int database_require_owner(const struct database *d)

@@ -282,10 +282,11 @@ static int change_apps(struct rotation *r, const json_t *users, json_t *changed)
         const int code = roll_out(r, name, change_app);
         r->command.json = json;
         if (code == UNCHANGED) {
-            command_say(&r->command,
-                        "warning: %s links to the database, but none of its variables has the "
-                        "password: `flyrpc add %s --name %s --print-url` prints the new one",
-                        name, r->database.kind->name, r->database.app.name);
+            command_say(
+                &r->command,
+                "warning: %s links to the database, but none of its variables has the "
+                "password: `flyrpc databases add %s --name %s --print-url` prints the new one",
+                name, r->database.kind->name, r->database.app.name);
         } else if (code == EXIT_DONE) {
             (void)json_array_append_new(changed, json_string(name));
         } else {
@@ -356,7 +357,7 @@ static int rotate(struct rotation *r)
     if (code == EXIT_DONE) {
         put_result(r, changed);
     } else {
-        command_say(&r->command, "the change is unfinished: repeat `flyrpc database password %s`",
+        command_say(&r->command, "the change is unfinished: repeat `flyrpc databases password %s`",
                     d->app.name);
     }
     return code;

@@ -97,8 +97,8 @@ int database_file_print(struct command *command, const struct database_kind *kin
     int code = database_open(&d, command, name, DEPLOY_TO_READ);
 
     if (code == EXIT_DONE && d.kind != kind) {
-        return deploy_refuse(command, DATABASE_REFUSED, "%s is a database of `flyrpc add %s`", name,
-                             d.kind->name);
+        return deploy_refuse(command, DATABASE_REFUSED,
+                             "%s is a database of `flyrpc databases add %s`", name, d.kind->name);
     }
     code = code == EXIT_DONE ? database_refuse_upgrading(&d) : code;
     code = code == EXIT_DONE ? database_file_read(&d, &text) : code;
@@ -120,7 +120,7 @@ int database_file_with_image(const struct database *d, const char *image, const 
     if (*text == NULL) {
         return deploy_refuse(d->app.command, DATABASE_REFUSED,
                              "the file of %s does not have exactly one line `image: %s`: see "
-                             "`flyrpc add %s --print-compose --name %s`",
+                             "`flyrpc databases add %s --print-compose --name %s`",
                              d->app.name, database_image(d), d->kind->name, d->app.name);
     }
     return EXIT_DONE;

@@ -76,12 +76,12 @@ void server_care_repair_collations(const struct deploy_target *database,
     if (code == MISMATCH_REMAINS) {
         command_say(database->command,
                     "warning: %s may have a collation mismatch, so its indexes may miss rows: fix "
-                    "the error above, and run `flyrpc database update %s`",
+                    "the error above, and run `flyrpc databases update %s`",
                     name, name);
     } else if (code != EXIT_DONE) {
         command_say(database->command,
                     "warning: cannot ask %s whether its image sorts text differently: run `flyrpc "
-                    "database update %s` while the server runs, to compare the collation versions",
+                    "databases update %s` while the server runs, to compare the collation versions",
                     name, name);
     }
 }

@@ -32,7 +32,7 @@ static int check_versions(const struct update *u, const char *image, struct vers
     if (d->kind->needs_dump && next.count > 0 && live.count > 0 && next.parts[0] != live.parts[0]) {
         return deploy_refuse(d->app.command, DATABASE_REFUSED,
                              "PostgreSQL %u cannot read the files of version %u: run `flyrpc "
-                             "database upgrade %s --to %u`",
+                             "databases upgrade %s --to %u`",
                              next.parts[0], live.parts[0], d->app.name, next.parts[0]);
     }
     return EXIT_DONE;
@@ -47,11 +47,12 @@ static int approve(const struct deploy_target *t, void *user)
     const struct version next = next_image_version(d, server);
 
     if (next.count == 0 || next_image_version(d, d->app.previous).count == 0) {
-        return deploy_refuse(t->command, DATABASE_REFUSED,
-                             "the images do not state their versions, so the new one may be older: "
-                             "to use it anyway, deploy the file of `flyrpc add %s --print-compose "
-                             "--name %s` with --pull always",
-                             d->kind->name, t->name);
+        return deploy_refuse(
+            t->command, DATABASE_REFUSED,
+            "the images do not state their versions, so the new one may be older: "
+            "to use it anyway, deploy the file of `flyrpc databases add %s --print-compose "
+            "--name %s` with --pull always",
+            d->kind->name, t->name);
     }
     return check_versions(u, server->workload.image->name, next);
 }
@@ -122,7 +123,7 @@ int database_update_command(int argc, char **argv)
             "Updates a database to the newest image of its tag, or to another version.\v"
             "The database keeps its variant and its settings. The command refuses an older "
             "version. If the new image sorts text differently, the command rebuilds PostgreSQL's "
-            "indexes. For a new major version of PostgreSQL, use 'flyrpc database upgrade'.",
+            "indexes. For a new major version of PostgreSQL, use 'flyrpc databases upgrade'.",
         .words_min = 1,
         .words_max = 1,
         .options = options,

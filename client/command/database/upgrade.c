@@ -307,7 +307,7 @@ static int make_plan(struct upgrade *u)
 
     if (!d->kind->needs_dump) {
         return deploy_refuse(&u->command, DATABASE_REFUSED,
-                             "%s converts its own files: run `flyrpc database update %s --to "
+                             "%s converts its own files: run `flyrpc databases update %s --to "
                              "VERSION`",
                              d->kind->name, d->app.name);
     }

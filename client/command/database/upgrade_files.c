@@ -122,7 +122,7 @@ int upgrade_files_make(const struct database *d, const struct upgrade_plan *plan
     if (*text == NULL || d->app.live->n_processes != 1) {
         return deploy_refuse(d->app.command, DATABASE_REFUSED,
                              "the file of %s must have one service, which mounts its volume as "
-                             "`flyrpc add postgres --print-compose` shows",
+                             "`flyrpc databases add postgres --print-compose` shows",
                              d->app.name);
     }
     *edits = describe_copy(d, plan);

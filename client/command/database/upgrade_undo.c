@@ -52,7 +52,7 @@ static void keep_password(const struct deploy_target *t, const struct database_k
     }
     command_say(t->command,
                 "warning: the volume %s may have an earlier password: if apps cannot sign in, run "
-                "`flyrpc database password %s`",
+                "`flyrpc databases password %s`",
                 now, t->name);
 }
 

@@ -30,10 +30,11 @@ int upgrade_volumes_name(const struct database *d, struct upgrade_plan *plan)
     const char *old = upgrade_data_volume(d->app.previous);
 
     if (old == NULL || strncmp(old, prefix, strlen(prefix)) != 0) {
-        return deploy_refuse(d->app.command, DATABASE_REFUSED,
-                             "%s must mount a volume of its own at PGDATA, as `flyrpc add postgres "
-                             "--print-compose` shows",
-                             d->app.name);
+        return deploy_refuse(
+            d->app.command, DATABASE_REFUSED,
+            "%s must mount a volume of its own at PGDATA, as `flyrpc databases add postgres "
+            "--print-compose` shows",
+            d->app.name);
     }
     const int stem = (int)missing_volume_stem(old);
     plan->old_volume = old;

@@ -100,7 +100,7 @@ static void put_summary(const struct group_view *view, const char *did)
                        g->standby_machine, g->state, g->interval_ms / 1000.0);
         command_put_line("standby", text);
         (void)snprintf(text, sizeof text, "after %u s%s", g->failover_s,
-                       g->failover_suspended ? ", but suspended: see `flyrpc store`" : "");
+                       g->failover_suspended ? ", but suspended: see `flyrpc cluster store`" : "");
         command_put_line("failover",
                          g->failover_s != 0 ? text : "off: use `flyrpc volume promote`");
     }

@@ -41,7 +41,7 @@ const char *first_test_hint(Fly__V1__Cause cause, char out[static RPC_TEXT_SIZE]
     (void)snprintf(
         out, RPC_TEXT_SIZE,
         "the app may need a secret, a database, or a release command that creates its tables; "
-        "to deploy it as it is, as before `flyrpc add postgres --to APP`, use %s or "
+        "to deploy it as it is, as before `flyrpc databases add postgres --to APP`, use %s or "
         "declare a health check in flylight.toml",
         ADVISE_SETTING("health", "tcp"));
     return out;

@@ -156,7 +156,7 @@ static void doubt_failover(struct command *command)
         }
         if (together < 2) {
             command_say(command, "failover is not active yet: it needs three peers that run etcd "
-                                 "members (see 'flyrpc store')");
+                                 "members (see 'flyrpc cluster store')");
         }
     }
     rpc_reply_fini(&reply);

@@ -31,7 +31,7 @@ void missing_server_warn(const struct deploy_target *t, const Fly__V1__AppStatus
                 "to %s on localhost:%s",
                 t->name, server->name, server->port);
     if (server->kind != NULL && advice_has_command_line()) {
-        command_say(t->command, "hint: if the app reads %s, run `flyrpc add %s --to %s`",
+        command_say(t->command, "hint: if the app reads %s, run `flyrpc databases add %s --to %s`",
                     server->variable, server->kind, t->name);
     } else if (server->kind != NULL) {
         command_say(
@@ -51,10 +51,11 @@ void missing_server_explain(const struct deploy_target *t, const struct log_sign
     command_say(t->command, "the log says that %s cannot connect to %s on localhost:%s", t->name,
                 server->name, server->port);
     if (server->kind != NULL && advice_has_command_line()) {
-        command_say(t->command,
-                    "hint: if the app reads %s, run `flyrpc add %s --to %s`, and repeat this "
-                    "deploy with the same options",
-                    server->variable, server->kind, t->name);
+        command_say(
+            t->command,
+            "hint: if the app reads %s, run `flyrpc databases add %s --to %s`, and repeat this "
+            "deploy with the same options",
+            server->variable, server->kind, t->name);
     } else if (server->kind != NULL) {
         command_say(t->command,
                     "hint: if the app reads %s, choose a database in the dashboard's deploy form",

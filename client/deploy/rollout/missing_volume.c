@@ -170,12 +170,13 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
         return check_lost(t, user, wanted->name);
     }
     if (upgraded != NULL) {
-        return deploy_refuse(t->command, INVALID,
-                             "%s would start empty, because a major upgrade has moved its data "
-                             "to volume '%s': to return to the old data, first run `flyrpc trash "
-                             "restore %s`; otherwise deploy the file of `flyrpc add postgres "
-                             "--print-compose --name %s`",
-                             t->name, upgraded, wanted->name, t->name);
+        return deploy_refuse(
+            t->command, INVALID,
+            "%s would start empty, because a major upgrade has moved its data "
+            "to volume '%s': to return to the old data, first run `flyrpc trash "
+            "restore %s`; otherwise deploy the file of `flyrpc databases add postgres "
+            "--print-compose --name %s`",
+            t->name, upgraded, wanted->name, t->name);
     }
     /* A collaborator sees only the live volumes, and the cluster refuses any other. */
     if (t->current != NULL && !deploy_target_is_shared(t)) {

@@ -156,7 +156,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Vo
             code = deploy_refuse(
                 t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                 "host %s is unreachable and may have volume '%s': try again when the host is "
-                "back, or use `flyrpc slice forget` if the host is lost",
+                "back, or use `flyrpc cluster slice forget` if the host is lost",
                 found->n_unreachable > 0 ? found->unreachable[0] : t->unlisted_host, wanted->name);
         } else {
             code = missing_volume_check(t, p, wanted);

@@ -51,8 +51,8 @@ static const struct {
     {"formation, run", "use [processes] in flylight.toml"},
     {"healthchecks", "use [[http_service.checks]] in flylight.toml"},
     {"scripts, release", "use release_command in [deploy] of flylight.toml"},
-    {"addons",
-     "add a database in the dashboard or with `flyrpc add`, and any other service as an app"},
+    {"addons", "add a database in the dashboard or with `flyrpc databases add`, and any other "
+               "service as an app"},
 };
 
 /* A top-level key and its value, or the whole file. */

@@ -437,7 +437,7 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
                           p->slice != 0 ? ", which has the app's volume," : "", host_absence(host));
     case OBSTACLE_CORDON:
         return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED,
-                          "`flyrpc uncordon` lets a machine take replicas again",
+                          "`flyrpc machines uncordon` lets a machine take replicas again",
                           "machine %s%s is %s", host->name,
                           p->slice != 0 ? ", which has the app's volume," : "",
                           host->up->cordoned ? "cordoned" : "shutting down");

@@ -282,7 +282,7 @@ static void print_text(const struct identity *identity, const struct init_args *
     print_local_steps(args);
     (void)printf("To sign in from %s computer, use this one-time invite code by tomorrow:\n\n"
                  "flyrpc login %s\n\n"
-                 "To create an invite code for another user, run 'flyrpc invite NAME'.\n\n",
+                 "To create an invite code for another user, run 'flyrpc users invite NAME'.\n\n",
                  args->address.tls ? "another" : "this", invite);
     print_join_steps(args, token, text);
     if (!args->address.tls) {
@@ -344,10 +344,11 @@ int init_run(int argc, char **argv)
     if (status != FLY_OK) {
         return founding_fail(status, &error);
     }
-    fly_program_did("cluster %s was created, its keys are in %s. The join token is lost; for a new "
-                    "one, start the node and run 'flyrpc join-token create' with a token from "
-                    "'flyrpc token create --state %s --scope admin'",
-                    identity.record.id, args.node.state, args.node.state);
+    fly_program_did(
+        "cluster %s was created, its keys are in %s. The join token is lost; for a new "
+        "one, start the node and run 'flyrpc cluster join-token create' with a token from "
+        "'flyrpc token create --state %s --scope admin'",
+        identity.record.id, args.node.state, args.node.state);
     status = make_token(&identity, &args, now_ms, text, &token, &error);
     if (status == FLY_OK) {
         list_edges(&args, edges);

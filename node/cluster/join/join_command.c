@@ -148,8 +148,9 @@ static error_t parse(int key, char *value, struct argp_state *state)
     case ARGP_KEY_END:
         args->node.state = founding_state(state, args->node.state);
         if (!args->has_token) {
-            argp_error(state, "a join token is required: `flynode init` and `flyrpc join-token "
-                              "create` print one");
+            argp_error(state,
+                       "a join token is required: `flynode init` and `flyrpc cluster join-token "
+                       "create` print one");
         }
         if (args->node.settings.host &&
             ((args->roles != 0 ? args->roles : args->token.roles) & NODE_ROLE_PEER) == 0) {

@@ -32,10 +32,11 @@ static enum fly_status rotate_gossip(struct key_store *store, struct trust *t,
     sodium_memzero(&founding, sizeof founding);
     sodium_memzero(fresh, sizeof fresh);
     return staged ? FLY_OK
-                  : fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                                  "%d rotations of the gossip key are unfinished; `flyrpc keys` "
-                                  "shows which node is behind",
-                                  TRUST_ROTATIONS_MAX);
+                  : fly_error_set(
+                        error, FLY_RESOURCE_EXHAUSTED,
+                        "%d rotations of the gossip key are unfinished; `flyrpc cluster keys` "
+                        "shows which node is behind",
+                        TRUST_ROTATIONS_MAX);
 }
 
 static struct trust_key founding_token_key(const struct key_store *store)
@@ -68,7 +69,7 @@ static enum fly_status rotate_token(struct key_store *store, struct trust *t,
     return staged ? FLY_OK
                   : fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
                                   "the cluster accepts %d token keys, which is the limit; run "
-                                  "`flyrpc keys retire` first",
+                                  "`flyrpc cluster keys retire` first",
                                   TRUST_ROTATIONS_MAX);
 }
 
@@ -79,12 +80,13 @@ static enum fly_status retire_tokens(struct trust *t, struct fly_error *error)
     if (series->keys[0].epoch == 0) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "the token key was never rotated, so there is no previous key; run "
-                             "`flyrpc keys rotate token --retire`");
+                             "`flyrpc cluster keys rotate token --retire`");
     }
     if (series->keys[0].phase == TRUST_STAGED) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "a rotation of the token key is in progress; run `flyrpc keys rotate "
-                             "token --retire` to finish it first");
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "a rotation of the token key is in progress; run `flyrpc cluster keys rotate "
+            "token --retire` to finish it first");
     }
     trust_retire(t, TRUST_TOKEN);
     return FLY_OK;

@@ -306,9 +306,10 @@ void replicas_rescue(struct seating *s, struct rpc_call *call)
         }
     }
     if (s == NULL || s->member == NULL || member_seat(s->member) == 0 || member_fails(s->member)) {
-        refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "`flyrpc store` lists the etcd members: pass the address of one with --addr",
-                    "this node is not an etcd member");
+        refusal_set(
+            &r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+            "`flyrpc cluster store` lists the etcd members: pass the address of one with --addr",
+            "this node is not an etcd member");
     } else if (up > silent && (up >= COUNCIL_LEAST || host_owner(*s->config.host) != NULL)) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
                     "%zu of %zu etcd members are up: no rescue is needed", up, up + silent);

@@ -42,7 +42,7 @@ static void refuse_without_leader(const struct gossip_member *first, uint32_t ro
     slice_format(root_tag, slice);
     (void)snprintf(hint, sizeof hint,
                    "start the nodes that `flyrpc doctor` names; if the first node is lost and its "
-                   "slice was local: flyrpc slice forget %s",
+                   "slice was local: flyrpc cluster slice forget %s",
                    slice);
     refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                 !is_local && first != NULL, hint, "no node leads the first node's slice");
@@ -130,7 +130,7 @@ void settle_choose(struct seating *s, const struct seating_cluster *cluster, str
 
     if (!is_peer && lacks_managed_etcd(cluster->directory)) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "`flyrpc store` shows where the slices are stored",
+                    "`flyrpc cluster store` shows where the slices are stored",
                     "no node of this cluster runs an etcd member");
     } else if (!is_peer && (leader != NULL || peer != NULL)) {
         refer_to(leader != NULL ? leader : peer, &r);

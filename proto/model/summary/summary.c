@@ -208,7 +208,7 @@ static void compare_public(const struct comparison *c)
                    : audience == AUDIENCE_LAN
                        ? "is no longer public: its automatic ports accept only the LAN"
                        : "is no longer public, but its automatic ports accept everyone until an "
-                         "admin runs `flyrpc audience lan`");
+                         "admin runs `flyrpc cluster audience lan`");
 }
 
 static void compare_address(const struct comparison *c)

@@ -85,7 +85,7 @@ expect_exit 1 flyrpc members revoke e
 expect_text "$err" "--force"
 expect_exit 0 flyrpc members revoke e --force --json
 expect_json '.down == ["d"] and (.token_key_exposed | not)'
-expect_text "$err" "flyrpc slice forget"
+expect_text "$err" "flyrpc cluster slice forget"
 wait_for 60 "the revoked node to stop" node_stopped e
 node_ended e
 expect_text "$tmp/e/log" node.revoked
@@ -163,7 +163,7 @@ stop_node c
 wait_for 30 "c to leave" members_are left c
 expect_exit 1 flyrpc doctor
 expect_text "$out" "only one live node holds"
-expect_text "$out" "flyrpc keys share d f"
+expect_text "$out" "flyrpc cluster keys share d f"
 
 step "init --keys founds the same cluster again, without its nodes"
 ended=$(token_of b read)

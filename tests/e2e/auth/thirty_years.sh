@@ -92,7 +92,7 @@ step "the hint of an expired login works, even on a key holder whose own login h
 jump_to $((11500 * day))
 has_expired() { ! on 3 flyrpc regions --timeout 5s >"$out" 2>"$err" && grep -q "login has expired" "$err"; }
 wait_for 60 "the hint" has_expired
-read -ra words < <(sed -n "s/.*'sudo \(flyrpc invite ada [^']*\)'.*/\1/p" "$err")
+read -ra words < <(sed -n "s/.*'sudo \(flyrpc users invite ada [^']*\)'.*/\1/p" "$err")
 expect_exit 0 on 1 "${words[@]}"
 expect_exit 0 on 3 flyrpc login "$(cat "$out")"
 expect_equal "$(ls "$tmp/home3/.config/flylight/contexts/"*.json)" "${ca%.pem}.json" "the contexts"

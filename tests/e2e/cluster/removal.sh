@@ -123,7 +123,7 @@ expect_exit 0 fly cordon host1
 expect_exit 0 fly cordon host2
 expect_exit 1 remove host3 --accept-loss "$losses" --json
 expect_losses "replicas:ada/keeper volume:ada/data"
-expect_text "$err" "flyrpc uncordon host3"
+expect_text "$err" "flyrpc machines uncordon host3"
 expect_exit 0 fly uncordon host1
 expect_exit 0 fly uncordon host2
 

@@ -26,7 +26,7 @@ step "the first node is lost, and a new host replaces it"
 power_off 1
 wait_for 60 "host1 to be dead" is_dead
 expect_exit 75 fly store together
-slice=$(grep -oP 'flyrpc slice forget \K\w+' "$err") || fail "the refusal names no slice"
+slice=$(grep -oP 'flyrpc cluster slice forget \K\w+' "$err") || fail "the refusal names no slice"
 expect_exit 0 fly members revoke host1
 expect_exit 0 fly slice forget "$slice" --yes
 expect_exit 0 fly join-token create

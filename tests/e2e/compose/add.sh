@@ -208,8 +208,8 @@ expect_exit 0 fly backup now
 for restored in api-postgres api; do
     expect_exit 0 fly database password api-postgres
     expect_exit 0 fly backup restore --app "$restored" --yes
-    expect_text "$err" "flyrpc database password api-postgres"
-    refuse_text "$err" "flyrpc database password api-mariadb"
+    expect_text "$err" "flyrpc databases password api-postgres"
+    refuse_text "$err" "flyrpc databases password api-mariadb"
     wait_for 120 "the restored app" stack_runs "$restored"
     expect_exit 2 fly exec api -- sh -c "$postgres_bin/psql \"\$DATABASE_URL\" -c 'select 1'"
     expect_exit 0 fly database password api-postgres

@@ -58,7 +58,7 @@ step "an update follows the tag forwards only, and keeps the variant"
 push pg17 17.1
 refuses "the older version 17.1" update db
 refuses "another variant" update db --image postgres:17
-refuses "flyrpc database upgrade db --to 18" update db --to 18
+refuses "flyrpc databases upgrade db --to 18" update db --to 18
 refuses "is not a database" update api
 push pg17 17.3
 expect_exit 0 flyrpc database update db --require-snapshot
@@ -91,7 +91,7 @@ wait_for 120 "the database's new secret" has_new_url
 kill -KILL "$client" 2>/dev/null
 wait "$client"
 expect_exit 0 flyrpc secrets set db POSTGRES_PASSWORD=unused
-expect_text "$err" "flyrpc database password db"
+expect_text "$err" "flyrpc databases password db"
 expect_text "$err" "in api"
 expect_exit 0 flyrpc database password db --json
 expect_json '. == {"database": "db", "apps": ["api"]}'
@@ -106,7 +106,7 @@ step "a return to older data names the earlier password"
 expect_exit 1 flyrpc volume restore db_data --yes # the warning precedes the refusal of a volume in use
 expect_text "$err" "the snapshot has an earlier password of db"
 expect_exit 0 flyrpc rollback db 2 --with-data --yes
-expect_text "$err" "cannot sign in until you run \`flyrpc database password db\`"
+expect_text "$err" "cannot sign in until you run \`flyrpc databases password db\`"
 
 step "an app's snapshot is said to lack its database"
 deploy_site() { expect_exit 0 flyrpc deploy "$registry/vector:$1" --name site --worker --volume site:/store:20MB; }

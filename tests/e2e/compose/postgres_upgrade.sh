@@ -110,7 +110,7 @@ fly add postgres --print-compose --name db >"$tmp/stale/compose.yaml"
 
 step "an update does not change the major version"
 expect_exit 1 fly database update db --to "$new"
-expect_text "$err" "flyrpc database upgrade db --to $new"
+expect_text "$err" "flyrpc databases upgrade db --to $new"
 
 step "Ctrl-C while the old files are copied"
 upgrade_until_hold cp
@@ -157,7 +157,7 @@ power_off 1
 power_on 1
 expect_whole "$new"
 expect_exit 1 fly database password db
-expect_text "$err" "flyrpc database upgrade db --to $new"
+expect_text "$err" "flyrpc databases upgrade db --to $new"
 
 step "the second release is cancelled, and the new version keeps serving"
 upgrade_until "the second release" stack_is db '.app.rollout != null'

@@ -107,14 +107,14 @@ expect_text "$err" "cannot connect to MongoDB on localhost:27017"
 write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexec sleep 1000'
 expect_exit 0 flyrpc deploy
 expect_text "$err" "cannot connect to Redis on localhost:6379"
-expect_text "$err" "flyrpc add redis --to board"
+expect_text "$err" "flyrpc databases add redis --to board"
 expect_exit 0 flyrpc apps destroy board
 
 step "the advice for a missing database keeps the app's audience"
 write Procfile 'web: ./run'
 write run '#!/bin/sh\necho Error: connect ECONNREFUSED 127.0.0.1:6379\nexit 1'
 expect_exit 1 flyrpc deploy --private
-expect_text "$err" "flyrpc add redis --to board\`, and repeat this deploy with the same options"
+expect_text "$err" "flyrpc databases add redis --to board\`, and repeat this deploy with the same options"
 
 step "a Dockerfile's plan names what it leaves out, and which variables its build gets"
 enter both

@@ -112,7 +112,7 @@ expect_exit 1 flynode join --state "$tmp/d/state" --name d "$join_token"
 expect_text "$err" "flyrpc members forget d"
 expect_exit 0 flyrpc members forget d --json
 expect_json '.forgotten and .name == "d"'
-expect_text "$err" "flyrpc slice forget"
+expect_text "$err" "flyrpc cluster slice forget"
 cluster_join d
 launch_member d
 wait_for "$ready_s" "d to be alive" members_are alive d

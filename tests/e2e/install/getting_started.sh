@@ -24,7 +24,7 @@ resolve_to() { echo "resolve = visits.local:80:10.74.0.$1" >"$tmp/home$laptop/.c
 
 publish_postgres() {
     local image
-    image=$(flyrpc add postgres --print-compose | sed -n 's/^ *image: //p')
+    image=$(flyrpc databases add postgres --print-compose | sed -n 's/^ *image: //p')
     postgres_image "$tmp/postgres.tar" "$postgres_bin/pg_isready"
     laptop_registry_up
     expect_exit 0 laptop skopeo copy -q --dest-tls-verify=false "oci-archive:$tmp/postgres.tar" \
@@ -45,14 +45,14 @@ publish_driver() {
     wait_for 60 "the package index" laptop curl -sf -o /dev/null "http://$index:8000/"
 }
 
-store_is_ready() { laptop flyrpc store >"$out" 2>"$err" && grep -q 'may die' "$out"; }
+store_is_ready() { laptop flyrpc cluster store >"$out" 2>"$err" && grep -q 'may die' "$out"; }
 
 run_line() {
     local line=$2
     case $line in
     ./deploy/release) make_release "$tmp/home$laptop/build/dist" 1 && expect_exit 0 test -x "$root/$line" ;;
     *"# fails") expect_exit 1 laptop bash -ec "$line" && expect_text "$err" DATABASE_URL ;;
-    "flyrpc store") wait_for 300 "the replicated store" store_is_ready ;;
+    "flyrpc cluster store") wait_for 300 "the replicated store" store_is_ready ;;
     "flyrpc machines add "*.3) # installed nodes move their slices after a minute, and no later step may meet that by chance
         expect_exit 0 laptop bash -ec "$line"
         out=$tmp/store.out err=$tmp/store.err wait_for 300 "the replicated store" store_is_ready

@@ -20,7 +20,7 @@ step "a cluster is founded, and its join token lost: how to get another is said"
 expect_exit 1 to_full flynode init --state "$a" --name a --rpc "127.0.0.1:${node_port[a]}" --json
 expect_text "$err" "No space left on device"
 expect_text "$err" "$(jq -r .cluster "$a/cluster.json")"
-expect_text "$err" "flyrpc join-token create"
+expect_text "$err" "flyrpc cluster join-token create"
 refuse_text "$err" fly-join-1.
 
 step "help, versions and reports that are lost are errors, with words"

@@ -1,4 +1,4 @@
-# MariaDB, as `flyrpc add mariadb` deploys it. The app's secrets MARIADB_PASSWORD and MARIADB_ROOT_PASSWORD are the
+# MariaDB, as `flyrpc databases add mariadb` deploys it. The app's secrets MARIADB_PASSWORD and MARIADB_ROOT_PASSWORD are the
 # passwords.
 services:
   mariadb:

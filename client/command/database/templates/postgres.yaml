@@ -1,4 +1,4 @@
-# PostgreSQL, as `flyrpc add postgres` deploys it. The app's secret POSTGRES_PASSWORD is the password.
+# PostgreSQL, as `flyrpc databases add postgres` deploys it. The app's secret POSTGRES_PASSWORD is the password.
 services:
   postgres:
     # The tag also names the Debian release, because another C library may sort indexed text differently.

@@ -1,4 +1,4 @@
-# Redis, as `flyrpc add redis` deploys it. The app's secret REDIS_PASSWORD is the password.
+# Redis, as `flyrpc databases add redis` deploys it. The app's secret REDIS_PASSWORD is the password.
 services:
   redis:
     image: redis:8.2

@@ -1,4 +1,4 @@
-# upgrade.sh - copies a database to a new major version of PostgreSQL, for `flyrpc database upgrade`.
+# upgrade.sh - copies a database to a new major version of PostgreSQL, for `flyrpc databases upgrade`.
 #
 #   survey               in the running server: prints the bytes that the upgrade needs, the locale and the schema
 #   trial COMMAND...     in a temporary VM with the new image: restores the survey on stdin. Exits 3 if that fails.
@@ -262,7 +262,7 @@ run_target() {
     sync -f /upgrade "$PGDATA" || sync # the live release must find its copy after a power cut
     : >/upgrade/ready
     await_live
-    echo "the upgrade is unfinished, and keeps the old volume: repeat flyrpc database upgrade"
+    echo "the upgrade is unfinished, and keeps the old volume: repeat flyrpc databases upgrade"
     unset PGHOST PGOPTIONS
     exec "$@"
 }
@@ -274,7 +274,7 @@ await_live() {
     until [ -e /upgrade/live ]; do
         if [ $((waited += 1)) = $((3 * patience_s)) ]; then
             rm /upgrade/ready # the health check now tells that nobody is served
-            echo "the server still waits for its release to be live: repeat flyrpc database upgrade"
+            echo "the server still waits for its release to be live: repeat flyrpc databases upgrade"
         fi
         sleep 1
     done

@@ -63,7 +63,7 @@ static bool within_quota(const struct change *c, struct app_use before, struct a
         return true;
     }
     return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA,
-                      "destroy a VM, or ask an admin to raise the quota: `flyrpc quota`",
+                      "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
                       "the change exceeds %s's quota of %s", c->d->app.owner, limit);
 }
 

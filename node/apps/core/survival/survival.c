@@ -70,7 +70,7 @@ static void explain_store(const struct judge *j, enum rank rank)
         object(j->out, rank, "failover needs a quorum of three peers");
     } else {
         object(j->out, rank,
-               "failover needs etcd, which the peers do not use now: see `flyrpc store`");
+               "failover needs etcd, which the peers do not use now: see `flyrpc cluster store`");
     }
 }
 

@@ -211,7 +211,7 @@ static void test_refusals(void **state)
     w.holder[GAMMA].admits = w.holder[GAMMA].has_ca_key = false;
     expect_refusal("alpha", FLY_FAILED_PRECONDITION, "start beta first");
     w.holder[BETA].admits = false;
-    expect_refusal("alpha", FLY_FAILED_PRECONDITION, "flyrpc keys share gamma");
+    expect_refusal("alpha", FLY_FAILED_PRECONDITION, "flyrpc cluster keys share gamma");
     w.store.n_replicas = 0;
     w.member[ALPHA].n_roles = 1;
     expect_refusal("gamma", FLY_FAILED_PRECONDITION, "no other live node is an edge");

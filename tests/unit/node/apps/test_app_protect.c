@@ -178,7 +178,7 @@ static void test_failover_follows_the_quorum(void **state)
     (void)expect_survival("", "three peers with etcd, and etcd is missing");
     x.view.peers = 4;
     x.view.etcd_peers = 3;
-    (void)expect_survival("", "see `flyrpc store`");
+    (void)expect_survival("", "see `flyrpc cluster store`");
     x.view.has_store = true;
     x.view.store = ENTRY_STORE_LASTS;
     assert_false(app_is_steady(x.app, &x.view));
