@@ -96,15 +96,25 @@ void machine_list_sort(const Fly__V1__Machine **machines, size_t count)
     }
 }
 
+/* The host's report has the fraction, but may be some seconds older than the whole cores. */
+static uint64_t count_free_millicores(const Fly__V1__Machine *m)
+{
+    return m->host != NULL && m->host->millicores_free / MILLICORES == m->cores_free
+               ? m->host->millicores_free
+               : (uint64_t)m->cores_free * MILLICORES;
+}
+
 struct machine_room machine_room_text(const Fly__V1__Machine *machine)
 {
     struct machine_room out;
+    char cores_free[CORES_TEXT_SIZE];
     char memory_free[FLY_TIME_TEXT_SIZE];
     char memory_total[FLY_TIME_TEXT_SIZE];
 
     fly_size_format(machine->memory_free_bytes, memory_free);
     fly_size_format(machine->memory_bytes, memory_total);
-    (void)snprintf(out.cores, sizeof out.cores, "%u/%u", machine->cores_free, machine->cores);
+    (void)snprintf(out.cores, sizeof out.cores, "%s/%u",
+                   millicores_format(count_free_millicores(machine), cores_free), machine->cores);
     (void)snprintf(out.memory, sizeof out.memory, "%s/%s", memory_free, memory_total);
     return out;
 }

@@ -274,6 +274,19 @@ void node_agent_deliver(struct node *n, enum mail_kind kind, void *what, struct 
 
 /* --- the machine itself --- */
 
+static uint32_t count_free_millicores(struct node *n)
+{
+    struct owner *owner = n->host != NULL ? host_owner(n->host) : NULL;
+    const uint32_t slot =
+        owner != NULL ? slice_machine_find(owner_state(owner), n->reconcile.host_name) : SLICE_NONE;
+
+    if (slot == SLICE_NONE) {
+        return 0;
+    }
+    const struct slice_machine *machine = slice_machine_at(owner_state(owner), slot);
+    return machine->cores * MILLICORES - machine->millicores_used;
+}
+
 bool node_agent_host(void *user, struct host_facts *out)
 {
     struct node *n = user;
@@ -282,6 +295,7 @@ bool node_agent_host(void *user, struct host_facts *out)
         return false;
     }
     facts_read(&n->facts, out);
+    out->millicores_free = count_free_millicores(n);
     node_disk_describe(n, out);
     private_network_describe(n->network, &out->network);
     if (n->facts.child == 0) {

@@ -16,6 +16,7 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
     message->pb.memory_bytes = facts->memory_bytes;
     message->pb.memory_free_bytes = facts->memory_free_bytes;
     message->pb.uptime_s = facts->uptime_s;
+    message->pb.millicores_free = facts->millicores_free;
     message->pb.disk_bytes = facts->disk_bytes;
     message->pb.disk_free_bytes = facts->disk_free_bytes;
     message->pb.disk_space = facts->disk_space;
@@ -57,6 +58,7 @@ void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
                                .memory_bytes = pb->memory_bytes,
                                .memory_free_bytes = pb->memory_free_bytes,
                                .uptime_s = pb->uptime_s,
+                               .millicores_free = pb->millicores_free,
                                .disk_bytes = pb->disk_bytes,
                                .disk_free_bytes = pb->disk_free_bytes,
                                .disk_space = pb->disk_space};

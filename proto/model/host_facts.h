@@ -39,7 +39,8 @@ struct host_facts {
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     uint64_t uptime_s;
-    uint64_t disk_bytes; /* 0: unknown */
+    uint32_t millicores_free; /* that no VM has reserved */
+    uint64_t disk_bytes;      /* 0: unknown */
     uint64_t disk_free_bytes;
     Fly__V1__HostDiskSpace disk_space;
     struct host_network network;

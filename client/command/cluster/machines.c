@@ -55,14 +55,14 @@ static void take(int key, const char *value, void *user)
     command_region(value, input->region, sizeof input->region);
 }
 
-/* The word in the table, which is also the dashboard's (machineLook in lib/status.ts). Unlike the
- * state in JSON, it counts cores too. An edge of the previous release only tells of cordons. */
+/* "free" in JSON says only that some memory is unreserved, so the table says "up". An edge of the
+ * previous release only tells of cordons. */
 static const char *state_of(const Fly__V1__Machine *m)
 {
     const char *state =
         m->state[0] != '\0' ? m->state : machine_state(true, m->cordoned, m->memory_free_bytes);
 
-    return strcmp(state, "free") == 0 && m->cores_free == 0 ? "full" : state;
+    return strcmp(state, "free") == 0 ? "up" : state;
 }
 
 /* "AMD EPYC (amd64), load 0.42, 21.9 GB of 25.3 GB free, up 6 h, node 20.20.2": as much as fits. */

@@ -18,6 +18,7 @@
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/lib/volume/space.h"
 #include "client/lib/volume/thin.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
@@ -61,24 +62,30 @@ static json_t *shape_volume(const Fly__V1__HostVolume *v)
         (void)json_array_append_new(apps, shape_text(v->apps[i]));
     }
     return json_pack(
-        "{s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:I, s:o, s:I, s:b, s:I, s:o, s:o}", "name",
-        shape_text(v->name), "user", shape_text(v->subject), "machine", shape_text(v->machine),
-        "region", shape_text(v->region), "size_bytes", (json_int_t)v->size_bytes, "vm",
-        shape_text(v->vm), "vm_name", shape_text(v->vm_name), "snapshots", snapshots, "busy",
-        (int)v->busy, "percent", (json_int_t)v->percent, "failed", shape_text(v->failed),
-        "used_bytes", (json_int_t)v->used_bytes, "thin", (int)v->thin, "growing_to_bytes",
-        (json_int_t)v->growing_to_bytes, "vms", vms, "apps", apps);
+        "{s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:I, s:o, s:I, s:b, s:I, s:o, s:o, s:o}",
+        "name", shape_text(v->name), "user", shape_text(v->subject), "machine",
+        shape_text(v->machine), "region", shape_text(v->region), "size_bytes",
+        (json_int_t)v->size_bytes, "vm", shape_text(v->vm), "vm_name", shape_text(v->vm_name),
+        "snapshots", snapshots, "busy", (int)v->busy, "percent", (json_int_t)v->percent, "failed",
+        shape_text(v->failed), "used_bytes", (json_int_t)v->used_bytes, "thin", (int)v->thin,
+        "growing_to_bytes", (json_int_t)v->growing_to_bytes, "vms", vms, "apps", apps, "free_bytes",
+        volume_free_json(v));
 }
 
 static void format_size(const Fly__V1__HostVolume *v, char out[static CELL_SIZE])
 {
     char size[FLY_TIME_TEXT_SIZE];
     char wanted[FLY_TIME_TEXT_SIZE];
+    uint64_t free_bytes = 0;
 
     fly_size_format(v->size_bytes, size);
     fly_size_format(v->growing_to_bytes, wanted);
     if (v->growing_to_bytes != 0) {
         (void)snprintf(out, CELL_SIZE, "%s (%s pending)", size, wanted);
+    } else if (v->thin && volume_free_bytes(v, &free_bytes)) {
+        char left[PROGRESS_SIZE_TEXT];
+        progress_size_text(free_bytes, left);
+        (void)snprintf(out, CELL_SIZE, "thin, %s free", left);
     } else {
         (void)snprintf(out, CELL_SIZE, "%s", v->thin ? "thin" : v->size_bytes != 0 ? size : "");
     }

@@ -285,6 +285,7 @@ json_t *shape_host(const Fly__V1__Host *host)
     put(&object, "disk_bytes", host->disk_bytes != 0 ? number(host->disk_bytes) : json_null());
     put(&object, "disk_free_bytes",
         host->disk_bytes != 0 ? number(host->disk_free_bytes) : json_null());
+    put(&object, "millicores_free", number(host->millicores_free));
     put(&object, "uptime_s", number(host->uptime_s));
     put(&object, "runtimes", runtimes);
     return object;

@@ -5,6 +5,7 @@
 
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/volume/space.h"
 #include "dash/api/apps/input.h"
 #include "dash/api/apps/reading.h"
 #include "fly/v1/apps.rpc.h"
@@ -139,12 +140,13 @@ static json_t *disk_json(const Fly__V1__HostVolume *v)
                              time_or_null(v->snapshots[i]->time_ms), "bytes",
                              api_number(v->snapshots[i]->bytes)));
     }
-    return json_pack("{s:o,s:o,s:o,s:b,s:o,s:b,s:o,s:o,s:o}", "machine", shape_text(v->machine),
+    return json_pack("{s:o,s:o,s:o,s:b,s:o,s:b,s:o,s:o,s:o,s:o}", "machine", shape_text(v->machine),
                      "size_bytes", api_number(v->size_bytes), "used_bytes",
                      api_number(v->used_bytes), "thin", v->thin, "growing_to_bytes",
                      v->growing_to_bytes != 0 ? api_number(v->growing_to_bytes) : json_null(),
                      "busy", v->busy, "percent", api_number(v->percent), "error",
-                     text_or_null(v->failed), "snapshots", snapshots);
+                     text_or_null(v->failed), "snapshots", snapshots, "free_bytes",
+                     volume_free_json(v));
 }
 
 static json_t *group_json(const Fly__V1__VolumeGroup *g)

@@ -43,6 +43,8 @@ for wrong in 0 0.001 0.2505 1. -1 1e1 half; do expect_exit 64 flyrpc deploy "$tm
 step "fractions are reserved, also after a restart, and never overbooked"
 expect_exit 0 flyrpc deploy "$tmp/shop" --cores 0.25 --count 3 --health /
 expect_equal "$(sizes shop)" '[[1,512000000,250,24000000]]' "the size of a fraction"
+shows_rest() { run flyrpc machines && grep -q ' 0.25/1 .* up ' "$out"; }
+wait_for 30 "the remaining fraction" shows_rest
 expect_exit 0 flyrpc launch --region SIN --cores 0.25 --memory 10MB --name last
 stop_node one
 start_member one "${host[@]}"
@@ -53,7 +55,8 @@ expect_text "$err" "0.25 cores"
 expect_exit 0 flyrpc machines --json
 expect_json '.[0] | .cores_free == 0 and .state == "free"'
 expect_exit 0 flyrpc machines
-expect_text "$out" " full "
+expect_text "$out" " 0/1 "
+expect_text "$out" " up "
 expect_exit 0 flyrpc run site -- true
 expect_exit 0 flyrpc exec shop -- sh -c 'cd /sys/fs/cgroup; cat cpu.max cpu*/cpu.cfs_quota_us 2>/dev/null; true'
 expect_text "$out" 25000

@@ -21,6 +21,8 @@ tar -C "$tmp/empty" -cf "$tmp/empty.tar" .
 before=$(free_mb)
 expect_exit 0 flyrpc volume import data "$tmp/empty.tar"
 has_free $((before - 5)) || fail "it took $((before - $(free_mb))) MB"
+expect_exit 0 flyrpc volume list --json
+expect_json '.[0].free_bytes / 1048576 - $spare | fabs < 20' --argjson spare $((before - reserve_mb))
 expect_exit 0 flyrpc launch --json --region SIN --cores 1 --memory 200MB --wait --volume data:/v -- sleep 100000
 vm=$(json_get .id)
 inside 'head -c 3000000 /dev/urandom >/v/table && sync /v/table && cksum /v/table' || fail "cannot write"

@@ -11,6 +11,7 @@
 
 #include "node/runtime/agent/last_mount.h"
 #include "node/runtime/agent/volume/volume.h"
+#include "node/runtime/keeper/fs/host_space.h"
 #include "node/runtime/keeper/fs/image_blocks.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/fs/volume_image.h"
@@ -208,7 +209,12 @@ static void append(struct agent *a, struct page *page, struct volume *v, bool wi
     Fly__V1__HostVolume *pointer = &told;
     Fly__V1__VolumeLastMount *stored = last_mount_read(a, v->owner, v->name);
     Fly__V1__VolumeLastMount last;
+    struct host_space host;
 
+    if (told.thin && host_space_read(a->volumes.dir.dir, &host)) {
+        const uint64_t possible = told.used_bytes + host.spare_bytes;
+        told.capacity_bytes = possible < told.size_bytes ? possible : told.size_bytes;
+    }
     if (stored != NULL) {
         last = *stored;
         last.n_linked_names = with_links ? last.n_linked_names : 0;
