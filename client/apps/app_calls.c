@@ -7,6 +7,7 @@
 #include "client/apps/app_departures.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/near_app.h"
+#include "client/cli/say.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
@@ -82,7 +83,7 @@ static enum fly_status call(struct command *command, const struct rpc_method *me
             return status;
         }
         if (fly_clock_boot_ms() >= notice_ms) {
-            command_say(command, "retrying: %s", failure->message);
+            command_step(command, "retry", NULL, "retrying: %s", failure->message);
             notice_ms = INT64_MAX;
         }
         rpc_reply_fini(reply);
@@ -156,7 +157,8 @@ static int wait_for_rollout(struct command *command, const Fly__V1__ChangeAppReq
     const struct app_wait wait = {app_has_no_rollout, .timeout_ms = command->timeout_given_ms};
     struct app_view view = {0};
 
-    command_say(command, "waiting for the rollout of %s to end", request->name);
+    command_step(command, "wait_for_rollout", request->name, "waiting for the rollout of %s to end",
+                 request->name);
     const int code = session_pause(RETRY_PAUSE_MS)
                          ? app_wait(command, request->owner, request->name, &wait, &view)
                          : EXIT_INTERRUPTED;
@@ -253,7 +255,8 @@ void app_say_stopping(struct app_progress *progress, const Fly__V1__AppStatus *s
     for (size_t i = 0; i < status->n_replicas && now_ms >= progress->next_ms; i++) {
         const Fly__V1__Vm *vm = status->replicas[i]->vm;
         if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPING) {
-            command_say(progress->command, "waiting for replica %s to stop", vm->id);
+            command_step(progress->command, "stop_replica", vm->id,
+                         "waiting for replica %s to stop", vm->id);
             progress->next_ms = now_ms + PROGRESS_MS;
         }
     }

@@ -9,6 +9,7 @@
 #include "client/apps/app_print.h"
 #include "client/apps/app_service.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
@@ -231,7 +232,8 @@ int app_choose_restarts(struct command *command, struct app_view *view)
     char text[RPC_TEXT_SIZE];
 
     if (view->app->rollout != NULL) {
-        command_say(command, "waiting for the rollout of %s to end", view->app->name);
+        command_step(command, "wait_for_rollout", view->app->name,
+                     "waiting for the rollout of %s to end", view->app->name);
         const int code = app_wait(command, view->app->owner, view->app->name, &wait, view);
         if (code != EXIT_DONE) {
             return code;

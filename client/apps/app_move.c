@@ -6,6 +6,7 @@
 
 #include "client/apps/app_calls.h"
 #include "client/apps/trash/written.h"
+#include "client/cli/say.h"
 #include "proto/base/clock.h"
 #include "proto/model/cause.h"
 #include "proto/model/host_tie.h"
@@ -136,7 +137,8 @@ static int ask(struct command *command, const struct move *move, struct app_view
         const bool refused = app_try_change(command, &request, &reply, &failure) != FLY_OK;
         busy = refused && app_is_busy(&failure);
         if (busy) {
-            command_say(command, "waiting for the rollout of %s to end", request.name);
+            command_step(command, "wait_for_rollout", request.name,
+                         "waiting for the rollout of %s to end", request.name);
             code = app_wait(command, request.owner, request.name, &wait, view);
         } else if (refused && failure_cause(&failure) == CAUSE(NEEDS_UPGRADE)) {
             code = app_fail(command, &failure);

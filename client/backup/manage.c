@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/backup/prune.h"
+#include "client/cli/say.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_backup.h"
 
@@ -115,7 +116,7 @@ static bool open_or_create(struct backup_job *job, char **id, bool *created)
                            "%s on node %s is neither empty nor a repository", location,
                            job->order->node);
     }
-    command_say(job->command, "creating the repository");
+    command_step(job->command, "create_repository", NULL, "creating the repository");
     *created = true;
     return restic_run(&job->restic, (const char *const[]){"init", NULL}, NULL, NULL, &job->error) ==
                FLY_OK &&
@@ -270,7 +271,7 @@ bool backup_check(struct backup_job *job)
     struct backup_catalog catalog;
     json_int_t count = 0;
 
-    command_say(job->command, "reading all data in the repository");
+    command_step(job->command, "verify_repository", NULL, "reading all data in the repository");
     if (!repository_unlock(job) ||
         restic_run(&job->restic, (const char *const[]){"check", "--read-data", NULL}, NULL, NULL,
                    &job->error) != FLY_OK ||

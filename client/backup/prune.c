@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/backup/retention.h"
+#include "client/cli/say.h"
 
 /* During a partition, another node's backup may have stored parts and not yet its manifest. */
 enum { UNFINISHED_MS = 7 * 86400000 };
@@ -179,7 +180,7 @@ bool prune_backups(struct backup_job *job, const struct backup_catalog *before,
     if (expired.backups.n_list + expired.parts.n_list == 0) {
         return true;
     }
-    command_say(job->command, "pruning the repository");
+    command_step(job->command, "prune_repository", NULL, "pruning the repository");
     /* in this order, a crash leaves no backup without its parts */
     return forget(job, &expired.backups) && forget(job, &expired.parts) && free_space(job);
 }

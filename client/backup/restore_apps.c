@@ -6,6 +6,7 @@
 #include "client/apps/app_calls.h"
 #include "client/apps/trash/written.h"
 #include "client/backup/restore.h"
+#include "client/cli/say.h"
 #include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/apps.rpc.h"
@@ -352,8 +353,8 @@ static bool restore_record(struct app_restore *a)
 
 static struct app_restore begin(struct restoring *r, const Fly__V1__SavedApp *saved)
 {
-    command_say(r->job->command, "restoring app %s of %s", saved->record->name,
-                saved->record->owner);
+    command_step(r->job->command, "restore_app", saved->record->name, "restoring app %s of %s",
+                 saved->record->name, saved->record->owner);
     return (struct app_restore){.r = r,
                                 .saved = saved,
                                 .app = saved->record,

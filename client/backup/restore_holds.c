@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/cli/say.h"
 #include "fly/v1/apps.rpc.h"
 
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
@@ -91,7 +92,7 @@ static void end(struct restoring *r, struct restore_hold *h)
 
     h->ended = true;
     if (starts) {
-        command_say(r->job->command, "starting app %s", h->app->name);
+        command_step(r->job->command, "start_app", h->app->name, "starting app %s", h->app->name);
     }
     if (h->recorded && uses_record(r, h)) {
         ok = submit(r, h, CHANGE(RESTORE), request) ||
@@ -139,7 +140,8 @@ bool restore_hold_apps(struct restoring *r, const Fly__V1__SavedVolume *v, bool 
                           (h->has_databases && h->app->current != NULL);
         const bool must_stop = stops && !h->stopped && uses;
         if (must_stop && !h->app->stopped) {
-            command_say(r->job->command, "stopping app %s", h->app->name);
+            command_step(r->job->command, "stop_app", h->app->name, "stopping app %s",
+                         h->app->name);
         }
         /* the replicas of a destroyed app may still be ending */
         const bool waits = must_stop || (stops && h->app->current == NULL);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/cli/say.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/work.rpc.h"
 
@@ -135,8 +136,8 @@ void restore_queue(struct restoring *r, const Fly__V1__SavedQueue *saved)
         ok = session != NULL && ((live != NULL && same_cluster && still_exists(job, one)) ||
                                  submit(job, session, one, age_ms > 0 ? age_ms : 0));
         if ((i + 1) % SAY_EVERY == 0) {
-            command_say(job->command, "queue %s: %zu of %zu jobs", one->queue, i + 1,
-                        saved->n_jobs);
+            command_step(job->command, "restore_queue", one->queue, "queue %s: %zu of %zu jobs",
+                         one->queue, i + 1, saved->n_jobs);
         }
     }
     set.kind = KIND(SET); /* last, because the queue may have had more jobs than its limit */

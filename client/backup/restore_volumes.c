@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/cli/say.h"
 #include "client/lib/advice.h"
 #include "client/lib/volume/transfer.h"
 #include "fly/v1/apps.rpc.h"
@@ -156,7 +157,8 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice)
         (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available: start or join one");
     } else if (has_space(job, host, v, import.replace) && restore_hold_apps(r, v, import.replace) &&
                (!tracked || restore_await_release(r, v)) && stays_in_place(r, v)) {
-        command_say(job->command, "writing volume %s to %s", v->name, host->name);
+        command_step(job->command, "restore_volume", v->name, "writing volume %s to %s", v->name,
+                     host->name);
         (void)repository_read_part(job, v->image, import_image, &import);
     }
     if (!import.written) {

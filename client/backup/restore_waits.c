@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/cli/say.h"
 #include "fly/v1/apps.rpc.h"
 #include "proto/base/clock.h"
 
@@ -55,8 +56,8 @@ bool restore_cancel_rollout(struct restoring *r, const Fly__V1__App *app)
     request.number = status->app->rollout->release->number;
     request.any_revision = true;
     request.id = fly_rng_next(&job->command->session.rng) | 1;
-    command_say(job->command, "cancelling the rollout of release %u of app %s", request.number,
-                app->name);
+    command_step(job->command, "cancel_rollout", app->name,
+                 "cancelling the rollout of release %u of app %s", request.number, app->name);
     if (backup_call(job, &rpc_apps_change, &request.base) == NULL &&
         job->error.status != FLY_FAILED_PRECONDITION) { /* it has just ended */
         return false;

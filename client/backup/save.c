@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/backup/prune.h"
+#include "client/cli/say.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_backup.h"
 #include "fly/v1/edge.rpc.h"
@@ -220,7 +221,7 @@ static bool verify(const struct saving *s)
     struct backup_job *job = s->job;
     const char *const arguments[] = {"check", data_to_read(s), NULL};
 
-    command_say(job->command, "verifying the repository");
+    command_step(job->command, "verify_repository", NULL, "verifying the repository");
     /* a lock may have become stale while the backup ran */
     return restic_run(&job->restic, arguments, NULL, NULL, &job->error) == FLY_OK ||
            (job->error.status == FLY_ABORTED && repository_unlock(job) &&

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/backup/save.h"
+#include "client/cli/say.h"
 #include "client/lib/output/progress.h"
 #include "fly/v1/backup_nodes.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -281,7 +282,8 @@ static bool save_files(struct reading *r, const Fly__V1__SavedApp *old, bool *re
         saved->contents = old->contents;
         return true;
     }
-    command_say(job->command, "copying the files of app %s", saved->record->name);
+    command_step(job->command, "copy_files", saved->record->name, "copying the files of app %s",
+                 saved->record->name);
     saved->contents = repository_write_part(
         job, backup_text(job, "app.%s.%s", saved->record->owner, saved->record->name), write_files,
         r, refused);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/backup/save.h"
+#include "client/cli/say.h"
 #include "client/lib/volume/transfer.h"
 #include "proto/model/databases.h"
 #include "proto/model/image_stream.h"
@@ -102,10 +103,12 @@ static enum outcome store(struct saving *s, Fly__V1__SavedVolume *v, struct expo
     bool refused = false;
 
     if (v->image != NULL) {
-        command_say(job->command, "volume %s of %s is unchanged", v->name, v->owner);
+        command_step(job->command, "copy_volume", v->name, "volume %s of %s is unchanged", v->name,
+                     v->owner);
         s->unchanged++;
     } else {
-        command_say(job->command, "copying volume %s of %s from %s", v->name, v->owner, v->machine);
+        command_step(job->command, "copy_volume", v->name, "copying volume %s of %s from %s",
+                     v->name, v->owner, v->machine);
         v->image = repository_write_part(job, backup_text(job, "volume.%s.%s", v->owner, v->name),
                                          export_image, &export, &refused);
         if (v->image == NULL) {

@@ -16,6 +16,7 @@
 #include "client/lib/config/context.h"
 #include "client/lib/config/context_edges.h"
 #include "client/lib/config/context_renew.h"
+#include "client/lib/output/notice.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
@@ -70,15 +71,14 @@ int command_end(struct command *command, int code)
 void command_say(const struct command *command, const char *format, ...)
 {
     char text[2 * RPC_TEXT_SIZE];
-    char clean[2 * RPC_TEXT_SIZE];
     va_list args;
 
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
     redact(text, sizeof text);
-    text_clean(text, clean, sizeof clean);
-    (void)fprintf(stderr, "%s: %s\n", command->name, clean);
+    const struct progress_notice notice = notice_of_text(NOTICE_LEVEL(INFO), text);
+    notice_put(command->name, &notice);
 }
 
 void command_take_flag(int key, const char *value, void *user)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/say.h"
 #include "client/lib/advice.h"
 #include "proto/base/check.h"
 
@@ -98,7 +99,7 @@ void note_folds_say(const json_t *folds, const json_t *notes, const struct comma
     json_t *lines = note_folds_apply(wants_details ? NULL : folds, notes);
 
     for (size_t i = 0; i < json_array_size(lines); i++) {
-        command_say(command, "%s", json_string_value(json_array_get(lines, i)));
+        command_note(command, "%s", json_string_value(json_array_get(lines, i)));
     }
     json_decref(lines);
 }

@@ -9,6 +9,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/near_app.h"
+#include "client/cli/say.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/output/shape_summary.h"
@@ -67,9 +68,9 @@ static int wait_for_rollout(struct deploy_target *t)
     const struct app_wait wait = {.done = app_has_no_rollout};
     const Fly__V1__AppRollout *rollout = t->view.app->rollout;
 
-    command_say(t->command,
-                "waiting for the rollout of release %u to end; `flyrpc rollback %s` cancels it",
-                rollout->release != NULL ? rollout->release->number : 0, t->name);
+    command_step(t->command, "wait_for_rollout", t->name,
+                 "waiting for the rollout of release %u to end; `flyrpc rollback %s` cancels it",
+                 rollout->release != NULL ? rollout->release->number : 0, t->name);
     return app_wait(t->command, t->view.app->owner, t->name, &wait, &t->view);
 }
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/cli/say.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
@@ -131,7 +132,7 @@ enum fly_status roster_wait(struct command *command, int64_t time_ms, roster_che
         }
         if (now_ms - reported_ms >= REPORT_MS) {
             reported_ms = now_ms;
-            command_say(command, "waiting: %s", error->text);
+            command_step(command, "wait_for_cluster", NULL, "waiting: %s", error->text);
         }
     }
     return FLY_OK;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/lib/output/exits.h"
+#include "client/lib/output/notice.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"
 #include "proto/model/backup_repository.h"
@@ -94,6 +95,9 @@ Fly__Worker__Order *worker_order_read(const char *option)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(modes); i++) {
         if (strcmp(option, modes[i].option) == 0) {
+            if (getenv(NOTICE_RECORD_VARIABLE) != NULL) {
+                notice_use_records();
+            }
             return read_order(&modes[i]);
         }
     }

@@ -101,6 +101,8 @@ static void reply_job(const struct front *f, struct rpc_call *call, struct backu
     if (skip < o->line_count) {
         reply.lines = o->lines + skip;
         reply.n_lines = o->line_count - skip;
+        reply.notices = o->notices + skip;
+        reply.n_notices = reply.n_lines;
     }
     if (job->ended) {
         reply.exit_code = (uint32_t)job->worker.exit_code;

@@ -8,15 +8,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "fly/v1/common.pb-c.h"
+#include "proto/worker/notice_record.h"
+
 enum { DEPLOY_LINE_SIZE = 1024 };
 
 /* All zero: empty. */
 struct deploy_output {
-    char **lines; /* valid UTF-8 without control characters */
+    char **lines;              /* valid UTF-8 without control characters */
+    Fly__V1__Notice **notices; /* one for each line */
     size_t line_count;
     size_t line_bytes;
     uint64_t dropped; /* older lines */
-    char partial[DEPLOY_LINE_SIZE];
+    char partial[NOTICE_RECORD_SIZE];
     size_t partial_size;
     char *result; /* ends with a NUL; NULL: nothing yet */
     size_t result_size;

@@ -16,6 +16,7 @@
 #include "proto/base/host_features.h"
 #include "proto/base/log.h"
 #include "proto/base/process.h"
+#include "proto/worker/notice_record.h"
 
 enum { CHILD_FDS = EDGE_WORKER_ARCHIVE_FD + 1, READS_MAX = 16, EXIT_KILLED = 75 };
 
@@ -141,11 +142,12 @@ static int spawn(struct deploy_worker *w, const int fds[static CHILD_FDS], const
                  const char *token)
 {
     const char *const argv[] = {"flyrpc", WORKER_ORDER_OPTION, NULL};
-    char *environment[FLY_ARRAY_COUNT(inherited) + 4] = {NULL};
+    char *environment[FLY_ARRAY_COUNT(inherited) + 5] = {NULL};
     size_t count = inherit_environment(environment);
     char address[DIRECTORY_URL_SIZE + 16];
     char secret[TOKEN_TEXT_MAX + 16];
     char ca[32];
+    char notices[] = NOTICE_RECORD_VARIABLE "=1";
     char path[PATH_MAX];
     struct fly_process flyrpc = {.argv = argv,
                                  .program = find_program(path),
@@ -159,6 +161,7 @@ static int spawn(struct deploy_worker *w, const int fds[static CHILD_FDS], const
     (void)snprintf(ca, sizeof ca, "FLYRPC_CA=/dev/fd/%d", EDGE_WORKER_CA_FD);
     environment[count++] = address;
     environment[count++] = secret;
+    environment[count++] = notices;
     environment[count] = strncmp(url, "tls", 3) == 0 ? ca : NULL;
     for (int i = 0; i < CHILD_FDS; i++) {
         flyrpc.files[i] = FLY_FILE_COPY(fds[i]);

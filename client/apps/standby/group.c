@@ -5,6 +5,7 @@
 
 #include "client/apps/app_calls.h"
 #include "client/apps/app_outage.h"
+#include "client/cli/say.h"
 #include "client/lib/output/progress.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/standby.rpc.h"
@@ -157,7 +158,8 @@ int group_change(struct group_view *view, Fly__V1__StandbyChange *change)
         busy = refused && app_is_busy(&failure);
         if (busy) {
             if (!said) {
-                command_say(view->command, "waiting: %s", failure.message);
+                command_step(view->command, "wait_for_standby", NULL, "waiting: %s",
+                             failure.message);
             }
             code = session_pause(RETRY_MS) ? EXIT_DONE : EXIT_INTERRUPTED;
         } else if (refused && view->shows_refusal) {

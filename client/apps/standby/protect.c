@@ -13,6 +13,7 @@
 #include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/lib/output/shape_app.h"
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
@@ -91,7 +92,7 @@ static void say_progress(struct wait *w, const Fly__V1__AppSurvival *survival, i
     if (is_at(w, "copying")) {
         command_say(w->command, "%s: %u%%", survival->cause, survival->percent);
     } else {
-        command_say(w->command, "waiting: %s", survival->cause);
+        command_step(w->command, "wait_for_standby", NULL, "waiting: %s", survival->cause);
     }
 }
 
@@ -431,7 +432,8 @@ int protect_after_deploy(struct command *command, const char *owner, const char 
     if (waits && survival != NULL && view.app->protection != NULL &&
         survival->activity[0] != '\0') {
         if (strcmp(survival->activity, "preparing") == 0) {
-            command_say(command, "protecting new volumes: the processes with volumes restart once");
+            command_step(command, "protect_volumes", NULL,
+                         "protecting new volumes: the processes with volumes restart once");
         }
         code = await(command, &view, false);
         code = code == EXIT_DONE ? await_databases(command, view.status) : code;

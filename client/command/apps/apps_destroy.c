@@ -11,6 +11,7 @@
 #include "client/cli/cluster_version.h"
 #include "client/cli/confirm.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/cli/summary_print.h"
 #include "client/command/apps/app_commands.h"
 #include "client/lib/app_snapshot.h"
@@ -143,7 +144,7 @@ static int destroy_database(struct command *command, const char *owner, const ch
         command_say(command, "the database %s stays, because %s uses it now", name,
                     view.status->database_users[0]);
     } else if (code == EXIT_DONE && databases_kind(view.app) != NULL) {
-        command_say(command, "destroying the database %s", name);
+        command_step(command, "destroy_app", name, "destroying the database %s", name);
         code = destroy_record(command, view.status, &deletion, &summary);
         FLY_CHECK(json_array_append_new(
                       destroyed, deletion_shape(&deletion, json_pack("{s:s}", "name", name))) == 0);

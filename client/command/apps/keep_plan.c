@@ -4,6 +4,7 @@
 
 #include "client/apps/trash/calls.h"
 #include "client/cli/arguments.h"
+#include "client/cli/say.h"
 #include "client/deploy/rollout/kept_volumes.h"
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/start_script.h"
@@ -50,7 +51,8 @@ static const Fly__V1__TrashReply *read_entries(struct keep_plan *plan, struct de
             return entry != NULL ? told : list(plan, t, false, code);
         }
         if (!said) {
-            command_say(t->command, "waiting until the host has saved the old replica's files");
+            command_step(t->command, "save_files", NULL,
+                         "waiting until the host has saved the old replica's files");
         }
         if (!session_pause(TRASH_PAUSE_MS)) {
             *code = EXIT_INTERRUPTED;

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "client/apps/app_service.h"
+#include "client/cli/say.h"
 #include "client/command/apps/set_program.h"
 #include "client/deploy/kept/attached.h"
 #include "client/deploy/kept/edit.h"
@@ -117,10 +118,10 @@ static void say_waiting(const struct deploy *d, json_t *waiting)
 
     json_object_foreach(waiting, name, reason)
     {
-        command_say(d->command,
-                    "the change of %s is recorded, but takes effect only with the next deploy of "
-                    "%s: %s",
-                    name, d->target.name, json_string_value(reason));
+        command_note(
+            d->command,
+            "the change of %s is recorded, but takes effect only with the next deploy of %s: %s",
+            name, d->target.name, json_string_value(reason));
     }
 }
 

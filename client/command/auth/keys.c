@@ -4,6 +4,7 @@
 
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/command/auth/key_change.h"
 #include "client/lib/config/context.h"
 #include "client/lib/output/shape.h"
@@ -213,7 +214,8 @@ static int await_store(struct command *command)
 
     for (bool first = true; !tolerates_failure(command); first = false) {
         if (first) {
-            command_say(command, "waiting until the store tolerates the next restart");
+            command_step(command, "wait_for_store", NULL,
+                         "waiting until the store tolerates the next restart");
         }
         if (fly_clock_boot_ms() >= until_ms || !session_pause(POLL_MS)) {
             return command_fail_text(command,

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "client/cli/say.h"
+#include "client/lib/output/notice.h"
 #include "client/lib/output/shape_backup.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/backups.rpc.h"
@@ -31,7 +33,7 @@ static enum fly_status start(struct command *command, const Fly__V1__StartBackup
             return status;
         }
         if (busy && !said) {
-            command_say(command, "waiting, because %s", failure->message);
+            command_step(command, "wait_for_backup", NULL, "waiting, because %s", failure->message);
             said = true;
         }
         failure_fini(failure);
@@ -42,6 +44,26 @@ static enum fly_status start(struct command *command, const Fly__V1__StartBackup
     }
 }
 
+static void put_lines(const struct command *command, const Fly__V1__BackupJob *job)
+{
+    char line[LINE_SIZE];
+
+    for (size_t i = 0; i < job->n_lines; i++) {
+        const struct progress_notice notice =
+            notice_of_line(job->lines, job->notices, job->n_notices, i);
+        if (notice.level != NOTICE_LEVEL(OUTPUT)) {
+            notice_put(command->name, &notice);
+        } else {
+            notice_end_step();
+            text_clean(job->lines[i], line, sizeof line);
+            (void)fprintf(stderr, "%s\n", line);
+        }
+    }
+    if (job->ended) {
+        notice_end_step();
+    }
+}
+
 /* Ctrl-C cancels the job, and the command waits for its end. */
 static enum fly_status follow(struct command *command, struct rpc_reply *reply,
                               struct failure *failure)
@@ -49,7 +71,6 @@ static enum fly_status follow(struct command *command, struct rpc_reply *reply,
     Fly__V1__GetBackupJobRequest request = FLY__V1__GET_BACKUP_JOB_REQUEST__INIT;
     char id[NAME_SIZE];
     char node[NAME_SIZE];
-    char line[LINE_SIZE];
 
     request.id = id;
     request.node = node;
@@ -57,10 +78,7 @@ static enum fly_status follow(struct command *command, struct rpc_reply *reply,
     for (enum fly_status status = FLY_OK;;) {
         const Fly__V1__BackupJob *job = (const Fly__V1__BackupJob *)reply->message;
         if (status == FLY_OK) {
-            for (size_t i = 0; i < job->n_lines; i++) {
-                text_clean(job->lines[i], line, sizeof line);
-                (void)fprintf(stderr, "%s\n", line);
-            }
+            put_lines(command, job);
             if (job->ended) {
                 return FLY_OK;
             }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/admitting.h"
+#include "client/cli/say.h"
 #include "client/command/auth/key_change.h"
 #include "client/command/cluster/drain.h"
 #include "client/lib/config/context_edges.h"
@@ -215,7 +216,7 @@ static enum fly_status drain(struct removal *r, struct fly_error *error)
     if (r->node.slice[0] == '\0') {
         return FLY_OK;
     }
-    command_say(r->command, "draining %s", r->node.name);
+    command_step(r->command, "drain_node", r->node.name, "draining %s", r->node.name);
     r->has_changed = r->is_cordoned = true;
     r->command->session.limits = (struct session_limits){.time_ms = 0};
     if (from_code(r, drain_node(r->command, r->node.name), error) != FLY_OK) {
@@ -253,7 +254,7 @@ static enum fly_status stop(struct removal *r, struct fly_error *error)
     if (member == NULL) {
         return fly_error_set(error, FLY_ABORTED, "%s has left the cluster", r->node.name);
     }
-    command_say(r->command, "stopping %s", r->node.name);
+    command_step(r->command, "stop_node", r->node.name, "stopping %s", r->node.name);
     context_edges_learn(&r->command->settings, &r->command->session);
     request.node = r->node.id;
     const enum fly_status status =
@@ -347,7 +348,7 @@ static enum fly_status change_keys(struct removal *r, Fly__V1__KeyChange what, c
 static enum fly_status revoke_node(struct removal *r, struct fly_error *error)
 {
     if (r->node.state != REMOVAL_REVOKED) {
-        command_say(r->command, "revoking %s", r->node.name);
+        command_step(r->command, "revoke_node", r->node.name, "revoking %s", r->node.name);
     }
     return change_keys(r, FLY__V1__KEY_CHANGE__KEY_CHANGE_REVOKE,
                        r->node.id[0] != '\0' ? r->node.id : r->node.name, key_revoke_step, error);

@@ -12,6 +12,7 @@
 #include "client/cli/again.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/driver/driver.h"
 #include "client/deploy/rollout/missing_volume.h"
@@ -248,7 +249,7 @@ int database_require_running(const struct database *d)
     int code = EXIT_DONE;
 
     if (!start_has_ended(NULL, t->view.status)) {
-        command_say(t->command, "waiting for %s to start", t->name);
+        command_step(t->command, "start_app", t->name, "waiting for %s to start", t->name);
         code = app_wait(t->command, t->owner, t->name, &wait, &view);
     }
     const Fly__V1__AppStatus *status = view.status != NULL ? view.status : t->view.status;
@@ -475,7 +476,7 @@ static int start(const struct database *d)
                     d->app.name, d->app.name);
         return EXIT_DONE;
     }
-    command_say(d->app.command, "starting %s", d->app.name);
+    command_step(d->app.command, "start_app", d->app.name, "starting %s", d->app.name);
     return run_step(d->app.command, argv);
 }
 
@@ -485,7 +486,7 @@ int database_provide(struct database *d)
     int code = EXIT_DONE;
 
     if (d->url == NULL) {
-        command_say(command, "creating the app %s", d->app.name);
+        command_step(command, "create_app", d->app.name, "creating the app %s", d->app.name);
         code = create(d);
         code = code == EXIT_DONE ? database_read(d) : code;
     } else {

@@ -10,6 +10,7 @@
 #include "client/apps/app_databases.h"
 #include "client/apps/database_secrets.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/command/database/commands.h"
 #include "client/command/database/database.h"
 #include "client/command/database/password_text.h"
@@ -277,7 +278,7 @@ static int change_apps(struct rotation *r, const json_t *users, json_t *changed)
     for (size_t i = 0; i < json_array_size(users) && !session_interrupted(); i++) {
         const char *name = json_string_value(json_array_get(users, i));
         const bool json = r->command.json;
-        command_say(&r->command, "giving %s the new password", name);
+        command_step(&r->command, "set_password", name, "giving %s the new password", name);
         r->command.json = json && result == EXIT_DONE; /* stdout gets only the first failure */
         const int code = roll_out(r, name, change_app);
         r->command.json = json;
@@ -348,7 +349,7 @@ static int rotate(struct rotation *r)
     r->change.database = d->app.name;
     r->change.user = d->kind->user;
     r->change.password = database_new_password();
-    command_say(&r->command, "giving %s a new password", d->app.name);
+    command_step(&r->command, "set_password", d->app.name, "giving %s a new password", d->app.name);
     code = roll_out(r, d->app.name, change_database);
     if (code == EXIT_DONE && run_in_server(r, d->kind->password_script) != EXIT_DONE) {
         code = command_fail_text(&r->command, "the server may still have the old password");

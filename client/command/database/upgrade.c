@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/command/database/commands.h"
 #include "client/command/database/next_image.h"
 #include "client/command/database/project_files.h"
@@ -284,7 +285,7 @@ static int serve(struct upgrade *u)
     const char *text = NULL;
     int code = database_file_read(&u->database, &text);
 
-    command_say(&u->command, "starting PostgreSQL %u", u->plan.major);
+    command_step(&u->command, "start_database", NULL, "starting PostgreSQL %u", u->plan.major);
     u->request.edits = upgrade_files_remove();
     u->request.what = stack_format("upgrade to PostgreSQL %u", u->plan.major);
     u->request.stays_stopped = true;

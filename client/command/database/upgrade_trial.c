@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/say.h"
 #include "client/command/database/upgrade_files.h"
 #include "client/deploy/builder/side.h"
 #include "client/deploy/compose/stack.h"
@@ -169,7 +170,8 @@ static int check_schema(const struct database *d, const struct upgrade_plan *pla
                     d->app.owner);
         return EXIT_DONE;
     }
-    command_say(d->app.command, "restoring the schema in %s as a trial", plan->image);
+    command_step(d->app.command, "try_schema", plan->image, "restoring the schema in %s as a trial",
+                 plan->image);
     return judge(d, restore_schema(d, next, survey), "the trial restore");
 }
 
@@ -181,7 +183,8 @@ int upgrade_trial_run(const struct database *d, const struct upgrade_plan *plan,
     if (survey < 0) {
         return command_fail_text(d->app.command, "cannot write a temporary file");
     }
-    command_say(d->app.command, "measuring a dump of %s, which keeps running", d->app.name);
+    command_step(d->app.command, "measure_dump", d->app.name,
+                 "measuring a dump of %s, which keeps running", d->app.name);
     const int surveyed =
         database_ask(&d->app, stack_format("set -- survey\n%s", database_upgrade_script()), survey);
     int code = judge(d, surveyed, "the trial dump");

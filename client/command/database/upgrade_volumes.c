@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/apps/trash/deletion.h"
+#include "client/cli/say.h"
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/rollout/missing_volume.h"
 #include "fly/v1/edge.rpc.h"
@@ -105,7 +106,7 @@ static int remove_volume(const struct database *d, const char *name, struct dele
             break;
         }
         if (!announced) {
-            command_say(d->app.command, "removing the volume %s", name);
+            command_step(d->app.command, "remove_volume", name, "removing the volume %s", name);
             announced = true;
         }
         if (!volume->busy) {

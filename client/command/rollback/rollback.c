@@ -9,6 +9,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/command/apps/orders.h"
 #include "client/command/apps/release_change.h"
 #include "client/command/database/upgrade_undo.h"
@@ -39,8 +40,9 @@ static int wait_for_hosts(struct deploy_target *t)
     int code = EXIT_DONE;
 
     if (has_lost_its_hosts(t)) {
-        command_say(t->command, "waiting up to %d s for %s, which does not answer", WAIT_MS / 1000,
-                    t->view.status->unreachable[0]);
+        command_step(t->command, "wait_for_host", t->view.status->unreachable[0],
+                     "waiting up to %d s for %s, which does not answer", WAIT_MS / 1000,
+                     t->view.status->unreachable[0]);
     }
     while (code == EXIT_DONE && has_lost_its_hosts(t) && fly_clock_boot_ms() < until_ms) {
         code = session_pause(PAUSE_MS) ? deploy_target_read(t, DEPLOY_TO_READ) : EXIT_INTERRUPTED;

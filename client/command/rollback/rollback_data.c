@@ -7,6 +7,7 @@
 #include "client/apps/database_secrets.h"
 #include "client/apps/trash/calls.h"
 #include "client/cli/confirm.h"
+#include "client/cli/say.h"
 #include "client/deploy/rollout/spec.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/time.h"
@@ -271,7 +272,7 @@ static int take(struct deploy_target *t, const struct rollback_data *data,
     app_databases_say_outside_snapshot(t->command, t->view.status);
     database_secrets_warn_of_snapshot(t->command, t->view.app, choice->snapshots[0]->time_ms);
     if (data->yes || !command_asks(t->command)) {
-        command_say(t->command, "restoring %s", list);
+        command_step(t->command, "restore_snapshots", NULL, "restoring %s", list);
     } else if (!command_confirm(t->command,
                                 "Restore %s? The trash keeps the newer data for up to 7 days.",
                                 list)) {

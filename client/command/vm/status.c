@@ -16,6 +16,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/cli/vm_word.h"
 #include "client/command/apps/orders.h"
 #include "client/command/vm/app_word.h"
@@ -50,7 +51,7 @@ static void wait_for_exit(struct command *command, char *id, int64_t started_ms)
          started_ms != 0 && started_at(command, id) == started_ms && session_pause(PAUSE_MS);
          polls++) {
         if (polls % PROGRESS_POLLS == 0) {
-            command_say(command, "waiting for replica %s to stop", id);
+            command_step(command, "stop_replica", id, "waiting for replica %s to stop", id);
         }
     }
 }
@@ -78,7 +79,7 @@ static int wait_until_stopped(struct command *command, char *id, struct rpc_repl
             return command_show_vm(command, vm);
         }
         if (polls % PROGRESS_POLLS == 0) {
-            command_say(command, "waiting for VM %s to stop", id);
+            command_step(command, "stop_vm", id, "waiting for VM %s to stop", id);
         }
         if (!session_pause(PAUSE_MS)) {
             return EXIT_INTERRUPTED;

@@ -6,6 +6,7 @@
 
 #include "client/apps/standby/group.h"
 #include "client/cli/machine_list.h"
+#include "client/cli/say.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/standby.rpc.h"
 
@@ -59,7 +60,8 @@ int vacate_volume(struct command *command, const char *owner, const char *volume
 
     change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_MOVE;
     if (code == EXIT_DONE && view.group->slice == slice) {
-        command_say(command, "moving volume '%.63s' of %.63s", volume, view.group->app);
+        command_step(command, "move_volume", volume, "moving volume '%.63s' of %.63s", volume,
+                     view.group->app);
         group_say_snapshots(&view);
         view.accepted_epoch = view.group->epoch;
         code = strcmp(view.group->state, "moving") == 0 ? EXIT_DONE : group_change(&view, &change);
@@ -78,7 +80,8 @@ static int vacate_standby(struct command *command, const Fly__V1__VolumeGroup *g
 
     change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON;
     if (code == EXIT_DONE && has_standby(host, view.group)) {
-        command_say(command, "moving the standby of volume '%.63s'", view.volume);
+        command_step(command, "move_standby", view.volume, "moving the standby of volume '%.63s'",
+                     view.volume);
         code = group_change(&view, &change);
         code = code == EXIT_DONE ? group_await_standby(&view) : code;
     }

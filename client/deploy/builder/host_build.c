@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/say.h"
 #include "client/cli/source_failure.h"
 #include "client/deploy/builder/inputs.h"
 #include "client/deploy/builder/side.h"
@@ -246,7 +247,7 @@ static enum fly_status send_base(struct job *job, const char *key, const json_t 
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/base", job->directory);
-    command_say(command, "pulling %s", name);
+    command_step(command, "pull_image", name, "pulling %s", name);
     skopeo_init(&skopeo, name);
     if (skopeo_save(&skopeo, manifest_text(base, "source"), job->builder.arch, path, &why) !=
         FLY_OK) {
@@ -307,8 +308,8 @@ static enum fly_status run_in_vm(struct job *job, int archive)
     if (code != EXIT_DONE) {
         give_up(job, code);
     }
-    command_say(command, "building on the host %s%s%s", job->vm.machine,
-                job->builder.image[0] != '\0' ? " with " : "", job->builder.image);
+    command_step(command, "build", NULL, "building on the host %s%s%s", job->vm.machine,
+                 job->builder.image[0] != '\0' ? " with " : "", job->builder.image);
     int ended = run_step(job, "start", NULL, NULL, archive);
     if (ended == LACKS_BASES) {
         status = send_bases(job);
@@ -377,7 +378,7 @@ static const char *build_locally(const struct builder_request *request,
     struct dockerfile_build local = *build;
 
     if (request->options->timeout_ms != 0) {
-        command_say(request->command, "--build-timeout is ignored: it limits builds on a host");
+        command_note(request->command, "--build-timeout is ignored: it limits builds on a host");
     }
     local.arch = request->any_arch       ? image_own_arch()
                  : request->arch != NULL ? request->arch

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/say.h"
 #include "client/deploy/compose/cluster.h"
 #include "client/deploy/compose/images.h"
 #include "client/deploy/compose/local_path.h"
@@ -139,7 +140,7 @@ static bool check_name(struct job *job)
     job->record = record_read(&d->target.previous->variables);
     const bool own = deploy_inherit_check_name(&d->inherit, job->record, notes);
     for (size_t i = 0; i < json_array_size(notes) && !job->looked_up; i++) {
-        command_say(d->command, "%s", value_text(json_array_get(notes, i)));
+        command_note(d->command, "%s", value_text(json_array_get(notes, i)));
     }
     json_decref(notes);
     job->stack.originals = own ? isolation_originals(job->record, d->inherit.unset) : NULL;

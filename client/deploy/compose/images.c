@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/say.h"
 #include "client/deploy/builder/host_build.h"
 #include "client/deploy/compose/local_path.h"
 #include "client/deploy/compose/service_arguments.h"
@@ -193,7 +194,7 @@ static enum fly_status build(const struct loading *l, const struct stack_service
                                 : value_is_true(json_object_get(settings, "pull")),
         .no_cache = value_is_true(json_object_get(settings, "no_cache"))};
 
-    command_say(l->command, "%s: building the image", service->name);
+    command_step(l->command, "build", service->name, "%s: building the image", service->name);
     const char *file =
         builder_build(&request, &job, deploy_target_find_workload(l->target, service->name), error);
     json_decref(job.args);

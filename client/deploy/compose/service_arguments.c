@@ -1,5 +1,6 @@
 #include "client/deploy/compose/service_arguments.h"
 
+#include "client/cli/say.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
@@ -8,7 +9,7 @@
 static void say_all(const struct deploy *d, const json_t *notes)
 {
     for (size_t i = 0; i < json_array_size(notes); i++) {
-        command_say(d->command, "%s", value_text(json_array_get(notes, i)));
+        command_note(d->command, "%s", value_text(json_array_get(notes, i)));
     }
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/say.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/whole_app.h"
@@ -84,8 +85,8 @@ static void enter_from_file(struct deploy *d)
     const json_t *others = d->choices.other_keys;
 
     for (size_t i = 0; i < json_array_size(others); i++) {
-        command_say(d->command, "%s is ignored: move it to %s/" CHOICES_FILE,
-                    json_string_value(json_array_get(others, i)), d->choices.subdirectory);
+        command_note(d->command, "%s is ignored: move it to %s/" CHOICES_FILE,
+                     json_string_value(json_array_get(others, i)), d->choices.subdirectory);
     }
     if (d->choices.compose_files != NULL || d->choices.profiles != NULL) {
         command_usage(CHOICES_FILE ": with subdirectory, compose_files and profiles belong in "

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/cli/command.h"
+#include "client/cli/say.h"
 #include "client/cli/usage.h"
 #include "client/lib/app_settings.h"
 #include "client/workload/program_settings.h"
@@ -110,9 +111,9 @@ void file_settings_take_variables(const struct app *app, struct variables *varia
         (void)snprintf(setting, sizeof setting, "env %s", name);
         const char *place = place_of(app, setting);
         if (place != NULL && given != NULL && strcmp(given->value, json_string_value(value)) != 0) {
-            command_say(command,
-                        "%s is ignored: an option, a secret or 'flyrpc env set' overrides it",
-                        place);
+            command_note(command,
+                         "%s is ignored: an option, a secret or 'flyrpc env set' overrides it",
+                         place);
         }
         FLY_CHECK(asprintf(&text, "%s=%s", name, json_string_value(value)) > 0);
         if (!variables_take_image(variables, text, &error)) {

@@ -1,5 +1,6 @@
 #include "client/deploy/plan/app_image.h"
 
+#include "client/cli/say.h"
 #include "client/deploy/builder/host_build.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/lib/advice.h"
@@ -42,7 +43,7 @@ const char *app_image_build(const struct deploy_plan *plan, struct command *comm
     struct fly_error error = {0};
 
     if (build.text != NULL) {
-        command_say(command, "building on %s", plan->source.runtime);
+        command_step(command, "prepare_build", NULL, "building on %s", plan->source.runtime);
     }
     const char *image = builder_build(
         &request, &build, request.any_arch ? NULL : plan->input.program.live.workload, &error);

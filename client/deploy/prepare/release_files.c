@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/say.h"
 #include "client/deploy/builder/side.h"
 #include "client/source/detect/app.h"
 #include "proto/auth/token.h"
@@ -58,7 +59,7 @@ bool deploy_files_fetch(const struct deploy_target *t, char path[static SCRATCH_
         (deploy_claims(command).scopes & TOKEN_SCOPE_EXEC) == 0 || !scratch_folder(path)) {
         return false;
     }
-    command_say(command, "reading the app's files from its host");
+    command_step(command, "read_files", NULL, "reading the app's files from its host");
     const char *replica = healthy_replica(t);
     const bool done = (replica != NULL && deploy_side_unpack_from(command, replica, words, path)) ||
                       fetch_with_new_vm(command, workload, words, path);

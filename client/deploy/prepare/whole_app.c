@@ -6,6 +6,7 @@
 #include "client/apps/app_audience.h"
 #include "client/apps/trash/written.h"
 #include "client/cli/cluster_runtimes.h"
+#include "client/cli/say.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/planned_links.h"
@@ -186,9 +187,9 @@ static void choose_protection(struct deploy *d)
 
     d->target.protection = d->protects || d->wishes.protects ? &defaults : NULL;
     if (d->wishes.declines_protection && app != NULL && app->protection != NULL) {
-        command_say(d->command,
-                    "protect is false, but %s stays protected until 'flyrpc protect %s --off'",
-                    app->name, app->name);
+        command_note(d->command,
+                     "protect is false, but %s stays protected until 'flyrpc protect %s --off'",
+                     app->name, app->name);
     }
 }
 
@@ -208,12 +209,12 @@ static void choose_public(struct deploy *d)
                           "configuration file",
                           ADVISE_SETTING("unset", "private"));
         } else if (opens) {
-            command_say(d->command, "public is true, but has no effect: the app is private");
+            command_note(d->command, "public is true, but has no effect: the app is private");
         }
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
     } else if (opens && !given && !is_public && deploy_target_is_shared(t)) {
-        command_say(d->command, "public is true, but only %s or an admin can make %s public",
-                    t->owner, t->name);
+        command_note(d->command, "public is true, but only %s or an admin can make %s public",
+                     t->owner, t->name);
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
     } else if (is_public && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
         command_say(d->command,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/say.h"
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/prepare/build_arguments.h"
@@ -99,7 +100,7 @@ void build_inputs_take_arguments(struct deploy *d)
         build_arguments_note_dropped(d, d->plan.source.build_args, notes);
     }
     for (size_t i = 0; i < json_array_size(notes); i++) {
-        command_say(d->command, "%s", json_string_value(json_array_get(notes, i)));
+        command_note(d->command, "%s", json_string_value(json_array_get(notes, i)));
     }
     (void)json_array_extend(d->plan.app.notes, notes);
 }

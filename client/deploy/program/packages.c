@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/say.h"
 #include "client/deploy/builder/cache.h"
 #include "client/deploy/builder/registry.h"
 #include "client/deploy/builder/side.h"
@@ -151,7 +152,7 @@ static int build(struct packages *p)
                                          : send_packages);
     input.program.variables = p->variables;
     set_build_size(&input, app);
-    command_say(p->command, "building in a temporary VM");
+    command_step(p->command, "build", NULL, "building in a temporary VM");
     int code = deploy_side_build(p->command, &input, words, p->cache.fresh, &ended, machine);
     if (code == EXIT_DONE && ended != 0) {
         say_failure(p, &input, ended);

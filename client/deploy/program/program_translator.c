@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/say.h"
 #include "client/deploy/builder/first_test.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/persistent.h"
@@ -46,8 +47,8 @@ static void prefer_region(struct deploy *d)
     }
     if (hello != NULL && region_is_any(d->plan.input.region) && region[0] != '\0' &&
         !region_is_any(region)) {
-        command_say(d->command, "%s is ignored: the cluster has no region %s",
-                    json_string_value(json_object_get(d->plan.app.places, "region")), region);
+        command_note(d->command, "%s is ignored: the cluster has no region %s",
+                     json_string_value(json_object_get(d->plan.app.places, "region")), region);
     }
 }
 
@@ -282,8 +283,8 @@ static void make_release(struct deploy *d, bool migrates)
                           : FIRST_ANSWER_UNTESTED;
     t->worker_after_ms = plan->worker_after_ms;
     if (t->worker_after_ms != 0) {
-        command_say(
-            d->command,
+        command_step(
+            d->command, "detect_port", NULL,
             "waiting to see whether the program listens on a port; use %s or %s to skip the wait",
             ADVISE_SETTING("worker", NULL), ADVISE_SETTING("port", NULL));
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/apps/app_calls.h"
+#include "client/cli/say.h"
 #include "client/deploy/builder/first_test.h"
 #include "client/deploy/rollout/missing_server.h"
 #include "client/lib/advice.h"
@@ -105,8 +106,16 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
     if (failed->vm[0] != '\0' &&
         !(command_output_shown && failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_COMMAND)) {
         deploy_failure_put_log(t->command, failed->vm);
-        command_say(t->command, "the whole log: flyrpc logs %s --release %u", t->name,
-                    failed->release);
+        char suffix[RPC_TEXT_SIZE];
+        (void)snprintf(suffix, sizeof suffix, ": flyrpc logs %s --release %u", t->name,
+                       failed->release);
+        command_notice(t->command,
+                       (struct progress_notice){.level = NOTICE_LEVEL(INFO),
+                                                .code = "release_log",
+                                                .subject = t->name,
+                                                .suffix = suffix,
+                                                .action = ACTION_VIEW_LOGS},
+                       "the whole log");
     }
     say_if_unbuilt(t, failed);
     missing_server_explain(t, &signs);

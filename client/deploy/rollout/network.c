@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/cli/cluster_version.h"
+#include "client/cli/say.h"
 #include "proto/model/ports/subnet.h"
 #include "proto/model/service.h"
 #include "proto/model/software.h"
@@ -67,7 +68,7 @@ static void set_subnets(struct deploy_target *t)
         t->release_command.program->workload.subnet = t->processes[0].program->workload.subnet;
     }
     if (t->network != DEPLOY_NETWORK_KEEP && !applies) {
-        command_say(t->command, "--network has no effect: every service uses the host's network");
+        command_note(t->command, "--network has no effect: every service uses the host's network");
     }
 }
 

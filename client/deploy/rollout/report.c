@@ -9,6 +9,7 @@
 #include "client/apps/app_databases.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/rollout/failure.h"
 #include "client/deploy/rollout/front_page.h"
@@ -297,8 +298,15 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
         command_say(t->command, "%s stays stopped: `flyrpc start %s` starts it", t->name, t->name);
     } else if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL &&
                !t->only_new) {
-        command_say(t->command, "%s has no replicas: `flyrpc scale %s 1` starts one", t->name,
-                    t->name);
+        char hint[RPC_TEXT_SIZE];
+        (void)snprintf(hint, sizeof hint, ": `flyrpc scale %s 1` starts one", t->name);
+        command_notice(t->command,
+                       (struct progress_notice){.level = NOTICE_LEVEL(INFO),
+                                                .code = "no_replicas",
+                                                .subject = t->name,
+                                                .suffix = hint,
+                                                .action = ACTION_VIEW_APP},
+                       "%s has no replicas", t->name);
         app_databases_warn_of_stop(t->command, now);
     }
     t->detaches = false; /* the change has ended */

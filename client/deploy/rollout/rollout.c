@@ -8,6 +8,7 @@
 #include "client/apps/standby/protect.h"
 #include "client/apps/trash/written.h"
 #include "client/cli/cluster_version.h"
+#include "client/cli/say.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/kept_volumes.h"
@@ -59,8 +60,15 @@ static int submit(struct deploy_target *t, Fly__V1__ChangeAppRequest *request,
         code = app_is_busy(&failure) ? DEPLOY_CONFLICT
                                      : deploy_fail(t->command, denied ? denial : &failure);
         if (code == EXIT_TRY_AGAIN && !*refused && failure.sent && !request->dry_run) {
-            command_say(t->command, "the cluster may have accepted the change: see `flyrpc ps %s`",
-                        t->name);
+            char hint[RPC_TEXT_SIZE];
+            (void)snprintf(hint, sizeof hint, ": see `flyrpc ps %s`", t->name);
+            command_notice(t->command,
+                           (struct progress_notice){.level = NOTICE_LEVEL(INFO),
+                                                    .code = "outcome_unknown",
+                                                    .subject = t->name,
+                                                    .suffix = hint,
+                                                    .action = ACTION_VIEW_APP},
+                           "the cluster may have accepted the change");
         }
     }
     failure_fini(&failure);

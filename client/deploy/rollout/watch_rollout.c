@@ -8,6 +8,7 @@
 
 #include "client/apps/app_outage.h"
 #include "client/cli/print.h"
+#include "client/cli/say.h"
 #include "client/deploy/follow/branch.h"
 #include "client/deploy/rollout/failure.h"
 #include "client/deploy/rollout/report.h"
@@ -18,6 +19,7 @@
 enum {
     FIRST_PROGRESS_MS = 3000,
     PROGRESS_MS = 10000,
+    TERMINAL_PROGRESS_MS = 1000,
     SETTLE_MS = 10000, /* for hosts to report, once no replica is stopping */
     FAILED_MS = 3000,  /* before this, "failed" may describe the time before the change */
     LOG_MS = 2000,
@@ -116,8 +118,16 @@ static void show_progress(struct watch *w, const char *text)
     const int64_t now_ms = fly_clock_boot_ms();
 
     if (now_ms >= w->progress_ms && text[0] != '\0') {
-        command_say(w->t->command, "%s (%lld s)", text, (long long)(now_ms - w->since_ms) / 1000);
-        w->progress_ms = now_ms + PROGRESS_MS;
+        char elapsed[32];
+        (void)snprintf(elapsed, sizeof elapsed, " (%lld s)",
+                       (long long)(now_ms - w->since_ms) / 1000);
+        command_notice(w->t->command,
+                       (struct progress_notice){.level = NOTICE_LEVEL(STEP),
+                                                .code = "roll_out",
+                                                .subject = w->t->name,
+                                                .suffix = elapsed},
+                       "%s", text);
+        w->progress_ms = now_ms + (isatty(STDERR_FILENO) == 1 ? TERMINAL_PROGRESS_MS : PROGRESS_MS);
     }
 }
 
@@ -131,6 +141,7 @@ static void put_command_line(void *user, const char *line, size_t size)
     if (out || strncmp(from, " err ", strlen(" err ")) == 0) {
         FILE *file = out && !w->t->command->json ? stdout : stderr;
         const char *text = from + strlen(" out ");
+        notice_end_step();
         command_put_log_line(file, text, size - (size_t)(text - line));
         (void)fflush(file);
     }
@@ -255,10 +266,17 @@ static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
     return false;
 }
 
+static int wait_with_progress(struct watch *w, const struct app_wait *wait)
+{
+    const int code = app_wait(w->t->command, w->t->owner, w->t->name, wait, &w->view);
+
+    notice_end_step();
+    return code;
+}
+
 static int wait_for_end(struct watch *w)
 {
-    return app_wait(w->t->command, w->t->owner, w->t->name,
-                    &(struct app_wait){.done = rollout_has_ended, .user = w}, &w->view);
+    return wait_with_progress(w, &(struct app_wait){.done = rollout_has_ended, .user = w});
 }
 
 /* The rollout may end before the change arrives, so the caller reads the outcome. */
@@ -323,7 +341,7 @@ static int settle(struct watch *w, uint32_t healthy, int64_t timeout_ms)
     w->healthy = healthy;
     w->timeout_ms = timeout_ms;
     w->until_ms = fly_clock_boot_ms() + timeout_ms;
-    return app_wait(w->t->command, w->t->owner, w->t->name, &wait, &w->view);
+    return wait_with_progress(w, &wait);
 }
 
 /* Waits for the previous release, and says what runs. */
@@ -402,8 +420,15 @@ static int finish(struct watch *w, uint64_t id, bool interrupted)
         return finish_failed(w, event, interrupted);
     }
     if (interrupted) {
-        command_say(t->command, "release %u was already live: `flyrpc rollback %s` undoes it",
-                    w->number, t->name);
+        char hint[RPC_TEXT_SIZE];
+        (void)snprintf(hint, sizeof hint, ": `flyrpc rollback %s` undoes it", t->name);
+        command_notice(t->command,
+                       (struct progress_notice){.level = NOTICE_LEVEL(INFO),
+                                                .code = "already_live",
+                                                .subject = t->name,
+                                                .suffix = hint,
+                                                .action = ACTION_VIEW_RELEASES},
+                       "release %u was already live", w->number);
     }
     return finish_deployed(w, event);
 }
@@ -434,10 +459,17 @@ int deploy_watch_rollout(struct deploy_target *t, uint64_t id)
     if (code == EXIT_DONE) {
         code = finish(&w, id, cancels);
     } else {
-        command_say(t->command,
-                    "the cluster continues the rollout of release %u: `flyrpc ps %s` shows it, and "
-                    "`flyrpc rollback %s` cancels it",
-                    w.number, t->name, t->name);
+        char hint[RPC_TEXT_SIZE];
+        (void)snprintf(hint, sizeof hint,
+                       ": `flyrpc ps %s` shows it, and `flyrpc rollback %s` cancels it", t->name,
+                       t->name);
+        command_notice(t->command,
+                       (struct progress_notice){.level = NOTICE_LEVEL(INFO),
+                                                .code = "rollout_continues",
+                                                .subject = t->name,
+                                                .suffix = hint,
+                                                .action = ACTION_VIEW_APP},
+                       "the cluster continues the rollout of release %u", w.number);
         code = code == EXIT_NO_EDGE || code == EXIT_DEADLINE ? EXIT_TRY_AGAIN : code;
     }
     if (caught == 0) {

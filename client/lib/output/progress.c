@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "client/lib/output/notice.h"
 #include "proto/base/clock.h"
 
 enum { LARGE_BYTES = 16 << 20, SLOW_MS = 2000, TERMINAL_EVERY_MS = 100, LOG_EVERY_MS = 5000 };
@@ -42,12 +43,23 @@ static bool is_due(uint64_t done, uint64_t total, int64_t now_ms, bool terminal)
                : now_ms - current.shown_ms >= (terminal ? TERMINAL_EVERY_MS : LOG_EVERY_MS);
 }
 
+static void put_step(const char *what, const char *figures, uint64_t done, uint64_t total)
+{
+    notice_put("flyrpc", &(struct progress_notice){.level = NOTICE_LEVEL(STEP),
+                                                   .code = "transfer",
+                                                   .text = what,
+                                                   .suffix = figures,
+                                                   .done_bytes = done,
+                                                   .total_bytes = total});
+}
+
 void progress_transfer(const char *what, uint64_t done, uint64_t total)
 {
     const int64_t now_ms = fly_clock_boot_ms();
     const bool terminal = isatty(STDERR_FILENO) == 1;
     char done_text[PROGRESS_SIZE_TEXT];
     char total_text[PROGRESS_SIZE_TEXT];
+    char figures[3 * PROGRESS_SIZE_TEXT];
 
     done = done < total ? done : total;
     if (!current.begun) {
@@ -58,8 +70,9 @@ void progress_transfer(const char *what, uint64_t done, uint64_t total)
     }
     progress_size_text(done, done_text);
     progress_size_text(total, total_text);
-    (void)fprintf(stderr, "%sflyrpc: %s: %s of %s (%u%%)%s", terminal ? "\r" : "", what, done_text,
-                  total_text, (unsigned)(done * 100 / total), terminal ? "  " : "\n");
+    (void)snprintf(figures, sizeof figures, ": %s of %s (%u%%)", done_text, total_text,
+                   (unsigned)(done * 100 / total));
+    put_step(what, figures, done, total);
     current.shown = true;
     current.shown_ms = now_ms;
     current.shown_bytes = done;
@@ -70,6 +83,7 @@ void progress_stream(const char *what, uint64_t done)
     const int64_t now_ms = fly_clock_boot_ms();
     const bool terminal = isatty(STDERR_FILENO) == 1;
     char text[PROGRESS_SIZE_TEXT];
+    char figures[2 * PROGRESS_SIZE_TEXT];
 
     if (!current.begun) {
         current = (struct operation){.begun = true, .begun_ms = now_ms};
@@ -78,8 +92,8 @@ void progress_stream(const char *what, uint64_t done)
         return;
     }
     progress_size_text(done, text);
-    (void)fprintf(stderr, "%sflyrpc: %s: %s%s", terminal ? "\r" : "", what, text,
-                  terminal ? "\033[K" : "\n");
+    (void)snprintf(figures, sizeof figures, ": %s", text);
+    put_step(what, figures, done, 0);
     current.shown = true;
     current.shown_ms = now_ms;
 }
@@ -93,8 +107,8 @@ void progress_show(const char *what, uint64_t done, uint64_t total)
 
 void progress_end(void)
 {
-    if (current.shown && isatty(STDERR_FILENO) == 1) {
-        (void)fputc('\n', stderr);
+    if (current.shown) {
+        notice_end_step();
     }
     current = (struct operation){.begun = false};
 }

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/lib/output/notice.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
 #include "client/source/credentials/stored.h"
@@ -167,14 +168,11 @@ static bool start(struct job *job, const struct skopeo *skopeo, const struct edg
 
 static bool wait_for_worker(struct job *job)
 {
-    static const char program[] = "flyrpc: ";
-
     while (job->deploy->state < FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED) {
         for (size_t i = 0; i < job->deploy->n_lines; i++) {
-            const char *line = job->deploy->lines[i];
-            fly_program_say("on the edge: %s", strncmp(line, program, strlen(program)) == 0
-                                                   ? line + strlen(program)
-                                                   : line);
+            const struct progress_notice notice =
+                notice_of_line(job->deploy->lines, job->deploy->notices, job->deploy->n_notices, i);
+            notice_put("flyrpc: on the edge", &notice);
         }
         if (!get(job, job->deploy->next_line, UINT64_MAX)) {
             return false;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/lib/backup_defaults.h"
+#include "client/lib/output/notice.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_backup.h"
 #include "dash/api/apps/input.h"
@@ -24,14 +25,18 @@ static json_t *job_json(const ProtobufCMessage *message)
 {
     const Fly__V1__BackupJob *job = (const Fly__V1__BackupJob *)message;
     json_t *lines = json_array();
+    json_t *notices = json_array();
 
     for (size_t i = 0; i < job->n_lines; i++) {
+        const struct progress_notice notice =
+            notice_of_line(job->lines, job->notices, job->n_notices, i);
+        api_append(&notices, notice_json(&notice));
         api_append(&lines, shape_text(job->lines[i]));
     }
-    return json_pack("{s:b,s:o,s:o,s:b,s:o,s:o,s:o,s:o}", "accepted", true, "id",
+    return json_pack("{s:b,s:o,s:o,s:b,s:o,s:o,s:o,s:o,s:o}", "accepted", true, "id",
                      shape_text(job->id), "node", shape_text(job->node), "ended", job->ended,
-                     "lines", lines, "next_line", api_number(job->next_line), "exit_code",
-                     job->ended ? json_integer(job->exit_code) : json_null(), "result",
+                     "lines", lines, "notices", notices, "next_line", api_number(job->next_line),
+                     "exit_code", job->ended ? json_integer(job->exit_code) : json_null(), "result",
                      job->ended ? shape_backup_result(job) : json_null());
 }
 

@@ -27,7 +27,7 @@ enum {
     BUSY_MS = 600000,   /* for a rollout that is in the way */
     SETTLE_MS = 120000, /* for the hosts, in addition to the app's start period */
     TRASH_MS = 5000,    /* for the hosts to put a destroyed app into their trash */
-    LINES_MAX = 50,
+
 };
 
 static const Fly__V1__AppStatus *status_in(const struct rpc_reply *reply)
@@ -42,25 +42,13 @@ const Fly__V1__AppStatus *edit_before(const struct edit *edit)
     return status_in(&edit->before);
 }
 
-void edit_say(struct edit *edit, const char *text)
-{
-    json_t *line = shape_text(text);
-
-    if (json_equal(line, json_array_get(edit->said, json_array_size(edit->said) - 1))) {
-        json_decref(line);
-        return;
-    }
-    if (json_array_size(edit->said) == LINES_MAX) {
-        (void)json_array_remove(edit->said, 0);
-    }
-    (void)json_array_append_new(edit->said, line);
-}
-
 void edit_end(struct edit *edit, int code, json_t *result)
 {
     if (edit->revision != 0) {
+        json_t *left = json_array();
         facts_say_databases_left(edit->request, edit_before(edit), edit->databases_done,
-                                 edit->with_databases, edit->said);
+                                 edit->with_databases, left);
+        edit_say_all(edit, left);
     }
     edit->state = code == EXIT_DONE          ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED
                   : code == EXIT_INTERRUPTED ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_CANCELLED
@@ -144,7 +132,10 @@ static void succeed(struct edit *edit)
 
 static void finish(struct edit *edit, const Fly__V1__AppStatus *status)
 {
-    facts_say_unknown_users(edit->request, status, edit->said);
+    json_t *warnings = json_array();
+
+    facts_say_unknown_users(edit->request, status, warnings);
+    edit_say_all(edit, warnings);
     edit->result = shape_summary_into(result_of(edit, status), edit->summary);
     if (edit->destroyed_ms != 0) {
         edit->deadline_ms = fly_clock_boot_ms() + TRASH_MS;
@@ -202,7 +193,7 @@ static void on_watched(struct edit *edit, const struct task *task)
     } else if (late || (settled && strcmp(status->state, "failed") == 0)) {
         give_up(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, line);
     } else {
-        edit_say(edit, line);
+        edit_step(edit, "wait_for_replicas", line);
     }
 }
 
@@ -239,6 +230,8 @@ static void on_deploy(struct edit *edit, const struct task *task)
     edit->step = STEP_FOLLOW;
     (void)json_array_clear(edit->said);
     (void)json_array_extend(edit->said, json_object_get(progress, "said"));
+    (void)json_array_clear(edit->notices);
+    (void)json_array_extend(edit->notices, json_object_get(progress, "notices"));
     if (progress_ended(progress)) {
         edit_end(edit, (int)deploy->exit_code, json_incref(json_object_get(progress, "result")));
     }
@@ -274,12 +267,7 @@ static void read_workloads(struct task *task, struct session *session)
 
 static void warn_of_written_files(struct edit *edit, const Fly__V1__App *after)
 {
-    json_t *lines = edit_written_describe(edit, edit_before(edit), after);
-
-    for (size_t i = 0; i < json_array_size(lines); i++) {
-        edit_say(edit, json_string_value(json_array_get(lines, i)));
-    }
-    json_decref(lines);
+    edit_say_all(edit, edit_written_describe(edit, edit_before(edit), after));
 }
 
 static void on_sent(struct edit *edit, const struct task *task)
@@ -347,7 +335,7 @@ static void on_read(struct edit *edit, struct task *task)
     } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling) {
         fail_text(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, "the app has no rollout in progress");
     } else if (waits && rolling && may_change && fly_clock_boot_ms() < edit->deadline_ms) {
-        edit_say(edit, "waiting for the rollout that is in progress");
+        edit_step(edit, "wait_for_rollout", "waiting for the rollout that is in progress");
     } else if (remounts != NULL && edit->request->n_counts > 1 && may_change) {
         refuse_counts(edit, remounts);
     } else {
@@ -448,7 +436,8 @@ struct edit *edit_allocate(struct api *api, const char *subject, const char *tok
     edit->request = fly__v1__change_app_request__unpack(NULL, size, packed);
     free(packed);
     edit->said = json_array();
-    FLY_CHECK(edit->request != NULL && edit->said != NULL);
+    edit->notices = json_array();
+    FLY_CHECK(edit->request != NULL && edit->said != NULL && edit->notices != NULL);
     edit->request->any_revision = true;
     randombytes_buf(&edit->request->id, sizeof edit->request->id);
     edit->request->id |= 1; /* never 0 */
@@ -481,6 +470,7 @@ static void free_edit(struct edit *edit)
     app_snapshot_destroy(edit->snapshot);
     json_decref(edit->summary);
     json_decref(edit->said);
+    json_decref(edit->notices);
     json_decref(edit->result);
     free(edit);
 }

@@ -45,6 +45,7 @@ struct edit {
     Fly__V1__DeployState state;
     int64_t ended_ms;
     int exit_code;
+    json_t *notices; /* one for each of `said` */
     json_t *said;
     json_t *result; /* edit_progress withholds it until the end */
 };
@@ -55,6 +56,9 @@ struct edit *edit_allocate(struct api *api, const char *subject, const char *tok
 /* The app as the edit has read it; NULL: it has not. */
 const Fly__V1__AppStatus *edit_before(const struct edit *edit);
 void edit_say(struct edit *edit, const char *text);
+void edit_step(struct edit *edit, const char *code, const char *text);
+/* Takes the array over. */
+void edit_say_all(struct edit *edit, json_t *texts);
 /* Takes `result` over. */
 void edit_end(struct edit *edit, int code, json_t *result);
 

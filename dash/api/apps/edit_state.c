@@ -32,5 +32,6 @@ int64_t edit_ended_ms(const struct edit *edit)
 json_t *edit_progress(const struct edit *edit)
 {
     return progress_json(edit->id, edit->state, edit->exit_code, json_incref(edit->said),
+                         json_incref(edit->notices),
                          edit->ended_ms != 0 ? json_incref(edit->result) : NULL);
 }

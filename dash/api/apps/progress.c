@@ -3,22 +3,23 @@
 #include <string.h>
 
 #include "client/lib/output/exits.h"
+#include "client/lib/output/notice.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_cause.h"
 #include "proto/base/check.h"
 #include "proto/model/compat/sentences.h"
 
 json_t *progress_json(const char *id, Fly__V1__DeployState state, int exit_code, json_t *said,
-                      json_t *result)
+                      json_t *notices, json_t *result)
 {
     static const char *const states[] = {"uploading", "running", "succeeded", "failed",
                                          "cancelled"};
     const bool ended = state >= FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED;
 
-    return json_pack("{s:o,s:s,s:b,s:o,s:o,s:o?}", "change", shape_text(id), "state",
+    return json_pack("{s:o,s:s,s:b,s:o,s:o,s:o,s:o?}", "change", shape_text(id), "state",
                      (size_t)state < FLY_ARRAY_COUNT(states) ? states[state] : "failed", "ended",
                      ended, "exit_code", ended ? json_integer(exit_code) : json_null(), "said",
-                     said, "result", result);
+                     said, "notices", notices, "result", result);
 }
 
 static enum fly_status status_of(uint32_t exit_code)
@@ -63,11 +64,15 @@ static json_t *result_of(const Fly__V1__Deploy *deploy)
 json_t *progress_of_deploy(const Fly__V1__Deploy *deploy)
 {
     json_t *said = json_array();
+    json_t *notices = json_array();
 
     for (size_t i = 0; i < deploy->n_lines; i++) {
+        const struct progress_notice notice =
+            notice_of_line(deploy->lines, deploy->notices, deploy->n_notices, i);
+        api_append(&notices, notice_json(&notice));
         api_append(&said, shape_text(deploy->lines[i]));
     }
-    return progress_json(deploy->id, deploy->state, (int)deploy->exit_code, said,
+    return progress_json(deploy->id, deploy->state, (int)deploy->exit_code, said, notices,
                          result_of(deploy));
 }
 

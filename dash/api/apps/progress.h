@@ -5,9 +5,9 @@
 #include "dash/api/api_internal.h"
 #include "fly/v1/deploys.pb-c.h"
 
-/* Takes `said` and `result` over. `result` may be NULL. */
+/* Takes `said`, `notices` and `result` over. `result` may be NULL. */
 json_t *progress_json(const char *id, Fly__V1__DeployState state, int exit_code, json_t *said,
-                      json_t *result);
+                      json_t *notices, json_t *result);
 json_t *progress_of_deploy(const Fly__V1__Deploy *deploy);
 bool progress_ended(const json_t *progress);
 /* Whether the change has failed because the user may not make it. */

@@ -3,17 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "client/lib/output/notice.h"
 #include "dash/api/git/app_url.h"
 #include "dash/api/git/wire.h"
 #include "proto/base/text.h"
-
-/* The user did not run flyrpc. */
-static const char *without_program(const char *line)
-{
-    const char *colon = strstr(line, ": ");
-
-    return colon != NULL && strncmp(line, "flyrpc", strlen("flyrpc")) == 0 ? colon + 2 : line;
-}
 
 void push_put_lines(FILE *out, const Fly__V1__Deploy *deploy, struct push_shown *shown)
 {
@@ -24,7 +17,9 @@ void push_put_lines(FILE *out, const Fly__V1__Deploy *deploy, struct push_shown 
     }
     for (size_t i = 0; i < deploy->n_lines; i++) {
         if (strncmp(deploy->lines[i], "Try 'flyrpc ", strlen("Try 'flyrpc ")) != 0) {
-            git_put_message(out, "%s", without_program(deploy->lines[i]));
+            const struct progress_notice notice =
+                notice_of_line(deploy->lines, deploy->notices, deploy->n_notices, i);
+            git_put_message(out, "%s%s%s", notice_label(&notice), notice.text, notice.suffix);
             (void)snprintf(shown->last_line, sizeof shown->last_line, "%s", deploy->lines[i]);
         }
     }

@@ -63,6 +63,8 @@ static void reply_with(struct deploy_job *job, struct rpc_call *call, uint64_t f
     if (skipped < o->line_count) {
         reply.lines = o->lines + skipped;
         reply.n_lines = o->line_count - skipped;
+        reply.notices = o->notices + skipped;
+        reply.n_notices = reply.n_lines;
     }
     if (has_ended(job)) {
         reply.exit_code = job->exit_code;

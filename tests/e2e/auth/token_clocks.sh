@@ -96,21 +96,26 @@ class Hook(http.server.BaseHTTPRequestHandler):
         self.send_response(204)
         self.end_headers()
 http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Hook).serve_forever()' "$port" "$tmp/events" 2>/dev/null &
-for name_ttl in soon:13d later:16d brief:1d; do
+for name_ttl in soon:87d later:90d; do
     expect_exit 0 flyrpc token create --subject "${name_ttl%:*}" --scope regions --ttl "${name_ttl#*:}"
     expect_exit 0 as "$(cat "$out")" flyrpc regions
 done
-expect_exit 0 flyrpc token create --subject unused --scope regions --ttl 13d
-remote=$(offline remote 10d)
+expect_exit 0 flyrpc token create --subject unused --scope regions --ttl 87d
+remote=$(offline remote 84d)
 expect_exit 0 as "$remote" flyrpc regions
 # named SUBJECT... - doctor names the tokens of exactly these
 named() {
-    run flyrpc doctor
+    run shifted flyrpc doctor
     expect_equal "$(sed -n 's/.* of \([a-z]*\) is in use and expires.*/\1/p' "$out" | sort | xargs)" "$*" "the tokens"
 }
-restart_at 0
+restart_at $((74 * day))
+for name_ttl in fresh:7d brief:1d; do
+    expect_exit 0 shifted flyrpc token create --subject "${name_ttl%:*}" --scope regions --ttl "${name_ttl#*:}"
+    expect_exit 0 as "$(cat "$out")" flyrpc regions
+done
+restart_at $((74 * day))
 named remote soon
-expect_exit 0 flyrpc notify set "http://127.0.0.1:$port/"
+expect_exit 0 shifted flyrpc notify set "http://127.0.0.1:$port/"
 # heard SUBJECT STATUS
 heard() {
     jq -se --arg key "token:$1/" --arg status "$2" \
@@ -119,12 +124,14 @@ heard() {
 }
 wait_for 90 "the alert" heard remote firing
 wait_for 90 "the other alert" heard soon firing
-expect_exit 0 flyrpc token revoke "$remote"
+expect_exit 0 shifted flyrpc token revoke "$remote"
 named soon
 
 step "a revocation resolves the alert, and an expiry does not"
 wait_for 90 "the recovery" heard remote resolved
-now_is $((14 * day))
+now_is $((80 * day))
+named fresh later soon
+now_is $((88 * day))
 wait_for 90 "the event of the expiry" heard soon expired
 expect_text "$tmp/events" "of soon has expired"
 ! heard soon resolved || fail "the webhook has heard that the expired token is no problem"

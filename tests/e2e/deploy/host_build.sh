@@ -76,6 +76,7 @@ echo ignored >"$tmp/shop/.dockerignore"
 upload shop "$tmp/shop" ',"worker":true'
 wait_for 240 "the deploy" change_is .ended
 expect_json '.exit_code == 0 and any(.said[]; contains("building on the host"))'
+expect_json 'any(.notices[]; .level == "step" and .code == "build") and any(.notices[]; .level == "output")'
 prints shop 'read -r inside outside _ </ids; echo $inside $((outside > 0)) /app/* /usr/bin/e*; cat /tmp/note' \
     "0 1 /app/Dockerfile /app/page /usr/bin/e* made"
 expect_exit 0 flyrpc exec shop -- cat /stamp
