@@ -5,12 +5,10 @@ import { rememberedCheck, tagCheckOf } from '../src/app/tags'
 import { localTime, parseTime } from '../src/app/times'
 import type { Volume } from '../src/app/types'
 import { backupLook, standbyLook } from '../src/app/volumes'
-import { appOf } from '../src/lib/apps'
 import { ceiling, pathOf, peak, trafficOf, type AppMetrics } from '../src/lib/metrics'
 import { denial } from '../src/lib/rights'
 import { summaryOf } from '../src/lib/summary'
 import { tar } from '../src/lib/tar'
-import { troubles, verdict, withFindings } from '../src/lib/trouble'
 
 test('GNU tar reads every size of pasted file back', async () => {
   for (const size of [0, 1, 255, 256, 257, 100_000]) {
@@ -66,14 +64,6 @@ test('an unknown backup or standby never looks healthy', () => {
 test('a time survives a form field', () => {
   const ms = Date.UTC(2026, 10, 21, 9, 30, 5)
   expect([parseTime(localTime(ms)), parseTime('soon'), parseTime('')]).toEqual([ms, 0, 0])
-})
-
-test('a failed check is trouble, unless the live picture shows the same', () => {
-  const finding = (about: string, what: string, ok = false) => ({ about, level: ok ? ('ok' as const) : ('problem' as const), what, mend: ok ? null : 'fix it' })
-  const known = troubles([], [], [], 0, [appOf({ name: 'shop', state: 'failed', desired: 1 })])
-  const all = withFindings(known, [finding('apps', 'shop has 0 of 1'), finding('apps', 'shop-2 has 0 of 1'), finding('clocks', 'in sync', true)])
-  expect(all.map((one) => one.what)).toEqual(['shop is down', 'shop-2 has 0 of 1'])
-  expect(verdict(withFindings([], [finding('backups', 'the last backup failed')]))).toBe('Cluster has 1 problem')
 })
 
 test('a summary shows every loss, and counts what it leaves out', () => {

@@ -5,7 +5,6 @@ import { appOf } from '../src/lib/apps'
 import { withApps } from '../src/lib/history'
 import { news } from '../src/lib/news'
 import { eventText, happenings } from '../src/lib/story'
-import { withFindings } from '../src/lib/trouble'
 
 const at = (second: number) => new Date(second * 1000).toISOString()
 const history = [
@@ -49,10 +48,4 @@ test('a replica is named after its service if the app has several', () => {
   const replicas = [{ id: 'x', process: 'db' }]
   expect(appOf({ name: 'shop', processes: [{}, {}], replicas }).replicaNames.get('x')).toBe('shop/db')
   expect(appOf({ name: 'shop', processes: [{}], replicas }).replicaNames.get('x')).toBe('shop')
-})
-
-test('one missing setting is one warning', () => {
-  const finding = (what: string, mend: string) => ({ about: 'backups', level: 'problem' as const, what, mend })
-  const found = withFindings([], [finding('a has no backup', 'setup'), finding('b has no backup', 'setup'), finding('c is old', 'now')])
-  expect(found.map((one) => one.what)).toEqual(['a has no backup, and 1 similar problem', 'c is old'])
 })

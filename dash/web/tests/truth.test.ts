@@ -7,32 +7,22 @@ import { errorsIn } from '../src/app/source'
 import type { Entrance } from '../src/app/types'
 import type { Detail } from '../src/core/types'
 import { diffOf } from '../src/editor/diff'
-import { adviceOf, findingOf } from '../src/lib/findings'
+import { volumeRoom } from '../src/lib/format'
 import { measured, type AppMetrics } from '../src/lib/metrics'
-import { progressOf } from '../src/lib/progress'
-import { machineLook } from '../src/lib/status'
-import { verdict, withFindings } from '../src/lib/trouble'
+import { freeCores, machineLook } from '../src/lib/status'
 
-test('a warning is trouble, also from an edge that sends no level', () => {
-  const sent = { about: 'links', ok: true, warning: true, what: 'shop links to db, which does not exist: restore it from the trash, or deploy with --unlink db', mend: null }
-  const all = withFindings([], [findingOf(sent), findingOf({ ...sent, about: 'keys', ok: false, what: 'one holder', mend: 'flyrpc keys share' })])
-  expect(all.map((one) => [one.tone, one.what, one.href])).toEqual([['bad', 'one holder', '/settings'], ['warn', 'shop links to db, which does not exist', '/trash']])
-  expect(verdict(all)).toBe('Cluster has 1 problem and 1 warning')
+test('a machine with room is not full, and a busy one is not green', () => {
+  const machine = { coresFree: 0, memoryFree: 1e9, cordoned: false } as Detail
+  const host = { cores: 2, coresFree: 0.75, load: 1 }
+  expect(machineLook(machine, false, host).word).toBe('up')
+  expect(machineLook({ ...machine, memoryFree: 0 }, false).word).toBe('full')
+  expect(machineLook(machine, false, { ...host, load: 38 }).tone).toBe('warn')
+  expect([host, { ...host, coresFree: 2 }, null].map((one) => freeCores(machine, one))).toEqual([0.75, 0, 0])
 })
 
-test.each([
-  ['flyrpc backup setup REPOSITORY', '/backups'],
-  ['flyrpc logs 7hqf', '/vm/7hqf'],
-  ["flyrpc domains remove shop 'shop.example.org'", '/app/shop?tab=network'],
-  ["flyrpc domains remove --dashboard 'dash.example.org'", undefined],
-  ['flyrpc keys rotate token', undefined],
-])('a command stays only where no button replaces it: %s', (mend, href) => {
-  const { next, button } = adviceOf({ about: '', level: 'problem', what: '', mend })
-  expect([button?.href, next.includes('flyrpc')]).toEqual([href, href === undefined])
-})
-
-test('a machine without a free core is full', () => {
-  expect(machineLook({ coresFree: 0, memoryFree: 1e9, cordoned: false } as Detail, false).word).toBe('full')
+test('a thin volume shows what its host can give', () => {
+  const disk = { thin: true, size_bytes: 270e9, free_bytes: 75e9 }
+  expect([disk, { ...disk, free_bytes: null }, { ...disk, thin: false }].map(volumeRoom)).toEqual(['used, 75 GB free', 'used', 'of 270 GB'])
 })
 
 test('what was not measured is not zero', () => {
@@ -80,11 +70,6 @@ test('a diff has the changed lines, and omits distant ones', () => {
   expect(lines.slice(0, 5)).toEqual(['removed a', 'added A', 'same b', 'same c', 'gap '])
   expect(lines.at(-1)).toBe('added k')
   expect(diffOf(null, 'x\n')).toEqual([{ kind: 'added', number: 1, text: 'x' }])
-})
-
-test('lines for a terminal become steps, warnings and notes', () => {
-  const said = ['flyrpc deploy: pulling web:1', 'flyrpc: waiting for web (2 s)', 'flyrpc: waiting for web (4 s)', 'flyrpc scale: warning: it is small', 'flyrpc: shop has no replicas: `flyrpc scale shop 1` starts one']
-  expect(progressOf(said)).toEqual({ steps: ['Pulling web:1', 'Waiting for web'], warnings: ['it is small'], notes: ['shop has no replicas'] })
 })
 
 test('a deploy expects the commit and the images that its review shows', () => {

@@ -22,7 +22,7 @@
   const phase = $derived(PHASES.findIndex((one) => one.name === rollout?.phase))
   const fresh = $derived(page.detail?.replicas.filter((one) => one.release === rollout?.release) ?? [])
   const healthy = $derived(fresh.filter((one) => one.healthy).length)
-  const said = $derived(page.progress?.said ?? [])
+  const notices = $derived(page.progress?.notices ?? [])
   /** That of this page's change. The overview also shows anybody's newest release, unless it was cancelled. */
   const failure = $derived.by(() => {
     if (page.failed !== '') {
@@ -33,7 +33,7 @@
   })
   const isListed = $derived(pane === 'releases' && failure !== null && failure.release !== null)
   let dismissed = $state('')
-  const warnings = $derived(progressOf(said).warnings)
+  const warnings = $derived(progressOf(notices).warnings)
   const changed = $derived(!page.quiet && page.progress?.ended === true && page.progress.code === 0 && summaryOf(page.progress.result, true).lines.length + warnings.length > 0)
   let refused = $state('')
 
@@ -64,7 +64,7 @@
       <Shape tone="busy" size={18} />
       <div>
         <strong>{rollout === null ? page.doing : `Deploying release ${rollout.release}${rollout.by === null ? '' : `, by ${rollout.by}`}`}</strong>
-        {#if rollout === null}<Steps {said} state="running" />{:else}
+        {#if rollout === null}<Steps {notices} state="running" />{:else}
           <progress aria-label="Progress" max={PHASES.length + 1} value={phase + 1 + (fresh.length > 0 ? healthy / fresh.length : 0)}></progress>
           <p class="muted small">
             {PHASES[phase]?.title ?? rollout.phase}{fresh.length > 0 ? `: ${healthy} of ${fresh.length} healthy` : ''}. {page.app?.cause}
@@ -82,8 +82,8 @@
         {#if failure?.warning}<p class="small">{failure.warning}</p>{/if}
         {#if failure !== null && failure.replica !== null}
           <FailureLog {page} event={failure} />
-        {:else if page.failed !== '' && said.length > 1}
-          <Steps {said} state="failed" error={page.failed} />
+        {:else if page.failed !== '' && notices.length > 1}
+          <Steps {notices} state="failed" error={page.failed} />
         {/if}
       </div>
       <button class="button slim" onclick={dismiss}>Dismiss</button>
@@ -91,7 +91,7 @@
   {:else if changed}
     <div class="panel" data-changed>
       <Shape tone={warnings.length > 0 ? 'warn' : 'ok'} size={18} />
-      <div><strong>What changed</strong><Summary source={page.progress?.result} /><Steps {said} state="done" /></div>
+      <div><strong>What changed</strong><Summary source={page.progress?.result} /><Steps {notices} state="done" /></div>
       <button class="button slim" onclick={() => (page.progress = null)}>Dismiss</button>
     </div>
   {/if}

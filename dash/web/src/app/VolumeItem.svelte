@@ -1,6 +1,6 @@
 <!-- VolumeItem - one volume: its usage, backup, standby and snapshots, and the dialogs that change them. -->
 <script lang="ts">
-  import { age, bytes, dayClock } from '../lib/format'
+  import { age, bytes, dayClock, volumeRoom } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
@@ -89,7 +89,7 @@
       <dt>Usage</dt>
       <dd class="numbers" data-used>
         {#if disk === null}<span class="tag"><Shape tone="warn" />no reachable host reports this volume</span>{:else}
-          {bytes(disk.used_bytes)} <span class="muted">of {bytes(disk.size_bytes)}, on {disk.machine}</span>
+          {bytes(disk.used_bytes)} <span class="muted">{volumeRoom(disk)}, on {disk.machine}</span>
           {#if disk.growing_to_bytes !== null}<span class="muted">(grows to {bytes(disk.growing_to_bytes)} when it is next mounted)</span>{/if}
         {/if}
       </dd>

@@ -171,6 +171,8 @@ export interface Volume {
     readonly machine: string
     readonly size_bytes: number
     readonly used_bytes: number
+    readonly free_bytes: number | null
+    readonly thin: boolean
     readonly growing_to_bytes: number | null
     readonly busy: boolean
     readonly percent: number

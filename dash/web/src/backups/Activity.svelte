@@ -28,7 +28,7 @@
       </p>
       {#if activity.running}<button type="button" class="button slim" onclick={() => cancelling.open()} data-cancel>Cancel…</button>{/if}
     </div>
-    <Steps said={activity.lines} state={outcome} error={activity.error} results />
+    <Steps notices={activity.notices} state={outcome} error={activity.error} results />
   </section>
 {/if}
 

@@ -3,7 +3,7 @@
  */
 import { ApiError, ask, reasonOf, type Json } from '../lib/api'
 import { keep, kept } from '../lib/kept'
-import { plain } from '../lib/progress'
+import { resultsOf, type Notice } from '../lib/progress'
 import type { Job, Result } from './types'
 
 const POLL_MS = 400
@@ -18,9 +18,9 @@ async function request(method: string, path: string, body?: Json): Promise<Job> 
 const pathOf = (job: Job): string => `/jobs/${job.id}?node=${job.node}&from_line=${job.next_line}`
 
 /** Returns the job's result. Throws if the outcome is unknown. */
-async function follow(first: Job, said: (lines: string[]) => void): Promise<Result> {
+async function follow(first: Job, said: (notices: readonly Notice[]) => void): Promise<Result> {
   for (let job = first; ; ) {
-    said(job.lines.map(plain))
+    said(job.notices ?? [])
     if (job.result !== null) {
       return job.result
     }
@@ -41,7 +41,7 @@ async function follow(first: Job, said: (lines: string[]) => void): Promise<Resu
 /** Runs a job that changes nothing. Throws its error. */
 export async function read(path: string, body: Json): Promise<{ result: Result; lines: string[] }> {
   const lines: string[] = []
-  const result = await follow(await request('POST', path, body), (more) => lines.push(...more))
+  const result = await follow(await request('POST', path, body), (more) => lines.push(...resultsOf(more)))
   if (result.error !== undefined) {
     throw new Error(result.error.message)
   }
@@ -60,7 +60,7 @@ class Activity {
   /** Null: this browser has started no job. */
   texts = $state.raw<Texts | null>(null)
   running = $state(false)
-  lines = $state.raw<readonly string[]>([])
+  notices = $state.raw<readonly Notice[]>([])
   error = $state('')
   /** Counts the jobs that have ended. */
   ends = $state(0)
@@ -89,10 +89,10 @@ class Activity {
     this.#job = job
     this.texts = texts
     this.running = true
-    this.lines = []
+    this.notices = []
     this.error = ''
-    keep(KEPT, JSON.stringify({ texts, job: { ...job, lines: [], next_line: 0 } }))
-    this.error = await follow(job, (more) => (this.lines = [...this.lines, ...more])).then((result) => result.error?.message ?? '', reasonOf)
+    keep(KEPT, JSON.stringify({ texts, job: { ...job, lines: [], notices: [], next_line: 0 } }))
+    this.error = await follow(job, (more) => (this.notices = [...this.notices, ...more])).then((result) => result.error?.message ?? '', reasonOf)
     keep(KEPT, null)
     this.running = false
     this.ends++

@@ -1,6 +1,8 @@
 /*
  * types - the JSON of the routes below /v1/backups, as docs/openapi.json describes it.
  */
+import type { Notice } from '../lib/progress'
+
 export interface Settings {
   readonly repository: string
   readonly node: string | null
@@ -56,7 +58,8 @@ export interface Job {
   readonly id: string
   readonly node: string
   readonly ended: boolean
-  readonly lines: readonly string[]
+  /** Absent in a job that an older page has stored. */
+  readonly notices?: readonly Notice[]
   readonly next_line: number
   readonly result: Result | null
 }

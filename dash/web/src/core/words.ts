@@ -10,7 +10,7 @@ export function takenText(cell: number): string {
   if (level === 0) {
     return 'unused'
   }
-  return level === CELL_LEVEL ? 'full' : `about ${takenPercent(cell)} % allocated`
+  return level === CELL_LEVEL ? 'no free core or memory' : `about ${takenPercent(cell)} % allocated`
 }
 
 /** 0 and 100 at the ends; else the middle of the level's step: level = 1 + floor(29 × part). */

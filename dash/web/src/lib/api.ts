@@ -5,7 +5,7 @@
 import { takeAnswer } from '../core/early'
 import type { Change, Program, Vm, Who } from '../core/types'
 import type { Page } from './history'
-import { plain } from './progress'
+import { plain, type Notice } from './progress'
 import { reachable } from './reach'
 
 export class ApiError extends Error {
@@ -313,6 +313,8 @@ export interface Host {
   readonly model: string
   readonly cores: number
   readonly load: number
+  /** Unallocated, with the fraction. It may be some seconds old. */
+  readonly coresFree: number
   /** Bytes, like the next. */
   readonly memory: number
   readonly memoryFree: number
@@ -337,6 +339,7 @@ export async function hostOf(index: number): Promise<Host | null> {
     model: text(from, 'model'),
     cores: number(from, 'cores'),
     load: number(from, 'load'),
+    coresFree: number(from, 'millicores_free') / 1000,
     memory: number(from, 'memory_bytes'),
     memoryFree: number(from, 'memory_free_bytes'),
     disk: number(from, 'disk_bytes'),
@@ -430,8 +433,8 @@ export interface AppChange {
   readonly ended: boolean
   /** As of flyrpc; 0: it went well. */
   readonly code: number
-  /** The newest lines for people. */
-  readonly said: readonly string[]
+  /** The newest ones. */
+  readonly notices: readonly Notice[]
   readonly result: Readonly<Record<string, unknown>>
   /** Why it failed, and what to do; "": it did not. */
   readonly error: string
@@ -441,7 +444,7 @@ const CHANGE_MS = 300
 
 /** Why a change that has ended failed. Empty: it succeeded. */
 export function failureOf(end: AppChange): string {
-  return end.code === 0 ? '' : plain(end.error || (end.said.at(-1) ?? 'The operation failed.'))
+  return end.code === 0 ? '' : plain(end.error || (end.notices.at(-1)?.text ?? 'The operation failed.'))
 }
 
 /** The failure's cause for programs, such as NEEDS_DOWNTIME. Empty: it has none. */
@@ -470,7 +473,7 @@ export async function changeApp(
     const now = {
       ended: answer['ended'] === true,
       code: number(answer, 'exit_code'),
-      said: (Array.isArray(answer['said']) ? answer['said'] : []).map(String),
+      notices: (Array.isArray(answer['notices']) ? answer['notices'] : []) as Notice[],
       result,
       error: [text(error, 'message'), text(error, 'hint')].filter((one) => one !== '').join('. '),
     }

@@ -94,7 +94,8 @@ function listOf(from: Json, name: string): unknown[] {
 
 function lookOf(from: Json, rollout: number): Look {
   const state = text(from, 'state')
-  const tone = HEALTH_TONES[text(from, 'health')]
+  const failsRequests = listOf(from, 'problems').some((one) => isObject(one) && one['kind'] === 'requests')
+  const tone = failsRequests ? 'bad' : HEALTH_TONES[text(from, 'health')]
   if (rollout !== 0) {
     return { tone: tone === 'bad' ? tone : 'busy', word: `deploying release ${rollout}` }
   }

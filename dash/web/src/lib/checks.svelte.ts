@@ -14,7 +14,7 @@ export const checks = {
   /** null: no result has arrived yet. A failure to check is a finding too. */
   get findings(): readonly Finding[] | null {
     const error = result.error || result.value?.error
-    return error ? [{ about: 'checks', level: 'problem', what: `the checks could not run: ${error}`, mend: 'flyrpc doctor' }] : (result.value?.findings?.map(findingOf) ?? null)
+    return error ? [findingOf({ about: 'checks', ok: false, what: `the checks could not run: ${error}`, mend: 'flyrpc doctor' })] : (result.value?.findings?.map(findingOf) ?? null)
   },
   refresh: () => result.refresh(),
   /** Keeps the result current until the returned function is called. It asks more often while something is wrong. */

@@ -88,3 +88,11 @@ export function stamp(ms: number): string {
 export function logText(text: string): string {
   return text.replace(/\^\[\[(?:[\d?][\d;:]*[A-Za-z]|[mK])|\^M$/g, '')
 }
+
+/** Follows the bytes that a volume uses. The size of a thin volume is only an upper bound. */
+export function volumeRoom(disk: { thin: boolean; size_bytes: number; free_bytes: number | null }): string {
+  if (!disk.thin) {
+    return `of ${bytes(disk.size_bytes)}`
+  }
+  return disk.free_bytes === null ? 'used' : `used, ${bytes(disk.free_bytes)} free`
+}

@@ -1,30 +1,46 @@
 /*
- * progress - the lines of a long operation, which are written for a terminal, as a page shows them. Pure.
+ * progress - the notices of a long operation, as a page shows them. Pure.
  */
-const PREFIX = /^flyrpc(?: [a-z-]+){0,2}: /
+import type { Action } from './actions'
+
+export interface Notice {
+  readonly level: 'output' | 'step' | 'info' | 'note' | 'warning'
+  readonly code: string | null
+  readonly subject: string | null
+  readonly text: string
+  readonly action: Action | null
+  readonly done_bytes: number
+  /** 0: unknown, or the step is no transfer. */
+  readonly total_bytes: number
+}
+
 /** Advice to run a command whose job a page or a button does. */
 const COMMAND = /(?:[:;.] +(?:see |run |the whole log: )?|^the whole log: )[`']?flyrpc (?:ps|logs|apps show|rollback|scale|restart|protect|backup check)\b[^\n]*$/
-const WARNING = /^warning: |takes effect only|is ignored|has no effect/
-const STEP = /^(?:[\w-]+: )?[a-z]+ing\b|is unchanged$|\d+ of \d+ jobs$/
 
-export function plain(line: string): string {
-  return line.replace(PREFIX, '').replace(COMMAND, '')
+/** Shortens an error or a cause for display. */
+export function plain(text: string): string {
+  return text.replace(COMMAND, '')
 }
 
 export interface Progress {
-  readonly steps: readonly string[]
-  readonly warnings: readonly string[]
-  /** Everything else: remarks, and the output of a build. */
-  readonly notes: readonly string[]
+  /** The latest notice of each step. */
+  readonly steps: readonly Notice[]
+  /** With the notes: what stays on the page after a success. */
+  readonly warnings: readonly Notice[]
+  /** Remarks, and the output of a build. */
+  readonly details: readonly Notice[]
 }
 
-export function progressOf(said: readonly string[]): Progress {
-  const sentence = (line: string): string => (/^[a-z]+ing\b/.test(line) ? line.charAt(0).toUpperCase() + line.slice(1) : line)
-  const lines = said.map(plain).filter((line) => line.trim() !== '')
-  const others = lines.filter((line) => !WARNING.test(line))
+export function progressOf(notices: readonly Notice[]): Progress {
+  const of = (...levels: Notice['level'][]): Notice[] => notices.filter((one) => levels.includes(one.level))
   return {
-    steps: others.filter((line) => STEP.test(line) && !line.startsWith('keeping ')).map((line) => sentence(line.replace(/ \(\d+ s\)$/, ''))).filter((line, i, all) => line !== all[i - 1]),
-    warnings: [...new Set(lines.filter((line) => WARNING.test(line)).map((line) => line.replace(/^warning: /, '')))],
-    notes: others.filter((line) => !STEP.test(line)),
+    steps: of('step').filter((one, i, all) => one.code !== all[i + 1]?.code || one.subject !== all[i + 1]?.subject),
+    warnings: [...new Map(of('warning', 'note').map((one) => [one.text, one])).values()],
+    details: of('info', 'output'),
   }
+}
+
+/** The texts that are left when the operation has ended. */
+export function resultsOf(notices: readonly Notice[]): string[] {
+  return notices.filter((one) => one.level !== 'step').map((one) => one.text)
 }

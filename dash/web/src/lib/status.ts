@@ -1,6 +1,7 @@
 /*
  * status - words and shapes for what things are: one place, so that all views say it alike.
  */
+import type { Host } from './api'
 import type { Detail, Member, Region, Vm } from '../core/types'
 import { bytes, count, plural } from './format'
 import { isSilent } from '../core/words'
@@ -35,18 +36,28 @@ export function regionLook(region: Region, stale: boolean): Look {
   }
 }
 
-/** In the words of the table of `flyrpc machines` (client/command/cluster/machines.c). */
-export function machineLook(machine: Detail, unreachable: boolean): Look {
+type HostUse = Pick<Host, 'cores' | 'coresFree' | 'load'> | null | undefined
+
+/** For each core. */
+const HIGH_LOAD = 2
+
+/** The live picture counts whole cores. The host's report adds the fraction, unless it is outdated. */
+export function freeCores(machine: Detail, host: HostUse): number {
+  return host && Math.floor(host.coresFree) === machine.coresFree ? host.coresFree : machine.coresFree
+}
+
+/** Only a lack of memory makes a machine full, because a VM that shares the CPU needs no free core. */
+export function machineLook(machine: Detail, unreachable: boolean, host?: HostUse): Look {
   if (unreachable) {
     return { tone: 'warn', word: 'unreachable' }
   }
   if (machine.cordoned) {
     return { tone: 'shut', word: 'cordoned' }
   }
-  if (machine.memoryFree === 0 || machine.coresFree === 0) {
+  if (machine.memoryFree === 0) {
     return { tone: 'ok', word: 'full' }
   }
-  return { tone: 'ok', word: 'free' }
+  return host && host.load > HIGH_LOAD * host.cores ? { tone: 'warn', word: 'high load' } : { tone: 'ok', word: 'up' }
 }
 
 /** Why no VM of this size would find room in the region, by its sums; null: it may. */

@@ -3,13 +3,18 @@
  */
 import type { Member, Region, Vm } from '../core/types'
 import type { App } from './apps'
-import { adviceOf, LEVELS, type Finding } from './findings'
+import { adviceOf, HARMS, toneOf, type Finding, type Harm, type Level, type Subject } from './findings'
 import { age, count, plural } from './format'
 import { whyText } from './status'
 import type { View } from './route.svelte'
 
 export interface Trouble {
   readonly tone: 'bad' | 'warn'
+  readonly harm: Harm
+  /** Of an app or a node in the live picture. */
+  readonly subject?: Subject
+  /** Of a finding. */
+  readonly level?: Level
   /** The view that shows it. */
   readonly view: View
   readonly what: string
@@ -34,9 +39,9 @@ export function vmTrouble(vm: Vm): VmTrouble | null {
   const why = whyText(vm)
   const because = why === '' ? '' : `${why[0]?.toUpperCase()}${why.slice(1)}. `
   const at = `${because}The VM is on ${vm.machine}.`
-  const common = { view: 'vms', act: 'View log', href: `/vm/${vm.id}`, ended: null } as const
+  const common = { harm: 'degraded', view: 'vms', act: 'View log', href: `/vm/${vm.id}`, ended: null } as const
   if (vm.state === 'failed') {
-    return { ...common, tone: 'bad', word: 'down', what: `${name} is down`, why: at, ended: vm }
+    return { ...common, harm: 'outage', tone: 'bad', word: 'down', what: `${name} is down`, why: at, ended: vm }
   }
   if (vm.program === null || vm.program.healthy || (vm.state !== 'started' && vm.state !== 'creating')) {
     return null
@@ -54,13 +59,13 @@ function appTrouble({ name, look, healthy, desired, cause }: App): Trouble | nul
   if (look.tone !== 'bad' && look.tone !== 'warn') {
     return null
   }
-  const what = look.tone === 'bad' ? `${name} is down` : look.word === 'unknown' ? `The state of ${name} is unknown` : `${name} is ${look.word}`
+  const what = look.tone === 'bad' ? `${name} is ${look.word === 'degraded' && healthy >= desired ? 'failing its requests' : 'down'}` : look.word === 'unknown' ? `The state of ${name} is unknown` : `${name} is ${look.word}`
   const why = `${healthy} of ${plural(desired, 'replica')} healthy${cause === '' ? '.' : `: ${cause}`}`
-  return { tone: look.tone, view: 'apps', what, why, act: `View ${name}`, href: `/app/${name}`, ended: null }
+  return { tone: look.tone, harm: look.tone === 'bad' ? 'outage' : 'degraded', subject: { kind: 'app', name }, view: 'apps', what, why, act: `View ${name}`, href: `/app/${name}`, ended: null }
 }
 
 function memberTrouble(member: Member, machines: number, now: number): Trouble | null {
-  const common = { view: 'members', act: `View ${member.name}`, href: `/members?q=${member.name}`, ended: null } as const
+  const common = { harm: 'degraded', subject: { kind: 'node', name: member.name }, view: 'members', act: `View ${member.name}`, href: `/members?q=${member.name}`, ended: null } as const
   if (member.state === 'dead') {
     const heard = member.sinceMs > 0 ? `Unreachable for ${age(now - member.sinceMs)}. ` : ''
     const left =
@@ -81,7 +86,8 @@ function memberTrouble(member: Member, machines: number, now: number): Trouble |
 }
 
 function worstFirst(all: Trouble[]): Trouble[] {
-  return all.sort((a, b) => Number(a.tone === 'warn') - Number(b.tone === 'warn'))
+  const tones = ['bad', 'warn']
+  return all.sort((a, b) => HARMS.indexOf(a.harm) - HARMS.indexOf(b.harm) || tones.indexOf(a.tone) - tones.indexOf(b.tone))
 }
 
 export function troubles(members: readonly Member[], regions: readonly Region[], vms: readonly Vm[], now: number, apps: readonly App[] = []): Trouble[] {
@@ -98,6 +104,7 @@ export function troubles(members: readonly Member[], regions: readonly Region[],
     const where = regions.filter((region) => region.unreachable > 0).map((region) => region.city || region.code)
     found.push({
       tone: 'warn',
+      harm: 'degraded',
       view: 'machines',
       what: `${plural(unreachable, 'machine')} unreachable`,
       why: `The nodes that own these machines are not responding in ${where.slice(0, 3).join(', ')}${where.length > 3 ? ` and ${where.length - 3} more` : ''}.`,
@@ -117,23 +124,43 @@ export function troubles(members: readonly Member[], regions: readonly Region[],
   return worstFirst(found)
 }
 
-/** Adds the problems and warnings, except those about a node or an app whose trouble the live picture already shows. Checks with one remedy are one trouble. */
-export function withFindings(known: readonly Trouble[], findings: readonly Finding[]): Trouble[] {
-  const names = (view: View): string[] => known.filter((one) => one.view === view).map((one) => one.href.split(/[/=]/).at(-1) ?? '')
-  const shown: Readonly<Record<string, readonly string[]>> = { apps: names('apps'), nodes: names('members') }
-  const repeats = ({ about, what }: Finding): boolean =>
-    shown[about]?.some((name) => what.startsWith(`${name} is `) || what.startsWith(`${name} has `) || known.some((one) => what.startsWith(`${name}: `) && one.why.endsWith(what.slice(name.length))) || (what.startsWith('replica ') && what.includes(` of ${name}: `))) ?? false
-  const byRemedy = new Map<string, [Trouble, number]>()
-  for (const one of findings) {
-    if (one.level !== 'ok' && !repeats(one)) {
-      const { what, next, button } = adviceOf(one)
-      const key = `${one.level} ${one.about} ${one.mend ?? what}`
-      const [first, others] = byRemedy.get(key) ?? [{ tone: LEVELS[one.level].tone, view: one.about === 'backups' ? 'backups' : 'settings', what, why: next, ...(button ?? { act: 'View checks', href: '/settings' }), ended: null }, -1]
-      byRemedy.set(key, [first, others + 1])
-    }
+/** The findings that make an app or a node look unwell in the live picture too. */
+const LIVE_CODES: ReadonlySet<string | null> = new Set([
+  'app_degraded', 'app_down', 'app_fails_requests', 'app_flaps', 'app_hosts_lost', 'app_path_blocked', 'app_restarts', 'app_unreachable',
+  'database_unavailable', 'node_down', 'node_not_serving', 'replica_host_lost', 'replica_unhealthy', 'volume_read_only',
+])
+
+function repeats({ code, subject }: Finding, known: Trouble): boolean {
+  return LIVE_CODES.has(code) && subject !== null && subject.kind === known.subject?.kind && subject.name === known.subject.name
+}
+
+/** The worst finding about the same trouble supplies the button, and tells an outage that the live picture cannot see. */
+function refined(known: Trouble, findings: readonly Finding[]): Trouble {
+  const same = findings.find((one) => repeats(one, known))
+  if (same === undefined) {
+    return known
   }
-  const more = [...byRemedy.values()].map(([first, others]) => (others === 0 ? first : { ...first, what: `${first.what}, and ${plural(others, 'similar problem')}` }))
-  return worstFirst([...known, ...more])
+  const { act, href } = adviceOf(same).button ?? known
+  return same.harm === 'outage' ? { ...known, act, href, harm: 'outage', tone: 'bad' } : { ...known, act, href }
+}
+
+function findingTrouble(finding: Finding, others: number): Trouble {
+  const { level, harm, about, summary } = finding
+  const { next, button } = adviceOf(finding)
+  const { act, href } = button ?? { act: 'View checks', href: '/settings' }
+  const what = others === 0 ? summary : `${summary}, and ${plural(others, 'similar problem')}`
+  return { tone: toneOf(finding), harm, level, view: about === 'backups' ? 'backups' : 'settings', what, why: next, act, href, ended: null }
+}
+
+/** Adds the problems and warnings that the live picture lacks. Findings with one code and one action are one trouble. */
+export function withFindings(known: readonly Trouble[], findings: readonly Finding[]): Trouble[] {
+  const groups = new Map<string | Finding, { first: Finding; others: number }>()
+  for (const one of findings.filter((finding) => finding.level !== 'ok' && !known.some((trouble) => repeats(finding, trouble)))) {
+    const key = one.action === null ? one : JSON.stringify([one.code, one.action.kind, one.action.target])
+    const group = groups.get(key)
+    groups.set(key, group === undefined ? { first: one, others: 0 } : { ...group, others: group.others + 1 })
+  }
+  return worstFirst([...known.map((one) => refined(one, findings)), ...[...groups.values()].map(({ first, others }) => findingTrouble(first, others))])
 }
 
 /** The mark that a view's entry in the menu gets; null: none. */
@@ -153,7 +180,7 @@ export function verdict(all: readonly Trouble[]): string {
     ...(nodes > 0 ? [`${plural(nodes, 'node')} ${nodes === 1 ? 'needs' : 'need'} attention`] : []),
   ]
   const findings = [...of('backups'), ...of('settings')]
-  const problems = findings.filter((one) => one.tone === 'bad').length
+  const problems = findings.filter((one) => one.level === 'problem').length
   const warnings = findings.length - problems
   const checks = [...(problems > 0 ? [plural(problems, 'problem')] : []), ...(warnings > 0 ? [plural(warnings, 'warning')] : [])].join(' and ')
   return parts.join(', ') || (of('machines')[0]?.what ?? (checks === '' ? 'Cluster is healthy' : `Cluster has ${checks}`))

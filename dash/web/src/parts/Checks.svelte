@@ -1,21 +1,21 @@
 <!-- Checks - every finding of the cluster's checks, the worst first. Those that passed are folded away. -->
 <script lang="ts">
   import { checks } from '../lib/checks.svelte'
-  import { adviceOf, LEVELS, type Finding } from '../lib/findings'
+  import { adviceOf, HARMS, toneOf, type Finding } from '../lib/findings'
   import { plural } from '../lib/format'
   import Shape from './Shape.svelte'
 
-  const all = $derived([...(checks.findings ?? [])].sort((a, b) => LEVELS[a.level].rank - LEVELS[b.level].rank))
+  const all = $derived([...(checks.findings ?? [])].sort((a, b) => HARMS.indexOf(a.harm) - HARMS.indexOf(b.harm)))
   const open = $derived(all.filter((one) => one.level !== 'ok'))
   const passed = $derived(all.filter((one) => one.level === 'ok'))
 </script>
 
 {#snippet row(finding: Finding)}
-  {@const { what, next, button } = adviceOf(finding)}
+  {@const { next, button } = adviceOf(finding)}
   <li class="marked" data-check={finding.about} data-level={finding.level}>
-    <Shape tone={LEVELS[finding.level].tone} />
+    <Shape tone={finding.level === 'ok' ? 'ok' : toneOf(finding)} />
     <div class="what">
-      <span><strong>{finding.about}</strong><span class="hidden-text">, {LEVELS[finding.level].word}</span>: {what}</span>
+      <span><strong>{finding.about}</strong><span class="hidden-text">, {finding.level === 'ok' ? 'passed' : finding.level}</span>: {finding.summary}</span>
       {#if next !== ''}<span class="muted small">{next}</span>{/if}
     </div>
     {#if button !== null && button.href !== '/settings'}<span class="acts"><a class="button slim" href={button.href}>{button.act}</a></span>{/if}

@@ -67,7 +67,7 @@
     const { index, name, cordoned, coresFree } = machine
     const late = unreachable(machine, live.regions)
     const taken = takenOf([machine])
-    const word = late || cordoned ? machineLook(machine, late).word : taken === 100 ? 'full' : `${taken} %`
+    const word = late || cordoned || machine.memoryFree === 0 ? machineLook(machine, late).word : taken === 100 ? '< 1 core' : `${taken} %`
     return { index, name, kind: late ? 'late' : cordoned ? 'shut' : taken === 100 ? 'full' : '', part: taken / 100, word, coresFree }
   }
 
@@ -109,7 +109,7 @@
       <Shelf {machine} {large} unreachable={unreachable(machine, live.regions)} vms={on.get(machine.name) ?? []} launch={launches.get(machine.name)} />
     {/each}
   </div>
-  <p class="key"><span><i class="taken"></i>allocated</span><span><i class="full"></i>full</span><span><i></i>free</span></p>
+  <p class="key"><span><i class="taken"></i>allocated</span><span><i class="full"></i>no free core or memory</span><span><i></i>free</span></p>
 {:else}
   <div class="sites" class:large>
     {#each sites as site (site.code)}
@@ -137,7 +137,7 @@
   </div>
   <p class="key">
     <span>Each cell shows how much of a machine is allocated.</span>
-    <span><i class="full"></i>full</span><span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
+    <span><i class="full"></i>no free core or memory</span><span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
   </p>
 {/if}
 

@@ -1,38 +1,52 @@
 <!-- Steps - the progress of a long operation: its latest steps while it runs, its warnings, and its output if it fails. -->
 <script lang="ts">
-  import { progressOf } from '../lib/progress'
+  import { buttonOf } from '../lib/actions'
+  import { bytes } from '../lib/format'
+  import { progressOf, type Notice } from '../lib/progress'
 
   interface Props {
-    said: readonly string[]
+    notices: readonly Notice[]
     state: 'running' | 'done' | 'failed'
     /** The error that the page shows beside the steps. */
     error?: string
-    /** The notes are results, so they stay after a success. */
+    /** The details are results, so they stay after a success. */
     results?: boolean
   }
-  let { said, state, error = '', results = false }: Props = $props()
+  let { notices, state, error = '', results = false }: Props = $props()
 
   const STEPS = 4
   const OUTPUT = 20
-  const { steps, warnings, notes } = $derived(progressOf(said))
-  const output = $derived(notes.filter((line) => !error.includes(line)).slice(-OUTPUT))
+  const { steps, warnings, details } = $derived(progressOf(notices))
+  const current = $derived(steps.at(-1))
+  const output = $derived(details.filter((one) => one.action === null && !error.includes(one.text)).map((one) => one.text).slice(-OUTPUT))
 </script>
+
+{#snippet remark({ level, text, action }: Notice)}
+  {@const button = buttonOf(action)}
+  <p class={level === 'warning' ? 'note warn' : level === 'note' ? 'note' : 'muted'}>{text}{#if button !== null}: <a href={button.href}>{button.act}</a>{/if}</p>
+{/snippet}
 
 <div class="small" data-steps={state}>
   {#if state === 'running'}
-    <progress aria-label="Progress"></progress>
+    {#if current !== undefined && current.done_bytes < current.total_bytes}
+      <progress aria-label="Progress" value={current.done_bytes} max={current.total_bytes}></progress>
+    {:else}
+      <progress aria-label="Progress"></progress>
+    {/if}
     <ol>
       {#each steps.slice(-STEPS) as step, i (i)}
-        {@const current = i === Math.min(steps.length, STEPS) - 1}
-        <li class:muted={!current}><span aria-hidden="true">{current ? '›' : '✓'}</span>{step}</li>
+        <li class:muted={step !== current}><span aria-hidden="true">{step === current ? '›' : '✓'}</span>{step.text}{step.done_bytes > 0 ? `: ${bytes(step.done_bytes)}` : ''}</li>
       {/each}
     </ol>
   {/if}
-  {#each warnings as warning, i (i)}<p class="note warn">{warning}</p>{/each}
+  {#each warnings as one, i (i)}{@render remark(one)}{/each}
   {#if state === 'done' && results}
-    {#each notes as note, i (i)}<p class="muted">{note}</p>{/each}
-  {:else if state !== 'done' && output.length > 0}
-    <details class="fold" open={state === 'failed'}><summary>Details</summary><pre class="muted" data-said>{output.join('\n')}</pre></details>
+    {#each details as one, i (i)}{@render remark(one)}{/each}
+  {:else if state !== 'done'}
+    {#if output.length > 0}
+      <details class="fold" open={state === 'failed'}><summary>Details</summary><pre class="muted" data-said>{output.join('\n')}</pre></details>
+    {/if}
+    {#each details.filter((one) => one.action !== null) as one, i (i)}{@render remark(one)}{/each}
   {/if}
 </div>
 

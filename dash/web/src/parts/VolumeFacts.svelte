@@ -3,7 +3,7 @@
   import { onMount } from 'svelte'
   import type { Volumes } from '../app/types'
   import { backupLook, standbyLook } from '../app/volumes'
-  import { bytes } from '../lib/format'
+  import { bytes, volumeRoom } from '../lib/format'
   import { Resource } from '../lib/resource.svelte'
   import type { Look } from '../lib/status'
   import Shape from './Shape.svelte'
@@ -27,7 +27,7 @@
     <div class="volume" data-kept={volume.name}>
       <span>
         <a class="name" href="/app/{app}?tab=volumes">{volume.name}</a>
-        <span class="muted small numbers">{volume.disk === null ? 'size not measured' : `${bytes(volume.disk.used_bytes)} of ${bytes(volume.disk.size_bytes)}, on ${volume.disk.machine}`}</span>
+        <span class="muted small numbers">{volume.disk === null ? 'size not measured' : `${bytes(volume.disk.used_bytes)} ${volumeRoom(volume.disk)}, on ${volume.disk.machine}`}</span>
       </span>
       {@render fact('Backup', backupLook(volume, volumes.value?.backups ?? null))}
       {@render fact('Standby', standbyLook(volume))}

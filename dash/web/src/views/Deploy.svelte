@@ -171,7 +171,7 @@
   {#if answer !== ''}<p class="say">{answer}</p>{/if}
 {/snippet}
 {#snippet lines()}
-  {#if now !== null}<div class="say"><Steps said={now.said} state={busy ? 'running' : failed === '' ? 'done' : 'failed'} error={failed} /></div>{/if}
+  {#if now !== null}<div class="say"><Steps notices={now.notices} state={busy ? 'running' : failed === '' ? 'done' : 'failed'} error={failed} /></div>{/if}
 {/snippet}
 {#snippet progress()}
   {#if busy && now === null && kind === 'upload' && upload !== null}

@@ -7,7 +7,8 @@
   import { fleet, live } from '../lib/live.svelte'
   import { lookAt } from '../lib/look.svelte'
   import { route } from '../lib/route.svelte'
-  import { machineLook } from '../lib/status'
+  import { watchHost } from '../lib/host.svelte'
+  import { freeCores, machineLook } from '../lib/status'
   import { vms } from '../lib/vms.svelte'
   import Host from '../parts/Host.svelte'
   import Shape from '../parts/Shape.svelte'
@@ -40,6 +41,8 @@
       (thrown: unknown) => (error = thrown instanceof Error ? thrown.message : String(thrown)),
     )
   })
+
+  const host = watchHost(() => machine?.index)
 </script>
 
 <nav class="crumb small muted" aria-label="Breadcrumb">
@@ -49,7 +52,7 @@
 <div class="head">
   <h1>{name}</h1>
   {#if machine !== undefined}
-    {@const look = machineLook(machine, late)}
+    {@const look = machineLook(machine, late, host.value)}
     <span class="tag"><Shape tone={look.tone} />{look.word}</span>
   {/if}
 </div>
@@ -58,7 +61,7 @@
   <div class="split">
     <Shelf {machine} unreachable={late} vms={on} large alone />
     <dl class="facts">
-      <div><dt>Cores</dt><dd class="numbers">{count(machine.coresFree)} of {count(machine.cores)} free</dd></div>
+      <div><dt>Cores</dt><dd class="numbers">{freeCores(machine, host.value)} of {count(machine.cores)} free</dd></div>
       <div><dt>Memory</dt><dd class="numbers">{bytes(machine.memoryFree)} of {bytes(machine.memory)} free</dd></div>
       <div>
         <dt>Owner</dt>

@@ -5,7 +5,7 @@
   import { apps } from '../lib/apps.svelte'
   import { bytes, dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'
-  import { plain } from '../lib/progress'
+  import { resultsOf } from '../lib/progress'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
   import Act from '../parts/Act.svelte'
@@ -67,7 +67,7 @@
     outcome = {
       text: `Restored the ${titleOf(entry)}${isNew ? ` as the volume ${text(end.result, 'name')}` : ''}.`,
       app: entry.kind === 'app' ? entry.name : '',
-      said: end.said.map(plain),
+      said: resultsOf(end.notices),
     }
     return ''
   }

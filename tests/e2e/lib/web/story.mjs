@@ -68,12 +68,13 @@ try {
   await shows('[data-machine] li', /shop\/mailer\s*uses [\d.]+ [kM]B/)
   check((await one.locator('[data-highlight], .is-full').count()) === 0, 'a machine is lit up or full before the launch')
 
-  step('a launch lights up its machine, and a full machine has its own colour and a word')
+  step('a launch lights up its machine, and a machine without a free core has its own colour')
   const [largest] = flyrpc('machines').sort((a, b) => b.cores_free - a.cores_free)
   const vm = flyrpc('launch', '--region', 'SIN', '--cores', String(largest.cores_free), '--memory', '64MB')
   const filled = `[data-machine="${vm.machine}"]`
   await one.locator(`${filled} [data-highlight]`).waitFor({ state: 'attached' })
-  await shows(`${filled} .is-full`, 'full')
+  await shows(`${filled}.full [data-free]`, 'Unallocated: 0 of')
+  check((await one.locator('.is-full').count()) === 0, 'a machine with free memory is called full')
   if (process.env.SHOTS !== undefined) {
     await one.screenshot({ path: `${process.env.SHOTS}/launch.png` })
   }
