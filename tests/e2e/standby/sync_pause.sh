@@ -39,6 +39,13 @@ await_synchronous
 wait_for 60 "the program" find_program
 exec 5<"/proc/$idler/root/tmp/acknowledged" || fail "cannot open the program's record"
 
+step "the agent does not wait for a blocked export"
+daemon=$(pgrep -P "$(process_in "$primary" tracker)" -f qemu-storage-daemon)
+kill -STOP "$daemon"
+expect_exit 0 fly volume list
+kill -CONT "$daemon"
+await_synchronous
+
 step "the programs pause until the node has had the copy recorded as stale"
 freeze "h$primary"
 kill -STOP "$(process_in "$standby" receiver)"
@@ -46,7 +53,6 @@ wait_for 30 "the program" wake_program
 wait_for 30 "the pause" is_paused
 refuse_text /dev/fd/5 first
 thaw "h$primary"
-expect_exit 0 fly volume list
 wait_for 30 "the program to continue" is_running
 wait_for 30 "the sync" grep -q first /dev/fd/5
 

@@ -16,6 +16,7 @@
 enum {
     SECTOR = 512,
     BLOCK = 4096,
+    WRITEBACK_BYTES = 4 << 20,
     ZERO_MAX = 64 << 20, /* in one frame, so that the standby answers in between */
 };
 
@@ -25,6 +26,7 @@ struct image {
     pthread_mutex_t order; /* from a change or a read until its frame is queued */
     _Atomic uint64_t changes;
     _Atomic uint64_t flushed_changes;
+    _Atomic uint64_t dirty_bytes;
 };
 
 static struct image images[STANDBY_VOLUMES_MAX];
@@ -198,6 +200,16 @@ static int change(const struct relay_disk *disk, const uint8_t *data, uint64_t o
     return error;
 }
 
+/* The disk then works during the transfer, instead of only at the flush that follows. */
+static void start_writeback(struct image *image, size_t added)
+{
+    image->dirty_bytes += added;
+    if (image->dirty_bytes >= WRITEBACK_BYTES) {
+        image->dirty_bytes = 0;
+        (void)sync_file_range(image->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    }
+}
+
 int disks_write(const struct relay_disk *disk, const uint8_t *data, uint64_t offset, size_t size)
 {
     int error = 0;
@@ -205,6 +217,7 @@ int disks_write(const struct relay_disk *disk, const uint8_t *data, uint64_t off
     for (size_t done = 0; error == 0 && done < size; done += STREAM_DATA_MAX) {
         error = change(disk, data + done, offset + done, least(size - done, STREAM_DATA_MAX), 0);
     }
+    start_writeback(&images[disk->volume], size);
     return error;
 }
 
@@ -253,6 +266,7 @@ int disks_flush(const struct relay_disk *disk)
     if (changes == image->flushed_changes) {
         return 0;
     }
+    image->dirty_bytes = 0;
     const uint64_t position = outlet_add_flush(disk->volume);
     const int error = sync_locally(image->fd);
     if (error == 0) {
