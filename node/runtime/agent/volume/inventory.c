@@ -69,14 +69,14 @@ static uint64_t stated_size(uint64_t bytes)
     return excess < STAT_BLOCK_BYTES ? bytes - excess : bytes;
 }
 
-static void read_files(const struct agent *a, struct volume *v, DIR *list)
+static void read_files(const struct agent *a, struct volume *v, DIR *list, int directory)
 {
     const struct dirent *entry = NULL;
     struct stat info;
     uint64_t done = 0;
 
     while ((entry = readdir(list)) != NULL) {
-        if (fstatat(dirfd(list), entry->d_name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
+        if (fstatat(directory, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
             continue;
         }
         const uint64_t stored = (uint64_t)info.st_blocks * STAT_BLOCK_BYTES;
@@ -171,11 +171,16 @@ bool volume_read(struct agent *a, const char *owner, const char *name, struct vo
     out->pb.failed = out->failed;
     out->pb.snapshots = out->snapshot_pointers;
     out->pb.busy = is_busy(a, out, dirfd(list)); /* first: if not, the files show the result */
-    read_files(a, out, list);
-    read_image(out, dirfd(list));
+    const bool has_standby = faccessat(dirfd(list), "standby", F_OK, 0) == 0;
+    const int uncovered = has_standby ? volume_image_uncover(dirfd(list), ".") : -1;
+    const int directory = uncovered >= 0 ? uncovered : dirfd(list);
+    read_files(a, out, list, directory);
+    read_image(out, directory);
+    if (uncovered >= 0) {
+        (void)close(uncovered);
+    }
     /* With a standby, `disk` is a FUSE mount. */
-    out->pb.reflinks = has_reflinks(a) && faccessat(dirfd(list), "standby", F_OK, 0) != 0 &&
-                       image_may_be_cloned(dirfd(list), "disk");
+    out->pb.reflinks = has_reflinks(a) && !has_standby && image_may_be_cloned(dirfd(list), "disk");
     if (out->pb.busy == 0 && read_text(dirfd(list), "words", words)) {
         volume_script_error(words, out->failed);
     }
