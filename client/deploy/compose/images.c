@@ -12,6 +12,7 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/front_page.h"
 #include "client/deploy/source/source.h"
+#include "client/lib/advice.h"
 #include "client/source/files/placeholders.h"
 #include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
@@ -212,11 +213,12 @@ static enum fly_status pull(const struct loading *l, const struct stack_service 
     const char *name = value_member(service->config, "image");
     struct fly_error why = {0};
 
-    command_say(l->command,
-                live.pull == IMAGE_PULL_MISSING
-                    ? "%s: keeping its version of %s; '--pull always' updates it"
-                    : "%s: looking up %s",
-                service->name, name);
+    if (live.pull == IMAGE_PULL_MISSING) {
+        command_say(l->command, "%s: keeping its version of %s; %s updates it", service->name, name,
+                    ADVISE_SETTING("pull", "always"));
+    } else {
+        command_say(l->command, "%s: looking up %s", service->name, name);
+    }
     const enum fly_status status =
         image_read_registry(image, name, arch_of(l, service), live, &why);
     image->name = name;
