@@ -268,6 +268,20 @@ static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus
     command_put_line("replicas", text);
 }
 
+static void say_no_replicas(const struct deploy_target *t)
+{
+    char hint[RPC_TEXT_SIZE];
+
+    (void)snprintf(hint, sizeof hint, ": `flyrpc scale %s 1` starts one", t->name);
+    command_notice(t->command,
+                   (struct progress_notice){.level = NOTICE_LEVEL(INFO),
+                                            .code = "no_replicas",
+                                            .subject = t->name,
+                                            .suffix = hint,
+                                            .action = ACTION_VIEW_APP},
+                   "%s has no replicas", t->name);
+}
+
 void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number)
 {
     const int64_t until_ms = fly_clock_boot_ms() + ROUTE_MS;
@@ -298,15 +312,7 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
         command_say(t->command, "%s stays stopped: `flyrpc start %s` starts it", t->name, t->name);
     } else if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL &&
                !t->only_new) {
-        char hint[RPC_TEXT_SIZE];
-        (void)snprintf(hint, sizeof hint, ": `flyrpc scale %s 1` starts one", t->name);
-        command_notice(t->command,
-                       (struct progress_notice){.level = NOTICE_LEVEL(INFO),
-                                                .code = "no_replicas",
-                                                .subject = t->name,
-                                                .suffix = hint,
-                                                .action = ACTION_VIEW_APP},
-                       "%s has no replicas", t->name);
+        say_no_replicas(t);
         app_databases_warn_of_stop(t->command, now);
     }
     t->detaches = false; /* the change has ended */

@@ -15,6 +15,7 @@
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/preset.h"
 #include "client/deploy/rollout/report.h"
+#include "client/deploy/rollout/signals.h"
 #include "client/deploy/rollout/snapshots.h"
 #include "client/deploy/rollout/spec.h"
 #include "client/deploy/rollout/stage.h"

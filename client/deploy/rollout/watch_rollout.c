@@ -12,6 +12,7 @@
 #include "client/deploy/follow/branch.h"
 #include "client/deploy/rollout/failure.h"
 #include "client/deploy/rollout/report.h"
+#include "client/deploy/rollout/signals.h"
 #include "client/lib/logs.h"
 #include "proto/base/clock.h"
 #include "proto/model/cause.h"
@@ -50,48 +51,6 @@ struct watch {
     int64_t until_ms;
     bool recovers; /* the rollout has failed, so lost replicas are not awaited */
 };
-
-/* --- signals --- */
-
-static volatile sig_atomic_t caught;
-static volatile sig_atomic_t deferred;
-static struct sigaction before_sigint;
-static struct sigaction before_sigterm;
-
-static void on_signal(int number)
-{
-    if (caught != 0) {
-        _exit(EXIT_INTERRUPTED);
-    }
-    caught = number;
-    if (deferred == 0) {
-        session_interrupt();
-    }
-}
-
-void deploy_watch_defer_signals(void)
-{
-    const struct sigaction action = {.sa_handler = on_signal};
-
-    deferred = 1;
-    (void)sigaction(SIGINT, &action, &before_sigint);
-    (void)sigaction(SIGTERM, &action, &before_sigterm);
-}
-
-static void deliver_signals(void)
-{
-    deferred = 0;
-    if (caught != 0) {
-        session_interrupt();
-    }
-}
-
-void deploy_watch_restore_signals(void)
-{
-    deliver_signals();
-    (void)sigaction(SIGINT, &before_sigint, NULL);
-    (void)sigaction(SIGTERM, &before_sigterm, NULL);
-}
 
 /* --- progress --- */
 
@@ -440,15 +399,15 @@ int deploy_watch_rollout(struct deploy_target *t, uint64_t id)
 
     w.revision++; /* by this change */
     w.leaves_writer = getenv(BRANCH_DEPLOY_VARIABLE) == NULL;
-    deliver_signals();
-    if (t->detaches && t->worker_after_ms == 0 && caught == 0) {
+    deploy_watch_deliver_signals();
+    if (t->detaches && t->worker_after_ms == 0 && deploy_watch_caught_signal() == 0) {
         deploy_report_detached(t, w.number);
         return EXIT_DONE;
     }
     int code = wait_for_end(&w);
     /* To cancel a failed or extended rollout would stop the start that it waits for. */
-    const bool cancels =
-        code == EXIT_INTERRUPTED && caught == SIGINT && !w.said_writer && !w.extended;
+    const bool cancels = code == EXIT_INTERRUPTED && deploy_watch_caught_signal() == SIGINT &&
+                         !w.said_writer && !w.extended;
     if (cancels) {
         (void)session_resume();
         command_say(t->command, "interrupted: cancelling the rollout; interrupt again to quit now");
@@ -472,7 +431,7 @@ int deploy_watch_rollout(struct deploy_target *t, uint64_t id)
                        "the cluster continues the rollout of release %u", w.number);
         code = code == EXIT_NO_EDGE || code == EXIT_DEADLINE ? EXIT_TRY_AGAIN : code;
     }
-    if (caught == 0) {
+    if (deploy_watch_caught_signal() == 0) {
         deploy_watch_restore_signals();
     }
     app_view_fini(&w.view);

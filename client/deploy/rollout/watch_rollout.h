@@ -9,11 +9,6 @@
 
 #include "client/deploy/deploy_target.h"
 
-/* Call this before sending a DEPLOY change. SIGINT and SIGTERM then wait for deploy_watch_rollout,
- * so that the command learns whether there is a rollout to cancel. */
-void deploy_watch_defer_signals(void);
-/* Undoes that if the change was refused. A deferred signal then interrupts the session. */
-void deploy_watch_restore_signals(void);
 /* Follows the rollout that the change `id` began. SIGINT cancels it. */
 int deploy_watch_rollout(struct deploy_target *t, uint64_t id);
 /* Follows a SCALE or START change. `accepted` is the record that Apps.Change returned. */
