@@ -81,7 +81,7 @@
   </table>
 {:else}
   {@const look = memberLook(one)}
-  <Needs all={trouble.all.filter((each) => each.what.startsWith(`${one.name} `) && each.view === 'members').map((each) => ({ ...each, act: 'All nodes', href: '/members' }))} />
+  <Needs all={trouble.all.filter((each) => each.subject?.name === one.name && each.view === 'members').map((each) => ({ ...each, act: 'All nodes', href: '/members' }))} />
   <section class="one" data-member={one.name} aria-label={one.name}>
     <dl class="facts">
       <div><dt>Name</dt><dd><strong>{one.name}</strong>{one.self ? ', this node' : ''}</dd></div>
