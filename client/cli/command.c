@@ -158,7 +158,6 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     add_hint(&command->settings, &hinted);
     redact(hinted.message, sizeof hinted.message);
     redact(hinted.hint, sizeof hinted.hint);
-    hint_fit(hinted.hint);
     const char *message =
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
 

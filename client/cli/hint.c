@@ -44,53 +44,6 @@ static size_t option_size(const char *text)
     return starts_with(text, "--") ? strspn(text + 2, "abcdefghijklmnopqrstuvwxyz-") : 0;
 }
 
-static size_t separator_size(const char *text)
-{
-    return starts_with(text, ", or ") ? strlen(", or ")
-           : starts_with(text, "; ")  ? strlen("; ")
-                                      : 0;
-}
-
-static bool clause_applies(const char *clause, const char *end)
-{
-    for (const char *at = clause; at < end; at++) {
-        if (starts_with(at, "flyrpc ") || starts_with(at, "flynode ")) {
-            return true;
-        }
-        const size_t size = at == clause || strchr(" (`", at[-1]) != NULL ? option_size(at) : 0;
-        if (size > 0 && !accepts(at + 2, size)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-void hint_fit(char *hint)
-{
-    char *out = hint;
-
-    for (const char *at = hint; *at != '\0';) {
-        const char *clause = at + separator_size(at);
-        const char *end = clause;
-        while (*end != '\0' && separator_size(end) == 0) {
-            end++;
-        }
-        if (clause_applies(clause, end)) {
-            const char *from = out == hint ? clause : at;
-            memmove(out, from, (size_t)(end - from));
-            out += end - from;
-        }
-        at = end;
-    }
-    *out = '\0';
-    /* A command without --key chooses its idempotency keys itself. */
-    char *key = strstr(hint, " with the same key");
-    key = key != NULL ? key : strstr(hint, " with a fresh key");
-    if (key != NULL && !accepts("key", strlen("key"))) {
-        *key = '\0';
-    }
-}
-
 const char *hint_skip_prefix(const char *message)
 {
     const size_t size = option_size(message);
@@ -101,14 +54,46 @@ const char *hint_skip_prefix(const char *message)
     return message;
 }
 
+/* For a command that lacks the recommended option. NULL: the node's hint suits every command. */
+static const char *hint_without_option(const char *setting)
+{
+    static const struct {
+        const char *setting;
+        const char *hint;
+    } hints[] = {
+        {"allow-downtime", "free capacity first"},
+        {"disk", "free disk space on the host, or deploy the app with a smaller disk"},
+        {"publish", "free that port, or deploy the app with another published port"},
+    };
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(hints); i++) {
+        if (strcmp(setting, hints[i].setting) == 0) {
+            return hints[i].hint;
+        }
+    }
+    return NULL;
+}
+
 void hint_word_advice(struct failure *failure)
 {
     const char *setting = failure->advice.setting;
     const char *value = failure->advice.value[0] != '\0' ? failure->advice.value : NULL;
+    const char *other = accepts(setting, strlen(setting)) ? NULL : hint_without_option(setting);
 
     if (!advice_has_command_line() && app_setting_find(setting) != NULL) {
         (void)snprintf(failure->hint, sizeof failure->hint, "%s %s", failure->advice.lead,
                        ADVISE_SETTING(setting, value));
+    } else if (other != NULL) {
+        (void)fly_copy_string(failure->hint, sizeof failure->hint, other);
+    }
+}
+
+void hint_omit_launch_key(struct failure *failure)
+{
+    if (failure->reason == FLY__V1__REASON__REASON_KEY_EXPIRED ||
+        failure->reason == FLY__V1__REASON__REASON_KEY_CANCELLED ||
+        failure->reason == FLY__V1__REASON__REASON_OUTCOME_UNKNOWN) {
+        (void)fly_copy_string(failure->hint, sizeof failure->hint, "try again");
     }
 }
 

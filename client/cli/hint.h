@@ -16,15 +16,14 @@ enum { HINT_OPTIONS_MAX = 96 };
 /* Sets the option names (without dashes) of this process's command. The strings are not copied. */
 void hint_set_options(const char *const *names, size_t count);
 
-/* Removes, in place, each clause that names an option which the command lacks. ", or " and "; "
- * separate clauses. An option after "flyrpc " or "flynode " belongs to that command and stays. */
-void hint_fit(char *hint);
-
 /* Returns `message` without its "--option: " prefix if the command lacks that option. */
 const char *hint_skip_prefix(const char *message);
 
-/* A node words its hint for a terminal. Elsewhere, its advice replaces that hint. */
+/* A node's hint names the option of its advice. This replaces it if the user has no such option. */
 void hint_word_advice(struct failure *failure);
+
+/* For a failed launch whose idempotency key the user cannot choose. */
+void hint_omit_launch_key(struct failure *failure);
 
 /* An edge before 0.14.0 names its lower limit for variables, and does not know of the new one. */
 void hint_explain_old_limit(struct failure *failure);

@@ -100,16 +100,18 @@ static void put_mount(FILE *out, const struct advice *a)
     const size_t size = strcspn(value, ":");
     const char *path = value[size] != '\0' ? value + size + 1 : "/PATH";
 
-    (void)fprintf(out, "`mounts = [{ source = \"%.*s\", destination = \"%.*s\" }]", (int)size, value,
-                  (int)strcspn(path, ":["), path);
+    (void)fprintf(out, "`mounts = [{ source = \"%.*s\", destination = \"%.*s\" }]", (int)size,
+                  value, (int)strcspn(path, ":["), path);
 }
 
 static void put_toml_line(FILE *out, const struct advice *a)
 {
     char own_key[SETTING_KEY_SIZE];
-    const char *key = a->setting->toml_key != NULL ? a->setting->toml_key : app_setting_key(a->setting, own_key);
+    const char *key =
+        a->setting->toml_key != NULL ? a->setting->toml_key : app_setting_key(a->setting, own_key);
     const char *dot = strrchr(key, '.');
-    const bool is_repeated = strncmp(key, "vm.", strlen("vm.")) == 0 || strstr(key, ".checks.") != NULL;
+    const bool is_repeated =
+        strncmp(key, "vm.", strlen("vm.")) == 0 || strstr(key, ".checks.") != NULL;
 
     if (a->setting->type == SETTING_WORDS) {
         (void)fputs("`web = \"COMMAND\"` under [processes] in flylight.toml", out);
@@ -156,14 +158,16 @@ static bool has_line(const struct advice *a, bool is_project)
     if (setting->type == SETTING_VARIABLES || is_named(a, "name")) {
         return false;
     }
-    return own_key != NULL || app_setting_refusal(setting, SETTING_IN_FILE, is_project, reason) == NULL;
+    return own_key != NULL ||
+           app_setting_refusal(setting, SETTING_IN_FILE, is_project, reason) == NULL;
 }
 
 /* --- the choice between those --- */
 
 static void put_setting(FILE *out, const struct advice *a)
 {
-    const bool chooses_files = a->setting->kept == SETTING_KEPT_BY_PROJECT || is_named(a, "subdirectory");
+    const bool chooses_files =
+        a->setting->kept == SETTING_KEPT_BY_PROJECT || is_named(a, "subdirectory");
 
     if (current_entrance == ADVICE_COMMAND_LINE) {
         put_option(out, a);
@@ -217,22 +221,32 @@ static const struct {
     struct phrase elsewhere;
     const char *setting; /* does the same without a terminal, in place of `elsewhere` */
 } actions[ADVICE_ACTION_COUNT] = {
-[ADVICE_WAIT_LONGER] = {{"--timeout", ""}, .setting = "health-start-period"},
-[ADVICE_CHOOSE_NAME] = {{"--name", ""}, .elsewhere = {"name", ""}},
-[ADVICE_CHOOSE_URL_SECRET] = {{"--variable", ""}, .elsewhere = {"\"Secret for its URL\"", ""}},
-[ADVICE_CHOOSE_BACKUP] = {{"--from", ""}, .elsewhere = {"its button in the list of backups", ""}},
-[ADVICE_OVERWRITE] = {{"--yes", ""}, .elsewhere = {"the mode \"In place\"", ""}},
-[ADVICE_SKIP_EXISTING] = {{"--skip-existing", ""}, .elsewhere = {"the mode \"Only what the cluster lacks\"", ""}},
-[ADVICE_INCLUDE_DATABASES] = {{"--with-databases", ""}, .elsewhere = {"\"Include the app's own databases\"", ""}},
-[ADVICE_RESTORE_VOLUME] = {{"--volume", ""}, .elsewhere = {"the choice of that volume alone", ""}},
-[ADVICE_RESTORE_EACH_APP] = {{"--app", ""}, .elsewhere = {"a restore of that app alone", ""}},
-[ADVICE_RESTORE_AS_COPY] = {{"--as NAME", ""}, .elsewhere = {"the mode \"As a copy\"", ""}},
-[ADVICE_COPY_EACH_APP] = {{"--app and --as NAME", ""}, .elsewhere = {"the mode \"As a copy\" for that app alone", ""}},
-[ADVICE_RESTORE_APP] = {{"--app ", ""}, .elsewhere = {"choosing the app ", ""}},
-[ADVICE_RESTORE_APP_AND_DATABASES] = {{"--app ", " --with-databases"}, .elsewhere = {"choosing the app ", " with \"Include the app's own databases\""}},
-[ADVICE_COPY_APP] = {{"--app ", " --as NAME"}, .elsewhere = {"choosing the app ", " with the mode \"As a copy\""}},
-[ADVICE_FINISH_RESTORE] = {{"`--app ", " --skip-existing`"}, .elsewhere = {"the mode \"Only what the cluster lacks\" for ", ""}},
-[ADVICE_ABANDON_RESTORE] = {{"`--app ", " --abandon`"}, .elsewhere = {"`flyrpc backup restore --app ", " --abandon`"}},
+    [ADVICE_WAIT_LONGER] = {{"--timeout", ""}, .setting = "health-start-period"},
+    [ADVICE_CHOOSE_NAME] = {{"--name", ""}, .elsewhere = {"name", ""}},
+    [ADVICE_CHOOSE_URL_SECRET] = {{"--variable", ""}, .elsewhere = {"\"Secret for its URL\"", ""}},
+    [ADVICE_CHOOSE_BACKUP] = {{"--from", ""},
+                              .elsewhere = {"its button in the list of backups", ""}},
+    [ADVICE_OVERWRITE] = {{"--yes", ""}, .elsewhere = {"the mode \"In place\"", ""}},
+    [ADVICE_SKIP_EXISTING] = {{"--skip-existing", ""},
+                              .elsewhere = {"the mode \"Only what the cluster lacks\"", ""}},
+    [ADVICE_INCLUDE_DATABASES] = {{"--with-databases", ""},
+                                  .elsewhere = {"\"Include the app's own databases\"", ""}},
+    [ADVICE_RESTORE_VOLUME] = {{"--volume", ""},
+                               .elsewhere = {"the choice of that volume alone", ""}},
+    [ADVICE_RESTORE_EACH_APP] = {{"--app", ""}, .elsewhere = {"a restore of that app alone", ""}},
+    [ADVICE_RESTORE_AS_COPY] = {{"--as NAME", ""}, .elsewhere = {"the mode \"As a copy\"", ""}},
+    [ADVICE_COPY_EACH_APP] = {{"--app and --as NAME", ""},
+                              .elsewhere = {"the mode \"As a copy\" for that app alone", ""}},
+    [ADVICE_RESTORE_APP] = {{"--app ", ""}, .elsewhere = {"choosing the app ", ""}},
+    [ADVICE_RESTORE_APP_AND_DATABASES] =
+        {{"--app ", " --with-databases"},
+         .elsewhere = {"choosing the app ", " with \"Include the app's own databases\""}},
+    [ADVICE_COPY_APP] = {{"--app ", " --as NAME"},
+                         .elsewhere = {"choosing the app ", " with the mode \"As a copy\""}},
+    [ADVICE_FINISH_RESTORE] = {{"`--app ", " --skip-existing`"},
+                               .elsewhere = {"the mode \"Only what the cluster lacks\" for ", ""}},
+    [ADVICE_ABANDON_RESTORE] = {{"`--app ", " --abandon`"},
+                                .elsewhere = {"`flyrpc backup restore --app ", " --abandon`"}},
 };
 
 struct advice_text advice_of_action(enum advice_action action, const char *subject)
@@ -242,7 +256,9 @@ struct advice_text advice_of_action(enum advice_action action, const char *subje
     if (!advice_has_command_line() && actions[action].setting != NULL) {
         return advice_of_setting(actions[action].setting, NULL);
     }
-    const struct phrase *phrase = advice_has_command_line() ? &actions[action].terminal : &actions[action].elsewhere;
-    (void)snprintf(result.text, sizeof result.text, "%s%s%s", phrase->before, subject != NULL ? subject : "", phrase->after);
+    const struct phrase *phrase =
+        advice_has_command_line() ? &actions[action].terminal : &actions[action].elsewhere;
+    (void)snprintf(result.text, sizeof result.text, "%s%s%s", phrase->before,
+                   subject != NULL ? subject : "", phrase->after);
     return result;
 }

@@ -301,6 +301,8 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "request less with --disk, or free disk space on a host",
                     "the hosts in %s have too little free disk space", region);
+        r->advice =
+            (struct setting_advice){"free disk space on a host, or request less with", "disk", ""};
         return;
     }
     if (room->lack.kind == HOST_LACKS_VOLUME) {

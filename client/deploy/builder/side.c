@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/cli/again.h"
+#include "client/cli/hint.h"
 #include "client/lib/setting_field.h"
 #include "client/source/image/libarchive.h"
 #include "client/worker/unpack.h"
@@ -86,6 +87,7 @@ static int launch(struct command *command, const struct launch_input *like,
         launch_wait(&wait, command, 0);
         return launch_wait_end(&wait, command);
     }
+    hint_omit_launch_key(&result->failure);
     command_explain_old(command, &result->failure);
     return command_fail(command, &result->failure);
 }

@@ -21,23 +21,6 @@ struct staging {
 
 int deploy_fail(struct command *command, struct failure *failure)
 {
-    /* An edge words its hints for `flyrpc launch`. */
-    static const struct {
-        const char *option;
-        const char *hint;
-    } hints[] = {
-        {"--partial", "request fewer or smaller replicas; new replicas need capacity while the old "
-                      "ones still run"},
-        {"--disk", "free disk space on the host, or deploy the app with a smaller disk"},
-        {"--name", "deploy the app under another name"},
-    };
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(hints); i++) {
-        if (strstr(failure->hint, hints[i].option) != NULL &&
-            (i == 0 || strcmp(command->name, "flyrpc deploy") != 0)) {
-            (void)fly_copy_string(failure->hint, sizeof failure->hint, hints[i].hint);
-        }
-    }
     if (failure->reason == FLY__V1__REASON__REASON_FOLDER_MISSING) {
         (void)snprintf(failure->message, sizeof failure->message,
                        "no reachable host has the files of this release");

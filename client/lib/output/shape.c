@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "client/lib/output/exits.h"
-#include "client/lib/output/shape_cause.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -285,7 +284,9 @@ json_t *shape_host(const Fly__V1__Host *host)
     put(&object, "disk_bytes", host->disk_bytes != 0 ? number(host->disk_bytes) : json_null());
     put(&object, "disk_free_bytes",
         host->disk_bytes != 0 ? number(host->disk_free_bytes) : json_null());
-    put(&object, "millicores_free", number(host->millicores_free));
+    /* A host or an edge before 0.16.0 also sends 0. */
+    put(&object, "millicores_free",
+        host->millicores_free != 0 ? number(host->millicores_free) : json_null());
     put(&object, "uptime_s", number(host->uptime_s));
     put(&object, "runtimes", runtimes);
     return object;
@@ -482,19 +483,4 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
         put(&object, "cursor", shape_text(cursor));
     }
     return object;
-}
-
-json_t *shape_error(const struct failure *failure)
-{
-    json_t *object = json_object();
-    json_t *whole = json_object();
-
-    put(&object, "code", json_string(fly_status_name(failure->status)));
-    put(&object, "reason", json_string(reason_name(failure->reason)));
-    put(&object, "message", shape_text(failure->message));
-    shape_add_cause(object, failure_cause(failure));
-    put(&object, "retryable", json_boolean(failure->retryable));
-    put(&object, "hint", text_or_null(failure->hint));
-    put(&whole, "error", object);
-    return whole;
 }

@@ -3,14 +3,21 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/app_settings.h"
 #include "client/source/detect/app_parts.h"
 #include "proto/base/time.h"
 #include "proto/model/health_settings.h"
 
-/* "10s", or a number of milliseconds. */
-static int64_t take_time(const struct app_file *file, json_t *check, const char *key,
-                         const char *option)
+/* The key of a setting within the table of a check. */
+static const char *key_of(const char *option)
 {
+    return app_setting_named(option)->toml_key + strlen("http_service.checks.");
+}
+
+/* "10s", or a number of milliseconds. */
+static int64_t take_time(const struct app_file *file, json_t *check, const char *option)
+{
+    const char *key = key_of(option);
     const json_t *value = json_object_get(check, key);
     const char *text = json_string_value(value);
     int64_t ms = json_is_integer(value) ? json_integer_value(value) : -1;
@@ -50,7 +57,7 @@ static json_t *take_headers(const struct app_file *file, json_t *check)
 static bool has_path(const struct app *app, const json_t *check)
 {
     const char *type = json_string_value(json_object_get(check, "type"));
-    const size_t size = json_string_length(json_object_get(check, "path"));
+    const size_t size = json_string_length(json_object_get(check, key_of("health")));
 
     return size > 0 && size < sizeof app->health - 1 &&
            (type == NULL || strcasecmp(type, "tcp") != 0);
@@ -61,16 +68,16 @@ static void take_check(const struct app_file *file, json_t *check)
     struct app *app = file->app;
 
     if (has_path(app, check)) {
-        const char *path = json_string_value(json_object_get(check, "path"));
+        const char *path = json_string_value(json_object_get(check, key_of("health")));
         (void)snprintf(app->health, sizeof app->health, "%s%s", path[0] == '/' ? "" : "/", path);
-        app_set_place(file, check, "path", "health");
-        (void)json_object_del(check, "path");
+        app_set_place(file, check, key_of("health"), "health");
+        (void)json_object_del(check, key_of("health"));
     }
     app->check.declared = true;
     app->check.headers = take_headers(file, check);
-    app->check.interval_ms = take_time(file, check, "interval", "health-interval");
-    app->check.timeout_ms = take_time(file, check, "timeout", "health-timeout");
-    app->check.grace_period_ms = take_time(file, check, "grace_period", "health-start-period");
+    app->check.interval_ms = take_time(file, check, "health-interval");
+    app->check.timeout_ms = take_time(file, check, "health-timeout");
+    app->check.grace_period_ms = take_time(file, check, "health-start-period");
     (void)app_take_number(check, "port", UINT16_MAX);
 }
 

@@ -88,6 +88,8 @@ for command in "deploy $tmp/shop --env A=1" "secrets set shop B=2" "scale shop -
     expect_text "$err" "needs downtime"
     expect_text "$err" "--allow-downtime"
 done
+refused secrets set shop B=2 --json
+expect_json '.error | .cause == "NEEDS_DOWNTIME" and .action == {kind: "set", target: "allow-downtime", value: null}'
 expect_exit 0 flyrpc secrets set shop B=2 --allow-downtime
 expect_equal "$(flyrpc exec shop -- printenv B </dev/null)" 2 "the secret"
 refused scale shop --cores 1 --allow-downtime

@@ -1,4 +1,4 @@
-/* Hints keep only the clauses that apply to the running command. */
+/* A failure's fields choose the hint that suits the running command. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,33 +15,41 @@
 #include "client/lib/advice.h"
 #include "proto/base/bytes.h"
 
-static const char *const options[] = {"memory", "region", "key"};
+static const char *const options[] = {"memory", "region", "disk"};
 
-static void check_fit(const char *hint, const char *expected)
+#define NONSENSE "xyzzy --disk, or --plugh; with the same key"
+
+static void check_advice(const char *setting, const char *expected)
 {
-    char text[128];
+    struct failure failure = {.hint = NONSENSE};
 
-    assert_true(fly_copy_string(text, sizeof text, hint));
-    hint_fit(text);
-    assert_string_equal(text, expected);
+    assert_true(fly_copy_string(failure.advice.setting, sizeof failure.advice.setting, setting));
+    hint_word_advice(&failure);
+    assert_string_equal(failure.hint, expected);
 }
 
-static void test_clauses(void **state)
+static void test_advice(void **state)
 {
     (void)state;
     hint_set_options(options, 2);
-    check_fit("", "");
-    check_fit("use --name", "");
-    check_fit("use --mem", "");
-    check_fit("use --memory, or --region", "use --memory, or --region");
-    check_fit("request fewer, or use --partial", "request fewer");
-    check_fit("--disk 1, or free space", "free space");
-    check_fit("wait; use --disk, or use --region", "wait, or use --region");
-    check_fit("run `flynode run --host`; use --host", "run `flynode run --host`");
-    check_fit("destroy a--b, or put it after --", "destroy a--b, or put it after --");
-    check_fit("try again with the same key", "try again");
+    check_advice("", NONSENSE);
+    check_advice("of-a-newer-node", NONSENSE);
+    check_advice("allow-downtime", "free capacity first");
+    check_advice("disk", "free disk space on the host, or deploy the app with a smaller disk");
     hint_set_options(options, 3);
-    check_fit("try again with the same key", "try again with the same key");
+    check_advice("disk", NONSENSE);
+}
+
+static void test_launch_key(void **state)
+{
+    struct failure failure = {.reason = FLY__V1__REASON__REASON_REGION_FULL, .hint = NONSENSE};
+
+    (void)state;
+    hint_omit_launch_key(&failure);
+    assert_string_equal(failure.hint, NONSENSE);
+    failure.reason = FLY__V1__REASON__REASON_OUTCOME_UNKNOWN;
+    hint_omit_launch_key(&failure);
+    assert_string_equal(failure.hint, "try again");
 }
 
 static void test_prefix(void **state)
@@ -82,7 +90,8 @@ static void test_push(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_clauses),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_advice),
+                                       cmocka_unit_test(test_launch_key),
                                        cmocka_unit_test(test_prefix), cmocka_unit_test(test_push)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
