@@ -385,11 +385,15 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
     const char *newest = FLY_VERSION;
+    const char *holder = "this flyrpc is";
     char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
         const char *its = all->members[i]->version_text;
-        newest = lives(all->members[i]) && strverscmp(its, newest) > 0 ? its : newest;
+        if (lives(all->members[i]) && strverscmp(its, newest) >= 0) {
+            newest = its;
+            holder = "the newest node runs";
+        }
     }
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
@@ -400,10 +404,10 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
         } else if (lives(m) && strcmp(m->version_text, newest) != 0) {
             (void)snprintf(fix, sizeof fix, "flyrpc machines upgrade, or on %s: ./deploy/install",
                            m->name);
-            doctor_put(d, FINDING_NODE_OUTDATED, m->name,
-                       doctor_text(d, "%s runs %s, but the newest node runs %s", m->name,
-                                   m->version_text, newest),
-                       fix);
+            doctor_put(
+                d, FINDING_NODE_OUTDATED, m->name,
+                doctor_text(d, "%s runs %s, but %s %s", m->name, m->version_text, holder, newest),
+                fix);
         }
     }
     if (strcmp(newest, FLY_VERSION) != 0) {

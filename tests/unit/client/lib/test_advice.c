@@ -25,14 +25,21 @@ static void test_settings(void **state)
         {ADVICE_COMMAND_LINE, false, "worker", NULL, "--worker"},
         {ADVICE_COMMAND_LINE, false, "runtime", "image", "--runtime image"},
         {ADVICE_PUSH, false, "worker", NULL, "`worker = true" TOP},
-        {ADVICE_PUSH, false, "subdirectory", "a \"b\" or", "`subdirectory = \"a \\\"b\\\" or\"" TOP},
-        {ADVICE_PUSH, false, "command", NULL, "`web = \"COMMAND\"` under [processes] in flylight.toml"},
-        {ADVICE_BRANCH, false, "port", NULL, "`internal_port = PORT` under [http_service] in flylight.toml"},
-        {ADVICE_BRANCH, false, "health", "tcp", "`type = \"tcp\"` under [[http_service.checks]] in flylight.toml"},
-        {ADVICE_BRANCH, false, "memory", "shared:SIZE", "`memory = \"SIZE\"` under [[vm]] in flylight.toml"},
-        {ADVICE_BRANCH, false, "volume", "a:/b:1GB", "`mounts = [{ source = \"a\", destination = \"/b\" }]" TOP},
+        {ADVICE_PUSH, false, "subdirectory", "a \"b\" or",
+         "`subdirectory = \"a \\\"b\\\" or\"" TOP},
+        {ADVICE_PUSH, false, "command", NULL,
+         "`web = \"COMMAND\"` under [processes] in flylight.toml"},
+        {ADVICE_BRANCH, false, "port", NULL,
+         "`internal_port = PORT` under [http_service] in flylight.toml"},
+        {ADVICE_BRANCH, false, "health", "tcp",
+         "`type = \"tcp\"` under [[http_service.checks]] in flylight.toml"},
+        {ADVICE_BRANCH, false, "memory", "shared:SIZE",
+         "`memory = \"SIZE\"` under [[vm]] in flylight.toml"},
+        {ADVICE_BRANCH, false, "volume", "a:/b:1GB",
+         "`mounts = [{ source = \"a\", destination = \"/b\" }]" TOP},
         {ADVICE_BRANCH, true, "profile", NULL, "`profiles = [\"NAME\"]" TOP},
-        {ADVICE_BRANCH, true, "sleep", "off", "`x-flylight: {sleep: \"off\"}` for the service in the Compose file"},
+        {ADVICE_BRANCH, true, "sleep", "off",
+         "`x-flylight: {sleep: \"off\"}` for the service in the Compose file"},
         {ADVICE_PUSH, true, "publish", "1:2", "a change of the project (set ports in its file)"},
         {ADVICE_PUSH, true, "unset", "file", "`git push -o unset=file`"},
         {ADVICE_BRANCH, false, "unset", "file", "`flyrpc deploy --unset file`"},
@@ -58,7 +65,8 @@ static void test_several_values(void **state)
     advice_set_entrance(ADVICE_COMMAND_LINE);
     assert_string_equal(advice_of_values("file", files).text, "--file a.yaml --file b.yaml");
     advice_set_entrance(ADVICE_PUSH);
-    assert_string_equal(advice_of_values("file", files).text, "`compose_files = [\"a.yaml\", \"b.yaml\"]" TOP);
+    assert_string_equal(advice_of_values("file", files).text,
+                        "`compose_files = [\"a.yaml\", \"b.yaml\"]" TOP);
     json_decref(files);
 }
 
@@ -93,12 +101,16 @@ static void test_a_long_value_is_cut(void **state)
     (void)state;
     memset(value, 'x', sizeof value - 1);
     advice_set_entrance(ADVICE_COMMAND_LINE);
-    assert_in_range(strlen(ADVISE_SETTING("name", value)), ADVICE_TEXT_SIZE - 2, ADVICE_TEXT_SIZE - 1);
+    assert_in_range(strlen(ADVISE_SETTING("name", value)), ADVICE_TEXT_SIZE - 2,
+                    ADVICE_TEXT_SIZE - 1);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_settings), cmocka_unit_test(test_several_values), cmocka_unit_test(test_only_a_terminal_gets_bare_options), cmocka_unit_test(test_a_long_value_is_cut)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_settings),
+                                       cmocka_unit_test(test_several_values),
+                                       cmocka_unit_test(test_only_a_terminal_gets_bare_options),
+                                       cmocka_unit_test(test_a_long_value_is_cut)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
