@@ -8,7 +8,7 @@ needs qemu-storage-daemon qemu-img protoc
 
 printf '%s\n' "$tmp"/primary/volumes/ada/{one,two}/disk >>"$tmp/mounts"
 ext4_disk "$tmp/primary" 900M
-ext4_disk "$tmp/standby" 900M
+ext4_disk "$tmp/standby" 1500M
 expect_exit 0 protoc -I "$root/proto" --python_out "$tmp" "$root"/proto/fly/v1/*.proto
 echo "seed $default_seed"
 PYTHONPATH=$tmp /usr/bin/python3 -u "$root/tests/e2e/lib/standby/stream.py" "$tmp" "$default_seed" ||

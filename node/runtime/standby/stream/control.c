@@ -17,6 +17,13 @@
 
 enum { PATH_SIZE = 64, READ_ATTEMPTS = 1000 };
 
+_Static_assert(sizeof(struct stream_status) == 248 && offsetof(struct stream_status, state) == 40 &&
+                   offsetof(struct stream_status, cause) == 46,
+               "running relays write this layout");
+_Static_assert(sizeof(struct relay_order) == 80 && offsetof(struct relay_order, id) == 8 &&
+                   offsetof(struct relay_order, key) == 44 && RELAY_END == 5,
+               "running relays read this layout");
+
 /* The hash reveals a read that has overlapped a write. */
 struct status_file {
     uint8_t status[sizeof(struct stream_status)];

@@ -299,7 +299,8 @@ bool outlet_begin(const struct relay_order *order, int socket)
 {
     char marker[64];
 
-    (void)snprintf(marker, sizeof marker, STREAM_MARKER_PREFIX "%016" PRIx64 "\n", order->round);
+    (void)snprintf(marker, sizeof marker, STREAM_MARKER_PREFIX "%016" PRIx64 "\n",
+                   stream_handover_token(order->key));
     lock();
     const bool begun = write_stream_begin(&outlet.stream, order->id, fly_clock_boot_ms());
     if (begun) {

@@ -125,12 +125,12 @@ void apply_recover(const struct group *g)
     }
 }
 
-void apply_require_space(const struct apply_images *images)
+void apply_require_space(uint64_t thin_bytes)
 {
-    if (images->thin_bytes > 0) {
+    if (thin_bytes > 0) {
         require_minimal_space();
     }
-    require_space(images->thin_bytes > SMALL_ROUND_BYTES ? images->thin_bytes : 0);
+    require_space(thin_bytes > SMALL_ROUND_BYTES ? thin_bytes : 0);
 }
 
 static void remove_round(void)
@@ -162,7 +162,7 @@ void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
             "store the round");
     (void)close(fd);
     apply_open_images(g, &images);
-    apply_require_space(&images);
+    apply_require_space(images.thin_bytes);
     on_failure(NULL);
     copy_store(g->copy, round);
     group_store(g);

@@ -27,7 +27,7 @@ struct apply_images {
 /* Opens the images, and extends them to the sizes of `images->round`. */
 void apply_open_images(const struct group *g, struct apply_images *images);
 /* Fails unless the disk has room for `thin_bytes`. */
-void apply_require_space(const struct apply_images *images);
+void apply_require_space(uint64_t thin_bytes);
 /* A round_visit for struct apply_images. */
 bool apply_write_extent(void *user, const struct round_extent *e);
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/runtime/standby/stream/control.h"
@@ -51,6 +52,7 @@ static struct {
     struct apply_images images;
     uint64_t dirty_bytes[STANDBY_VOLUMES_MAX];
     uint64_t unchecked_bytes; /* that may have taken space */
+    uint64_t permitted_bytes; /* what the images took when the disk last had space to spare */
 
     unsigned batches;           /* that the images have */
     struct round_writer *batch; /* NULL: frames go to the images */
@@ -161,7 +163,6 @@ static void begin_batch(void)
     receiver.batch_file = open("round", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     require(receiver.batch_file >= 0, "store the round");
     receiver.batch = round_writer_create(receiver.batch_file);
-    receiver.images.thin_bytes = 0;
 }
 
 /* The steps of apply_round, so that apply_recover completes them after a crash. */
@@ -171,7 +172,8 @@ static void commit_batch(void)
 
     require(round_writer_finish(receiver.batch) && fsync(receiver.batch_file) == 0,
             "store the round");
-    apply_require_space(&receiver.images);
+    apply_require_space(receiver.images.thin_bytes);
+    receiver.images.thin_bytes = 0;
     round_writer_destroy(receiver.batch);
     receiver.batch = NULL;
     round->time_ms = fly_clock_wall_ms();
@@ -193,6 +195,30 @@ static void commit_batch(void)
     }
 }
 
+static uint64_t allocated_bytes(void)
+{
+    uint64_t bytes = 0;
+    struct stat info;
+
+    for (size_t i = 0; i < receiver.round->n_sizes; i++) {
+        require(fstat(receiver.images.fds[i], &info) == 0, "inspect the standby's image");
+        bytes += (uint64_t)info.st_blocks * S_BLKSIZE;
+    }
+    return bytes;
+}
+
+/* A stream may take as much of the host's reserve as one round may. */
+static void check_space(void)
+{
+    const uint64_t bytes = allocated_bytes();
+
+    require_minimal_space();
+    if (layout_spare_bytes(AT_FDCWD) > 0 || bytes < receiver.permitted_bytes) {
+        receiver.permitted_bytes = bytes;
+    }
+    apply_require_space(bytes - receiver.permitted_bytes + receiver.images.thin_bytes);
+}
+
 static void change(const struct stream_frame *frame)
 {
     const struct round_extent extent = {frame->volume, frame->offset, frame->size, frame->data};
@@ -202,7 +228,7 @@ static void change(const struct stream_frame *frame)
     receiver.unchecked_bytes += receiver.batch != NULL ? bytes : thin_bytes;
     if (receiver.unchecked_bytes >= SPACE_CHECK_BYTES) {
         receiver.unchecked_bytes = 0;
-        require_minimal_space();
+        check_space();
     }
     if (receiver.batch == NULL) {
         require(write_in_place(NULL, &extent), "write to the standby's image");
@@ -326,7 +352,8 @@ void receiver_run(void)
                                              .state = STREAM_STATE(JOINING),
                                              .heard_ms = fly_clock_boot_ms()};
     stream_status_write(receiver.status_file, &receiver.status);
-    receiver.socket = stream_handover_take(LISTENER_FD, STREAM_JOIN_PATIENCE_MS);
+    receiver.socket = stream_handover_take(LISTENER_FD, stream_handover_token(receiver.key),
+                                           STREAM_JOIN_PATIENCE_MS);
     (void)close(LISTENER_FD);
     if (receiver.socket < 0) {
         break_stream("the primary did not connect");
@@ -334,6 +361,7 @@ void receiver_run(void)
     on_failure(on_disk_failure);
     receiver.images.round = receiver.round;
     apply_open_images(&receiver.group, &receiver.images);
+    receiver.permitted_bytes = allocated_bytes();
     begin_batch();
     serve();
 }
@@ -368,7 +396,7 @@ void receiver_start(const struct group *g, const Fly__V1__StandbyRound *round,
     struct fly_process process = {.argv = (const char *const[]){"--receive", g->state_dir, NULL}};
     process.files[STDIN_FILENO] = FLY_FILE_NULL(O_RDONLY);
     process.files[KEY_AND_ROUND_FD] = inherit(input);
-    process.files[LISTENER_FD] = inherit(stream_handover_listen(round->id));
+    process.files[LISTENER_FD] = inherit(stream_handover_listen(stream_handover_token(key)));
     process.files[LOCK_FD] = inherit(lock);
     require(tracker_spawn_self(g, process) > 0, "start the receiver");
 }

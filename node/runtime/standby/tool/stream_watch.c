@@ -14,7 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/parent_death.h"
 
-enum { TICK_MS = 200, SYNC_MS = 1000, CHECKPOINT_MS = 5000 };
+enum { TICK_MS = 200, RESUME_TICKS = 10, SYNC_MS = 1000, CHECKPOINT_MS = 5000 };
 
 static void checkpoint(const struct group *g)
 {
@@ -66,11 +66,15 @@ static void on_tick(struct loop_timer *timer)
     if (!stream_status_read(w->status_file, &status)) {
         return;
     }
-    const bool pauses = write_stream_pauses_programs(status.state, status.heard_ms, now_ms);
-    if (pauses || w->paused) { /* repeatedly, because a keeper may start another program */
-        w->signal_programs(w->group, pauses ? SIGSTOP : SIGCONT);
+    /* Both signals repeat: a keeper may start another program, and su stops itself if it continues
+     * before its child does. */
+    if (write_stream_pauses_programs(status.state, status.heard_ms, now_ms)) {
+        w->signal_programs(w->group, SIGSTOP);
+        w->resume_ticks = RESUME_TICKS;
+    } else if (w->resume_ticks > 0) {
+        w->signal_programs(w->group, SIGCONT);
+        w->resume_ticks--;
     }
-    w->paused = pauses;
     if (status.state == STREAM_STATE(JOINING) || status.state == STREAM_STATE(LIVE)) {
         (void)start_if_due(w, &w->sync, SYNC_MS, keepers_sync);
     }

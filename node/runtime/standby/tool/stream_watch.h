@@ -27,7 +27,7 @@ struct stream_watch {
     struct stream_job checkpoint;
     uint64_t checkpoint_changes;
     uint64_t waived;
-    bool paused;
+    unsigned resume_ticks; /* that still send SIGCONT */
 };
 
 /* The members before `timer` are set. */

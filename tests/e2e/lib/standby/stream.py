@@ -2,6 +2,7 @@
 import collections
 import contextlib
 import fcntl
+import hashlib
 import itertools
 import json
 import os
@@ -25,6 +26,7 @@ GROUP = "standby/0000000000000007"
 VOLUMES = ("one", "two")
 NONE, JOINING, LIVE, BROKEN = range(4)
 RELAY_END = 5
+KEY = b"%32d" % os.getpid()
 MB, BLOCK = 1 << 20, 4096
 Status = collections.namedtuple("Status", "id round queued changes heard_ms state disk_error end_wanted")
 rng = random.Random(sys.argv[2])
@@ -99,16 +101,21 @@ def send_round():
 
 
 def hand_sockets_over():
+    """Uses the right token even for a wrong key. A caller with a wrong token always comes first."""
+    token = hashlib.sha256(KEY).digest()[:8]
+    name = b"\0flylight-standby-%016x" % struct.unpack_from("<Q", hashlib.sha256(token).digest())
     while True:
-        with port.accept()[0] as connection, socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as door:
-            with contextlib.suppress(OSError):
-                door.connect((b"\0flylight-standby-" + connection.recv(64)[-17:-1]).ljust(108, b"\0"))
-                socket.send_fds(door, [b"\0"], [connection.fileno()])
+        with port.accept()[0] as connection, contextlib.suppress(OSError):
+            connection.recv(64)
+            for word, passed in (b"stranger", port), (token, connection):
+                with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as door:
+                    door.connect(name.ljust(108, b"\0"))
+                    socket.send_fds(door, [word], [passed.fileno()])
 
 
-def begin_join(first, key=b"k" * 32):
+def begin_join(first, key=KEY):
     first.base_round, first.id, first.stream = first.id, next(ids), next(ids)
-    order(STANDBY, "RECEIVE", b"k" * 32, round=first)
+    order(STANDBY, "RECEIVE", KEY, round=first)
     address = socket.inet_pton(socket.AF_INET6, "::ffff:127.0.0.1")
     return pool.submit(order, PRIMARY, "STREAM", key, round=first, address=address, port=port.getsockname()[1])
 
@@ -281,7 +288,7 @@ def an_interrupted_catch_up_is_consistent():
 @contextlib.contextmanager
 def full(host):
     run("sync", "-f", host)
-    subprocess.run(["fallocate", "-l", "1G", host / "filler"], stderr=subprocess.DEVNULL)
+    subprocess.run(["fallocate", "-l", "2G", host / "filler"], stderr=subprocess.DEVNULL)
     yield
     (host / "filler").unlink()
     run("sync", "-f", host)
@@ -304,6 +311,17 @@ def a_full_standby_breaks_the_stream():
         held.result(90)
     join()
     expect_equal_images()
+
+
+def an_import_leaves_the_reserve():
+    run("fallocate", "-l", shutil.disk_usage(STANDBY).free - 340 * MB, STANDBY / "filler")
+    held = pool.submit(write, 30 * MB, rng.randbytes(60 * MB), "two")
+    until(lambda: held.done() or status().state == BROKEN)
+    assert status(STANDBY).disk_error
+    end_stream()
+    held.result(90)
+    (STANDBY / "filler").unlink()
+    join()
 
 
 def a_restore_waits_for_the_end():
@@ -348,8 +366,8 @@ def main():
     for step in (a_wrong_key_is_refused, the_standby_joins_under_writes, a_discard_frees_both_images,
                  growth_and_snapshots_keep_the_stream, a_hung_standby_holds_flushes_until_the_end,
                  synced_writes_survive_a_power_cut, an_interrupted_catch_up_is_consistent,
-                 a_failed_write_reaches_neither_image, a_full_standby_breaks_the_stream, a_restore_waits_for_the_end,
-                 a_silent_primary_is_fenced, a_new_tracker_compares_hashes):
+                 a_failed_write_reaches_neither_image, a_full_standby_breaks_the_stream, an_import_leaves_the_reserve,
+                 a_restore_waits_for_the_end, a_silent_primary_is_fenced, a_new_tracker_compares_hashes):
         print(step.__name__.replace("_", " "))
         step()
 
