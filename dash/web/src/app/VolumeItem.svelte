@@ -101,7 +101,7 @@
       <dd data-standby><span class="tag"><Shape tone={copy.tone} />{copy.word}</span>{#if standby?.cause}<p class="small">{standby.cause}</p>{/if}</dd>
       <dd class="acts">
         {#if leader !== null}
-          <span class="muted small">part of the standby of {leader}</span>
+          <span class="muted small">follows the protection of {leader}</span>
         {:else if standby?.state === 'moving'}
           <Act class="slim" denied={page.denied('change')} onpress={() => void run('standby', 'cancel')}>Cancel the move</Act>
         {:else if hasStandby && standby?.primary_reachable === false}

@@ -124,7 +124,7 @@
       <summary>How do I get an invite code?</summary>
       <div class="how">
         <p>Run this command on the cluster's first machine, or ask a user with the scope "admin":</p>
-        <Command text="sudo flyrpc invite {who || 'ada'}" />
+        <Command text="sudo flyrpc users invite {who || 'ada'}" />
         <p class="muted">Add <code>--scope regions,read,watch</code> for read-only access.</p>
       </div>
     </details>

@@ -106,7 +106,7 @@
   </ul>
 </section>
 <p class="muted about">An invite signs a person in once, who then appears here. Invite yourself to sign in on another device.</p>
-<p class="same">Command line: <code>flyrpc users</code>, <code>flyrpc invite NAME</code>, <code>flyrpc token revoke --subject NAME</code></p>
+<p class="same">Command line: <code>flyrpc users</code>, <code>flyrpc users invite NAME</code>, <code>flyrpc users remove NAME</code></p>
 
 <Question bind:this={question} title="Remove {chosen?.name}?" verb="Remove {chosen?.name}" danger submit={() => (chosen === null ? Promise.resolve('') : remove(chosen))} onclose={() => document.activeElement === document.body && heading?.focus()}>
   {#if chosen !== null}
