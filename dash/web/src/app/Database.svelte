@@ -1,4 +1,4 @@
-<!-- Database - the overview of a database from `flyrpc add`: its app, version, backup and protection, and how to connect. -->
+<!-- Database - the overview of a database from `flyrpc databases add`: its app, version, backup and protection, and how to connect. -->
 <script lang="ts">
   import { onMount } from 'svelte'
   import { bytes } from '../lib/format'

@@ -1,4 +1,4 @@
-/* databases - the kinds that `flyrpc add` offers, as client/command/database/kinds.c defines them. */
+/* databases - the kinds that `flyrpc databases add` offers, as client/command/database/kinds.c defines them. */
 export const DATABASE_KINDS = {
   postgres: { title: 'PostgreSQL', variable: 'DATABASE_URL', login: 'postgresql://app', port: 5432, path: '/app', passwords: ['POSTGRES_PASSWORD'], versionVariable: 'PG_VERSION', client: 'psql' },
   mariadb: { title: 'MariaDB', variable: 'DATABASE_URL', login: 'mysql://app', port: 3306, path: '/app', passwords: ['MARIADB_PASSWORD', 'MARIADB_ROOT_PASSWORD'], versionVariable: 'MARIADB_VERSION', client: `sh -c 'mariadb -u app -p"$MARIADB_PASSWORD" app'` },

@@ -49,7 +49,7 @@ export class Page {
     return this.#parsed?.app ?? null
   }
 
-  /** Null: the app is no database from `flyrpc add`. */
+  /** Null: the app is no database from `flyrpc databases add`. */
   get database(): DatabaseFacts | null {
     const kind = this.detail?.database_kind
     return kind ? DATABASE_KINDS[kind] : null
