@@ -15,7 +15,7 @@ OPTION = re.compile(r"(?<![\w-])--[a-z][a-z0-9-]*")
 # A command line ends at a closing quote, a shell operator, punctuation or the next command.
 LINE = re.compile(
     r"\b(flyrpc|flynode) ([a-z][a-z-]*)((?: [a-z][a-z-]*\b){0,2})"
-    r"((?: '[^'\n]*'(?= )| \"[^\"\n]*\"|"
+    r"((?: '[^'\n]*'(?= )| \"(?!\$\(fly)[^\"\n]*\"|"
     r"(?!fly(?:rpc|node) | -- |[.,:] | \| | #)[^\n`'\";&()])*)"
 )
 STRING = r'"(?:[^"\\\n]|\\.)*"'

@@ -364,7 +364,7 @@ static void test_images(void **state)
         {"flyrpc images --json", 0, "\"bytes\":70000000,\"vms\":2"},
         {"flyrpc images prune", 75, "freed      3 MB\n"},
         {"flyrpc images prune --json", 75, "{\"freed_bytes\":3000000}\n"},
-        {"flyrpc images purge", 64, "unexpected argument"},
+        {"flyrpc images purge", 64, "unknown command 'purge'"},
     };
     static struct edge edge;
 
