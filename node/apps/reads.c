@@ -16,7 +16,7 @@
 #include "node/apps/strangers.h"
 #include "node/apps/summaries.h"
 #include "node/apps/sync.h"
-#include "node/apps/users/unknown.h"
+#include "node/apps/unknown_users.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"

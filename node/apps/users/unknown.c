@@ -1,4 +1,4 @@
-#include "node/apps/users/unknown.h"
+#include "node/apps/unknown_users.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
-/* unknown - the collaborators who may be mistyped names. */
-#ifndef FLY_NODE_APPS_USERS_UNKNOWN_H
-#define FLY_NODE_APPS_USERS_UNKNOWN_H
+/* unknown_users - the collaborators who may be mistyped names. */
+#ifndef FLY_NODE_APPS_UNKNOWN_USERS_H
+#define FLY_NODE_APPS_UNKNOWN_USERS_H
 
 #include "fly/v1/apps.pb-c.h"
 #include "node/server/handler.h"
