@@ -16,6 +16,7 @@ if [ "$3" = root ]; then
     mkfs.ext4 -q "$TMPDIR/image" 8M >/dev/null
     mount -o loop "$TMPDIR/image" "$TMPDIR/disk"
     fsfreeze --freeze "$TMPDIR/disk"
+    [ "$4" != HUP ] || touch "$TMPDIR/disk/blocked" &
 fi
 touch "$1"
 until [ -e "$2" ]; do sleep 0.05; done
@@ -35,7 +36,8 @@ loop_device_is_free() { ! has_loop_device; }
 for ending in exit:3 INT:130 TERM:130 HUP:130; do
     step "the test ends by ${ending%:*}"
     rm -f "$tmp/ready" "$tmp/go"
-    env --default-signal=INT "$root/tests/runner/isolate" bash "$tmp/untidy" "$tmp/ready" "$tmp/go" "$as" &
+    env --default-signal=INT "$root/tests/runner/isolate" bash "$tmp/untidy" "$tmp/ready" "$tmp/go" "$as" \
+        "${ending%:*}" &
     pid=$!
     wait_for 60 "the test to start" test -e "$tmp/ready"
     wait_for 60 "its daemon" daemon_runs
