@@ -61,6 +61,7 @@ static Fly__V1__Notice *add_line(struct deploy_output *o, const char *text)
     Fly__V1__Notice *notice = malloc(sizeof *notice);
 
     if (o->lines == NULL) {
+        FLY_CHECK(o->line_count == 0);
         o->lines = calloc(LINES_MAX, sizeof o->lines[0]);
         o->notices = calloc(LINES_MAX, sizeof(Fly__V1__Notice *));
     }

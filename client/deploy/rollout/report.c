@@ -273,13 +273,11 @@ static void say_no_replicas(const struct deploy_target *t)
     char hint[RPC_TEXT_SIZE];
 
     (void)snprintf(hint, sizeof hint, ": `flyrpc scale %s 1` starts one", t->name);
-    command_notice(t->command,
-                   (struct progress_notice){.level = NOTICE_LEVEL(INFO),
-                                            .code = "no_replicas",
-                                            .subject = t->name,
-                                            .suffix = hint,
-                                            .action = ACTION_VIEW_APP},
-                   "%s has no replicas", t->name);
+    command_notice(
+        t->command,
+        (struct progress_notice){
+            .level = NOTICE_LEVEL(INFO), .code = "no_replicas", .subject = t->name, .suffix = hint},
+        "%s has no replicas", t->name);
 }
 
 void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number)
