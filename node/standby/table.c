@@ -89,6 +89,7 @@ struct duty_facts group_facts(struct group *g)
                                .quorum = store_guards(apps_reconciler(f), app),
                                .synced = apps_synced(f),
                                .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
+                               .may_stream = front_older_than(f, SOFTWARE_SYNC_STANDBY) == NULL,
                                .agent_silent = g->standby->agent_silent,
                                .stays_on = !members_evacuates(apps_reconciler(f)),
                                .now_ms = fly_clock_boot_ms()};

@@ -292,8 +292,9 @@ static enum duty_step lead(struct duty *d, const struct duty_facts *f)
     if (is_moving(d) && c->sealed && d->delivered) {
         return DUTY_HAND_OVER;
     }
-    const bool lacks_relay = f->entry->sync && !c->relayed;
+    const bool lacks_relay = f->entry->sync && !c->relayed && !d->streams.asked_for_relay;
     if (!c->tracked || ((c->sealed || lacks_relay) && !is_moving(d))) {
+        d->streams.asked_for_relay = lacks_relay && duty_lease_ms(d, f) != 0;
         d->may_seal = d->delivered = false;
         return duty_lease_ms(d, f) != 0 ? DUTY_TRACK : await_right(f);
     }
@@ -366,7 +367,7 @@ void duty_done(struct duty *d, const struct duty_facts *f, enum duty_step step,
         d->retry_ms = decided ? 0 : f->now_ms + ASK_MS;
         return;
     }
-    d->streams.has_base = step == DUTY_ROUND && o->ok && o->complete;
+    synchrony_note_step(d, step, o);
     if (step == DUTY_STREAM) {
         return;
     }

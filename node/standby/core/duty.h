@@ -30,6 +30,7 @@ struct duty_facts {
     bool synced;                      /* the node has compared its records with the live peers' */
     bool regroups;                    /* the entry has other volumes than the copy */
     bool tracks_lag;                  /* no member predates SOFTWARE_LOSS_BOUND */
+    bool may_stream;                  /* no member predates SOFTWARE_SYNC_STANDBY */
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool agent_silent;                /* the agent has not answered the latest question */
     bool stays_on;                    /* the host is not shutting down */
@@ -48,8 +49,10 @@ struct duty_stamp {
 struct duty_streams {
     uint64_t next_id;  /* no stream has begun with it */
     uint64_t ended_id; /* the tracker may have been told to end it */
-    bool has_base;     /* the last step was a complete round */
-    bool starting;     /* the facts may not show the new stream yet */
+    bool has_base;     /* the last step was a complete round, after which little is left to send */
+    uint32_t rounds;   /* complete ones in a row */
+    bool asked_for_relay; /* the app has restarted for it */
+    bool starting;        /* the facts may not show the new stream yet */
     int64_t began_ms;
     int64_t backoff_ms;
 };

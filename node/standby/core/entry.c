@@ -133,8 +133,10 @@ static bool ends_move(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyRe
 
 static bool outlasts_lease(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
 {
+    const bool is_stale = report->stale || (entry->sync && !entry_is_synchronous(entry, report));
+
     return entry->fence != 0 && report->fence == entry->fence &&
-           (!report->stale || entry_is_forced(entry)) && entry_can_promote(entry, report);
+           (!is_stale || entry_is_forced(entry)) && entry_can_promote(entry, report);
 }
 
 static bool renews(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)

@@ -2,6 +2,7 @@
 
 /* Between the starts of two streams. Each failure pauses the app, and changes the record. */
 enum { BACKOFF_MIN_MS = 2000, BACKOFF_MAX_MS = 32000 };
+enum { CATCH_UP_ROUNDS = 3 }; /* a stream begins after so many, even if none was quick */
 
 static const Fly__V1__StandbyStream *stream_of(const struct duty_facts *f)
 {
@@ -16,8 +17,8 @@ static bool is_primary(const struct duty_facts *f)
 
 static bool wants_stream(const struct duty_facts *f)
 {
-    return entry_streams(f->entry) && f->entry->move == 0 && !f->entry->standby_shut_down &&
-           !f->regroups;
+    return f->may_stream && entry_streams(f->entry) && f->entry->move == 0 &&
+           !f->entry->standby_shut_down && !f->regroups;
 }
 
 /* Whether a stream may have begun with the record's id. */
@@ -30,6 +31,9 @@ void synchrony_observe(struct duty *d, const struct duty_facts *f)
 {
     const Fly__V1__StandbyStream *stream = stream_of(f);
 
+    if (!f->entry->sync) {
+        d->streams.asked_for_relay = false;
+    }
     if (d->streams.next_id == 0) {
         d->streams.next_id = f->random;
     }
@@ -50,6 +54,17 @@ void synchrony_observe(struct duty *d, const struct duty_facts *f)
 bool synchrony_holds(const struct duty *d, const struct duty_facts *f)
 {
     return stream_of(f) != NULL || id_is_used(d, f);
+}
+
+void synchrony_note_step(struct duty *d, enum duty_step step, const struct duty_outcome *o)
+{
+    struct duty_streams *s = &d->streams;
+
+    s->rounds = step == DUTY_ROUND && o->ok && o->complete ? s->rounds + 1 : 0;
+    s->has_base = s->rounds >= (o->took_ms <= DUTY_QUICK_MS ? 1 : CATCH_UP_ROUNDS);
+    if (step == DUTY_TRACK && !o->ok) {
+        s->asked_for_relay = false;
+    }
 }
 
 bool synchrony_begins_stream(struct duty *d, const struct duty_facts *f)

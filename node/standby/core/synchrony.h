@@ -27,6 +27,8 @@ void synchrony_observe(struct duty *duty, const struct duty_facts *facts);
 bool synchrony_holds(const struct duty *duty, const struct duty_facts *facts);
 /* True: the next step is DUTY_STREAM. It may instead make a round due. */
 bool synchrony_begins_stream(struct duty *duty, const struct duty_facts *facts);
+void synchrony_note_step(struct duty *duty, enum duty_step step,
+                         const struct duty_outcome *outcome);
 void synchrony_report(const struct duty *duty, const struct duty_facts *facts,
                       Fly__V1__StandbyReport *report);
 

@@ -123,6 +123,22 @@ static bool end_sync(const struct change *c)
     return true;
 }
 
+/* A database must not lose its promise when it joins the app's group. */
+static bool has_synchronous_database(const struct change *c)
+{
+    struct app_databases databases;
+
+    databases_of_app(&c->v->catalog, &c->d->app, &databases);
+    for (size_t i = 0; i < databases.own.count; i++) {
+        const Fly__V1__App *database = databases.own.apps[i];
+        if (database->protection != NULL && database->protection->sync &&
+            unit_find_mirror(database) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool choose_sync(const struct change *c)
 {
     const Fly__V1__AppProtection *given = c->q->protection;
@@ -132,7 +148,7 @@ static bool choose_sync(const struct change *c)
                           NULL, "protection cannot have both sync and no_sync");
     }
     if (!c->d->protection.sync) {
-        c->d->protection.sync = given->sync;
+        c->d->protection.sync = given->sync || (!given->no_sync && has_synchronous_database(c));
         return true;
     }
     if (given->max_loss_ms != 0 && !given->no_sync) {

@@ -214,6 +214,10 @@ static bool turn_on(const struct change *c, Fly__V1__AppStandby *entry)
     if (!is_settled(c, entry)) {
         return false;
     }
+    if (entry->sync && q->max_loss_ms != 0) {
+        return REFUSE(c, "run `flyrpc protect --no-sync` first",
+                      "a synchronous standby accepts no loss, so a maximum loss has no effect");
+    }
     host = host != NULL ? host : choose_host(c, entry, q->machine, false);
     if (host == NULL) {
         return false;

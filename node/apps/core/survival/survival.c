@@ -10,6 +10,7 @@
 #include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/core/survival/streams.h"
 #include "proto/model/host_tie.h"
 
 #define QUORUM_AT_RISK "the loss of another peer would end the quorum that failover needs"
@@ -115,6 +116,10 @@ static void explain_verdict(const struct judge *j, const Fly__V1__AppStandby *en
         j->out->pb.behind = entry->volumes[0];
     }
     promotion_explain(j->v, entry, verdict, text);
+    if (verdict->obstacle == PROMOTION_STALE && !j->v->may_stream) {
+        object(j->out, RANK_DATA, "a synchronous standby requires 0.16.0 on every node");
+        return;
+    }
     if (verdict->obstacle == PROMOTION_STALE && failure[0] == '\0') {
         object(j->out, RANK_COPYING, "%s", text);
         return;
@@ -147,14 +152,6 @@ static void explain_entry(const struct judge *j, const Fly__V1__AppStandby *entr
     }
 }
 
-static bool still_streams(const struct judge *j, const Fly__V1__AppStandby *entry)
-{
-    const Fly__V1__StandbyReport *copy =
-        standbys_report(view_host(j->v, entry->standby), entry->id);
-
-    return entry->fence == 0 && copy != NULL && copy->stream_live;
-}
-
 static void explain_lost_primary(const struct judge *j, const Fly__V1__AppStandby *entry)
 {
     const struct promotion_verdict verdict = promotion_judge(j->app, j->v, entry);
@@ -166,7 +163,7 @@ static void explain_lost_primary(const struct judge *j, const Fly__V1__AppStandb
     if (verdict.obstacle == PROMOTION_NO_COPY) {
         object(j->out, RANK_DATA, "host %s %s, and no host that answers has a copy of volume %s",
                primary->name, state, entry->volumes[0]);
-    } else if (still_streams(j, entry)) {
+    } else if (streams_outlive_node(j->v, entry)) {
         object(j->out, RANK_RETRYING,
                "the node of host %s does not answer, but volume %s still works", primary->name,
                entry->volumes[0]);
@@ -255,38 +252,10 @@ static void explain_volumes(const struct judge *j, const Fly__V1__AppProcess *p)
 
 /* --- the dry runs --- */
 
-/* Whether the host answers, and has a replica of the process that has not failed for good. */
-static bool runs(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
-                 const struct app_host *host)
-{
-    uint32_t usable = host->up != NULL ? app_slots(app, p, host->slice, SLOTS_ACTIVE) : 0;
-
-    for (size_t i = 0; usable > 0 && i < v->replica_count; i++) {
-        const Fly__V1__AppReplica *r = v->replicas[i];
-        if (r->slice == host->slice && app_process_is(p, r->release, r->digest) &&
-            app_vm_state(r->vm) == APP_REPLICA_FAILED) {
-            usable--;
-        }
-    }
-    return usable > 0 && place_missing_runtime(v, p, host) == NULL;
-}
-
-/* The first host that runs the process; 0: none does. */
-static uint32_t find_runner(const Fly__V1__App *app, const struct app_view *v,
-                            const Fly__V1__AppProcess *p)
-{
-    for (size_t i = 0; i < v->host_count; i++) {
-        if (runs(app, v, p, &v->hosts[i])) {
-            return v->hosts[i].slice;
-        }
-    }
-    return 0;
-}
-
 /* The host whose loss is the worst for the process. If several run it, any of them will do. */
 static uint32_t choose_host_to_lose(const struct judge *j, const Fly__V1__AppProcess *p)
 {
-    uint32_t slice = app_is_pinned(p) ? p->slice : find_runner(j->app, j->v, p);
+    uint32_t slice = app_is_pinned(p) ? p->slice : trial_find_runner(j->app, j->v, p);
 
     for (size_t i = 0; slice == 0 && i < j->v->host_count; i++) {
         const struct app_host *host = &j->v->hosts[i];
@@ -353,7 +322,7 @@ static bool judge_process(const struct judge *j, const Fly__V1__AppProcess *p)
     char tie[HOST_TIE_SIZE];
 
     if (!app_is_pinned(p) &&
-        (p->completed || (keeps_lease && find_runner(j->app, &t->view, p) != 0))) {
+        (p->completed || (keeps_lease && trial_find_runner(j->app, &t->view, p) != 0))) {
         return false;
     }
     const bool has_place = p->n_volumes == 0 || p->slice != 0;
@@ -450,38 +419,6 @@ static void look_at_entries(const struct judge *j, struct host_list *list)
     }
 }
 
-/* Neither a first transfer nor a move counts as falling behind. */
-static bool has_fallen_behind(const struct judge *j, const Fly__V1__AppStandby *entry)
-{
-    const struct app_host *standby = view_host(j->v, entry->standby);
-    const Fly__V1__StandbyReport *copy = standbys_report(standby, entry->id);
-
-    return entry_sync_state(entry) == STANDBY_SYNC(STALE) && entry->move == 0 &&
-           (standby->up == NULL || (copy != NULL && entry_can_promote(entry, copy)));
-}
-
-static void look_at_streams(const struct judge *j)
-{
-    bool has_volumes = j->out->pb.unprotected[0] != '\0';
-    bool all_current = !has_volumes;
-
-    for (size_t i = 0; i < j->app->n_standbys; i++) {
-        const Fly__V1__AppStandby *entry = j->app->standbys[i];
-        if (entry->standby == 0) {
-            continue;
-        }
-        const enum promotion_obstacle obstacle = promotion_judge(j->app, j->v, entry).obstacle;
-        has_volumes = true;
-        all_current = all_current && entry->stream_current && obstacle != PROMOTION_LACKS_VOLUME;
-        if (has_fallen_behind(j, entry)) {
-            j->out->pb.behind = entry->volumes[0];
-        }
-    }
-    if (has_volumes) {
-        j->out->pb.sync = all_current ? STANDBY_SYNC(CURRENT) : STANDBY_SYNC(STALE);
-    }
-}
-
 void survival_begin(struct survival_round *round, const Fly__V1__App *const *apps, size_t count)
 {
     round->apps = apps;
@@ -518,7 +455,7 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_r
         lose_host(&j, hosts, list.slices[i]);
     }
     if (app->protection != NULL && app->protection->sync) {
-        look_at_streams(&j);
+        streams_judge(&out->pb, app, v);
     }
     return &out->pb;
 }

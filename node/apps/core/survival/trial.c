@@ -120,6 +120,33 @@ void trial_run(struct trial *t, const Fly__V1__App *app, const struct app_view *
 
 /* --- the outcome --- */
 
+/* Whether the host answers, and has a replica of the process that has not failed for good. */
+static bool runs(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                 const struct app_host *host)
+{
+    uint32_t usable = host->up != NULL ? app_slots(app, p, host->slice, SLOTS_ACTIVE) : 0;
+
+    for (size_t i = 0; usable > 0 && i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (r->slice == host->slice && app_process_is(p, r->release, r->digest) &&
+            app_vm_state(r->vm) == APP_REPLICA_FAILED) {
+            usable--;
+        }
+    }
+    return usable > 0 && place_missing_runtime(v, p, host) == NULL;
+}
+
+uint32_t trial_find_runner(const Fly__V1__App *app, const struct app_view *v,
+                           const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < v->host_count; i++) {
+        if (runs(app, v, p, &v->hosts[i])) {
+            return v->hosts[i].slice;
+        }
+    }
+    return 0;
+}
+
 /* A promotion assigns slots without regard to the host, so placement must confirm them. */
 static bool can_start(struct trial *t, const Fly__V1__AppProcess *p, Fly__V1__AppSlot *slot)
 {

@@ -42,5 +42,8 @@ bool trial_has_successor(struct trial *t, const Fly__V1__App *app, const Fly__V1
  * `v` may be the view of any app. */
 bool trial_is_crowded(struct trial *t, const Fly__V1__App *const *apps, size_t count,
                       const struct app_view *v, uint32_t lost);
+/* The first host that runs the process; 0: none does. */
+uint32_t trial_find_runner(const Fly__V1__App *app, const struct app_view *v,
+                           const Fly__V1__AppProcess *p);
 
 #endif

@@ -1,0 +1,14 @@
+/*
+ * streams - what an app's status says about its synchronous standbys. Pure.
+ */
+#ifndef FLY_NODE_APPS_CORE_SURVIVAL_STREAMS_H
+#define FLY_NODE_APPS_CORE_SURVIVAL_STREAMS_H
+
+#include "node/apps/core/view.h"
+
+/* Whether the standby still hears a primary whose node does not answer. */
+bool streams_outlive_node(const struct app_view *v, const Fly__V1__AppStandby *entry);
+/* Fills in `sync` and `behind`, once `unprotected` is known. */
+void streams_judge(Fly__V1__AppSurvival *out, const Fly__V1__App *app, const struct app_view *v);
+
+#endif
