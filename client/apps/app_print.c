@@ -284,6 +284,13 @@ static void put_survival(const Fly__V1__AppStatus *status)
                        separator(status->survival->cause), status->survival->cause);
         command_put_line("survives", line);
     }
+    if (status->survival != NULL &&
+        status->survival->sync != FLY__V1__STANDBY_SYNC__STANDBY_SYNC_OFF) {
+        command_put_line("copy",
+                         status->survival->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_CURRENT
+                             ? "synchronous: it has every synced write"
+                             : "stale: it may lack synced writes");
+    }
     if (status->survival != NULL && status->survival->note[0] != '\0') {
         command_put_line("note", status->survival->note);
     }

@@ -47,6 +47,7 @@ static struct summary_app *describe_wanted(const struct deploy_target *t,
     app->failover = t->failover;
     app->failover_s = t->failover_s;
     app->wants_protection = t->protection != NULL;
+    app->wants_sync = t->protection != NULL && t->protection->sync;
     app->is_public = deploy_target_is_public(t);
     app->lan_only = app_is_lan_only(t->view.status);
     for (; app->count < t->process_count; app->count++) {

@@ -70,6 +70,12 @@ DEPLOY_SETTING(take_protect, .name = "protect", .label = "Protection",
                .software = SOFTWARE_PROTECTION, .toml_key = "protect",
                .not_in_apps_set = "use 'flyrpc protect'",
                .removal = "use 'flyrpc protect APP --off'")
+DEPLOY_SETTING(take_protect_sync, .name = "protect-sync", .label = "Synchronous protection",
+               .group = SETTING_GROUP_GENERAL,
+               .help = "Protect the app after the deploy, as 'flyrpc protect --sync' does",
+               .type = SETTING_FLAG, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP,
+               .software = SOFTWARE_SYNC_STANDBY, .not_in_apps_set = "use 'flyrpc protect --sync'",
+               .removal = "use 'flyrpc protect APP --no-sync'")
 
 /* --- the program --- */
 

@@ -103,6 +103,7 @@ class App:
     collaborators: set = empty(set)
     protection_s: int = 0  # the interval; 0: off
     max_loss_s: int = 0  # of the protection; 0: the default
+    sync: bool = False  # of the protection
     has_database: bool = False  # all its services have the secret from `flyrpc add`
     reaches_database: bool = False  # they also have the link
     follow: Follow = None
@@ -318,6 +319,7 @@ class Model:
             if app.protection_s:
                 facts["protection", app.name, "", "interval"] = app.protection_s
                 facts["protection", app.name, "", "max_loss"] = app.max_loss_s
+                facts["protection", app.name, "", "sync"] = app.sync
             for name, service in app.services.items():
                 own = {("service", "image"): service.image, ("setting", "replicas"): app.counts[name],
                        ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name),

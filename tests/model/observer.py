@@ -107,6 +107,7 @@ class Observer:
         if app["protection"]:
             seen.facts["protection", name, "", "interval"] = app["protection"]["interval_ms"] // 1000
             seen.facts["protection", name, "", "max_loss"] = (app["protection"]["max_loss_ms"] or 0) // 1000
+            seen.facts["protection", name, "", "sync"] = app["protection"]["sync"]
         if app["time_zone"] != "UTC":
             seen.facts["setting", name, "web", "time_zone"] = app["time_zone"]
         settings = {each["name"]: each for each in config["processes"]}

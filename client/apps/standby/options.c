@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "client/cli/cluster_version.h"
+#include "fly/v1/council.rpc.h"
 #include "proto/base/time.h"
 #include "proto/model/cause.h"
 #include "proto/model/failover.h"
@@ -39,6 +40,25 @@ uint32_t standby_read_max_loss(const char *text)
         command_usage("--max-loss takes a time from 2s to 7d, not '%.40s'", text);
     }
     return (uint32_t)ms;
+}
+
+/* Nobody stands in for a node whose slice has no copies. */
+bool standby_lacks_quorum(struct command *command)
+{
+    const Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    const bool answered =
+        command_try(command, &rpc_council_replicas, &request.base, &reply, NULL) == FLY_OK;
+    const Fly__V1__ReplicasReply *told = (const Fly__V1__ReplicasReply *)reply.message;
+    size_t together = 0;
+
+    for (size_t i = 0; answered && i < told->n_slices; i++) {
+        if (told->slices[i]->together) {
+            together++;
+        }
+    }
+    rpc_reply_fini(&reply);
+    return answered && together < 2;
 }
 
 int standby_require_version(struct command *command, const char *option)

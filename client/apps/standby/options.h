@@ -14,5 +14,7 @@ uint32_t standby_read_failover(const char *text); /* in seconds */
 uint32_t standby_read_max_loss(const char *text); /* in milliseconds */
 /* Older nodes would ignore `option`, so this fails the command if there are any. */
 int standby_require_version(struct command *command, const char *option);
+/* False also if the cluster does not tell. */
+bool standby_lacks_quorum(struct command *command);
 
 #endif

@@ -18,7 +18,15 @@
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
 
-enum { KEY_OFF = 0x200, KEY_INTERVAL, KEY_FAILOVER, KEY_MAX_LOSS, KEY_NO_WAIT };
+enum {
+    KEY_OFF = 0x200,
+    KEY_INTERVAL,
+    KEY_FAILOVER,
+    KEY_MAX_LOSS,
+    KEY_SYNC,
+    KEY_NO_SYNC,
+    KEY_NO_WAIT
+};
 enum { SAY_MS = 5000, RETRY_MS = 30000, DEPLOY_RETRY_MS = 3000, PREPARE_MS = 120000 };
 
 struct input {
@@ -37,6 +45,10 @@ static void take(int key, const char *value, void *user)
         in->protection.failover_s = standby_read_failover(value);
     } else if (key == KEY_MAX_LOSS) {
         in->protection.max_loss_ms = standby_read_max_loss(value);
+    } else if (key == KEY_SYNC) {
+        in->protection.sync = true;
+    } else if (key == KEY_NO_SYNC) {
+        in->protection.no_sync = true;
     } else {
         *(key == KEY_OFF ? &in->off : &in->no_wait) = true;
     }
@@ -89,7 +101,7 @@ static void say_progress(struct wait *w, const Fly__V1__AppSurvival *survival, i
         return;
     }
     w->said_ms = now_ms;
-    if (is_at(w, "copying")) {
+    if (is_at(w, "copying") && survival->behind[0] == '\0') {
         command_say(w->command, "%s: %u%%", survival->cause, survival->percent);
     } else {
         command_step(w->command, "wait_for_standby", NULL, "waiting: %s", survival->cause);
@@ -275,6 +287,14 @@ static void put_result(const struct command *command, const Fly__V1__AppStatus *
     if (status->survival != NULL) {
         command_put_line("survives", shape_app_survival_text(status, text, sizeof text));
     }
+    if (status->survival != NULL &&
+        status->survival->sync != FLY__V1__STANDBY_SYNC__STANDBY_SYNC_OFF) {
+        command_put_line(
+            "promise", "while the copy is synchronous, the loss of one host loses no synced write");
+        command_put_line(
+            "limit",
+            "unsynced writes can be lost, so a row can name an upload that the app did not sync");
+    }
 }
 
 static int conclude(struct command *command, const Fly__V1__AppStatus *status, bool must_survive)
@@ -293,6 +313,10 @@ static int conclude(struct command *command, const Fly__V1__AppStatus *status, b
                        status->app->name, survival != NULL ? survival->cause : "it has no release");
         return fail_for_now(command, text,
                             "the cluster completes the protection once that cause is gone");
+    }
+    if (must_survive && survival->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE) {
+        return fail_for_now(command, "protection is on, but the copy is not synchronous yet",
+                            "the standby catches up by itself: see `flyrpc volume list`");
     }
     if (must_survive && status->healthy < status->desired) {
         command_say(command, "warning: %.63s is %.20s: %s", status->app->name, status->state,
@@ -355,6 +379,51 @@ static int protect(struct command *command, const struct input *in, const Fly__V
     return code;
 }
 
+static void check_options(const struct input *in)
+{
+    const Fly__V1__AppProtection *p = &in->protection;
+
+    if (in->off && (p->interval_ms != 0 || p->failover_s != 0 || p->max_loss_ms != 0 || p->sync ||
+                    p->no_sync)) {
+        command_usage("--off contradicts the other options");
+    }
+    if (p->sync && (p->no_sync || p->max_loss_ms != 0)) {
+        command_usage("--sync contradicts %s", p->no_sync ? "--no-sync" : "--max-loss");
+    }
+}
+
+static int check_cluster(struct command *command, const Fly__V1__AppProtection *wanted)
+{
+    if ((wanted->sync || wanted->no_sync) &&
+        cluster_version_below(command, SOFTWARE_SYNC_STANDBY)) {
+        return fail_for_now(
+            command, "a synchronous standby requires 0.16.0 on every node; nothing was changed",
+            "finish the upgrade");
+    }
+    if (wanted->sync && standby_lacks_quorum(command)) {
+        return fail_for_now(command,
+                            "--sync needs a quorum, which forms a minute after a third peer has "
+                            "joined; nothing was changed",
+                            "see `flyrpc cluster store`, or protect the app without --sync");
+    }
+    return wanted->max_loss_ms != 0 ? standby_require_version(command, "--max-loss") : EXIT_DONE;
+}
+
+static int check_database(struct command *command, const Fly__V1__AppProtection *wanted,
+                          const Fly__V1__AppStatus *status)
+{
+    char text[RPC_TEXT_SIZE];
+
+    if (!wanted->sync || status->inherited_protection == NULL ||
+        status->inherited_protection->sync) {
+        return EXIT_DONE;
+    }
+    (void)snprintf(text, sizeof text,
+                   "%.63s shares the standby of its app: run `flyrpc protect %.63s --sync`",
+                   status->app->name, status->database_of);
+    return command_fail_text(command, text);
+}
+
 COMMAND_MAIN(command_protect)
 {
     static const struct argp_option options[] = {
@@ -363,6 +432,9 @@ COMMAND_MAIN(command_protect)
          "Promote the standby when the volumes' host has been unreachable for this long [15s]", 0},
         {"max-loss", KEY_MAX_LOSS, "TIME", 0,
          "Fail over only to a copy that was at most this far behind [30s, or three intervals]", 0},
+        {"sync", KEY_SYNC, NULL, 0,
+         "Make each sync wait for the standby, and fail over after about 3s", 0},
+        {"no-sync", KEY_NO_SYNC, NULL, 0, "Update the standby at intervals again", 0},
         {"off", KEY_OFF, NULL, 0, "End the protection, and remove all standbys of the app", 0},
         {"no-wait", KEY_NO_WAIT, NULL, 0, "Return once the change is accepted", 0},
         {0},
@@ -378,7 +450,10 @@ COMMAND_MAIN(command_protect)
                "services elsewhere when their host dies. "
                "Processes with volumes restart once. Failover needs three peers. Exit code 75 "
                "means that protection is on but incomplete. Needs a token with scope run; only the "
-               "owner or an admin may use --off.",
+               "owner or an admin may use --off or --no-sync.\n\n"
+               "With --sync, a write that the program has synced survives the loss of any one host "
+               "while 'flyrpc apps' says \"synchronous\". Unsynced writes can be lost, as in a "
+               "power cut of one machine, so a row can name an upload that the app did not sync.",
         .words_min = 1,
         .words_max = 1,
         .options = options,
@@ -390,10 +465,7 @@ COMMAND_MAIN(command_protect)
 
     command_begin(&command, &spec, argc, argv);
     const char *name = command_plain(command.words[0]);
-    if (in.off && (in.protection.interval_ms != 0 || in.protection.failover_s != 0 ||
-                   in.protection.max_loss_ms != 0)) {
-        command_usage("--off contradicts the other options");
-    }
+    check_options(&in);
     int code = app_get(&command, "", name, &view);
     if (code == EXIT_DONE && !app_has_release(view.app)) {
         code = app_fail_without_record(&command, name);
@@ -402,8 +474,8 @@ COMMAND_MAIN(command_protect)
             fail_for_now(&command, "protection requires 0.14.0 on every node; nothing was changed",
                          "finish the upgrade, or use `flyrpc volume standby`");
     } else if (code == EXIT_DONE) {
-        code =
-            in.protection.max_loss_ms != 0 ? standby_require_version(&command, "--max-loss") : code;
+        code = check_cluster(&command, &in.protection);
+        code = code == EXIT_DONE ? check_database(&command, &in.protection, view.status) : code;
         code = code == EXIT_DONE ? protect(&command, &in, view.app) : code;
     }
     app_view_fini(&view);
@@ -418,8 +490,9 @@ int protect_after_deploy(struct command *command, const char *owner, const char 
 
     command->json = false; /* the deploy has printed its result */
     int code = app_get(command, owner, name, &view);
-    const bool begins = code == EXIT_DONE && app_has_release(view.app) && wanted != NULL &&
-                        view.app->protection == NULL;
+    const bool begins =
+        code == EXIT_DONE && app_has_release(view.app) && wanted != NULL &&
+        (view.app->protection == NULL || (wanted->sync && !view.app->protection->sync));
     if (begins && cluster_version_below(command, SOFTWARE_PROTECTION)) {
         code = fail_for_now(command,
                             "the app is deployed, but protection requires 0.14.0 on every node",

@@ -46,6 +46,7 @@ struct deploy {
     const char *pull; /* "always" or "missing"; NULL: not given */
     bool follows;
     bool protects;
+    bool protects_sync;
     Fly__V1__AppPublic public_ports; /* --public or --unset public */
     bool failover_given;
     Fly__V1__AppFailover failover;

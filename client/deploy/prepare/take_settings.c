@@ -48,6 +48,12 @@ static void take_protect(struct deploy *d, const struct request_value *value)
     d->protects = true;
 }
 
+static void take_protect_sync(struct deploy *d, const struct request_value *value)
+{
+    (void)value;
+    d->protects_sync = true;
+}
+
 static void take_public(struct deploy *d, const struct request_value *value)
 {
     (void)value;

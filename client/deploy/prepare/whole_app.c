@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/apps/app_audience.h"
+#include "client/apps/standby/options.h"
 #include "client/apps/trash/written.h"
 #include "client/cli/cluster_runtimes.h"
 #include "client/cli/say.h"
@@ -16,7 +17,6 @@
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/admin.rpc.h"
-#include "fly/v1/council.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
@@ -143,24 +143,12 @@ void deploy_write_record(struct deploy *d, json_t *options, json_t *runtime)
 
 /* --- failover, protection and audiences --- */
 
-/* Nobody stands in for a node whose slice has no copies. */
 static void doubt_failover(struct command *command)
 {
-    const Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    size_t together = 0;
-
-    if (command_try(command, &rpc_council_replicas, &request.base, &reply, NULL) == FLY_OK) {
-        const Fly__V1__ReplicasReply *told = (const Fly__V1__ReplicasReply *)reply.message;
-        for (size_t i = 0; i < told->n_slices; i++) {
-            together += told->slices[i]->together != 0;
-        }
-        if (together < 2) {
-            command_say(command, "failover is not active yet: it needs three peers that run etcd "
-                                 "members (see 'flyrpc cluster store')");
-        }
+    if (standby_lacks_quorum(command)) {
+        command_say(command, "failover is not active yet: it needs three peers that run etcd "
+                             "members (see 'flyrpc cluster store')");
     }
-    rpc_reply_fini(&reply);
 }
 
 static void take_failover(struct deploy *d)
@@ -182,10 +170,11 @@ void deploy_choose_failover(struct deploy *d)
 /* Only `flyrpc protect --off` ends the protection. */
 static void choose_protection(struct deploy *d)
 {
-    static const Fly__V1__AppProtection defaults = FLY__V1__APP_PROTECTION__INIT;
+    static Fly__V1__AppProtection wanted = FLY__V1__APP_PROTECTION__INIT;
     const Fly__V1__App *app = d->target.view.app;
 
-    d->target.protection = d->protects || d->wishes.protects ? &defaults : NULL;
+    wanted.sync = d->protects_sync;
+    d->target.protection = d->protects || d->protects_sync || d->wishes.protects ? &wanted : NULL;
     if (d->wishes.declines_protection && app != NULL && app->protection != NULL) {
         command_note(d->command,
                      "protect is false, but %s stays protected until 'flyrpc protect %s --off'",

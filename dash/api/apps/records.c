@@ -65,6 +65,7 @@ void api_protect_app(struct api *api, struct http_call *call, const char *rest)
 {
     static const struct input_field fields[] = {
         {"enabled", .type = INPUT_BOOLEAN},
+        {"sync", .type = INPUT_BOOLEAN},
         {"interval_ms", INPUT_NUMBER, 1000, 86400000},
         {"failover_s", INPUT_NUMBER, FAILOVER_MIN_S, FAILOVER_MAX_S},
         {"max_loss_ms", INPUT_NUMBER, 2000, 604800000}};
@@ -78,10 +79,14 @@ void api_protect_app(struct api *api, struct http_call *call, const char *rest)
     protection.interval_ms = (uint32_t)input_number(body, "interval_ms");
     protection.failover_s = (uint32_t)input_number(body, "failover_s");
     protection.max_loss_ms = (uint32_t)input_number(body, "max_loss_ms");
+    protection.sync = json_is_true(json_object_get(body, "sync"));
+    protection.no_sync = json_is_false(json_object_get(body, "sync"));
     request.protection = json_is_true(json_object_get(body, "enabled")) ? &protection : NULL;
     if (!input_has(body, "enabled") || (request.protection == NULL && json_object_size(body) > 1)) {
         api_refuse_input(call, "for example {\"enabled\":true}",
                          "the body must have enabled, and other fields only if it is true");
+    } else if (protection.sync && protection.max_loss_ms != 0) {
+        api_refuse_input(call, "", "sync contradicts max_loss_ms");
     } else {
         changes_edit(api, call, &request);
     }

@@ -5,6 +5,7 @@
 
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/output/shape_standby.h"
 #include "client/lib/volume/space.h"
 #include "dash/api/apps/input.h"
 #include "dash/api/apps/reading.h"
@@ -153,15 +154,16 @@ static json_t *group_json(const Fly__V1__VolumeGroup *g)
 {
     const bool complete = g->standby != NULL && g->standby->time_ms != 0;
 
-    return json_pack("{s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:b,s:o,s:o}", "state", shape_text(g->state),
-                     "cause", text_or_null(g->cause[0] != '\0' ? g->cause : g->move_failure),
-                     "primary", text_or_null(g->machine), "primary_reachable", g->reachable,
-                     "machine", text_or_null(g->standby_machine), "time_ms",
+    return json_pack("{s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:b,s:o,s:o,s:s?}", "state",
+                     shape_text(g->state), "cause",
+                     text_or_null(g->cause[0] != '\0' ? g->cause : g->move_failure), "primary",
+                     text_or_null(g->machine), "primary_reachable", g->reachable, "machine",
+                     text_or_null(g->standby_machine), "time_ms",
                      complete ? json_integer(g->standby->time_ms) : json_null(), "age_ms",
                      complete ? json_integer(g->standby->age_ms) : json_null(), "age_estimated",
                      complete && g->standby->age_estimated, "percent",
                      api_number(g->standby != NULL ? g->standby->percent : 0), "failover_s",
-                     api_number(g->failover_s));
+                     api_number(g->failover_s), "sync", shape_sync_name(g->sync));
 }
 
 static json_t *standby_json(const struct reports *r, const char *name)

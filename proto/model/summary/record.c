@@ -145,9 +145,9 @@ static void compare_protection(const struct comparison *c, const Fly__V1__AppPro
     } else if (was->paused != is->paused) {
         summary_report(c, is->paused ? removed : added, "the app's protection %s",
                        is->paused ? "pauses until its next start, deploy or restore" : "resumes");
-    } else if (was->sync != is->sync) {
-        summary_report(c, is->sync ? added : removed, "the app's syncs %s for its standby",
-                       is->sync ? "wait" : "no longer wait");
+    } else if (was->sync != (is->sync || c->after->wants_sync)) {
+        summary_report(c, was->sync ? removed : added, "the app's syncs %s for its standby",
+                       was->sync ? "no longer wait" : "wait");
     } else if (was->interval_ms != is->interval_ms || was->failover_s != is->failover_s) {
         summary_report(c, SUMMARY_ENTRY(SUMMARY_CHANGED, "protection", "protect"),
                        "the app's volumes are copied every %u ms, and fail over after %u s",

@@ -41,6 +41,7 @@ struct summary_app {
     uint32_t failover_s;
     bool stopped;
     bool wants_protection; /* its files ask for it, whatever the record says */
+    bool wants_sync;       /* likewise, for a synchronous standby */
     bool is_public;        /* as App.public_ports */
     bool lan_only;         /* the cluster limits automatic ports; only read from `after` */
     struct summary_process processes[SUMMARY_PROCESSES_MAX]; /* the first is the main process */

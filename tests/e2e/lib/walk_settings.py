@@ -19,7 +19,7 @@ from pathlib import Path
 HOME, IMAGE, DASHBOARD = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
 ROWS = json.loads((HOME / "rows.json").read_text())
 # These contradict rows of the first group, which has all others.
-APART = [{"private", "http2", "volume"}, {"worker", "protect"}]
+APART = [{"private", "http2", "volume"}, {"worker", "protect", "protect-sync"}]
 # These need a backup, a repository or PHP, and have tests of their own. Only their refusals are walked here.
 ELSEWHERE = {"copy", "subdirectory", "document-root"}
 
@@ -106,7 +106,7 @@ class Program:
                 for name in names.split():
                     process[part].pop(name, None)
         app = json.loads(http(f"/v1/apps/{self.kind}"))
-        return {"public": app["public"], "protected": app["protection"] is not None,
+        return {"public": app["public"], "protection": app["protection"],
                 "secrets": json.loads(flyrpc("secrets", "list", self.kind, "--json")),
                 **{key: release.get(key) for key in ("region", "failover", "processes")}}
 

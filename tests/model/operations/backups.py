@@ -96,6 +96,7 @@ def restore_app(t):
     if live:  # access, the followed branch and stops are today's decisions
         app.collaborators, app.releases, app.public = live.collaborators, live.releases, live.public
         app.protection_s, app.max_loss_s, app.follow = live.protection_s, live.max_loss_s, live.follow
+        app.sync = live.sync
         app.stopped = live.stopped & app.services.keys()
         if live.stopped == live.services.keys():  # the user has stopped either the app or each service
             t.may_stay_stopped = app.services.keys() - app.stopped

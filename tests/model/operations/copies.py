@@ -14,7 +14,7 @@ def expected_copy(backup, name):
     """Has the names of the original."""
     app = deepcopy(backup.apps[name])
     app.schedules, app.collaborators, app.protection_s, app.public = {}, set(), 0, False
-    app.max_loss_s = 0
+    app.max_loss_s, app.sync = 0, False
     app.reaches_database, app.follow = False, None
     app.stopped = app.stopped if app.is_project else set()  # a copy starts, except for its stopped services
     for service in app.services.values():

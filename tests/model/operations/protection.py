@@ -18,7 +18,7 @@ def protect(t):
     app, t.explicit = t.pick_app(), True
     app.protection_s = t.pick("interval", INTERVALS_S)
     words, before = ["protect", app.name, "--interval", f"{app.protection_s}s"], replicas(t)
-    if max_loss_s := t.pick("max_loss", [None, None, 20, 300]):
+    if (max_loss_s := t.pick("max_loss", [None, None, 20, 300])) and not app.sync:
         app.max_loss_s = max_loss_s
         words += ["--max-loss", f"{max_loss_s}s"]
     runs = all(map(app.runs, app.services))
@@ -38,10 +38,25 @@ def protect(t):
 
 
 @operation(weight=1)
+def toggle_sync(t):
+    app, t.explicit = t.pick_app(), True
+    t.require(app.protection_s and len(t.cluster.hosts) > 2 and all(map(app.runs, app.services)))
+    app.sync = not app.sync
+    words = ["protect", app.name, "--sync" if app.sync else "--no-sync"]
+    if not (t.may_change() if app.sync else t.user == app.owner):
+        t.send(words, allowed=False)
+    elif t.command(words).code != 75 or "it links to" not in t.result.text:
+        t.expect(True)
+        if app.volumes() and t.result.value["host_loss"]["sync"] != ("synchronous" if app.sync else None):
+            raise Violation("protect succeeds, but the copy is in another state", json.dumps(t.result.value))
+
+
+@operation(weight=1)
 def unprotect(t):
     app, t.explicit = t.pick_app(), True
     t.require(app.protection_s)
     app.protection_s = app.max_loss_s = 0
+    app.sync = False
     t.send(["protect", app.name, "--off"], allowed=t.user == app.owner)
 
 

@@ -260,3 +260,6 @@ class Cell:
             await_app("asleep", lambda app: app["state"] == "sleeping")
         elif self.column == "protected":
             await_app("protected", lambda app: app["host_loss"]["survives"] and app["settled"])
+        elif self.column == "synchronous":
+            await_app("synchronous", lambda app: app["host_loss"]["sync"] == "synchronous"
+                      and app["host_loss"]["survives"] and app["settled"])

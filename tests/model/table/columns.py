@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from table.images import app_image, major, postgres_image, program
 
 COLUMNS = {}
+PROTECTED = {"protected", "synchronous"}
 
 
 @dataclass
@@ -137,6 +138,13 @@ def protected(c, w):
     image(c, w)
     add_database(c, w)
     c.do("protect", w.web)
+
+
+@column
+def synchronous(c, w):
+    image(c, w)
+    add_database(c, w)
+    c.do("protect", w.web, "--sync")
 
 
 @column

@@ -14,7 +14,7 @@ from driver import Driver
 from failure import NotYet, Violation, eventually
 from registry import output_of
 from table.cell import Cell
-from table.columns import COLUMNS, World, deploy_words
+from table.columns import COLUMNS, PROTECTED, World, deploy_words
 from table.images import add_images
 from table.rows import ROWS
 from variants import Variant
@@ -26,14 +26,14 @@ def start_cluster(column):
     directory = Path(os.environ["TMPDIR"]) / "m"
     directory.mkdir()
     output_of("mount", "-t", "tmpfs", "-o", "size=8G,mode=755", "model", directory)
-    cluster = Cluster(directory, True, Variant(hosts=3 if column == "protected" else 2, edge_holds_keys=True))
+    cluster = Cluster(directory, True, Variant(hosts=3 if column in PROTECTED else 2, edge_holds_keys=True))
     add_images(cluster.registry)
     c = Cell(Driver(cluster), column)
 
     def has_machines():
         if len(c.read("machines")) != len(cluster.hosts):
             raise NotYet("a machine is missing")
-    if column == "protected":
+    if column in PROTECTED:
         cluster.form_quorum()
     eventually(has_machines, 60)
     for name in "neighbor", "idle":

@@ -6,6 +6,7 @@
 call_s=$((3 * call_s))
 volumes=(data)
 nodes=3
+deploy_options=()
 
 uploads_up() {
     with_etcd
@@ -17,7 +18,7 @@ uploads_up() {
     mkdir "$tmp/app"
     cp "$root/tests/e2e/lib/standby/uploads.py" "$tmp/app"
     echo 'web: python3 uploads.py' >"$tmp/app/Procfile"
-    expect_exit 0 fly deploy "$tmp/app" --name shop --memory 100MB --volume data:/v:100MB
+    expect_exit 0 fly deploy "$tmp/app" --name shop --memory 100MB --volume data:/v:100MB "${deploy_options[@]}"
     nsenter --net="/run/netns/$(space "$laptop")" python3 "$root/tests/e2e/lib/standby/uploader.py" "$tmp" \
         >>"$tmp/acknowledged" 2>"$tmp/uploader.log" </dev/null &
     disown

@@ -126,7 +126,7 @@ def rollback(c, w):
         check_server_version(c, w)
 
 
-@row("rollback", refused=ALL - DATABASES - {"image", "compose", "protected"}, restarts="unit")
+@row("rollback", refused=ALL - DATABASES - {"image", "compose", "protected", "synchronous"}, restarts="unit")
 def rollback_with_data(c, w):
     """Only a new image starts after a snapshot."""
     kind = "rows" if w.subject == w.database else "files"

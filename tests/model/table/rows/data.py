@@ -1,5 +1,5 @@
 """The rows that change an app's data or its machine."""
-from table.columns import add_words, next_server_version, note_database, upgrade_words
+from table.columns import PROTECTED, add_words, next_server_version, note_database, upgrade_words
 from table.images import major, postgres_image
 from table.rows.apps import check_server_version, deploy_next
 from table.rows.row import ALL, DATABASES, NO_ADDED_DATABASE, NO_REPLICA, NO_VOLUME, require, row
@@ -61,7 +61,7 @@ def restore_in_use(c, w):
     c.attempt("volume", "restore", w.volume, "--yes")
 
 
-@row("volume restore", refused=NO_VOLUME | {"protected"}, restarts="unit")
+@row("volume restore", refused=NO_VOLUME | PROTECTED, restarts="unit")
 def restore_snapshot(c, w):
     c.run("volume", "snapshot", w.volume)
     replace_data(c, w, "volume", "restore", w.volume)
@@ -69,7 +69,7 @@ def restore_snapshot(c, w):
         c.follow("trash restore")
 
 
-@row("volume export, volume import", refused=NO_VOLUME | {"protected"}, restarts="unit")
+@row("volume export, volume import", refused=NO_VOLUME | PROTECTED, restarts="unit")
 def export_and_import(c, w):
     archive = f"{next(c.numbers)}.tar"
     c.run("volume", "export", w.volume, archive)
@@ -81,7 +81,7 @@ def remove_volume(c, w):
     c.attempt("volume", "remove", w.volume, "--yes")
 
 
-@row("volume grow", refused=NO_VOLUME | {"protected"}, restarts="unit")
+@row("volume grow", refused=NO_VOLUME | PROTECTED, restarts="unit")
 def grow(c, w):
     """Not every host can grow a mounted volume."""
     attempt_while_stopped(c, w, "volume", "grow", w.volume, "20GB")
@@ -185,19 +185,19 @@ def standby_and_promote(c, w):
         c.do("volume", "promote", w.volume, "--yes")
         require(volume_machine(c, w) != before, "the volume has not moved")
         c.check()
-        if c.column != "protected":
+        if c.column not in PROTECTED:
             c.do("volume", "standby", w.volume, "--off")
 
 
 @row("protect", restarts="unit")
 def protect(c, w):
     """Two machines cannot fail over, which is exit code 75."""
-    if c.attempt("protect", w.subject, codes=[0] if c.column == "protected" else [0, 75]):
+    if c.attempt("protect", w.subject, codes=[0] if c.column in PROTECTED else [0, 75]):
         c.store()
         c.do("protect", w.subject, "--off")
-        if c.column == "protected":
+        if c.column in PROTECTED:
             c.store()
-            c.do("protect", w.subject)
+            c.do("protect", w.subject, *(["--sync"] if c.column == "synchronous" else []))
 
 
 def machine_of(c, w):
