@@ -98,8 +98,8 @@ export interface Detail {
   readonly database_kind: DatabaseKind | null
   /** Of a database: the app whose protection and standby include it. */
   readonly protected_with: string | null
-  readonly protection: { readonly paused: boolean } | null
-  readonly host_loss: { readonly survives: boolean; readonly cause: string | null; readonly activity: string | null } | null
+  readonly protection: { readonly paused: boolean; readonly sync?: boolean } | null
+  readonly host_loss: { readonly survives: boolean; readonly cause: string | null; readonly activity: string | null; readonly sync?: string | null } | null
 }
 
 export interface ProcessConfig {
@@ -190,6 +190,7 @@ export interface Volume {
     readonly age_estimated: boolean
     readonly percent: number
     readonly failover_s: number
+    readonly sync?: string | null
   } | null
   readonly backup: { readonly state: string; readonly age_ms: number | null; readonly error: string | null } | null
 }

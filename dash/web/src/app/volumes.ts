@@ -34,13 +34,13 @@ export function standbyLook({ standby }: Volume): Look {
     case 'none':
       return { tone: 'idle', word: 'none' }
     case 'current':
-      return { tone: 'ok', word: `${behind}, on ${machine}${failover}` }
+      return { tone: 'ok', word: standby.sync === 'synchronous' ? `synchronous, on ${machine}` : `${behind}, on ${machine}${failover}` }
     case 'behind':
-      return { tone: 'warn', word: `behind: ${behind}, on ${machine}${failover}` }
+      return { tone: 'warn', word: standby.sync === 'stale' ? `stale: ${behind}, on ${machine}` : `behind: ${behind}, on ${machine}${failover}` }
     case 'copying':
       return { tone: 'busy', word: `copying to ${machine}, ${standby.percent}%` }
     case 'unknown':
-      return { tone: 'warn', word: `${machine} does not answer` }
+      return { tone: 'warn', word: `${standby.sync === 'stale' ? 'stale: ' : ''}${machine} does not answer` }
     default:
       return { tone: 'busy', word: `${standby.state} to ${machine}` }
   }
@@ -52,6 +52,12 @@ export function protectionLook({ protection, host_loss: loss }: Pick<Detail, 'pr
   }
   if (loss === null) {
     return { tone: 'warn', word: 'Protection is on, but it is unknown whether the app would survive the loss of a host.' }
+  }
+  if (loss.sync === 'stale') {
+    return { tone: 'warn', word: `Protection is on, but the copy is stale${loss.cause === null ? '' : `: ${plain(loss.cause)}`}.` }
+  }
+  if (loss.survives && loss.sync === 'synchronous') {
+    return { tone: 'ok', word: 'The copy is synchronous, and the app survives the loss of a host with every write that it has synced.' }
   }
   return loss.survives
     ? { tone: 'ok', word: 'Protection is on, and the app survives the loss of a host.' }
