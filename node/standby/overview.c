@@ -39,6 +39,7 @@ Fly__V1__VolumeCopy *overview_copy(struct overview *o, uint32_t slice,
     out->expires_ms = told->expires_ms;
     out->lead = (char *)(uintptr_t)lead_name(lead.verdict);
     out->lead_ms = lead.span_ms;
+    out->lead_unsynced = lead.unsynced;
     out->max_loss_ms = lead.bound_ms;
     out->written_ms = copy->written_ms;
     out->age_ms = told->age_ms;

@@ -263,6 +263,7 @@ static int await_app(struct group_view *view)
     return code;
 }
 
+enum { CATCH_UP_MS = 10000 };
 enum verdict { GOES_ON, ARRIVED, ABANDONED };
 typedef enum verdict judge(const Fly__V1__VolumeGroup *g, uint64_t epoch);
 
@@ -270,6 +271,23 @@ typedef enum verdict judge(const Fly__V1__VolumeGroup *g, uint64_t epoch);
 static const char *trouble_of(const Fly__V1__VolumeGroup *g)
 {
     return !g->reachable ? "the primary's host is unreachable" : g->cause;
+}
+
+/* After a move, the former primary becomes a synchronous standby within seconds. */
+static int await_synchronous(struct group_view *view)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + CATCH_UP_MS;
+    int code = EXIT_DONE;
+
+    while (code == EXIT_DONE && view->group->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE) {
+        if (view->group->standby == NULL || fly_clock_boot_ms() >= until_ms ||
+            !session_pause(POLL_MS)) {
+            command_say(view->command, "the standby is stale until it has caught up");
+            break;
+        }
+        code = group_read(view);
+    }
+    return code;
 }
 
 static int await(struct group_view *view, judge *verdict_of, uint64_t epoch)
@@ -307,7 +325,8 @@ static int await(struct group_view *view, judge *verdict_of, uint64_t epoch)
                                                   : "another change replaced this one");
         return EXIT_ERROR;
     }
-    return code == EXIT_DONE ? await_app(view) : code;
+    code = code == EXIT_DONE ? await_app(view) : code;
+    return code == EXIT_DONE ? await_synchronous(view) : code;
 }
 
 static enum verdict judge_standby(const Fly__V1__VolumeGroup *g, uint64_t epoch)

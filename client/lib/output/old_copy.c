@@ -24,6 +24,8 @@ const char *old_copy_describe(const Fly__V1__VolumeCopy *copy, char out[static O
                        "may have up to %lld s of writes that the volume lacks, which exceeds the "
                        "bound of %lld s",
                        seconds(copy->lead_ms), seconds(copy->max_loss_ms));
+    } else if (copy->lead_unsynced) {
+        (void)snprintf(out, OLD_COPY_TEXT_SIZE, "may have unsynced writes that the volume lacks");
     } else if (copy->lead_ms > 0) {
         (void)snprintf(out, OLD_COPY_TEXT_SIZE,
                        "may have up to %lld s of writes that the volume lacks",

@@ -7,7 +7,9 @@ static struct lead judge(const Fly__V1__StandbyPromotion *promotion, int64_t spa
 {
     const int64_t bound_ms = promotion->shutting_down ? 0 : promotion->max_loss_ms;
 
-    return (struct lead){span_ms > bound_ms ? LEAD_AHEAD : LEAD_WITHIN, span_ms, bound_ms, false};
+    return (struct lead){.verdict = span_ms > bound_ms ? LEAD_AHEAD : LEAD_WITHIN,
+                         .span_ms = span_ms,
+                         .bound_ms = bound_ms};
 }
 
 /* Whether the record's figure is an upper bound of the loss. */
@@ -33,8 +35,11 @@ static struct lead lead_of_primary(const Fly__V1__StandbyCopy *copy,
                                    const Fly__V1__StandbyPromotion *promotion)
 {
     if (promotion->synchronous && !promotion->shutting_down) {
-        return (struct lead){LEAD_WITHIN, promotion->loss_ms, promotion->max_loss_ms,
-                             !is_bounded(promotion)};
+        return (struct lead){.verdict = LEAD_WITHIN,
+                             .span_ms = promotion->loss_ms,
+                             .bound_ms = promotion->max_loss_ms,
+                             .estimated = !is_bounded(promotion),
+                             .unsynced = true};
     }
     if (is_bounded(promotion)) {
         return judge_recorded(promotion);

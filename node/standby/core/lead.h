@@ -25,6 +25,7 @@ struct lead {
     int64_t span_ms;  /* of those writes, at most */
     int64_t bound_ms; /* that applied to the promotion */
     bool estimated;   /* the verdict relies on two hosts' clocks */
+    bool unsynced;    /* no program has synced those writes */
 };
 
 /* `copy` is on the host `slice`. `entry` may be NULL. */

@@ -58,6 +58,7 @@ wait_for 30 "the history" history_has "no synced write is lost"
 reboot_mounts "$former"
 power_on "$former"
 await_synchronous
+wait_for 30 "the old copy" list_says "$err" "may have unsynced writes"
 expect_all_uploads
 
 step "rounds again"
