@@ -34,8 +34,8 @@ static const struct familiar commands[] = {
      "It destroys one VM; 'flyrpc apps destroy APP' destroys an app."},
     {"flyrpc", " create ", "launch", "It creates a VM; 'flyrpc deploy' creates an app."},
     {"flyrpc", " config ", NULL,
-     "'flyrpc deploy --plan' shows the settings of a directory, and 'flyrpc status' those of an "
-     "app"},
+     "'flyrpc deploy --plan' shows the settings of a directory, and 'flyrpc apps show' those of "
+     "an app"},
     {"flyrpc", " shell ssh console attach ", "exec", NULL},
     {"flyrpc", " show inspect info checks ips ", "status", NULL},
     {"flyrpc", " kill pause suspend ", "stop", NULL},
@@ -53,6 +53,10 @@ static const struct familiar commands[] = {
     {"flyrpc apps", " rm delete remove ", "destroy", NULL},
     {"flyrpc databases", " rm delete remove destroy ", NULL,
      "a database is an app, which 'flyrpc apps destroy NAME' destroys"},
+    {"flyrpc machines", " destroy delete kill stop start restart run clone ", NULL,
+     "a machine is one of your computers, which 'flyrpc machines remove NAME' takes out of the "
+     "cluster; 'flyrpc ps APP' lists an app's replicas, and 'flyrpc scale' changes their number"},
+    {"flyrpc images", " rm delete remove ", "prune", "It removes all unused images."},
     {"flyrpc members", " rm delete remove ", NULL,
      "'flyrpc machines remove NAME' removes a machine with its node"},
     {"flyrpc users", " add create ", "invite", NULL},

@@ -99,6 +99,16 @@ static void take_image(struct deploy_request *request, const char *name)
     request->source = json_string_value(persistent_hold(json_sprintf("%s:latest", name)));
 }
 
+/* flyctl would apply the file. Without it, the app would lack its volumes and might be public. */
+static void refuse_image_beside(const char *file)
+{
+    if (app_has(".", file)) {
+        command_usage("--image would ignore the settings in %s: set image under [build] there, or "
+                      "deploy without the file: flyrpc deploy IMAGE --name APP",
+                      file);
+    }
+}
+
 /* flyctl would deploy the image as the directory's app. Here the image would name another app. */
 static void require_name_for_image(const struct deploy_request *request)
 {
@@ -169,6 +179,8 @@ void deploy_options_parse(struct command *command, struct deploy_request *reques
     } else if (command->word_count > 0) {
         command_usage("--image cannot be combined with the source '%.80s'", command->words[0]);
     } else {
+        refuse_image_beside("flylight.toml");
+        refuse_image_beside("fly.toml");
         require_name_for_image(request);
     }
     request->command = command->program;

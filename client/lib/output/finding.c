@@ -93,9 +93,10 @@ void finding_print(FILE *out, const struct finding *f)
     char clean[TEXT_SIZE];
 
     text_clean(with_hint(f, what), clean, sizeof clean);
-    (void)fprintf(out, "%-5s  %-12s  %s\n", levels[row->level].label, text_or(f->about, row->about),
-                  clean);
-    if (f->fix != NULL) {
+    const int indent =
+        fprintf(out, "%-5s  %-12s  ", levels[row->level].label, text_or(f->about, row->about));
+    text_put_wrapped(clean, indent > 0 ? (size_t)indent : 0, text_terminal_width(out), out);
+    if (f->fix != NULL) { /* on one line, because users copy it */
         text_clean(f->fix, clean, sizeof clean);
         (void)fprintf(out, "       %-12s  %s\n", "", clean);
     }

@@ -45,6 +45,9 @@ for command in apps machines list ps releases regions stats users tokens "cluste
     done
 done
 expect_equal "$(flyrpc apps | wc -l) $(flyrpc machines | wc -l)" "2 2" "the lines in a pipe"
+run script -qec "stty cols 60 rows 24; flyrpc doctor" /dev/null </dev/null
+expect_text "$out" transport
+[ "$(grep '^ok' "$out" | wc -L)" -le 60 ] || fail "the findings are wider than 60 columns"
 in_terminal 80 status
 expect_text "$out" "2 of 2 healthy"
 [ "$(tr -d '\r' <"$out" | fold | wc -l)" -le 12 ] || fail "the status is longer than half a screen"
@@ -95,9 +98,22 @@ expect_equal "$(cat "$out")" "$(flyrpc deploy nginx --plan --json)" "the plan"
 expect_exit 0 flyrpc deploy --image site --plan
 expect_text "$out" site:latest
 expect_exit 64 flyrpc deploy --image ./site --plan
-echo 'app = "shop"' >fly.toml
+
+step "deploy --image ignores no file of settings"
+for file in fly.toml flylight.toml; do
+    printf '%s\n' '[mounts]' 'source = "data"' 'destination = "/data"' >"$file"
+    expect_exit 64 flyrpc deploy --image nginx -a proxy --plan
+    expect_text "$err" "would ignore the settings in $file"
+    expect_exit 0 flyrpc deploy nginx --name proxy --plan
+    rm "$file"
+done
+echo '{name: shop, services: {web: {image: nginx}}}' >compose.yaml
 expect_exit 64 flyrpc deploy --image nginx --plan
 expect_exit 0 flyrpc deploy --image nginx -a proxy --plan
+
+step "flyctl's commands for a Machine explain what a machine is"
+expect_exit 64 flyrpc machines destroy one
+expect_text "$err" "one of your computers"
 
 step "whoami and users remove"
 expect_exit 0 flyrpc token create --subject ada --scope read
