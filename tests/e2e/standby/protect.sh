@@ -59,3 +59,12 @@ expect_text "$err" "no other host can keep a standby of volume data"
 expect_app '.protection.failover_s == 15'
 expect_exit 64 deploy --unset protect
 expect_text "$err" "flyrpc protect APP --off"
+
+step "without a quorum, --sync is refused, and a deploy stores the setting"
+expect_exit 75 flyrpc protect shop --sync
+expect_text "$err" "--sync needs a quorum"
+expect_app '.protection.sync != true'
+echo 'protect_sync = true' >"$tmp/shop/flylight.toml"
+expect_exit 0 deploy
+expect_text "$err" "would not survive"
+expect_app '.protection.sync and .host_loss.sync == "stale"'
