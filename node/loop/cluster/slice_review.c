@@ -29,6 +29,13 @@ static bool may_be_changing(struct stream *st, const struct gossip_member *owner
            follow_stale_ms(&st->follow, now_ms) > now_ms - st->served_ms;
 }
 
+/* Calls wait for the end of such a move, and a judgement from its middle would outlast it. */
+static bool is_between_logs(const struct node *n)
+{
+    return n->phase == SERVING && n->host != NULL && host_is_moving(n->host) &&
+           (host_owner(n->host) == NULL || !atomic_load(&n->serving));
+}
+
 /* What the catalog should think of each slice. */
 void node_judge_slices(struct node *n, struct owner_now now)
 {
@@ -39,6 +46,9 @@ void node_judge_slices(struct node *n, struct owner_now now)
         struct catalog_slice_state state = {.founded_ms = st->founded_ms};
         if (seen_find(n->seen, st->tag, NULL, NULL, &forgotten) && forgotten) {
             streams_forget(n->streams, st->tag);
+            continue;
+        }
+        if (st->tag == n->tag && is_between_logs(n)) {
             continue;
         }
         if (st->local && st->tag != n->tag) {
