@@ -74,3 +74,45 @@ int standby_require_version(struct command *command, const char *option)
     (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade");
     return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
 }
+
+int standby_fail_for_now(struct command *command, const char *message, const char *hint)
+{
+    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
+
+    (void)snprintf(failure.message, sizeof failure.message, "%s", message);
+    (void)snprintf(failure.hint, sizeof failure.hint, "%s", hint);
+    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
+}
+
+int standby_check_cluster(struct command *command, const Fly__V1__AppProtection *wanted)
+{
+    if ((wanted->sync || wanted->no_sync) &&
+        cluster_version_below(command, SOFTWARE_SYNC_STANDBY)) {
+        return standby_fail_for_now(
+            command, "a synchronous standby requires 0.16.0 on every node; nothing was changed",
+            "finish the upgrade");
+    }
+    if (wanted->sync && standby_lacks_quorum(command)) {
+        return standby_fail_for_now(
+            command,
+            "--sync needs a quorum, which forms a minute after a third peer has "
+            "joined; nothing was changed",
+            "see `flyrpc cluster store`, or protect the app without --sync");
+    }
+    return wanted->max_loss_ms != 0 ? standby_require_version(command, "--max-loss") : EXIT_DONE;
+}
+
+int standby_check_database(struct command *command, const Fly__V1__AppProtection *wanted,
+                           const Fly__V1__AppStatus *status)
+{
+    char text[RPC_TEXT_SIZE];
+
+    if (!wanted->sync || status->inherited_protection == NULL ||
+        status->inherited_protection->sync) {
+        return EXIT_DONE;
+    }
+    (void)snprintf(text, sizeof text,
+                   "%.63s shares the standby of its app: run `flyrpc protect %.63s --sync`",
+                   status->app->name, status->database_of);
+    return command_fail_text(command, text);
+}

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "client/cli/command.h"
+#include "fly/v1/apps.pb-c.h"
 
 /* An invalid value ends the command with a usage error. */
 uint32_t standby_read_interval(const char *text); /* in milliseconds */
@@ -16,5 +17,11 @@ uint32_t standby_read_max_loss(const char *text); /* in milliseconds */
 int standby_require_version(struct command *command, const char *option);
 /* False also if the cluster does not tell. */
 bool standby_lacks_quorum(struct command *command);
+/* Prints the error, and returns EXIT_TRY_AGAIN. */
+int standby_fail_for_now(struct command *command, const char *message, const char *hint);
+/* These refuse settings of `protect` that cannot take effect. They return an exit code. */
+int standby_check_cluster(struct command *command, const Fly__V1__AppProtection *wanted);
+int standby_check_database(struct command *command, const Fly__V1__AppProtection *wanted,
+                           const Fly__V1__AppStatus *status);
 
 #endif

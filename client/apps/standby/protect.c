@@ -71,15 +71,6 @@ static int change(struct command *command, const Fly__V1__App *app,
     return code;
 }
 
-static int fail_for_now(struct command *command, const char *message, const char *hint)
-{
-    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
-
-    (void)snprintf(failure.message, sizeof failure.message, "%s", message);
-    (void)snprintf(failure.hint, sizeof failure.hint, "%s", hint);
-    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-}
-
 /* --- waiting --- */
 
 struct wait {
@@ -219,8 +210,9 @@ static int await_former_member(struct command *command, const char *owner,
         command_say(command, "the database %s is no longer protected either", member->app);
         code = await_direct_volume(command, owner, member->volume);
     } else if (code == EXIT_DEADLINE) {
-        code = fail_for_now(command, "protection is off, but a database still has its standby",
-                            "the cluster removes it: see `flyrpc volume list`");
+        code =
+            standby_fail_for_now(command, "protection is off, but a database still has its standby",
+                                 "the cluster removes it: see `flyrpc volume list`");
     }
     app_view_fini(&view);
     return code;
@@ -311,12 +303,13 @@ static int conclude(struct command *command, const Fly__V1__AppStatus *status, b
     if (must_survive && (survival == NULL || !survival->survives)) {
         (void)snprintf(text, sizeof text, "protection is on, but %.63s would not survive yet: %s",
                        status->app->name, survival != NULL ? survival->cause : "it has no release");
-        return fail_for_now(command, text,
-                            "the cluster completes the protection once that cause is gone");
+        return standby_fail_for_now(command, text,
+                                    "the cluster completes the protection once that cause is gone");
     }
     if (must_survive && survival->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE) {
-        return fail_for_now(command, "protection is on, but the copy is not synchronous yet",
-                            "the standby catches up by itself: see `flyrpc volume list`");
+        return standby_fail_for_now(command,
+                                    "protection is on, but the copy is not synchronous yet",
+                                    "the standby catches up by itself: see `flyrpc volume list`");
     }
     if (must_survive && status->healthy < status->desired) {
         command_say(command, "warning: %.63s is %.20s: %s", status->app->name, status->state,
@@ -392,38 +385,6 @@ static void check_options(const struct input *in)
     }
 }
 
-static int check_cluster(struct command *command, const Fly__V1__AppProtection *wanted)
-{
-    if ((wanted->sync || wanted->no_sync) &&
-        cluster_version_below(command, SOFTWARE_SYNC_STANDBY)) {
-        return fail_for_now(
-            command, "a synchronous standby requires 0.16.0 on every node; nothing was changed",
-            "finish the upgrade");
-    }
-    if (wanted->sync && standby_lacks_quorum(command)) {
-        return fail_for_now(command,
-                            "--sync needs a quorum, which forms a minute after a third peer has "
-                            "joined; nothing was changed",
-                            "see `flyrpc cluster store`, or protect the app without --sync");
-    }
-    return wanted->max_loss_ms != 0 ? standby_require_version(command, "--max-loss") : EXIT_DONE;
-}
-
-static int check_database(struct command *command, const Fly__V1__AppProtection *wanted,
-                          const Fly__V1__AppStatus *status)
-{
-    char text[RPC_TEXT_SIZE];
-
-    if (!wanted->sync || status->inherited_protection == NULL ||
-        status->inherited_protection->sync) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(text, sizeof text,
-                   "%.63s shares the standby of its app: run `flyrpc protect %.63s --sync`",
-                   status->app->name, status->database_of);
-    return command_fail_text(command, text);
-}
-
 COMMAND_MAIN(command_protect)
 {
     static const struct argp_option options[] = {
@@ -470,12 +431,13 @@ COMMAND_MAIN(command_protect)
     if (code == EXIT_DONE && !app_has_release(view.app)) {
         code = app_fail_without_record(&command, name);
     } else if (code == EXIT_DONE && cluster_version_below(&command, SOFTWARE_PROTECTION)) {
-        code =
-            fail_for_now(&command, "protection requires 0.14.0 on every node; nothing was changed",
-                         "finish the upgrade, or use `flyrpc volume standby`");
+        code = standby_fail_for_now(&command,
+                                    "protection requires 0.14.0 on every node; nothing was changed",
+                                    "finish the upgrade, or use `flyrpc volume standby`");
     } else if (code == EXIT_DONE) {
-        code = check_cluster(&command, &in.protection);
-        code = code == EXIT_DONE ? check_database(&command, &in.protection, view.status) : code;
+        code = standby_check_cluster(&command, &in.protection);
+        code = code == EXIT_DONE ? standby_check_database(&command, &in.protection, view.status)
+                                 : code;
         code = code == EXIT_DONE ? protect(&command, &in, view.app) : code;
     }
     app_view_fini(&view);
@@ -494,9 +456,9 @@ int protect_after_deploy(struct command *command, const char *owner, const char 
         code == EXIT_DONE && app_has_release(view.app) && wanted != NULL &&
         (view.app->protection == NULL || (wanted->sync && !view.app->protection->sync));
     if (begins && cluster_version_below(command, SOFTWARE_PROTECTION)) {
-        code = fail_for_now(command,
-                            "the app is deployed, but protection requires 0.14.0 on every node",
-                            "finish the upgrade, and deploy again");
+        code = standby_fail_for_now(
+            command, "the app is deployed, but protection requires 0.14.0 on every node",
+            "finish the upgrade, and deploy again");
     } else if (begins) {
         code = change(command, view.app, wanted);
         code = code == EXIT_DONE ? app_get(command, owner, name, &view) : code;
