@@ -123,22 +123,6 @@ static bool end_sync(const struct change *c)
     return true;
 }
 
-/* A database must not lose its promise when it joins the app's group. */
-static bool has_synchronous_database(const struct change *c)
-{
-    struct app_databases databases;
-
-    databases_of_app(&c->v->catalog, &c->d->app, &databases);
-    for (size_t i = 0; i < databases.own.count; i++) {
-        const Fly__V1__App *database = databases.own.apps[i];
-        if (database->protection != NULL && database->protection->sync &&
-            unit_find_mirror(database) == NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool choose_sync(const struct change *c)
 {
     const Fly__V1__AppProtection *given = c->q->protection;
@@ -147,8 +131,15 @@ static bool choose_sync(const struct change *c)
         return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
                           NULL, "protection cannot have both sync and no_sync");
     }
+    const Fly__V1__App *database = protection_joining_sync_database(&c->d->app, c->v);
+    if (given->no_sync && database != NULL) {
+        return REFUSE(c,
+                      "try again once the database has joined the app's standby, or use --no-sync "
+                      "on the database first",
+                      "the app's database %s has a synchronous standby", database->name);
+    }
     if (!c->d->protection.sync) {
-        c->d->protection.sync = given->sync || (!given->no_sync && has_synchronous_database(c));
+        c->d->protection.sync = given->sync || database != NULL;
         return true;
     }
     if (given->max_loss_ms != 0 && !given->no_sync) {

@@ -126,6 +126,12 @@ static bool needs_own_protection(const Fly__V1__App *app, const struct app_view 
            (users.count == 1 && !database_list_has(&users, lead.app->name));
 }
 
+bool mirror_must_keep_sync(const Fly__V1__App *database, const Fly__V1__AppStandby *entry)
+{
+    return database->protection != NULL && database->protection->sync && entry->interval_ms != 0 &&
+           !unit_is_mirror(entry);
+}
+
 /* Whether the app's group can take the entry's volumes as soon as they are free. */
 static bool should_yield(const Fly__V1__App *app, const struct app_view *v,
                          const Fly__V1__AppStandby *entry)
@@ -138,6 +144,9 @@ static bool should_yield(const Fly__V1__App *app, const struct app_view *v,
     if (protector == NULL || protector->protection->paused || protector->rollout != NULL ||
         protector->restoring != NULL || app->stopped ||
         view_host(v, entry->standby)->away_ms != 0) {
+        return false;
+    }
+    if (mirror_must_keep_sync(app, entry) && !protector->protection->sync) {
         return false;
     }
     for (size_t i = 0; i < protector->n_standbys; i++) {

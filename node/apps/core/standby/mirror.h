@@ -10,6 +10,8 @@
 
 /* Whether another app is responsible for the standby, so that the record must not start its own. */
 bool mirror_replaces_standbys(const Fly__V1__App *app, const struct app_view *v);
+/* Whether the entry is a standby of the database's own that the user wants to be synchronous. */
+bool mirror_must_keep_sync(const Fly__V1__App *database, const Fly__V1__AppStandby *entry);
 bool mirror_is_steady(const Fly__V1__App *app, const struct app_view *v);
 /* Updates the mirror, and sends the processes to the group's primary. Ends a standby of the
  * database's own, so that its volumes can join the group. */

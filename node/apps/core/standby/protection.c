@@ -5,6 +5,7 @@
 #include "node/apps/core/standby/mirror.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
+#include "node/apps/core/unit.h"
 
 struct work {
     struct app_draft *d;
@@ -58,6 +59,35 @@ static bool lacks_sync(const Fly__V1__App *app, const struct app_view *v,
            entry->fence == 0 && view_host(v, entry->primary)->away_ms == 0;
 }
 
+const Fly__V1__App *protection_joining_sync_database(const Fly__V1__App *app,
+                                                     const struct app_view *v)
+{
+    struct database_list claimed;
+
+    unit_find_claimed(&v->catalog, app, &claimed);
+    for (size_t i = 0; i < claimed.count; i++) {
+        const Fly__V1__App *database = claimed.apps[i];
+        for (size_t k = 0; k < database->n_standbys; k++) {
+            if (mirror_must_keep_sync(database, database->standbys[k])) {
+                return database;
+            }
+        }
+    }
+    return NULL;
+}
+
+static void inherit_sync(struct app_draft *d, const struct app_view *v)
+{
+    const Fly__V1__App *database = protection_joining_sync_database(&d->app, v);
+
+    if (database != NULL && !d->protection.sync) {
+        d->protection.sync = true;
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          "made protection synchronous, because database %s joins the standby",
+                          database->name);
+    }
+}
+
 bool protection_is_steady(const Fly__V1__App *app, const struct app_view *v)
 {
     if (!is_active(app) || mirror_replaces_standbys(app, v)) {
@@ -75,6 +105,9 @@ bool protection_is_steady(const Fly__V1__App *app, const struct app_view *v)
             standbys_have_spare_host(v, p->slice)) {
             return false;
         }
+    }
+    if (!app->protection->sync && protection_joining_sync_database(app, v) != NULL) {
+        return false;
     }
     return !members_are_missing(app, v);
 }
@@ -189,6 +222,7 @@ void protection_plan(struct app_draft *d, const struct app_view *v, char *const 
         mirror_replaces_standbys(&d->app, v)) {
         return;
     }
+    inherit_sync(d, v);
     for (size_t i = 0; i < v->host_count; i++) {
         cover_host(&w, &v->hosts[i]);
     }

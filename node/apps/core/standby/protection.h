@@ -20,4 +20,9 @@ bool protection_wants(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 /* Whether another entry with a standby has the same primary. */
 bool protection_is_split(const Fly__V1__App *app, const Fly__V1__AppStandby *entry);
 
+/* A database with a synchronous standby of its own, which is to join the app's group. The app
+ * becomes synchronous first, so that the database keeps its promise. NULL: there is none. */
+const Fly__V1__App *protection_joining_sync_database(const Fly__V1__App *app,
+                                                     const struct app_view *v);
+
 #endif

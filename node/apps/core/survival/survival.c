@@ -13,6 +13,7 @@
 #include "node/apps/core/survival/streams.h"
 #include "proto/model/host_tie.h"
 
+#define SYNC_NEEDS_UPGRADE "a synchronous standby requires 0.16.0 on every node"
 #define QUORUM_AT_RISK "the loss of another peer would end the quorum that failover needs"
 
 enum { QUORUM_PEERS = 3 };
@@ -117,7 +118,7 @@ static void explain_verdict(const struct judge *j, const Fly__V1__AppStandby *en
     }
     promotion_explain(j->v, entry, verdict, text);
     if (verdict->obstacle == PROMOTION_STALE && !j->v->may_stream) {
-        object(j->out, RANK_DATA, "a synchronous standby requires 0.16.0 on every node");
+        object(j->out, RANK_DATA, SYNC_NEEDS_UPGRADE);
         return;
     }
     if (verdict->obstacle == PROMOTION_STALE && failure[0] == '\0') {
@@ -456,6 +457,9 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_r
     }
     if (app->protection != NULL && app->protection->sync) {
         streams_judge(&out->pb, app, v);
+    }
+    if (out->pb.sync == STANDBY_SYNC(CURRENT) && !v->may_stream) {
+        object(out, RANK_DATA, SYNC_NEEDS_UPGRADE); /* an older coordinator cannot end a pause */
     }
     return &out->pb;
 }

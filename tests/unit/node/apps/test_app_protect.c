@@ -349,6 +349,9 @@ static void test_a_stale_copy_waits_for_a_user(void **state)
     reports[0].stream = reports[entry()->standby - 1].stream = 5;
     (void)plan();
     assert_int_equal(expect_survival("", NULL)->sync, STANDBY_SYNC(CURRENT));
+    x.view.may_stream = false;
+    (void)expect_survival("", "on every node");
+    x.view.may_stream = true;
 
     reports[0].next_stream = 6;
     reports[entry()->standby - 1].stream_silent = true;

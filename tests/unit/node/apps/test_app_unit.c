@@ -222,6 +222,33 @@ static void test_an_upgrade_protects_nothing(void **state)
     assert_int_equal(group("shop", "data")->n_volumes, 2);
 }
 
+static void test_a_database_stays_synchronous(void **state)
+{
+    Fly__V1__AppProtection synchronous = FLY__V1__APP_PROTECTION__INIT;
+    Fly__V1__AppProtection asynchronous = FLY__V1__APP_PROTECTION__INIT;
+
+    (void)state;
+    synchronous.sync = asynchronous.no_sync = true;
+    begin(true);
+    x.view.may_stream = true;
+    add_second_user("ada");
+    change(DATABASE, CHANGE(PROTECT), &synchronous);
+    change("shop", CHANGE(PROTECT), &protection);
+    settle();
+    assert_true(group(DATABASE, "rows")->sync);
+    assert_false(group("shop", "data")->sync);
+
+    add_second_user("bob"); /* the database is no longer shared */
+    (void)step(DATABASE);
+    settle();
+    assert_ptr_equal(group("shop", "rows"), group("shop", "data"));
+    assert_true(group("shop", "rows")->sync);
+
+    change("shop", CHANGE(PROTECT), &asynchronous);
+    settle();
+    assert_false(group("shop", "rows")->sync);
+}
+
 static void test_one_failover(void **state)
 {
     (void)state;
@@ -313,6 +340,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_relation),
         cmocka_unit_test(test_an_upgrade_protects_nothing),
+        cmocka_unit_test(test_a_database_stays_synchronous),
         cmocka_unit_test(test_one_failover),
         cmocka_unit_test(test_the_app_ends_before_the_database_has_followed),
         cmocka_unit_test(test_separate_protection),
