@@ -74,7 +74,8 @@ DEPLOY_SETTING(take_protect_sync, .name = "protect-sync", .label = "Synchronous 
                .group = SETTING_GROUP_GENERAL,
                .help = "Protect the app after the deploy, as 'flyrpc protect --sync' does",
                .type = SETTING_FLAG, .scope = SETTING_OF_APP, .kept = SETTING_KEPT_BY_APP,
-               .software = SOFTWARE_SYNC_STANDBY, .not_in_apps_set = "use 'flyrpc protect --sync'",
+               .software = SOFTWARE_SYNC_STANDBY, .toml_key = "protect_sync",
+               .not_in_apps_set = "use 'flyrpc protect --sync'",
                .removal = "use 'flyrpc protect APP --no-sync'")
 
 /* --- the program --- */

@@ -67,8 +67,9 @@ json_t *stack_settings_of_app(const struct stack *stack, json_t *places)
             (void)json_object_set_new(places, setting->name, json_string(stack_origin(key)));
         }
     }
-    /* A copy and a collaborator do not get these two from a file: see struct file_wishes. */
+    /* A copy and a collaborator do not get these from a file: see struct file_wishes. */
     (void)json_object_del(options, "protect");
+    (void)json_object_del(options, "protect-sync");
     (void)json_object_del(options, "public");
     return options;
 }

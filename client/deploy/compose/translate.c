@@ -105,7 +105,7 @@ static void begin_service(struct stack_service *service)
 
 static void isolate_copy(struct stack *stack)
 {
-    static const char *const keys[] = {"protect", "public"};
+    static const char *const keys[] = {"protect", "protect_sync", "public"};
 
     for (size_t i = 0; i < stack->count; i++) {
         json_t *left_out = json_array();

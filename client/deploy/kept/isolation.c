@@ -194,6 +194,10 @@ void isolation_close_files(struct app *app, const Fly__V1__Workload *live)
         APPEND(app->notes, ISOLATION_NOTE, "the key protect", ISOLATION_END);
         (void)json_object_del(app->scalars, "protect");
     }
+    if (app_turns_on(app, "protect-sync")) {
+        APPEND(app->notes, ISOLATION_NOTE, "the key protect_sync", ISOLATION_END);
+        (void)json_object_del(app->scalars, "protect-sync");
+    }
     if (app_turns_on(app, "public")) {
         APPEND(app->notes, ISOLATION_NOTE, "the key public", ISOLATION_END);
         (void)json_object_del(app->scalars, "public");

@@ -32,6 +32,8 @@ struct redeploy {
 struct file_wishes {
     bool protects;
     bool declines_protection;
+    bool protects_sync;
+    bool declines_sync;
     Fly__V1__AppPublic public_ports;
 };
 

@@ -173,8 +173,15 @@ static void choose_protection(struct deploy *d)
     static Fly__V1__AppProtection wanted = FLY__V1__APP_PROTECTION__INIT;
     const Fly__V1__App *app = d->target.view.app;
 
-    wanted.sync = d->protects_sync;
-    d->target.protection = d->protects || d->protects_sync || d->wishes.protects ? &wanted : NULL;
+    wanted.sync = d->protects_sync || d->wishes.protects_sync;
+    d->target.protection = d->protects || wanted.sync || d->wishes.protects ? &wanted : NULL;
+    if (d->wishes.declines_sync && app != NULL && app->protection != NULL &&
+        app->protection->sync) {
+        command_note(
+            d->command,
+            "protect_sync is false, but %s stays synchronous until 'flyrpc protect %s --no-sync'",
+            app->name, app->name);
+    }
     if (d->wishes.declines_protection && app != NULL && app->protection != NULL) {
         command_note(d->command,
                      "protect is false, but %s stays protected until 'flyrpc protect %s --off'",

@@ -98,6 +98,8 @@ static struct file_wishes wishes_of(const struct app *app)
     return (struct file_wishes){
         .protects = app_turns_on(app, "protect"),
         .declines_protection = app_turns_off(app, "protect"),
+        .protects_sync = app_turns_on(app, "protect-sync"),
+        .declines_sync = app_turns_off(app, "protect-sync"),
         .public_ports = app_turns_on(app, "public")    ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
                         : app_turns_off(app, "public") ? FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF
                                                        : FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP};

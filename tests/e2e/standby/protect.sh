@@ -68,3 +68,6 @@ echo 'protect_sync = true' >"$tmp/shop/flylight.toml"
 expect_exit 0 deploy
 expect_text "$err" "would not survive"
 expect_app '.protection.sync and .host_loss.sync == "stale"'
+echo 'protect_sync = false' >"$tmp/shop/flylight.toml"
+expect_exit 0 deploy
+expect_text "$err" "shop stays synchronous"
