@@ -202,12 +202,26 @@ static bool read_variables(struct variables *out, struct read *now, const struct
     return true;
 }
 
+/* Callers replace parts of the workload, so each part lasts until the process ends. */
+static void *allocate_part(void *unused, size_t size)
+{
+    (void)unused;
+    return deploy_allocate(size);
+}
+
+static void keep_part(void *unused, void *part)
+{
+    (void)unused;
+    (void)part;
+}
+
 bool deploy_release_open(struct program *program, const struct deploy_keys *keys,
                          ProtobufCBinaryData workload, ProtobufCBinaryData env)
 {
     struct read *now = deploy_allocate(sizeof *now + env_read_arena_size(env.len) + env.len);
+    ProtobufCAllocator allocator = {.alloc = allocate_part, .free = keep_part};
 
-    now->workload = fly__v1__workload__unpack(NULL, workload.len, workload.data);
+    now->workload = fly__v1__workload__unpack(&allocator, workload.len, workload.data);
     const Fly__V1__Workload *w = now->workload;
     if (w == NULL || workload.len == 0 ||
         (w->env_commitment.len > 0 && !read_variables(&program->variables, now, keys, env))) {
