@@ -7,8 +7,8 @@
 #include "fly/v1/apps.pb-c.h"
 
 #define UNKNOWN_USER_WARNING                                                                       \
-    "the cluster knows no user named %s. Check the spelling: whoever later signs in under this "   \
-    "name gets access"
+    "the cluster knows no user named %s. Check the spelling: anyone who later signs in under "     \
+    "this name gets access"
 
 /* A new array with those of `users` who are among the app's unknown collaborators. */
 json_t *unknown_users_among(const Fly__V1__AppStatus *status, char *const *users, size_t count);

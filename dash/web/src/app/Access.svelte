@@ -64,7 +64,7 @@
           <div class="what">
             {@render person(who, also.length === 0 ? 'Collaborator' : `Collaborator, also of ${also.join(', ')}`)}
             {#if page.detail?.unknown_collaborators.includes(who)}
-              <span class="small unknown" data-unknown><Shape tone="warn" />The cluster knows no such user. Check the spelling: whoever later signs in under this name gets access.</span>
+              <span class="small unknown" data-unknown><Shape tone="warn" />The cluster knows no such user. Check the spelling: anyone who later signs in under this name gets access.</span>
             {/if}
           </div>
           <div class="acts"><Act class="slim" denied={blocked} onpress={() => ask(removing, who)} aria-label="Remove {who}" data-remove>Remove…</Act></div>
