@@ -59,7 +59,6 @@ struct refusal {
     uint32_t slice;                 /* FOLDER_MISSING */
     bool settled;                   /* of a launch: nothing will ever come of its key */
     Fly__V1__Cause cause;
-    uint32_t missing_access; /* HOST_ACCESS */
 };
 
 /* Writes a line about a call (NULL: about none) into the log, with the trace that it belongs to, if
