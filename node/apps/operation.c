@@ -9,6 +9,7 @@
 #include "node/apps/apps.h"
 #include "node/apps/core/decide/change.h"
 #include "node/apps/core/decide/plan.h"
+#include "node/apps/core/standby/standbys.h"
 #include "node/apps/decide.h"
 #include "node/apps/destroyed.h"
 #include "node/apps/gather.h"
@@ -45,6 +46,8 @@ struct operation {
     struct app_timers *timers;
     operation_planned *planned;
     void *user;
+    /* a withdrawal: */
+    uint64_t group;
     /* a change: */
     Fly__V1__ChangeAppRequest *request;
     struct gate_peer caller;
@@ -326,6 +329,17 @@ static void decide_plan(struct operation *op)
     }
 }
 
+static void decide_withdrawal(struct operation *op)
+{
+    const struct app_view view = begin_draft(op);
+
+    if (standbys_withdraw_stream(op->r->draft, &view, op->group, op->r->f->config.tag)) {
+        commit(op, op->r->draft);
+    } else {
+        finish(op, NULL);
+    }
+}
+
 static void on_counted(struct uses *uses)
 {
     struct operation *op = FLY_CONTAINER(uses->used, struct operation, used);
@@ -408,7 +422,9 @@ static void on_gathered(struct reconciler *r, struct gather *g)
 {
     struct operation *op = FLY_CONTAINER(g, struct operation, gather);
 
-    if (r->closed || !members_coordinates(r)) {
+    if (!r->closed && op->group != 0) {
+        decide_withdrawal(op);
+    } else if (r->closed || !members_coordinates(r)) {
         fail(op, op->packed != NULL, "this node no longer coordinates apps");
     } else if (op->request != NULL && store_is_silent(r)) {
         fail(op, op->packed != NULL, "etcd does not answer, and may have lost its quorum");
@@ -486,6 +502,17 @@ void operation_plan(struct reconciler *r, const char *name, const char *owner,
     op->timers = timers;
     op->planned = done;
     op->user = user;
+}
+
+void operation_withdraw_stream(struct reconciler *r, const char *name, const char *owner,
+                               uint64_t id)
+{
+    if (r->closed || r->f->stopping || first_on(r, name) != NULL) {
+        return;
+    }
+    struct operation *op = add(r, name);
+    (void)fly_copy_string(op->owner, sizeof op->owner, owner);
+    op->group = id;
 }
 
 void operation_close(struct reconciler *r)

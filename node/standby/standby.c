@@ -7,6 +7,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/extensions.h"
+#include "node/apps/operation.h"
 #include "node/apps/reconcile.h"
 #include "node/standby/calls.h"
 #include "node/standby/core/synchrony.h"
@@ -260,6 +261,9 @@ static void group_turn(struct group *g)
         store_press_read(&g->proof, facts.now_ms);
     }
     permit(g, &facts);
+    if (synchrony_withdraws_stream(&facts)) {
+        operation_withdraw_stream(apps_reconciler(s->front), g->app, g->owner, g->id);
+    }
     end_stream(g, &facts);
     if (g->stream_failure[0] != '\0' && facts.entry != NULL &&
         entry_sync_state(facts.entry) != STANDBY_SYNC(STALE)) {

@@ -114,6 +114,17 @@ void entry_set_sync(Fly__V1__AppStandby *entry, bool sync)
     }
 }
 
+/* Under a fence, the standby may already have reported its copy as fit for a promotion. */
+bool entry_may_withdraw_stream(const Fly__V1__AppStandby *entry, uint32_t slice)
+{
+    return entry->primary == slice && entry->stream != 0 && entry->fence == 0;
+}
+
+void entry_withdraw_stream(Fly__V1__AppStandby *entry)
+{
+    mark_stale(entry, 0);
+}
+
 bool entry_suits_store(const Fly__V1__AppStandby *entry, enum entry_store store)
 {
     return entry->suspended ? store != ENTRY_STORE_LASTS

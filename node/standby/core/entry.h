@@ -92,6 +92,10 @@ Fly__V1__StandbySync entry_sync_state(const Fly__V1__AppStandby *entry);
 /* Whether the reported copy has every write that a program has synced. */
 bool entry_is_synchronous(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy);
 void entry_set_sync(Fly__V1__AppStandby *entry, bool sync);
+/* Whether the host of `slice` may mark the copy as stale without the coordinator. */
+bool entry_may_withdraw_stream(const Fly__V1__AppStandby *entry, uint32_t slice);
+/* Marks the copy as stale, and permits no further stream. */
+void entry_withdraw_stream(Fly__V1__AppStandby *entry);
 /* Whether the report calls for a decision. */
 bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);
 /* Whether the report is of a complete copy that may be promoted. */

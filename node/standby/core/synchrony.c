@@ -114,6 +114,14 @@ static bool awaits_disk_verdict(const struct duty_facts *f, const Fly__V1__Stand
     return stream->disk_error && f->now_ms - stream->heard_ms < SYNCHRONY_DISK_VERDICT_MS;
 }
 
+bool synchrony_withdraws_stream(const struct duty_facts *f)
+{
+    const Fly__V1__StandbyStream *stream = stream_of(f);
+
+    return !f->may_stream && f->entry != NULL && entry_may_withdraw_stream(f->entry, f->self) &&
+           !f->disk_failed && (stream == NULL || !awaits_disk_verdict(f, stream));
+}
+
 static bool needs_next_id(const struct duty *d, const struct duty_facts *f)
 {
     const Fly__V1__StandbyStream *stream = stream_of(f);

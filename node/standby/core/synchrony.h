@@ -7,6 +7,9 @@
  * is live. From the start of the stream until the record has another id, the primary acknowledges
  * no sync that a live stream has not carried, even after a reboot. A promotion changes the same
  * record, so it excludes the primary's request for the next id.
+ *
+ * A coordinator before 0.16.0 ignores that request. While any member is that old, the primary
+ * therefore removes the id from the record itself, and uses rounds.
  */
 #ifndef FLY_NODE_STANDBY_CORE_SYNCHRONY_H
 #define FLY_NODE_STANDBY_CORE_SYNCHRONY_H
@@ -34,5 +37,7 @@ void synchrony_report(const struct duty *duty, const struct duty_facts *facts,
 
 /* The stream that the primary must end now, apart from its steps; 0: none. */
 uint64_t synchrony_stream_to_end(struct duty *duty, const struct duty_facts *facts);
+/* Whether the primary must itself remove the stream from the record now. */
+bool synchrony_withdraws_stream(const struct duty_facts *facts);
 
 #endif

@@ -234,7 +234,8 @@ void play_network_fault(struct cluster *c);
 
 /* --- timing.c --- */
 
-/* A restart of a node, or a power cut of the shop's primary or synchronous standby. */
+/* A restart of a node, or a power cut of the shop's primary or synchronous standby. An older
+ * coordinator may take over at the same time. */
 void play_timed_fault(struct cluster *c);
 
 #endif

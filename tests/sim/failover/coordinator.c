@@ -1,7 +1,9 @@
 /* coordinator - gathers reports, and drives app_plan and app_change as node/apps does.
  */
 #include "node/apps/core/decide/plan.h"
+#include "node/apps/core/standby/standbys.h"
 #include "node/apps/core/survival/survival.h"
+#include "node/standby/core/synchrony.h"
 #include "tests/sim/failover/cluster.h"
 
 struct gathering {
@@ -96,6 +98,10 @@ static void add_report(struct cluster *c, int host, int app, struct gathering *g
         Fly__V1__StandbyReport *copy = g->copy_pointers[host] = &g->copies[host];
         fly__v1__standby_report__init(copy);
         duty_report(&c->w.hosts[host].node.duty, &facts, copy);
+        if (c->w.lacks_streams) {
+            copy->next_stream = 0;
+            copy->stream_live = copy->stream_silent = false;
+        }
         copy->id = facts.entry->id;
         copy->tracked = facts.copy != NULL && facts.copy->tracked && !facts.copy->sealed;
         copy->failure = TEXT("the standby is unreachable");
@@ -148,7 +154,7 @@ static const struct app_view *gather(struct cluster *c, int node, int app)
                                .store = outlook(c, node, app),
                                .has_store = c->peers[node].shares,
                                .may_regroup = true,
-                               .may_stream = true,
+                               .may_stream = !c->w.lacks_streams,
                                .tracks_lag = !c->w.has_old_nodes,
                                .store_at_risk = store_is_at_risk(c, node),
                                .peers = (uint32_t)c->w.count,
@@ -222,10 +228,27 @@ static bool commit(struct cluster *c, int node, int app)
     return true;
 }
 
+/* As operation_withdraw_stream. */
+static void withdraw_stream(struct cluster *c, int node)
+{
+    const struct duty_facts facts = facts_of(&c->w, &c->w.hosts[node]);
+
+    if (synchrony_withdraws_stream(&facts)) {
+        const uint64_t id = facts.entry->id;
+        const struct app_view *view = gather(c, node, SHOP);
+        if (standbys_withdraw_stream(&draft, view, id, facts.self)) {
+            (void)commit(c, node, SHOP);
+        }
+    }
+}
+
 void coordinator_turn(struct cluster *c, int node)
 {
     struct peer *p = &c->peers[node];
 
+    if (c->w.lacks_streams) {
+        withdraw_stream(c, node);
+    }
     for (int app = 0; app < APPS; app++) {
         const int other = between(c, 0, HOSTS_MAX - 1);
         if (connected(c, node, other) && chance(c, 300)) {

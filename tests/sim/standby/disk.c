@@ -30,7 +30,7 @@ struct duty_facts facts_of(struct world *w, struct host *h)
                                      .copy = h->disk.has_copy ? copy : NULL,
                                      .quorum = uses_etcd(w, h),
                                      .synced = true,
-                                     .may_stream = true,
+                                     .may_stream = !w->lacks_streams,
                                      .stays_on = !h->shuts_down,
                                      .tracks_lag = !w->has_old_nodes,
                                      .disk_failed = h->ailments.disk_failed &&

@@ -227,6 +227,27 @@ void standbys_plan(struct app_draft *d, const struct app_view *v)
     }
 }
 
+bool standbys_withdraw_stream(struct app_draft *d, const struct app_view *v, uint64_t id,
+                              uint32_t primary)
+{
+    for (size_t i = 0; i < d->app.n_standbys; i++) {
+        Fly__V1__AppStandby *entry = &d->standbys[i];
+        if (entry->id != id || unit_is_mirror(entry) ||
+            !entry_may_withdraw_stream(entry, primary)) {
+            continue;
+        }
+        const bool was_current = entry->stream_current;
+        entry_withdraw_stream(entry);
+        if (was_current && entry->standby != 0) {
+            note_synchrony(d, v, entry);
+        }
+        d->changed = true;
+        draft_sign_step(d, v->step_id);
+        return true;
+    }
+    return false;
+}
+
 void standbys_end(struct app_draft *d)
 {
     for (size_t i = 0; i < d->app.n_standbys; i++) {

@@ -12,6 +12,10 @@ enum { STANDBYS_LOST_MS = 600000 }; /* a standby whose host is gone for this lon
 
 bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v);
 void standbys_plan(struct app_draft *d, const struct app_view *v);
+/* The one step that the primary of group `id` takes itself (node/standby/core/synchrony.h).
+ * False: the draft is unchanged. */
+bool standbys_withdraw_stream(struct app_draft *d, const struct app_view *v, uint64_t id,
+                              uint32_t primary);
 /* Gives the processes that have the entry's volumes, and their slots, to its primary. */
 void standbys_repoint(struct app_draft *d, const Fly__V1__AppStandby *entry);
 /* Before a new primary gets the entry's processes: drops the volumes that its copy lacks, which

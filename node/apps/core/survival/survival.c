@@ -459,7 +459,7 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_r
         streams_judge(&out->pb, app, v);
     }
     if (out->pb.sync == STANDBY_SYNC(CURRENT) && !v->may_stream) {
-        object(out, RANK_DATA, SYNC_NEEDS_UPGRADE); /* an older coordinator cannot end a pause */
+        object(out, RANK_DATA, SYNC_NEEDS_UPGRADE); /* the primary is about to end the stream */
     }
     return &out->pb;
 }

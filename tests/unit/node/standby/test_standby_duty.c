@@ -261,11 +261,45 @@ static void test_only_a_read_ends_a_stream(void **state)
     assert_int_equal(synchrony_stream_to_end(&duty, &facts), 0);
 }
 
+static void test_the_primary_withdraws_a_stream_beside_an_older_node(void **state)
+{
+    static Fly__V1__StandbyStream stream = FLY__V1__STANDBY_STREAM__INIT;
+
+    (void)state;
+    begin(STANDBY);
+    entry.sync = entry.stream_current = true;
+    entry.stream = 5;
+    assert_false(synchrony_withdraws_stream(&facts));
+    facts.self = PRIMARY; /* also after a promotion by an older coordinator */
+    assert_true(synchrony_withdraws_stream(&facts));
+    facts.may_stream = true;
+    assert_false(synchrony_withdraws_stream(&facts));
+    facts.may_stream = false;
+    entry.fence = 1;
+    assert_false(synchrony_withdraws_stream(&facts));
+    entry.fence = 0;
+
+    copy.stream = &stream; /* the copy stays current for a failover from a failed disk */
+    stream.disk_error = true;
+    stream.heard_ms = facts.now_ms;
+    assert_false(synchrony_withdraws_stream(&facts));
+    facts.now_ms += SYNCHRONY_DISK_VERDICT_MS;
+    assert_true(synchrony_withdraws_stream(&facts));
+    facts.disk_failed = true;
+    assert_false(synchrony_withdraws_stream(&facts));
+    facts.disk_failed = false;
+
+    entry_withdraw_stream(&entry);
+    assert_int_equal(entry_sync_state(&entry), STANDBY_SYNC(STALE));
+    assert_false(synchrony_withdraws_stream(&facts));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_promise_limits_the_lease),
         cmocka_unit_test(test_only_a_read_ends_a_stream),
+        cmocka_unit_test(test_the_primary_withdraws_a_stream_beside_an_older_node),
         cmocka_unit_test(test_failed_disk_ends_renewals),
         cmocka_unit_test(test_standby_misses_renewals),
         cmocka_unit_test(test_failover_time_needs_a_quorum),
