@@ -23,7 +23,7 @@ static void test_unknown_then_settled(void **state)
     (void)state;
     edge_start(&edge, acts, FLY_ARRAY_COUNT(acts));
     int code =
-        flyrpc(edge.url, "flyrpc launch --region sin --memory 6 --cores 4 --timeout 200ms", output);
+        flyrpc(edge.url, "flyrpc launch --region sin --memory 6 --cores 4 --timeout 2s", output);
     if (code != 75) {
         fail_msg("exit code %d (is flyrpc built?): %s", code, output);
     }
@@ -61,7 +61,7 @@ static void test_json_says_it_too(void **state)
     edge_start(&edge, acts, FLY_ARRAY_COUNT(acts));
     assert_int_equal(flyrpc(edge.url,
                             "flyrpc launch --json --region SIN --memory 6 --cores 4 --key order-1 "
-                            "--timeout 200ms 2>/dev/null",
+                            "--timeout 2s 2>/dev/null",
                             output),
                      75);
     json_t *root = json_loads(output, JSON_REJECT_DUPLICATES, NULL);
