@@ -6,6 +6,7 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/standby/standbys.h"
 #include "node/apps/core/unit.h"
 #include "node/apps/extensions.h"
 #include "node/apps/members.h"
@@ -90,6 +91,8 @@ struct duty_facts group_facts(struct group *g)
                                .synced = apps_synced(f),
                                .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
                                .may_stream = front_older_than(f, SOFTWARE_SYNC_STANDBY) == NULL,
+                               .sync_is_obsolete =
+                                   entry != NULL && standbys_sync_is_obsolete(app, entry),
                                .agent_silent = g->standby->agent_silent,
                                .stays_on = !members_evacuates(apps_reconciler(f)),
                                .now_ms = fly_clock_boot_ms()};

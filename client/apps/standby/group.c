@@ -335,7 +335,10 @@ static enum verdict judge_standby(const Fly__V1__VolumeGroup *g, uint64_t epoch)
     if (g->interval_ms == 0) {
         return ABANDONED;
     }
-    return strcmp(g->state, "current") == 0 && g->writable &&
+    /* A complete copy that is stale counts as behind, and may stay so. */
+    const bool is_stale = g->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE;
+    const bool is_copied = strcmp(g->state, is_stale ? "behind" : "current") == 0;
+    return is_copied && g->writable &&
                    (g->failover_s == 0 || g->failover_armed || g->failover_suspended)
                ? ARRIVED
                : GOES_ON;

@@ -31,6 +31,7 @@ struct duty_facts {
     bool regroups;                    /* the entry has other volumes than the copy */
     bool tracks_lag;                  /* no member predates SOFTWARE_LOSS_BOUND */
     bool may_stream;                  /* no member predates SOFTWARE_SYNC_STANDBY */
+    bool sync_is_obsolete;            /* entry->sync has outlived the app's setting */
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool agent_silent;                /* the agent has not answered the latest question */
     bool stays_on;                    /* the host is not shutting down */

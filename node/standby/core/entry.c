@@ -1,6 +1,7 @@
 #include "node/standby/core/entry.h"
 
 #include "node/standby/core/lapse.h"
+#include "node/standby/core/loss.h"
 
 void entry_lift_fence(Fly__V1__AppStandby *entry)
 {
@@ -117,12 +118,14 @@ void entry_set_sync(Fly__V1__AppStandby *entry, bool sync)
 /* Under a fence, the standby may already have reported its copy as fit for a promotion. */
 bool entry_may_withdraw_stream(const Fly__V1__AppStandby *entry, uint32_t slice)
 {
-    return entry->primary == slice && entry->stream != 0 && entry->fence == 0;
+    return entry->primary == slice && entry->fence == 0;
 }
 
 void entry_withdraw_stream(Fly__V1__AppStandby *entry)
 {
     mark_stale(entry, 0);
+    entry->promised_lag_ms = 0;
+    entry->excess_lag_ms = entry_failover_s(entry) != 0 ? LOSS_LAG_UNKNOWN : 0;
 }
 
 bool entry_suits_store(const Fly__V1__AppStandby *entry, enum entry_store store)

@@ -94,7 +94,7 @@ bool entry_is_synchronous(const Fly__V1__AppStandby *entry, const Fly__V1__Stand
 void entry_set_sync(Fly__V1__AppStandby *entry, bool sync);
 /* Whether the host of `slice` may mark the copy as stale without the coordinator. */
 bool entry_may_withdraw_stream(const Fly__V1__AppStandby *entry, uint32_t slice);
-/* Marks the copy as stale, and permits no further stream. */
+/* Marks the copy as stale, and permits no further stream. To older nodes, the copy is behind. */
 void entry_withdraw_stream(Fly__V1__AppStandby *entry);
 /* Whether the report calls for a decision. */
 bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);

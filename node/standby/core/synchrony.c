@@ -118,8 +118,11 @@ bool synchrony_withdraws_stream(const struct duty_facts *f)
 {
     const Fly__V1__StandbyStream *stream = stream_of(f);
 
-    return !f->may_stream && f->entry != NULL && entry_may_withdraw_stream(f->entry, f->self) &&
-           !f->disk_failed && (stream == NULL || !awaits_disk_verdict(f, stream));
+    if (f->entry == NULL || !entry_may_withdraw_stream(f->entry, f->self) || f->disk_failed ||
+        (stream != NULL && awaits_disk_verdict(f, stream))) {
+        return false;
+    }
+    return f->sync_is_obsolete || (!f->may_stream && f->entry->stream != 0);
 }
 
 static bool needs_next_id(const struct duty *d, const struct duty_facts *f)

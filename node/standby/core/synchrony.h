@@ -9,7 +9,8 @@
  * record, so it excludes the primary's request for the next id.
  *
  * A coordinator before 0.16.0 ignores that request. While any member is that old, the primary
- * therefore removes the id from the record itself, and uses rounds.
+ * therefore removes the id from the record itself, and uses rounds. It also clears the entry's
+ * `sync` if such a coordinator has ended the app's protection.
  */
 #ifndef FLY_NODE_STANDBY_CORE_SYNCHRONY_H
 #define FLY_NODE_STANDBY_CORE_SYNCHRONY_H

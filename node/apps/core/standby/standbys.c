@@ -227,18 +227,27 @@ void standbys_plan(struct app_draft *d, const struct app_view *v)
     }
 }
 
+bool standbys_sync_is_obsolete(const Fly__V1__App *app, const Fly__V1__AppStandby *entry)
+{
+    return entry->sync && !unit_is_mirror(entry) &&
+           (app->protection == NULL || !app->protection->sync);
+}
+
 bool standbys_withdraw_stream(struct app_draft *d, const struct app_view *v, uint64_t id,
                               uint32_t primary)
 {
     for (size_t i = 0; i < d->app.n_standbys; i++) {
         Fly__V1__AppStandby *entry = &d->standbys[i];
+        const bool is_obsolete = standbys_sync_is_obsolete(&d->app, entry);
         if (entry->id != id || unit_is_mirror(entry) ||
-            !entry_may_withdraw_stream(entry, primary)) {
+            !entry_may_withdraw_stream(entry, primary) || (entry->stream == 0 && !is_obsolete)) {
             continue;
         }
         const bool was_current = entry->stream_current;
         entry_withdraw_stream(entry);
-        if (was_current && entry->standby != 0) {
+        if (is_obsolete) {
+            entry_set_sync(entry, false);
+        } else if (was_current && entry->standby != 0) {
             note_synchrony(d, v, entry);
         }
         d->changed = true;

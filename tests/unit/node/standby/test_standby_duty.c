@@ -292,6 +292,25 @@ static void test_the_primary_withdraws_a_stream_beside_an_older_node(void **stat
     entry_withdraw_stream(&entry);
     assert_int_equal(entry_sync_state(&entry), STANDBY_SYNC(STALE));
     assert_false(synchrony_withdraws_stream(&facts));
+    facts.may_stream = facts.sync_is_obsolete = true;
+    assert_true(synchrony_withdraws_stream(&facts));
+}
+
+static void test_an_older_node_takes_a_stale_copy_for_behind(void **state)
+{
+    Fly__V1__StandbyReport fresh = FLY__V1__STANDBY_REPORT__INIT;
+
+    (void)state;
+    begin(PRIMARY);
+    pass(1000, true);
+    complete_round();
+    assert_int_equal(report().promised_lag_ms, BOUND_MS);
+    entry.sync = true;
+    assert_int_equal(report().promised_lag_ms, 0);
+    assert_int_equal(report().excess_lag_ms, LOSS_LAG_UNKNOWN);
+    entry_withdraw_stream(&entry);
+    entry.sync = false; /* as that node sees the entry */
+    assert_int_equal(loss_judge(&entry, &fresh, true).verdict, LOSS_BEHIND);
 }
 
 int main(void)
@@ -300,6 +319,7 @@ int main(void)
         cmocka_unit_test(test_promise_limits_the_lease),
         cmocka_unit_test(test_only_a_read_ends_a_stream),
         cmocka_unit_test(test_the_primary_withdraws_a_stream_beside_an_older_node),
+        cmocka_unit_test(test_an_older_node_takes_a_stale_copy_for_behind),
         cmocka_unit_test(test_failed_disk_ends_renewals),
         cmocka_unit_test(test_standby_misses_renewals),
         cmocka_unit_test(test_failover_time_needs_a_quorum),
