@@ -118,9 +118,14 @@ static void add_link(const struct reconciler *r, const Fly__V1__App *via,
 
     survival_add_link(survival, via == target ? &judged : via, &judged,
                       owner != NULL ? owner->name : target->name, verdict);
-    if (via == target && judged.protection != target->protection && !verdict->survives) {
+    if (via != target || judged.protection == target->protection) {
+        return;
+    }
+    if (!verdict->survives) {
         survival->pb.activity = verdict->activity;
         survival->pb.percent = verdict->percent;
+    } else if (verdict->sync == STANDBY_SYNC(STALE)) { /* it has yet to join the app's group */
+        survival->pb.activity = "preparing";
     }
 }
 

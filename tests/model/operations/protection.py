@@ -47,7 +47,9 @@ def toggle_sync(t):
         t.send(words, allowed=False)
     elif t.command(words).code != 75 or "it links to" not in t.result.text:
         t.expect(True)
-        if app.volumes() and t.result.value["host_loss"]["sync"] != ("synchronous" if app.sync else None):
+        loss = t.result.value["host_loss"]
+        is_synchronous = app.sync and "the linked app" not in (loss["note"] or "")
+        if app.volumes() and loss["sync"] != ("synchronous" if is_synchronous else None):
             raise Violation("protect succeeds, but the copy is in another state", json.dumps(t.result.value))
 
 

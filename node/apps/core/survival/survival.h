@@ -11,8 +11,9 @@
 struct app_survival {
     Fly__V1__AppSurvival pb;
     char cause[2 * APP_TEXT_SIZE];
-    char note[APP_TEXT_SIZE];
+    char note[2 * APP_TEXT_SIZE];
     int rank; /* of the cause */
+    bool wants_sync;
 };
 
 /* What the verdicts on one set of reports share. Too large for a stack. */

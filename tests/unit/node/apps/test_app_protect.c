@@ -150,6 +150,25 @@ static void expect_link(const Fly__V1__AppSurvival *target, const char *cause)
     assert_non_null(strstr(caller.cause, cause != NULL ? cause : ""));
 }
 
+static void test_a_link_to_other_data_is_not_synchronous(void **state)
+{
+    static const Fly__V1__StandbySync states[] = {STANDBY_SYNC(CURRENT), STANDBY_SYNC(STALE),
+                                                  STANDBY_SYNC(OFF)};
+    Fly__V1__AppSurvival target = FLY__V1__APP_SURVIVAL__INIT;
+
+    (void)state;
+    begin(true);
+    target.survives = true;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(states); i++) {
+        struct app_survival caller = {.pb = FLY__V1__APP_SURVIVAL__INIT, .wants_sync = true};
+        caller.pb.sync = STANDBY_SYNC(CURRENT);
+        target.sync = states[i];
+        survival_add_link(&caller, x.app, x.app, x.app->name, &target);
+        assert_int_equal(caller.pb.sync, states[i]);
+        assert_int_equal(strstr(caller.note, "--sync") != NULL, states[i] == STANDBY_SYNC(OFF));
+    }
+}
+
 static void test_a_link_needs_its_target(void **state)
 {
     (void)state;
@@ -369,6 +388,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_group),
+        cmocka_unit_test(test_a_link_to_other_data_is_not_synchronous),
         cmocka_unit_test(test_a_link_needs_its_target),
         cmocka_unit_test(test_failover_follows_the_quorum),
         cmocka_unit_test(test_workers_are_replaced),
