@@ -101,18 +101,3 @@ int standby_check_cluster(struct command *command, const Fly__V1__AppProtection 
     }
     return wanted->max_loss_ms != 0 ? standby_require_version(command, "--max-loss") : EXIT_DONE;
 }
-
-int standby_check_database(struct command *command, const Fly__V1__AppProtection *wanted,
-                           const Fly__V1__AppStatus *status)
-{
-    char text[RPC_TEXT_SIZE];
-
-    if (!wanted->sync || status->inherited_protection == NULL ||
-        status->inherited_protection->sync) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(text, sizeof text,
-                   "%.63s shares the standby of its app: run `flyrpc protect %.63s --sync`",
-                   status->app->name, status->database_of);
-    return command_fail_text(command, text);
-}

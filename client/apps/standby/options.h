@@ -19,9 +19,7 @@ int standby_require_version(struct command *command, const char *option);
 bool standby_lacks_quorum(struct command *command);
 /* Prints the error, and returns EXIT_TRY_AGAIN. */
 int standby_fail_for_now(struct command *command, const char *message, const char *hint);
-/* These refuse settings of `protect` that cannot take effect. They return an exit code. */
+/* Refuses settings of `protect` that cannot take effect. Returns an exit code. */
 int standby_check_cluster(struct command *command, const Fly__V1__AppProtection *wanted);
-int standby_check_database(struct command *command, const Fly__V1__AppProtection *wanted,
-                           const Fly__V1__AppStatus *status);
 
 #endif

@@ -436,8 +436,6 @@ COMMAND_MAIN(command_protect)
                                     "finish the upgrade, or use `flyrpc volume standby`");
     } else if (code == EXIT_DONE) {
         code = standby_check_cluster(&command, &in.protection);
-        code = code == EXIT_DONE ? standby_check_database(&command, &in.protection, view.status)
-                                 : code;
         code = code == EXIT_DONE ? protect(&command, &in, view.app) : code;
     }
     app_view_fini(&view);

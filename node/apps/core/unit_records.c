@@ -8,7 +8,8 @@
 bool unit_records_matter(const Fly__V1__App *app)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
-        if (app->standbys[i]->n_members > 0) {
+        if (app->standbys[i]->n_members > 0 ||
+            (app->standbys[i]->interval_ms != 0 && databases_kind(app) != NULL)) {
             return true;
         }
     }

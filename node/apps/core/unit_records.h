@@ -11,7 +11,8 @@ struct unit_records {
     size_t count;
 };
 
-/* Whether a group of the record has volumes of databases, or its protection would take some. */
+/* Whether a group of the record has volumes of databases, or its protection would take some. A
+ * database's own group counts too, because the database may come to belong to an app. */
 bool unit_records_matter(const Fly__V1__App *app);
 /* The records whose standbys depend on this one, or on which its own depend. */
 void unit_records_find(const struct app_catalog *catalog, const Fly__V1__App *app,

@@ -106,6 +106,19 @@ expect_exit 0 fly deploy tools:1 --name admin --worker --link blog-postgres
 await_group '.app == "blog-postgres" and (.volumes | length) == 1'
 wait_for 180 "the protection" shows blog '.host_loss.survives and .shared_databases == ["blog-postgres"]'
 expect_words four two
+
+step "the app is not synchronous while its shared database is not"
+expect_exit 0 fly protect blog --sync --json
+expect_json '.host_loss.sync == null and (.host_loss.note | contains("flyrpc protect blog-postgres --sync"))'
+
+step "the database rejoins the app's group, and stays synchronous when it leaves again"
+expect_exit 0 fly protect blog-postgres
+expect_exit 0 fly apps destroy admin
+await_group '.app == "blog" and (.volumes | length) == 2 and .sync == "synchronous"'
+expect_exit 0 fly deploy tools:1 --name admin --worker --link blog-postgres
+await_group '.app == "blog-postgres" and .sync == "synchronous"'
+wait_for 180 "the protection" shows blog '.host_loss.sync == "synchronous"'
+expect_words four two
 expect_exit 0 fly apps destroy blog --with-databases
 expect_text "$err" "another app also uses the database blog-postgres"
 shows blog-postgres '.database_of == "admin" and .protection != null' || fail "the shared database has changed"

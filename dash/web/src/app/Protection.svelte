@@ -26,7 +26,7 @@
   <div class="bar">
     <h2 id="protection-title">Protection</h2>
     <span class="acts end">
-      {#if on}
+      {#if on && !page.detail?.protected_with}
         <Act class="slim" denied={page.blocked('run') || (sync ? notOwner : '')} onpress={() => (sync ? unsyncing : syncing).open()} data-sync>{sync ? 'Copy at intervals…' : 'Copy synchronously…'}</Act>
       {/if}
       {#if page.detail?.protected_with}<a class="small" href="/app/{page.detail.protected_with}?tab=volumes">Change it together with {page.detail.protected_with}</a>{:else}

@@ -131,6 +131,11 @@ static bool choose_sync(const struct change *c)
         return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
                           NULL, "protection cannot have both sync and no_sync");
     }
+    const Fly__V1__App *protector = unit_protector(&c->v->catalog, &c->d->app);
+    if (given->sync && protector != NULL && !protector->protection->sync) {
+        return REFUSE(c, NULL, "%s shares the standby of its app: run `flyrpc protect %s --sync`",
+                      c->d->app.name, protector->name);
+    }
     const Fly__V1__App *database = protection_joining_sync_database(&c->d->app, c->v);
     if (given->no_sync && database != NULL) {
         return REFUSE(c,
@@ -153,6 +158,7 @@ static bool turn_on(const struct change *c)
 {
     const Fly__V1__AppProtection *given = c->q->protection;
     struct app_draft *d = c->d;
+    const bool was_synchronous = d->app.protection != NULL && d->app.protection->sync;
 
     if (!change_times_are_valid(given->interval_ms, given->failover_s)) {
         return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
@@ -196,7 +202,8 @@ static bool turn_on(const struct change *c)
             return false;
         }
     }
-    note(c, "turned protection on");
+    note(c, was_synchronous && !d->protection.sync ? "made protection asynchronous"
+                                                   : "turned protection on");
     protection_plan(d, c->v, c->q->found_volumes, c->q->n_found_volumes);
     return true;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/apps/core/standby/mirror.h"
 #include "node/apps/core/standby/pause.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
@@ -218,7 +219,8 @@ static enum membership judge(const Fly__V1__App *app, const struct app_view *v,
     const bool is_own = users.count == 1 && database_list_has(&users, app->name);
     const bool has_no_user = users.count == 0 && databases_kind(database) != NULL;
     /* Any other database first gets a protection of its own. */
-    return is_own || (!has_no_user && database->protection == NULL) ? MEMBER_STAYS : MEMBER_LEAVES;
+    const bool is_waiting = !has_no_user && mirror_lacks_protection(database, app->protection);
+    return is_own || is_waiting ? MEMBER_STAYS : MEMBER_LEAVES;
 }
 
 static bool is_steady(const Fly__V1__App *app, const struct app_view *v,

@@ -112,18 +112,42 @@ bool mirror_replaces_standbys(const Fly__V1__App *app, const struct app_view *v)
     return unit_find_mirror(app) != NULL || unit_protector(&v->catalog, app) != NULL;
 }
 
+bool mirror_lacks_protection(const Fly__V1__App *database, const Fly__V1__AppProtection *inherited)
+{
+    return database->protection == NULL || (inherited->sync && !database->protection->sync);
+}
+
 /* A database that is about to leave the group stays protected, unless no app uses it. */
 static bool needs_own_protection(const Fly__V1__App *app, const struct app_view *v,
                                  struct unit_lead lead)
 {
     struct database_list users;
 
-    if (lead.app == NULL || lead.app->protection == NULL || app->protection != NULL) {
+    if (lead.app == NULL || lead.app->protection == NULL ||
+        !mirror_lacks_protection(app, lead.app->protection)) {
         return false;
     }
     databases_users(&v->catalog, app, &users);
     return databases_kind(app) == NULL || users.count > 1 ||
            (users.count == 1 && !database_list_has(&users, lead.app->name));
+}
+
+static void inherit_protection(struct app_draft *d, const struct app_view *v,
+                               const Fly__V1__App *leader)
+{
+    const bool had_none = d->app.protection == NULL;
+
+    if (had_none) {
+        d->protection = *leader->protection;
+        d->protection.with_databases = false;
+        d->app.protection = &d->protection;
+    } else {
+        d->protection.sync = true;
+    }
+    (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                      "%s, because the database no longer belongs to %s",
+                      had_none ? "turned protection on" : "made protection synchronous",
+                      leader->name);
 }
 
 bool mirror_must_keep_sync(const Fly__V1__App *database, const Fly__V1__AppStandby *entry)
@@ -210,12 +234,7 @@ void mirror_plan(struct app_draft *d, const struct app_view *v)
         update(d, lead);
     }
     if (needs_own_protection(&d->app, v, lead)) {
-        d->protection = *lead.app->protection;
-        d->protection.with_databases = false;
-        d->app.protection = &d->protection;
-        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
-                          "turned protection on, because the database no longer belongs to %s",
-                          lead.app->name);
+        inherit_protection(d, v, lead.app);
     }
     for (size_t i = 0; i < d->app.n_standbys; i++) {
         if (should_yield(&d->app, v, &d->standbys[i]) &&

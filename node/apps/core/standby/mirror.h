@@ -16,5 +16,7 @@ bool mirror_is_steady(const Fly__V1__App *app, const struct app_view *v);
 /* Updates the mirror, and sends the processes to the group's primary. Ends a standby of the
  * database's own, so that its volumes can join the group. */
 void mirror_plan(struct app_draft *d, const struct app_view *v);
+/* Whether a database would be protected less than by `inherited`, if it left its app's group. */
+bool mirror_lacks_protection(const Fly__V1__App *database, const Fly__V1__AppProtection *inherited);
 
 #endif

@@ -1,6 +1,7 @@
 /* An app and its own database: their relation, their placement, and the group that they share. */
 #include "node/apps/core/standby/groups.h"
 #include "node/apps/core/unit.h"
+#include "node/apps/core/unit_records.h"
 #include "tests/unit/node/apps/fixture.h"
 
 #define DATABASE "shop-postgres"
@@ -249,6 +250,34 @@ static void test_a_database_stays_synchronous(void **state)
     assert_false(group("shop", "rows")->sync);
 }
 
+static void test_a_shared_database_stays_synchronous(void **state)
+{
+    Fly__V1__AppProtection synchronous = FLY__V1__APP_PROTECTION__INIT;
+
+    (void)state;
+    synchronous.sync = true;
+    begin(true);
+    x.view.may_stream = true;
+    change(DATABASE, CHANGE(PROTECT), &protection);
+    assert_true(unit_records_matter(record(DATABASE)));
+    change("shop", CHANGE(PROTECT), &protection);
+    settle();
+    select_record(DATABASE);
+    prepare(CHANGE(PROTECT));
+    x.request.protection = &synchronous;
+    expect("--sync in the app's group", FLY_FAILED_PRECONDITION, "protect shop --sync");
+
+    change("shop", CHANGE(PROTECT), &synchronous);
+    settle();
+    add_second_user("ada");
+    while (step("shop")) {
+    }
+    assert_non_null(group("shop", "rows")); /* until the database has the setting */
+    settle();
+    assert_false(unit_is_mirror(group(DATABASE, "rows")));
+    assert_true(group(DATABASE, "rows")->sync);
+}
+
 static void test_one_failover(void **state)
 {
     (void)state;
@@ -341,6 +370,7 @@ int main(void)
         cmocka_unit_test(test_relation),
         cmocka_unit_test(test_an_upgrade_protects_nothing),
         cmocka_unit_test(test_a_database_stays_synchronous),
+        cmocka_unit_test(test_a_shared_database_stays_synchronous),
         cmocka_unit_test(test_one_failover),
         cmocka_unit_test(test_the_app_ends_before_the_database_has_followed),
         cmocka_unit_test(test_separate_protection),
