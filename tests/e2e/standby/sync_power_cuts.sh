@@ -32,6 +32,8 @@ acknowledged() { wc -l <"$tmp/rows"; }
 has_acknowledged() { [ "$(acknowledged)" -ge "$1" ]; }
 more_rows() { wait_for 120 "more commits" has_acknowledged $(($(acknowledged) + 10 + RANDOM % 20)); }
 await_synchronous() { await_group '.sync == "synchronous" and .writable and .failover_armed'; }
+# A host whose disk was full may have lost its etcd member, and another cut would then end the quorum.
+survives() { fly apps show db --json >"$out" 2>"$err" </dev/null && jq -e .host_loss.survives "$out" >/dev/null; }
 import() { query "insert into imported select repeat(md5(i::text), 30) from generate_series(1, $1) i"; }
 
 # expect_clean IMAGE - of a copy that the test may change
@@ -162,6 +164,7 @@ failovers=0
 for ((turn = 0; cuts < count; turn++)); do
     event=${events[turn % ${#events[@]}]}
     more_rows
+    wait_for 180 "the database to survive the loss of a host" survives
     await_synchronous
     step "cut $((cuts + 1)): $event, with host$primary as the primary"
     from=$primary
