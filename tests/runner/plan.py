@@ -3,7 +3,7 @@
     plan.py BUILD [CTEST-ARGUMENT...]
 
 A test needs the programs that its command and its REQUIRED_FILES name. An end-to-end script also needs the test
-programs, such as fly_audit, that it names itself or in a file that it sources.
+programs, such as fly_audit, that it names itself or in a script that it sources or runs.
 """
 import json
 import re
@@ -18,15 +18,15 @@ def output_of(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def text_with_sourced(script, seen):
+def text_with_named(script, seen):
     """The script without its comments, and the scripts that it names, each once."""
     if script in seen or not script.is_file():
         return ""
     seen.add(script)
     text = re.sub(r"(?m)^\s*#.*", "", script.read_text())
-    for start, name in set(re.findall(r"(tests/e2e|\)\"?)/([\w./]+\.sh)\b", text)):
+    for start, name in set(re.findall(r"(tests/e2e|\)\"?)/([\w./]+\.(?:sh|py))\b", text)):
         directory = ROOT / start if start == "tests/e2e" else script.parent
-        text += text_with_sourced((directory / name).resolve(), seen)
+        text += text_with_named((directory / name).resolve(), seen)
     return text
 
 
@@ -43,7 +43,7 @@ def main():
                 words += each["value"]
         names.update(re.findall(r"/bin/([\w-]+)", " ".join(words)))
         if test["name"].startswith("e2e."):
-            names.update(re.findall(r"\b(?:fly|bench)_\w+", text_with_sourced(Path(test["command"][-1]), set())))
+            names.update(re.findall(r"\b(?:fly|bench)_\w+", text_with_named(Path(test["command"][-1]), set())))
     for name in sorted(names & programs.keys()):
         print(programs[name])
 
