@@ -7,6 +7,8 @@
 #include "node/admin/front_settings.h"
 #include "node/apps/apps.h"
 #include "node/apps/core/addresses.h"
+#include "node/apps/core/volume_guard.h"
+#include "node/apps/operation_parts.h"
 #include "node/apps/parts.h"
 #include "node/domains/core/target.h"
 #include "node/net/ports/ports.h"
@@ -341,4 +343,61 @@ void app_ports_assign_addresses(const struct ports_view *view, struct app_draft 
         }
     }
     addresses_assign(holders, d);
+}
+
+/* --- what an operation claims for its app --- */
+
+bool operation_deploys(const struct operation *op)
+{
+    return op->request != NULL && op->request->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
+}
+
+void operation_ask_about_ports(struct operation *op)
+{
+    const Fly__V1__ChangeAppRequest *q = op->request;
+    const Fly__V1__App *app = apps_resolve(op->r->f, &op->caller, q->owner, q->name);
+    Fly__V1__App empty = FLY__V1__APP__INIT;
+
+    empty.name = q->name;
+    empty.owner = q->owner[0] != '\0' ? q->owner : op->caller.subject;
+    op->gather.ports = app_ports_to_probe(op->r->f, app != NULL ? app : &empty, q->rollout->release,
+                                          &op->gather.port_count, &op->gather.pool);
+    op->gather.with_edges = volume_guard_relocates(app, q->rollout->release);
+}
+
+struct ports_view operation_all_records(struct operation *op)
+{
+    struct reconciler *r = op->r;
+    struct ports_view view = app_ports_view(r->f, r->operation_count, &op->gather.pool);
+
+    for (struct fly_list *at = r->operations.next; at != &r->operations; at = at->next) {
+        const struct operation *other = FLY_CONTAINER(at, struct operation, link);
+        if (other->stage == OFFERING || other->stage == SWAPPING) {
+            app_ports_add_record(&view, other->packed, other->packed_size, &op->gather.pool);
+        }
+    }
+    return view;
+}
+
+bool operation_claim_ports(struct operation *op, struct app_refusal *why)
+{
+    struct reconciler *r = op->r;
+    struct gather *g = &op->gather;
+
+    if (!r->draft->changed ||
+        (!operation_deploys(op) && (r->draft->app.port != 0 || !app_is_public(&r->draft->app)))) {
+        return true;
+    }
+    struct ports_view view = operation_all_records(op);
+    for (size_t i = 0; i < g->target_count; i++) {
+        app_ports_add_conflicts(&view, g->targets[i].reply, &g->pool);
+    }
+    if (operation_deploys(op) && !ports_check(&view, &r->draft->app, why)) {
+        return false;
+    }
+    ports_assign(&view, &r->draft->app);
+    if (operation_deploys(op)) {
+        app_ports_assign_addresses(&view, r->draft, &g->pool);
+    }
+    return true;
 }

@@ -5,7 +5,6 @@
 
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
-#include "node/apps/app_ports.h"
 #include "node/apps/apps.h"
 #include "node/apps/core/decide/change.h"
 #include "node/apps/core/decide/plan.h"
@@ -14,6 +13,7 @@
 #include "node/apps/destroyed.h"
 #include "node/apps/gather.h"
 #include "node/apps/members.h"
+#include "node/apps/operation_parts.h"
 #include "node/apps/parts.h"
 #include "node/apps/store.h"
 #include "node/apps/summaries.h"
@@ -25,39 +25,6 @@ enum {
     OPERATIONS_MAX = 1024,
     COMMIT_MS = 8000, /* until a change must have been committed */
     CONTEST_MS = 50,
-};
-
-enum stage { WAITING, GATHERING, COUNTING, OFFERING, SWAPPING, PUSHING };
-
-struct operation {
-    struct fly_list link;
-    struct reconciler *r;
-    char name[FLY_NAME_SIZE];
-    char owner[FLY_SUBJECT_SIZE];
-    enum stage stage;
-    int64_t until_ms;
-    struct front_timer timer;
-    front_timer_fn *start; /* begins the operation, or begins it again */
-    struct gather gather;
-    struct store_swap swap;
-    uint8_t *packed; /* the new record */
-    size_t packed_size;
-    /* a plan: */
-    struct app_timers *timers;
-    operation_planned *planned;
-    void *user;
-    /* a withdrawal: */
-    uint64_t group;
-    /* a change: */
-    Fly__V1__ChangeAppRequest *request;
-    struct gate_peer caller;
-    uint64_t ticket;
-    operation_answer *answer;
-    bool counted;
-    struct uses *uses;
-    char *subject;
-    struct slice_use used;
-    Fly__V1__ChangeAppReply *reply; /* with the hosts */
 };
 
 static struct operation *first_on(const struct reconciler *r, const char *name)
@@ -239,65 +206,6 @@ static void commit(struct operation *op, const struct app_draft *d)
     store_swap(&op->swap, op->name, op->owner);
 }
 
-/* --- ports --- */
-
-static bool deploys(const struct operation *op)
-{
-    return op->request != NULL && op->request->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
-}
-
-static void ask_about_ports(struct operation *op)
-{
-    const Fly__V1__ChangeAppRequest *q = op->request;
-    const Fly__V1__App *app = apps_resolve(op->r->f, &op->caller, q->owner, q->name);
-    Fly__V1__App empty = FLY__V1__APP__INIT;
-
-    empty.name = q->name;
-    empty.owner = q->owner[0] != '\0' ? q->owner : op->caller.subject;
-    op->gather.ports = app_ports_to_probe(op->r->f, app != NULL ? app : &empty, q->rollout->release,
-                                          &op->gather.port_count, &op->gather.pool);
-    op->gather.with_edges = volume_guard_relocates(app, q->rollout->release);
-}
-
-/* Changes of other apps run concurrently, so the records that they are committing count too. */
-static struct ports_view all_records(struct operation *op)
-{
-    struct reconciler *r = op->r;
-    struct ports_view view = app_ports_view(r->f, r->operation_count, &op->gather.pool);
-
-    for (struct fly_list *at = r->operations.next; at != &r->operations; at = at->next) {
-        const struct operation *other = FLY_CONTAINER(at, struct operation, link);
-        if (other->stage == OFFERING || other->stage == SWAPPING) {
-            app_ports_add_record(&view, other->packed, other->packed_size, &op->gather.pool);
-        }
-    }
-    return view;
-}
-
-/* Checks a deploy's ports, and assigns the stable port and the private addresses. */
-static bool claim_ports(struct operation *op, struct app_refusal *why)
-{
-    struct reconciler *r = op->r;
-    struct gather *g = &op->gather;
-
-    if (!r->draft->changed ||
-        (!deploys(op) && (r->draft->app.port != 0 || !app_is_public(&r->draft->app)))) {
-        return true;
-    }
-    struct ports_view view = all_records(op);
-    for (size_t i = 0; i < g->target_count; i++) {
-        app_ports_add_conflicts(&view, g->targets[i].reply, &g->pool);
-    }
-    if (deploys(op) && !ports_check(&view, &r->draft->app, why)) {
-        return false;
-    }
-    ports_assign(&view, &r->draft->app);
-    if (deploys(op)) {
-        app_ports_assign_addresses(&view, r->draft, &g->pool);
-    }
-    return true;
-}
-
 /* --- decide --- */
 
 static struct app_view begin_draft(struct operation *op)
@@ -311,7 +219,7 @@ static struct app_view begin_draft(struct operation *op)
         draft_begin_empty(r->draft, op->owner, op->name);
     }
     struct app_view view = gather_view(r, &op->gather, &r->draft->app);
-    view.beside = deploys(op) ? op->request->beside : NULL;
+    view.beside = operation_deploys(op) ? op->request->beside : NULL;
     return view;
 }
 
@@ -322,7 +230,7 @@ static void decide_plan(struct operation *op)
     free(op->packed);
     op->packed = NULL;
     if (app_plan(op->r->draft, &view, op->timers) || destroyed_trim(op->r->draft, view.step_id)) {
-        (void)claim_ports(op, NULL); /* for an adopted app */
+        (void)operation_claim_ports(op, NULL); /* for an adopted app */
         commit(op, op->r->draft);
     } else {
         finish(op, NULL);
@@ -379,15 +287,15 @@ static void decide_change(struct operation *op)
         return;
     }
     const struct app_view view = begin_draft(op);
-    if (deploys(op)) {
-        const struct ports_view all = all_records(op);
+    if (operation_deploys(op)) {
+        const struct ports_view all = operation_all_records(op);
         decision.records = (struct app_records){all.apps, all.app_count, apps_synced(r->f)};
         decision.backups = gather_backups(&op->gather);
     }
     message_free(op->reply);
     op->reply = decide(r, &view, &decision, &refusal);
     struct app_refusal why;
-    if (op->reply != NULL && !claim_ports(op, &why)) {
+    if (op->reply != NULL && !operation_claim_ports(op, &why)) {
         refusal_set(&refusal, why.status, why.reason, false, why.hint, "%s", why.text);
         refusal.advice = why.advice;
         finish(op, &refusal);
@@ -452,8 +360,8 @@ static void start(struct front *f, struct front_timer *timer)
     op->gather.with_records = true;
     op->gather.pushed = op->request == NULL ? table_find(&r->table, op->name, op->owner) : NULL;
     gather_add_unit(r, &op->gather, op->name);
-    if (deploys(op)) {
-        ask_about_ports(op);
+    if (operation_deploys(op)) {
+        operation_ask_about_ports(op);
     }
     gather_begin(r, &op->gather, on_gathered);
 }

@@ -23,9 +23,7 @@ typedef void operation_planned(struct reconciler *r, void *user, bool changed);
 void operation_plan(struct reconciler *r, const char *name, const char *owner,
                     struct app_timers *timers, operation_planned *done, void *user);
 
-/* The only operation of a node that need not be the coordinator: as the primary of the standby
- * group `id`, it takes the stream out of the record. The caller repeats it until that has happened.
- */
+/* For reconciler_withdraw_stream. No other operation runs on a node that does not coordinate. */
 void operation_withdraw_stream(struct reconciler *r, const char *name, const char *owner,
                                uint64_t id);
 

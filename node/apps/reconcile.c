@@ -126,6 +126,11 @@ void reconciler_wake(struct front *f)
     reconciler_of(f)->shares_version++;
 }
 
+void reconciler_withdraw_stream(struct front *f, const char *name, const char *owner, uint64_t id)
+{
+    operation_withdraw_stream(reconciler_of(f), name, owner, id);
+}
+
 void reconciler_answer(struct front *f, uint64_t ticket, const struct owner_answer *answer)
 {
     actions_answer(reconciler_of(f), ticket, answer);

@@ -7,7 +7,6 @@
 
 #include "node/apps/apps.h"
 #include "node/apps/extensions.h"
-#include "node/apps/operation.h"
 #include "node/apps/reconcile.h"
 #include "node/standby/calls.h"
 #include "node/standby/core/synchrony.h"
@@ -262,7 +261,7 @@ static void group_turn(struct group *g)
     }
     permit(g, &facts);
     if (synchrony_withdraws_stream(&facts)) {
-        operation_withdraw_stream(apps_reconciler(s->front), g->app, g->owner, g->id);
+        reconciler_withdraw_stream(s->front, g->app, g->owner, g->id);
     }
     end_stream(g, &facts);
     if (g->stream_failure[0] != '\0' && facts.entry != NULL &&

@@ -1,5 +1,8 @@
 #include "node/apps/core/survival/streams.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "node/apps/core/standby/promotion.h"
 #include "node/apps/core/standby/standbys.h"
 
@@ -39,5 +42,33 @@ void streams_judge(Fly__V1__AppSurvival *out, const Fly__V1__App *app, const str
     }
     if (has_volumes) {
         out->sync = all_current ? STANDBY_SYNC(CURRENT) : STANDBY_SYNC(STALE);
+    }
+}
+
+static bool mounts_volumes(const Fly__V1__App *app)
+{
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        if (app->current->processes[i]->n_volumes > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void streams_add_link(struct app_survival *out, const Fly__V1__App *target,
+                      Fly__V1__StandbySync sync)
+{
+    if (!out->wants_sync || !mounts_volumes(target) || sync == STANDBY_SYNC(CURRENT)) {
+        return;
+    }
+    if (out->pb.sync == STANDBY_SYNC(CURRENT)) {
+        out->pb.sync = sync;
+    }
+    if (sync == STANDBY_SYNC(OFF)) {
+        const size_t used = strlen(out->note);
+        (void)snprintf(out->note + used, sizeof out->note - used,
+                       "%sa failover can lose synced writes of the linked app %s, until you run "
+                       "`flyrpc protect %s --sync`",
+                       used > 0 ? "; " : "", target->name, target->name);
     }
 }

@@ -467,42 +467,13 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_r
 
 /* --- links --- */
 
-static bool has_volumes(const Fly__V1__App *app)
-{
-    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
-        if (app->current->processes[i]->n_volumes > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* An app is synchronous only if all the data that it can reach is. */
-static void add_link_sync(struct app_survival *out, const Fly__V1__App *target,
-                          Fly__V1__StandbySync sync)
-{
-    if (!out->wants_sync || !has_volumes(target) || sync == STANDBY_SYNC(CURRENT)) {
-        return;
-    }
-    if (out->pb.sync == STANDBY_SYNC(CURRENT)) {
-        out->pb.sync = sync;
-    }
-    if (sync == STANDBY_SYNC(OFF)) {
-        const size_t used = strlen(out->note);
-        (void)snprintf(out->note + used, sizeof out->note - used,
-                       "%sa failover can lose synced writes of the linked app %s, until you run "
-                       "`flyrpc protect %s --sync`",
-                       used > 0 ? "; " : "", target->name, target->name);
-    }
-}
-
 void survival_add_link(struct app_survival *out, const Fly__V1__App *via,
                        const Fly__V1__App *target, const char *to_protect,
                        const Fly__V1__AppSurvival *verdict)
 {
     const bool advises = target->protection == NULL && verdict->has_spare_host;
 
-    add_link_sync(out, target, verdict->sync);
+    streams_add_link(out, target, verdict->sync);
     if (!verdict->survives) {
         object(out, RANK_LINK, "it links %s%s%sto %s, which would not survive: %s%s%s%s",
                via != target ? "through " : "", via != target ? via->name : "",
