@@ -93,6 +93,7 @@ trap cleanup_vm EXIT
 state_is() { jq -e "$1" "$vm/state.json" >/dev/null 2>&1; }
 expect_exit 0 flykeeper "$vm"
 wait_for 60 "it to start" state_is '.state == "started" and .healthy'
+wait_for 60 "it to listen" curl -sf -o /dev/null "$url/again" # not a visit
 page /
 expect_text "$out" "<dd>quiet-owl<br>"
 wait_for 60 "it to end" state_is '.state == "stopped" and .exit_code == 0'
