@@ -7,6 +7,25 @@ find_program(PROTOC protoc REQUIRED)
 # descriptor.proto (libprotobuf-dev): what the method rules of options.proto extend, what reflection serves
 find_path(PROTOBUF_INCLUDE google/protobuf/descriptor.proto REQUIRED)
 
+# _fly_proto_generate(FOLDER MADE <files> DEPENDS <inputs> COMMAND <words>): the command writes to FOLDER/.new, and a
+# file in FOLDER is replaced only if its content has changed. One changed .proto file thus compiles only its users.
+function(_fly_proto_generate folder)
+    cmake_parse_arguments(ARG "" "" "MADE;DEPENDS;COMMAND" ${ARGN})
+    # Only Ninja remembers that a command has run although it left its outputs alone. Make would repeat it forever.
+    set(copy copy)
+    if(CMAKE_GENERATOR MATCHES Ninja)
+        set(copy copy_if_different)
+    endif()
+    set(copies)
+    string(LENGTH ${folder} length)
+    foreach(file ${ARG_MADE})
+        string(SUBSTRING ${file} ${length} -1 name)
+        list(APPEND copies COMMAND ${CMAKE_COMMAND} -E ${copy} ${folder}/.new${name} ${file})
+    endforeach()
+    file(MAKE_DIRECTORY ${folder}/.new)
+    add_custom_command(OUTPUT ${ARG_MADE} COMMAND ${ARG_COMMAND} ${copies} DEPENDS ${ARG_DEPENDS} VERBATIM)
+endfunction()
+
 # fly_proto_messages(OUT FOLDER ROOT <folder> PROTOS <names>): the names of what protoc-c makes in FOLDER
 function(fly_proto_messages out folder)
     cmake_parse_arguments(ARG "" "ROOT" "PROTOS" ${ARGN})
@@ -20,14 +39,9 @@ function(fly_proto_messages out folder)
             list(APPEND read ${ARG_ROOT}/${proto})
         endif()
     endforeach()
-    file(MAKE_DIRECTORY ${folder})
-    add_custom_command(
-        OUTPUT ${made}
-        COMMAND ${PROTOC_C} --proto_path=${ARG_ROOT}
-            --proto_path=${ours} --proto_path=${PROTOBUF_INCLUDE}
-            --c_out=${folder} ${ARG_PROTOS}
-        DEPENDS ${read}
-        VERBATIM)
+    _fly_proto_generate(${folder} MADE ${made} DEPENDS ${read}
+        COMMAND ${PROTOC_C} --proto_path=${ARG_ROOT} --proto_path=${ours} --proto_path=${PROTOBUF_INCLUDE}
+            --c_out=${folder}/.new ${ARG_PROTOS})
     set(${out} ${made} PARENT_SCOPE)
 endfunction()
 
@@ -52,14 +66,9 @@ function(fly_proto_services out folder)
     if(FLY_NATIVE)
         set(plugin ${FLY_NATIVE}/protoc-gen-flyrpc)
     endif()
-    file(MAKE_DIRECTORY ${folder})
-    add_custom_command(
-        OUTPUT ${made}
-        COMMAND ${PROTOC} --plugin=protoc-gen-flyrpc=${plugin}
-            --proto_path=${ARG_ROOT} --proto_path=${ours}
-            --proto_path=${PROTOBUF_INCLUDE} --flyrpc_out=${folder} ${parameter} ${ARG_PROTOS}
-        DEPENDS ${read} protoc-gen-flyrpc
-        VERBATIM)
+    _fly_proto_generate(${folder} MADE ${made} DEPENDS ${read} protoc-gen-flyrpc
+        COMMAND ${PROTOC} --plugin=protoc-gen-flyrpc=${plugin} --proto_path=${ARG_ROOT} --proto_path=${ours}
+            --proto_path=${PROTOBUF_INCLUDE} --flyrpc_out=${folder}/.new ${parameter} ${ARG_PROTOS})
     set(${out} ${made} PARENT_SCOPE)
 endfunction()
 
