@@ -16,6 +16,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
+#include "proto/model/placement.h"
 
 enum {
     INVENTORY_FILE_SIZE_MAX = 64 << 20,
@@ -44,7 +45,8 @@ struct inventory_region {
 struct inventory_machine {
     char name[64]; /* [a-z0-9-]{1,63}, unique in the inventory */
     char region[16];
-    char address[128]; /* may be empty in our own form */
+    char address[128];                    /* may be empty in our own form */
+    char labels[FLY_MACHINE_LABELS_SIZE]; /* as machine_labels_parse writes them */
     uint32_t cores;
     uint32_t cores_reserved;
     uint64_t memory_bytes;

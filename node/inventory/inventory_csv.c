@@ -219,6 +219,11 @@ static void take_header_field(struct parse *parse, struct fly_bytes text)
     parse->column_count++;
 }
 
+static bool is_strict(const struct csv_table *table, int slot)
+{
+    return slot >= 0 && (flags_of(table, table->fields[slot].rank) & CSV_LENIENT) == 0;
+}
+
 /* As in files that were put together. */
 static bool is_header_again(const struct csv_table *table)
 {
@@ -226,7 +231,7 @@ static bool is_header_again(const struct csv_table *table)
 
     for (size_t i = 0; i < CSV_SLOTS_MAX; i++) {
         const struct csv_field *field = &table->fields[i];
-        if (field->column[0] != '\0') {
+        if (field->column[0] != '\0' && is_strict(table, (int)i)) {
             if (!fly_text_same_name(field->text, field->column)) {
                 return false;
             }
@@ -305,7 +310,7 @@ static void take_field(void *data, size_t size, void *user)
 /* The first column counts, and begins with #; or nothing else stands in the line. */
 static bool is_comment(const struct parse *parse)
 {
-    return parse->comment && (parse->field_count == 1 || parse->slots[0] >= 0);
+    return parse->comment && (parse->field_count == 1 || is_strict(parse->table, parse->slots[0]));
 }
 
 static void take_row_end(int terminator, void *user)
@@ -329,7 +334,7 @@ static void take_row_end(int terminator, void *user)
                                        parse->column_count);
     } else {
         for (size_t i = 0; i < CSV_SLOTS_MAX && parse->status == FLY_OK; i++) {
-            if (table->fields[i].fault != NULL) {
+            if (table->fields[i].fault != NULL && is_strict(table, (int)i)) {
                 parse->status = csv_refuse_value(table, (int)i, "%s", table->fields[i].fault);
             }
         }
@@ -381,7 +386,9 @@ static bool knows(const void *user, struct fly_bytes text)
     }
     memcpy(name, text.data, text.size);
     name[text.size] = '\0';
-    return inventory_sheet_plain(name) > 0 && read_title(user, name, true).known != NULL;
+    const struct csv_column *known =
+        inventory_sheet_plain(name) > 0 ? read_title(user, name, true).known : NULL;
+    return known != NULL && (known->slot == CSV_DROPPED || (known->slot & CSV_LENIENT) == 0);
 }
 
 /* Reads it by the titles that count; *accepted: they have all that the caller needs. */

@@ -33,6 +33,9 @@ enum {
     CSV_OTHER = 0x900, /* the same, and only where something is missing: see above */
     CSV_UNIT = 0x200,  /* a unit of bytes stands behind it: "Memory (GB)" */
     CSV_WORDS = 0x400, /* people's words, which stay as they are */
+    /* Older releases ignored this column, so it must not change how the rest of a file is read.
+     * The caller looks at the field's `fault`. */
+    CSV_LENIENT = 0x1000,
 };
 
 struct csv_field {

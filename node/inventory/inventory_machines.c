@@ -2,8 +2,8 @@
  * inventory_machines - rows of a machines file.
  *
  * Ours: name,region,cores,memory_bytes, and optional address, cores_allocated, memory_allocated,
- * status. A hostname is a name where there is none. The ancestor's has neither: the name is made
- * from region and address, so that it stays the same when rows are moved, added or taken out.
+ * status, labels. A hostname is a name where there is none. The ancestor's has neither: the name is
+ * made from region and address, so that it stays the same when rows are moved, added or taken out.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -18,6 +18,7 @@
 #include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/machine_labels.h"
 
 /* 64 GB in kilobytes would pass for 64 MB: below this a person is asked to look again. */
 #define MEMORY_DOUBTED UINT64_C(256000000)
@@ -64,6 +65,7 @@ static const struct csv_column columns[] = {
     {"memory_allocated_bytes", MEMORY_ALLOCATED},
     {"memory_allocated", MEMORY_ALLOCATED | CSV_OTHER | CSV_UNIT},
     {"status", STATUS},
+    {"labels", LABELS | CSV_SPARE | CSV_LENIENT},
     /* the ancestor's, of no use here */
     {"scheme", CSV_DROPPED},
     {"datacenter", CSV_DROPPED},
@@ -231,6 +233,20 @@ static void take_status(struct csv_table *table, struct inventory_machine *machi
     if (machine->cordoned) {
         csv_warn(table, "machine %s is %s: no new VMs unless set to available, ready, up or ok",
                  machine->name, table->secretive ? "not available" : text);
+    }
+}
+
+static void take_labels(struct csv_table *table, struct inventory_machine *machine)
+{
+    const struct csv_field *field = &table->fields[LABELS];
+
+    if (field->fault != NULL) {
+        csv_warn(table, "machine %s gets no labels: the value %s", machine->name, field->fault);
+        return;
+    }
+    const char *problem = machine_labels_parse(field->text, machine->labels);
+    if (problem != NULL) {
+        csv_warn(table, "machine %s lacks some of its labels: %s", machine->name, problem);
     }
 }
 
@@ -414,6 +430,7 @@ static enum fly_status take_row(void *user, struct csv_table *table)
                  (unsigned long long)(machine.memory_bytes + machine.memory_reserved_bytes));
     }
     take_status(table, &machine);
+    take_labels(table, &machine);
     if (!inventory_reserve((void **)&rows->machines, &rows->room, rows->count, sizeof machine)) {
         return no_memory(table);
     }

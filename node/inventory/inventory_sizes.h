@@ -21,6 +21,7 @@ enum {
     MEMORY_WITH_UNIT, /* of its title, or of each cell */
     MEMORY_ALLOCATED,
     STATUS,
+    LABELS,
 };
 
 /* MEMORY_WITH_UNIT if the file has none. */

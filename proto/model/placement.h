@@ -25,6 +25,25 @@ enum {
     FLY_NAMED_MAX = 78,    /* a VM's name and labels together */
 };
 
+/* These sizes include the NUL. */
+enum {
+    FLY_MACHINE_LABELS_SIZE = 256,
+    FLY_MACHINE_ADDRESS_SIZE = 128,
+    FLY_WHERE_SIZE = 128,
+};
+
+/* What a machine's row says besides its name, region and size. */
+struct machine_details {
+    char labels[FLY_MACHINE_LABELS_SIZE]; /* "gpu=a100,ssd" */
+    char address[FLY_MACHINE_ADDRESS_SIZE];
+};
+
+/* What a launch has asked of its machine. A drain asks the same of the next machine. */
+struct vm_conditions {
+    char where[FLY_WHERE_SIZE]; /* "gpu,rack!=3" */
+    char not_with[FLY_LABELS_SIZE];
+};
+
 /* A reservation at one leader: never reused. `slice` 0 means none. */
 struct hold_id {
     uint32_t slice; /* tag */
