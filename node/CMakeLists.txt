@@ -38,23 +38,27 @@ fly_library(fly_trash GLOB runtime/trash/*.c LINK fly_log)
 fly_library(fly_psk GLOB runtime/psk/*.c LINK fly_base PkgConfig::SSL)
 fly_library(fly_stream GLOB runtime/standby/stream/*.c LINK fly_psk fly_standby fly_keeper Threads::Threads)
 set(standby_files runtime/standby/ballast.c runtime/standby/layout.c)
+fly_library(fly_folder GLOB statedir/folder.c LINK fly_wire fly_log)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c ${standby_files} statedir/folder.c
-    EXCEPT ${agent_core} LINK fly_agent_core fly_keeper fly_stream fly_trash Threads::Threads)
-# Every other source of a subject.
-set(elsewhere node/main.c node/flyagent.c ${council_core} ${proxy_core} ${private_core} ${lan_core} ${floating}
+fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c ${standby_files}
+    EXCEPT ${agent_core} LINK fly_agent_core fly_folder fly_keeper fly_stream fly_trash Threads::Threads)
+# Every other source of a subject belongs to the RPC cluster, or to the app platform above it.
+set(elsewhere node/flynode.c node/flyagent.c ${council_core} ${proxy_core} ${private_core} ${lan_core} ${floating}
     statedir/folder.c)
 list(TRANSFORM elsewhere APPEND $)
-fly_library(fly_node GLOB *.c */*.c */*/*.c
-    EXCEPT ${elsewhere} "/node/[a-z]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/
-    LINK fly_trust fly_floating fly_apps fly_domains fly_schedules fly_slice fly_catalog fly_council fly_edge fly_images
-        fly_names fly_private_core fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door fly_exec
-        fly_reach fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
+list(APPEND elsewhere "/node/[a-z]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/)
+set(platform_subjects apps backup domains images jobs monitoring net platform platform_base programs standby storage)
+list(JOIN platform_subjects | any_platform_subject)
+fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} "/node/(${any_platform_subject})/"
+    LINK fly_trust fly_slice fly_catalog fly_council fly_edge fly_folder fly_etcd fly_journal fly_rpc fly_feed fly_nng
+        fly_door fly_reach fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
+list(TRANSFORM platform_subjects REPLACE ".+" "\\0/*.c;\\0/*/*.c" OUTPUT_VARIABLE platform_sources)
+fly_library(fly_platform GLOB ${platform_sources} EXCEPT ${elsewhere}
+    LINK fly_cluster fly_floating fly_apps fly_domains fly_schedules fly_images fly_names fly_private_core fly_agent
+        fly_exec)
 
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
-    add_executable(flynode main.c)
-    target_link_libraries(flynode PRIVATE fly_node fly_options fly_sanitize)
-endif()
+add_executable(flynode flynode.c)
+target_link_libraries(flynode PRIVATE fly_platform fly_options fly_sanitize)
 
 add_executable(flyagent flyagent.c)
 target_link_libraries(flyagent PRIVATE fly_agent fly_floating fly_options fly_sanitize)

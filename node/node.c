@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/loop/features.h"
 #include "node/loop/node_parts.h"
 #include "node/loop/node_restart.h"
 #include "node/slice/ticket.h"
@@ -27,7 +28,7 @@ static void host_answer(void *user, const struct owner_answer *answer)
     } else if (kind == TICKET_LOSS) {
         node_standing_loss(n, answer, host_now());
     } else if (kind == TICKET_LEASE) {
-        node_programs_proved(n, answer, host_now());
+        PLATFORM_CALL(n->hooks, lead_proved, n, answer, host_now());
     } else {
         router_answer(n->router, answer, host_now());
     }
@@ -47,7 +48,7 @@ static void host_event(void *user, const struct event *event, struct fly_bytes b
     struct node *n = user;
 
     streams_host_event(n->streams, event, body);
-    node_programs_event(n, event);
+    PLATFORM_CALL(n->hooks, own_event, n, event);
 }
 
 static void host_ready(void *user)
@@ -59,7 +60,7 @@ static void host_ready(void *user)
                  F_U64("vms", sum->vms_started), F_U64("machines", sum->machines));
     streams_host(n->streams, n->tag, sum->incarnation, sum->seq, sum->founded_ms);
     node_standing_ready(n, host_now());
-    node_agent_again(n);
+    PLATFORM_CALL(n->hooks, own_slice_ready, n);
     node_inventory_new_owner(n);
 }
 
@@ -149,12 +150,10 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
         status = node_dash_open(n, error);
     }
     node_make_streams(n);
-    node_agent_open(n);
     node_make_hosts(n);
-    if (status == FLY_OK) {
-        status = node_open_lan(n, error);
+    if (n->hooks->open != NULL) {
+        status = n->hooks->open(n, status, error);
     }
-    node_make_ingress(n, node_dash_port(n));
     node_make_front(n, node_standby_lead);
     if (status == FLY_OK && n->run != NULL) {
         status = node_open_peers(n, error);
@@ -225,6 +224,7 @@ static struct node *node_begin(const struct node_config *config)
     static struct node node; /* a megabyte of tables: not the stack's */
 
     node.config = config;
+    node.hooks = node_platform_hooks();
     node_catch_hangup();
     tune_heap();
     FLY_CHECK(sodium_init() >= 0);

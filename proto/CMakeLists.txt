@@ -1,7 +1,8 @@
 # proto/: what both sides of a wire agree on. base and wire are pure; log, rpc and feed are shells.
 
 set(base_shells base/clock.c base/clock_watch.c base/descriptors.c base/file.c base/help.c base/host_features.c
-    base/log.c base/process.c base/program.c base/shell_word.c base/sibling.c base/small_file.c base/time_zone.c)
+    base/log.c base/process.c base/program.c base/shell_word.c base/sibling.c base/small_file.c base/sockets.c
+    base/time_zone.c)
 fly_library(fly_base GLOB base/*.c EXCEPT ${base_shells})
 fly_library(fly_log GLOB ${base_shells} LINK fly_base)
 

@@ -16,7 +16,7 @@ endfunction()
 set(product flynode flyrpc flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume)
 
 add_library(fly_everything INTERFACE)
-target_link_libraries(fly_everything INTERFACE fly_node fly_keeper fly_volume_tool fly_commands fly_options fly_sanitize)
+target_link_libraries(fly_everything INTERFACE fly_platform fly_keeper fly_volume_tool fly_commands fly_options fly_sanitize)
 target_compile_definitions(fly_everything INTERFACE FLY_SOURCE="${CMAKE_SOURCE_DIR}")
 # hundreds of programs: gold links them in a third of the time
 include(CheckLinkerFlag)

@@ -24,7 +24,7 @@ extern const struct front_method app_read_methods[], release_copy_methods[], rel
 
 static void create(struct front *f)
 {
-    f->sharing = &app_sharing;
+    f->config.platform->sharing = &app_sharing;
 }
 
 static void turn(struct front *f, struct owner_now now)

@@ -2,8 +2,8 @@
 #ifndef FLY_NODE_APPS_FEATURE_STATE_H
 #define FLY_NODE_APPS_FEATURE_STATE_H
 
+#include "node/platform_base/handler.h"
 #include "node/server/feature.h"
-#include "node/server/handler.h"
 
 /* A node compares its records with the peers that have the lowest ids. */
 enum { SYNC_PEERS_MAX = 8 };

@@ -24,7 +24,7 @@ static void backups_create(struct front *f)
 {
     struct backups *b = backups_of(f);
 
-    f->knows_backups = knows_backups;
+    f->config.platform->knows_backups = knows_backups;
     b->f = f;
     fly_list_init(&b->jobs);
     backup_holders_init(b);

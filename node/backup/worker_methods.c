@@ -4,8 +4,8 @@
 #include "fly/v1/backup_nodes.rpc.h"
 #include "node/apps/records/apps.h"
 #include "node/domains/domains.h"
+#include "node/platform_base/front_round.h"
 #include "node/server/forward.h"
-#include "node/server/front_round.h"
 
 enum { QUESTION_MAX = 512, PART_MS = 15000 };
 

@@ -5,9 +5,9 @@
 #ifndef FLY_NODE_DOMAINS_BROADCAST_H
 #define FLY_NODE_DOMAINS_BROADCAST_H
 
+#include "node/platform_base/handler.h"
 #include "node/server/forward.h"
 #include "node/server/front_timers.h"
-#include "node/server/handler.h"
 
 /* Embed it in the operation, and fill in the first group. */
 struct broadcast {

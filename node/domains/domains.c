@@ -31,7 +31,7 @@ static void domains_create(struct front *f)
 
     apps_use_domains(f, &d->table.set);
     d->f = f;
-    d->proxy = ingress_domains(f->config.ingress);
+    d->proxy = ingress_domains(f->config.platform->ingress);
     d->closed = settings == NULL;
     d->resolved_table = UINT64_MAX;
     fly_list_init(&d->jobs);

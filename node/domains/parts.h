@@ -7,8 +7,8 @@
 #include "node/domains/core/allowance.h"
 #include "node/domains/table.h"
 #include "node/net/proxy/domain_proxy.h"
+#include "node/platform_base/handler.h"
 #include "node/server/feature.h"
-#include "node/server/handler.h"
 
 enum { DOMAIN_SOURCES_MAX = 8 }; /* a node reads the peers that have the lowest ids */
 

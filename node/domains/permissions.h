@@ -6,7 +6,7 @@
 
 #include "fly/v1/domains.pb-c.h"
 #include "node/apps/core/access/rule.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 
 struct entrance_actor domains_actor(const struct gate_peer *user);
 

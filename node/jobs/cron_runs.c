@@ -10,7 +10,7 @@
 
 #include "node/apps/host/run_notes.h"
 #include "node/cluster/peers/ends.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/compat/sentences.h"
@@ -139,7 +139,7 @@ static bool has_capacity(const struct cron_runs *all, uint64_t vm)
 bool cron_runs_begin(struct front *f, uint64_t vm, const char *entry, cron_ended *ended, void *user,
                      uint64_t context)
 {
-    struct cron_runs *all = f->config.cron_runs;
+    struct cron_runs *all = f->config.platform->cron_runs;
     const uint64_t ticket = CRON_TICKET | ++all->next_id;
 
     FLY_CHECK(app_cron_name_ok(entry));

@@ -3,7 +3,7 @@
 #include "node/jobs/cron_runs.h"
 #include "node/jobs/feature_state.h"
 #include "node/jobs/front_work.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 
 extern const struct front_method queue_methods[];
 
@@ -31,7 +31,7 @@ static int64_t deadline(const struct front *f)
 
 static void stop(struct front *f)
 {
-    cron_runs_stop(f->config.cron_runs);
+    cron_runs_stop(f->config.platform->cron_runs);
 }
 
 static bool idle(const struct front *f)

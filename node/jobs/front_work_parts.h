@@ -12,8 +12,8 @@
 #include "node/apps/host/schedules.h"
 #include "node/jobs/front_work.h"
 #include "node/jobs/work_store.h"
+#include "node/platform_base/handler.h"
 #include "node/server/forward.h"
-#include "node/server/handler.h"
 #include "node/slice/core/queue/home.h"
 #include "proto/model/local_cron.h"
 

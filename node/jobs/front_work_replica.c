@@ -43,7 +43,7 @@ static bool can_be_asked(const struct front *f, uint64_t vm)
 {
     const struct gossip_member *host = directory_host(f->config.directory, vmid_tag(vm));
 
-    return vmid_tag(vm) == f->config.tag ? f->config.logs != NULL
+    return vmid_tag(vm) == f->config.tag ? f->config.platform->logs != NULL
                                          : host != NULL && directory_serves(host);
 }
 
@@ -72,7 +72,7 @@ static const struct named_vm *next_candidate(const struct wanted *w, struct inde
 {
     const struct named_vm *vm = NULL;
 
-    while ((vm = names_next(w->front->config.names, w->name, cursor)) != NULL) {
+    while ((vm = names_next(w->front->config.platform->names, w->name, cursor)) != NULL) {
         if (is_running(w, vm) && (w->app == NULL || has_main_slot(w->app, vmid_tag(vm->id)))) {
             break;
         }
@@ -87,13 +87,13 @@ bool work_replica_expected(const struct front *f, const char *queue)
     if (!read_wanted(f, queue, &wanted)) {
         return false;
     }
-    struct index_cursor cursor = names_find(f->config.names, wanted.name);
+    struct index_cursor cursor = names_find(f->config.platform->names, wanted.name);
     return next_candidate(&wanted, &cursor) != NULL;
 }
 
 static void consider(struct replica_search *s, uint64_t id)
 {
-    const struct names *names = s->wanted.front->config.names;
+    const struct names *names = s->wanted.front->config.platform->names;
     const struct named_vm *vm = names_by_id(names, id);
     const struct named_vm *best = s->best != 0 ? names_by_id(names, s->best) : NULL;
 
@@ -165,7 +165,7 @@ void work_replica_find(struct front *f, const char *queue, work_replica_found *f
     *s = (struct replica_search){
         .fan = fanout_begin(f, on_list, on_listed), .found = found, .user = user};
     const bool runs = read_wanted(f, queue, &s->wanted);
-    struct index_cursor cursor = names_find(f->config.names, s->wanted.name);
+    struct index_cursor cursor = names_find(f->config.platform->names, s->wanted.name);
     for (const struct named_vm *vm = NULL; runs && (vm = next_candidate(&s->wanted, &cursor));) {
         uint32_t at = 0;
         while (at < count && asked[at] != vmid_tag(vm->id)) {

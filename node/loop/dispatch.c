@@ -2,9 +2,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "node/apps/coordinator/direct.h"
 #include "node/auth/auth.h"
 #include "node/auth/key_holder.h"
+#include "node/cluster/peers/log_page.h"
 #include "node/cluster/peers/refusal_cause.h"
 #include "node/loop/front.h"
 #include "node/server/forward.h"
@@ -240,13 +240,14 @@ void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
         row->handle(f, &in);
         break;
     case ROUTE_EDGE:
-        if (edge_serves(f, call, row->early) && !direct_intercepts(f, &in)) {
+        if (edge_serves(f, call, row->early) &&
+            !PLATFORM_ASK(f->config.hooks, intercepts, f, &in)) {
             row->handle(f, &in);
         }
         break;
     case ROUTE_VM:
     case ROUTE_VM_HOST:
-        if (edge_serves(f, call, false) && !direct_intercepts(f, &in)) {
+        if (edge_serves(f, call, false) && !PLATFORM_ASK(f->config.hooks, intercepts, f, &in)) {
             const char *const *vm = field(&in, "vm", PROTOBUF_C_TYPE_STRING);
             front_look_up(f, call, on_vm_found, *vm, NULL, now);
         }

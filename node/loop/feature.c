@@ -1,11 +1,10 @@
-/* feature - the methods that the node itself serves: its slice, membership, keys and relays. */
-#include "node/loop/front.h"
+/* feature - the methods that the node itself serves: membership, keys and the store. */
+#include "node/placement/launch.h"
 #include "node/server/front_timers.h"
 #include "node/server/handler.h"
 
 extern const struct front_method builtin_methods[], cluster_methods[], key_methods[],
-    reach_methods[], region_methods[], removal_methods[], slice_methods[], store_methods[],
-    tunnel_methods[];
+    reach_methods[], region_methods[], removal_methods[], store_methods[];
 
 static void turn(struct front *f, struct owner_now now)
 {
@@ -16,15 +15,6 @@ static void turn(struct front *f, struct owner_now now)
 static int64_t deadline(const struct front *f)
 {
     return earlier_ms(hosts_deadline(f->config.hosts), front_timers_deadline(f));
-}
-
-static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
-                      struct owner_now now)
-{
-    (void)now;
-    if (kind == TICKET_SERVED) {
-        front_served_answer(f, answer);
-    }
 }
 
 static bool idle(const struct front *f)
@@ -40,11 +30,9 @@ static void abandon(struct front *f, struct owner_now now)
 
 const struct feature node_feature = {
     .methods = FEATURE_METHODS(builtin_methods, cluster_methods, key_methods, reach_methods,
-                               region_methods, removal_methods, slice_methods, store_methods,
-                               tunnel_methods),
+                               region_methods, removal_methods, store_methods),
     .turn = turn,
     .deadline = deadline,
-    .answer = on_answer,
     .idle = idle,
     .abandon = abandon,
 };

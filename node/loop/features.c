@@ -10,35 +10,39 @@
     ROW(fallback_feature)                                                                          \
     ROW(auth_feature)                                                                              \
     ROW(admin_feature)                                                                             \
-    ROW(storage_feature)                                                                           \
     ROW(vms_feature)                                                                               \
     ROW(placement_feature)                                                                         \
     ROW(events_feature)                                                                            \
-    ROW(app_records_feature)                                                                       \
-    ROW(apps_feature) /* its turn syncs the records, on which the next three act */                \
-    ROW(app_host_feature)                                                                          \
-    ROW(app_coordinator_feature)                                                                   \
-    ROW(app_status_feature)                                                                        \
-    ROW(jobs_feature)                                                                              \
-    ROW(deploys_feature)                                                                           \
-    ROW(standby_feature)                                                                           \
-    ROW(domains_feature)                                                                           \
-    ROW(backup_feature)                                                                            \
-    ROW(credentials_feature) /* after backup_feature, whose turn lists the key holders */          \
-    ROW(usage_feature)                                                                             \
-    ROW(alerts_feature)                                                                            \
     ROW(monitoring_feature)
 
-#define DECLARE(name) extern const struct feature name;
-#define ADDRESS(name) &(name),
+FEATURES(FEATURE_DECLARE)
 
-FEATURES(DECLARE)
+enum { FEATURES_MAX = 64, SLOTS = 512 };
 
-const struct feature *const node_features[] = {FEATURES(ADDRESS) NULL};
+const struct feature *node_features[FEATURES_MAX] = {FEATURES(FEATURE_ADDRESS) NULL};
 
-enum { SLOTS = 512 };
-
+static struct platform_hooks hooks;
 static const struct front_method *slots[SLOTS];
+
+void node_add_platform(const struct platform_hooks *platform)
+{
+    size_t count = 0;
+
+    hooks = *platform;
+    while (node_features[count] != NULL) {
+        count++;
+    }
+    for (const struct feature *const *each = hooks.features; each != NULL && *each != NULL;
+         each++) {
+        FLY_CHECK(count + 1 < FEATURES_MAX);
+        node_features[count++] = *each;
+    }
+}
+
+const struct platform_hooks *node_platform_hooks(void)
+{
+    return &hooks;
+}
 
 /* The slot that holds the method, or the free slot where it belongs. */
 static size_t slot_of(const struct rpc_method *method)

@@ -32,7 +32,4 @@ void front_abandon(struct front *f, struct owner_now now);
 /* No call is held here any more. */
 bool front_idle(const struct front *f);
 
-void front_served_answer(struct front *f, const struct owner_answer *answer);
-void front_served_abandon(struct front *f);
-
 #endif

@@ -179,11 +179,11 @@ static void apply(struct node *n)
     struct seal_ring feed;
 
     seal_ring_derive(&feed, &k->view.group, SEAL_FEED, n->identity.record.id);
-    if (n->subscriber != NULL) {
-        feed_subscriber_set_ring(n->subscriber, &feed);
+    if (n->feed.subscriber != NULL) {
+        feed_subscriber_set_ring(n->feed.subscriber, &feed);
     }
-    if (n->publisher != NULL) {
-        feed_publisher_set_ring(n->publisher, &feed);
+    if (n->feed.publisher != NULL) {
+        feed_publisher_set_ring(n->feed.publisher, &feed);
     }
     seal_ring_wipe(&feed);
     if (n->gossip != NULL) {

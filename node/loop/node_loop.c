@@ -4,17 +4,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/apps/records/apps.h"
 #include "node/cluster/address/moved.h"
 #include "node/cluster/join/founding.h"
-#include "node/domains/domains.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/rpc/batch.h"
-
-enum { PROXY_WAIT_MS = 20000, PROXY_LOOK_MS = 20 };
 
 static void serving(struct node *n)
 {
@@ -24,9 +20,11 @@ static void serving(struct node *n)
                  F_STR("http", n->dash != NULL ? node_dash_url(n) : "off"), F_STR("node", n->name),
                  F_STR("cluster", n->identity.record.id), F_STR("grpc", node_gateways_grpc_url(n)));
     if (n->run == NULL && strcmp(n->config->log_format, "text") == 0) {
+        struct gossip_member self;
+        node_self_member(n, &self);
         founding_say_dev(n->config->state, rpc_server_url(n->server, 0),
                          n->dash != NULL ? node_dash_url(n) : NULL,
-                         runtime_obstacle_text(n->agent.obstacle));
+                         runtime_obstacle_text(self.meta.runtime_obstacle));
     }
 }
 
@@ -49,7 +47,8 @@ static void begin_serving(struct node *n)
 static bool may_begin(const struct node *n)
 {
     return host_owner(n->host) != NULL &&
-           (n->agent.none || !host_shares(n->host) || !standing_awaits_answer(&n->standing));
+           (!PLATFORM_ASK(n->hooks, may_run_programs, n) || !host_shares(n->host) ||
+            !standing_awaits_answer(&n->standing));
 }
 
 /* A twin's seat in etcd is also that of the node that goes on, so the twin must not give it up. A
@@ -68,8 +67,7 @@ static void step_phase(struct node *n, struct owner_now now)
 
     node_reload_turn(n);
     node_inventory_turn(n, may_speak && may_begin(n), now);
-    node_agent_turn(n, may_speak, now.boot_ms);
-    node_programs_turn(n, now);
+    PLATFORM_CALL(n->hooks, slice_turn, n, may_speak, now);
     if (n->phase == STARTING && (n->tag != 0 ? n->inventory_applied : atomic_load(&n->settled))) {
         begin_serving(n);
     }
@@ -108,16 +106,8 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
     due_ms = earlier(due_ms, node_mail_deadline(n, now.boot_ms));
     due_ms = earlier(due_ms, node_standing_deadline(n));
     due_ms = earlier(due_ms, node_standby_deadline(n, now.boot_ms));
-    due_ms = earlier(due_ms, node_programs_deadline(n));
     due_ms = earlier(due_ms, node_dash_deadline(n));
     due_ms = earlier(due_ms, node_inventory_deadline(n));
-    due_ms = earlier(due_ms, node_evacuate_deadline(n));
-    due_ms = earlier(due_ms, registry_deadline(n->registry));
-    due_ms = earlier(due_ms,
-                     n->proxy_waits ? now.boot_ms + PROXY_LOOK_MS : ingress_deadline(n->ingress));
-    due_ms = earlier(due_ms, ports_deadline(n->ports));
-    due_ms = earlier(due_ms, private_network_deadline(n->network));
-    due_ms = earlier(due_ms, lan_deadline(n->lan));
     if (n->host != NULL) {
         due_ms = earlier(due_ms, host_deadline(n->host));
     }
@@ -166,17 +156,6 @@ void node_pass_time(struct node *n, struct owner_now now)
     atomic_store(&n->clock_ms, n->directory.clock_ms);
 }
 
-/* A new edge would answer 404 for every app and domain that it has not read yet. */
-static void proxy_turn(struct node *n, int64_t now_ms)
-{
-    if (n->proxy_waits) { /* the rest of this turn gives the domains to the proxy */
-        n->proxy_waits = now_ms - n->began_ms < PROXY_WAIT_MS &&
-                         !(apps_synced(n->front) && domains_synced(n->front));
-    } else {
-        ingress_tick(n->ingress, now_ms);
-    }
-}
-
 static void turn(struct node *n)
 {
     struct owner_now now = host_now();
@@ -205,16 +184,10 @@ static void turn(struct node *n)
     if (node_keys_turn(n) || n->leaves_for_good || address_watch_turn(n, now.boot_ms)) {
         node_begin_drain(n);
     }
-    node_disk_turn(n, now.boot_ms);
     node_cluster_turn(n, now);
-    registry_tick(n->registry, now.boot_ms);
-    proxy_turn(n, now.boot_ms);
-    lan_tick(n->lan, ingress_lan_port(n->ingress), now.boot_ms);
-    ports_tick(n->ports, now.boot_ms);
-    node_network_turn(n, now.boot_ms);
+    PLATFORM_CALL(n->hooks, turn, n, now);
     node_dash_turn(n, now);
     front_turn(n->front, now);
-    node_evacuate_turn(n, now.boot_ms);
     step_phase(n, now);
     if (n->phase < CLOSING) {
         host_step(n, now);
@@ -244,7 +217,7 @@ static void on_signal(uv_signal_t *handle, int number)
     struct node *n = handle->data;
 
     if (number == SIGUSR1) {
-        node_evacuate_signal(n);
+        PLATFORM_CALL(n->hooks, user_signal, n);
         return;
     }
     if (number == SIGHUP && node_take_hangup()) {
@@ -268,7 +241,8 @@ static void watch_signals(struct node *n)
 
 void node_open_loop(struct node *n)
 {
-    const struct mailbox_config mailbox = {.lane_max = {[MAIL_CONTROL] = CONTROL_LANE_MAX,
+    const uint32_t control_max = CONTROL_LANE_MAX + 2 * n->hooks->control_letters_max;
+    const struct mailbox_config mailbox = {.lane_max = {[MAIL_CONTROL] = control_max,
                                                         [MAIL_FINISH] = FINISH_LANE_MAX,
                                                         [MAIL_START] = START_LANE_MAX,
                                                         [MAIL_STREAM] = STREAM_LANE_MAX},

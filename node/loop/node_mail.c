@@ -2,7 +2,6 @@
 #include "node/auth/auth.h"
 #include "node/loop/node_parts.h"
 #include "node/server/forward.h"
-#include "proto/base/check.h"
 
 enum { DEFERRED_POLL_MS = 20 };
 
@@ -87,40 +86,25 @@ static void deliver(struct node *n, const struct mail *letter, struct owner_now 
         links_deliver(letter->kind, letter->what, now.boot_ms);
         break;
     case MAIL_FEED:
-        node_take_feed(n, letter->what, now);
+        event_feed_take(&n->feed, n->streams, letter->what, now.boot_ms);
         break;
     case MAIL_MEMBERS:
         if (n->gossip != NULL) {
             node_members(n, now);
         }
         break;
-    case MAIL_AGENT_REPORT:
-    case MAIL_AGENT_STORED:
-    case MAIL_AGENT_UPLOADED:
-    case MAIL_AGENT_TOLD:
-    case MAIL_AGENT_OPENED:
-        node_agent_deliver(n, letter->kind, letter->what, now);
-        break;
-    case MAIL_AGENT_LINK:
-        tunnels_ask(n->tunnels, (int)(intptr_t)letter->what);
-        break;
-    case MAIL_AGENT_PACKETS:
-        private_network_take_device(n->network, (int)(intptr_t)letter->what);
-        break;
-    case MAIL_CARRIER_SOCKET:
-        private_network_take_socket(n->network, (int)(intptr_t)letter->what);
-        break;
-    case MAIL_EXECS:
-        atomic_store(&n->execs_rung, false);
-        execs_turn(n->execs);
-        tunnels_turn(n->tunnels);
-        private_network_move(n->network);
+    case MAIL_SEATING:
+        atomic_store(&n->seating_rung, false);
         if (n->seating != NULL) {
             seating_rung(n->seating);
         }
         break;
+    case MAIL_DIVERTED:
+        n->hooks->take_connection(n, (int)(intptr_t)letter->what);
+        break;
+    case MAIL_PLATFORM:
     default:
-        FLY_UNREACHABLE();
+        n->hooks->deliver(n, letter->kind - MAIL_PLATFORM, letter->what, now);
     }
 }
 

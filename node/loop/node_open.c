@@ -10,10 +10,7 @@
 #include <sys/stat.h>
 
 #include "dash/dash.h"
-#include "node/apps/records/apps.h"
 #include "node/auth/shared_gate.h"
-#include "node/domains/domains.h"
-#include "node/inventory/host_probe.h"
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
@@ -141,57 +138,10 @@ void node_make_hosts(struct node *n)
     const bool shows = (n->roles & (NODE_ROLE_EDGE | NODE_ROLE_DASH)) != 0;
     const struct hosts_config hosts = {.directory = &n->directory,
                                        .links = shows ? n->links : NULL,
-                                       .own = node_agent_host,
+                                       .own = n->hooks->describe_host,
                                        .user = n};
 
     n->hosts = hosts_create(&hosts);
-}
-
-void node_make_ingress(struct node *n, uint16_t dashboard_port)
-{
-    struct config_address rpc = {.loopback = true};
-    const char *host = n->run != NULL ? n->run->local : "127.0.0.1";
-    struct ingress_config config = {.registry = n->registry,
-                                    .directory = &n->directory,
-                                    .hosts = n->hosts,
-                                    .node = n->name,
-                                    .apps = node_app_source(n),
-                                    .routes = {domains_version, domains_each_port},
-                                    .revocations = {node_keys_refuses, n->keys.store},
-                                    .lan = n->lan,
-                                    .haproxy = {.dir = n->config->state,
-                                                .settings = n->config,
-                                                .domain_cert = n->config->domain_cert,
-                                                .tls = &n->identity.tls,
-                                                .cluster = n->identity.record.id}};
-    struct config_names *names = &config.haproxy.names;
-    struct config_agent agent;
-    struct fly_error error;
-
-    FLY_CHECK(config_take_names(n->config, n->run != NULL ? &n->run->rpc : &rpc, names, &error) ==
-                  FLY_OK &&
-              config_take_agent(n->config, &agent, &error) == FLY_OK);
-    names->on = names->on && (n->roles & NODE_ROLE_EDGE) != 0;
-    names->hosts = names->hosts && !n->agent.none && strchr(host, ':') == NULL;
-    config.haproxy.dashboard = n->http->address;
-    config.haproxy.dashboard.port = dashboard_port;
-    config.haproxy.dashboard_https = n->http->https;
-    config.haproxy.vm_port_min = agent.port_min;
-    config.haproxy.vm_port_max = agent.port_max;
-    (void)fly_copy_string(config.haproxy.vm_host, sizeof config.haproxy.vm_host,
-                          directory_vm_host(host));
-    if (n->run != NULL && !n->run->rpc.loopback) {
-        (void)fly_copy_string(config.haproxy.lan_host, sizeof config.haproxy.lan_host, host);
-    }
-    if (names->on || names->hosts) {
-        config.access = private_network_add_proxy(n->network, config.haproxy.vm_host);
-    }
-    if ((names->on || names->hosts) && ingress_create(&n->ingress, &config, &error) != FLY_OK) {
-        fly_log_warn(
-            "names.refused", F_STR("error", error.text),
-            F_STR("effect", "VMs are reachable by address, but not by name through this node"));
-    }
-    node_make_ports(n, names);
 }
 
 static bool misses_members(void *user)
@@ -217,13 +167,8 @@ void node_make_front(struct node *n, front_lead *lead)
                                          .directory = &n->directory,
                                          .links = n->links,
                                          .seen = n->seen,
-                                         .run = node_launch,
+                                         .run = n->hooks->prepare_program,
                                          .user = n};
-    const struct fetch_config fetch = {.tag = n->tag,
-                                       .directory = &n->directory,
-                                       .links = n->links,
-                                       .ask = node_agent_ask,
-                                       .user = n};
     struct front_config config = {.identity = &n->identity,
                                   .node_name = n->name,
                                   .state = n->config->state,
@@ -237,22 +182,11 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .links = n->links,
                                   .seen = n->seen,
                                   .peers = n->peers,
-                                  .logs = n->agent.logs,
-                                  .execs = n->execs,
-                                  .cron_runs = &n->cron_runs,
-                                  .ports = n->ports,
-                                  .network = n->network,
-                                  .names = registry_names(n->registry),
-                                  .registry = n->registry,
-                                  .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
-                                  .env_key = node_agent_env_key,
-                                  .host_machine = node_agent_machine,
+                                  .hooks = n->hooks,
                                   .misses_members = misses_members,
-                                  .disk_failed = &n->disk.failed,
                                   .etcd = &n->etcd,
                                   .lead = lead,
                                   .agent_user = n,
-                                  .region = n->agent.region,
                                   .reads_per_s = n->run != NULL ? n->run->reads_per_s : 0,
                                   .changes_per_s = n->run != NULL ? n->run->changes_per_s : 0,
                                   .log_requests = strcmp(n->config->log_requests, "on") == 0,
@@ -266,9 +200,7 @@ void node_make_front(struct node *n, front_lead *lead)
     config.key_store = n->keys.store;
     config.hosts = n->hosts;
     config.settings = n->config;
-    n->fetch = config.fetch = n->agent.logs != NULL ? fetch_create(&fetch) : NULL;
-    config.ingress = n->ingress;
     config.shared_gate = n->gate;
+    PLATFORM_CALL(n->hooks, configure_front, n, &config);
     n->front = front_create(&config);
-    n->proxy_waits = n->run != NULL && apps_count(n->front) == 0;
 }

@@ -9,7 +9,6 @@
 #include <uv.h>
 
 #include "gossip/udp.h"
-#include "node/apps/trash/gauge.h"
 #include "node/auth/connection_share.h"
 #include "node/cluster/core/catalog/peers.h"
 #include "node/cluster/core/catalog/seen.h"
@@ -24,36 +23,24 @@
 #include "node/cluster/peers/twins.h"
 #include "node/config/config.h"
 #include "node/etcd/etcd.h"
-#include "node/images/fetch.h"
+#include "node/events/event_feed.h"
 #include "node/inventory/inventory.h"
-#include "node/jobs/cron_runs.h"
 #include "node/loop/address_watch.h"
 #include "node/loop/front.h"
-#include "node/loop/node_cache.h"
 #include "node/loop/node_dash.h"
-#include "node/loop/node_disk.h"
 #include "node/loop/node_forget.h"
 #include "node/loop/node_inventory.h"
 #include "node/loop/node_keys.h"
 #include "node/loop/node_missing.h"
-#include "node/net/lan/lan.h"
-#include "node/net/ports/ports.h"
-#include "node/net/private/private_network.h"
-#include "node/net/proxy/ingress.h"
-#include "node/net/tunnel/tunnel.h"
 #include "node/placement/core/sweep.h"
-#include "node/runtime/agent/agent.h"
 #include "node/slice/accept_loss.h"
 #include "node/slice/core/leader/standing.h"
 #include "node/slice/descriptor_shares.h"
-#include "node/slice/facts.h"
 #include "node/slice/reconcile.h"
 #include "node/statedir/identity.h"
 #include "node/statedir/peers_file.h"
-#include "node/vms/exec/exec.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
-#include "proto/events/flush.h"
 #include "proto/feed/feed.h"
 #include "proto/gateway/door.h"
 #include "proto/rpc/builtin.h"
@@ -66,8 +53,8 @@ enum {
     /* every stream (waiting or watching) may be cancelled and become writable, every connection
      * end, every call of ours to other nodes be answered and every link come and go; the other half
      * is for HELLOs */
-    CONTROL_LANE_MAX = 4 * (START_LANE_MAX + CONNECTIONS_MAX) +
-                       2 * (LINK_CALLS_MAX + AGENT_JOBS_MAX + 4 * LINKS_MAX),
+    CONTROL_LANE_MAX =
+        4 * (START_LANE_MAX + CONNECTIONS_MAX) + 2 * (LINK_CALLS_MAX + 4 * LINKS_MAX),
     STREAM_LANE_MAX = 4096,
     TENANT_CALLS_MAX = START_LANE_MAX / 2, /* nobody alone fills the lane that sheds */
     BUILTIN_QUEUE_MAX = 256,
@@ -101,41 +88,7 @@ struct node_builtin {
     bool serving; /* what the board was told */
 };
 
-/* The agent of the machine that this node runs on, which has a thread of its own. */
-struct node_agent {
-    struct agent *agent;            /* NULL: not yet, or … */
-    bool none;                      /* … there will be none */
-    enum runtime_obstacle obstacle; /* of a peer, even if it is no host */
-    const char *region;
-    struct log_pages *logs;
-    struct fly_list runs; /* calls whose workload is being stored */
-    uint32_t jobs;        /* under way at the agent */
-    bool told;            /* it knows all of the log, and is told of each change */
-
-    enum { RECORDS_NONE, RECORDS_CACHE, RECORDS_LOG } source; /* of the records that it has */
-
-    uint8_t env_key[ENV_KEY_SIZE]; /* as it was asked for last */
-    struct trash_gauge trash;
-};
-
-/* The VMs that the agent knows of. Times are of the boot clock. */
-struct node_programs {
-    uint32_t count;
-    int64_t renew_ms;  /* leases are due then; 0: there are none */
-    int64_t asked_ms;  /* the owner was asked then; 0: no question is open */
-    int64_t proved_ms; /* this node led its slice then, or later; 0: not known */
-    int64_t clock_ms;  /* the next look at whether the wall clock has settled */
-    bool clock_unsettled;
-    uint64_t vms[AGENT_VMS_MAX];
-};
-
 struct node_dash;
-
-/* Events of a slice that is led here, on their way to all. */
-struct outlet {
-    struct flush flush;
-    uint64_t resets; /* of the stream that flush counts; 0: none yet */
-};
 
 enum { STANDBYS_MAX = 24, STANDBY_LEADS_MAX = GOSSIP_SLICES_MAX - 1 };
 
@@ -163,13 +116,13 @@ struct node {
     const struct node_config *config;
     const struct config_run *run; /* NULL: dev, a cluster of one */
     const struct config_http *http;
-    int64_t began_ms; /* boot clock */
+    const struct platform_hooks *hooks;
+    struct platform *platform; /* opaque to the cluster; NULL without a platform */
+    int64_t began_ms;          /* boot clock */
     uv_loop_t loop;
     uv_check_t check; /* a turn after every poll for IO */
     uv_timer_t timer;
     uv_signal_t signals[4];
-    int64_t evacuate_until_ms; /* 0: the node is not waiting for replicas to move */
-    int64_t evacuate_look_ms;
     struct mailbox mailbox;
     struct rpc_call *deferred[DEFERRED_MAX]; /* calls that wait while the slice's log moves */
     size_t deferred_count;
@@ -185,23 +138,13 @@ struct node {
     struct etcd *etcd; /* NULL: its log is in the state folder */
     struct seating
         *seating; /* in an etcd of the nodes' own; NULL: it is somebody else's, or none */
+    atomic_bool seating_rung; /* a letter for it is on its way */
     bool etcd_closing;
     struct router *router;
     struct front *front;
     struct shared_gate *gate; /* for other threads than the loop's */
     struct node_dash *dash;   /* NULL: none */
-    struct node_programs programs;
-    struct node_cache cache;
-    struct node_agent agent;
-    struct node_disk disk;
-    struct fetch *fetch; /* NULL: nothing runs here */
-    struct facts facts;  /* of the machine, if the node brings it */
-    struct hosts *hosts; /* and of others */
-    struct cron_runs cron_runs;
-    struct execs *execs;
-    struct tunnels *tunnels;
-    struct private_network *network; /* NULL: this node runs no programs */
-    atomic_bool execs_rung;          /* a letter for both is on its way */
+    struct hosts *hosts;      /* the facts of all hosts */
     struct reconcile reconcile;
     struct node_reload reload;
     struct node_applying applying;
@@ -235,7 +178,6 @@ struct node {
     atomic_bool settled;
     struct twins twins;
     struct address_watch address;
-    atomic_size_t feed_waiting; /* bytes of letters in the lane */
     struct gossip_thread *gossip;
     struct gossip_meta meta; /* what does not change; see node_tell */
     struct gossip_meta told;
@@ -244,16 +186,10 @@ struct node {
     struct directory directory;
     struct links *links; /* NULL in dev */
     struct streams *streams;
-    struct registry *registry; /* of the cluster's VMs by name */
-    struct lan *lan;           /* NULL: no mDNS and no floating address */
-    struct ingress *ingress;   /* NULL: they are not reached by name here */
-    struct ports *ports;       /* NULL: this node is not an edge */
-    struct feed_publisher *publisher;
-    struct feed_subscriber *subscriber;
+    struct event_feed feed;
     struct seen *seen;
     struct peers *peers;
     struct forgotten_members forgotten_members;
-    bool proxy_waits; /* the node has started without app records, and is still reading them */
     struct peers_file *peers_file; /* NULL in dev */
     int64_t look_ms;               /* when slices are judged again */
     uint32_t streams_judged;       /* their version at the last look */
@@ -265,9 +201,6 @@ struct node {
     uint32_t standby_count;
     int64_t yields_ms; /* another node is to lead the own slice from then on at the latest; 0: no */
     struct node_forget forget; /* node_forget.c */
-    uint64_t feed_refused;     /* that were told */
-    int64_t feed_tell_ms;      /* not before */
-    uint8_t feed_message[FLUSH_MESSAGE_BYTES];
 
     /* node_standing.c */
     struct standing standing;
@@ -321,19 +254,7 @@ void node_put_regions(const struct node *n, struct dash *dash);
 void node_put_machines(struct node *n, const struct slice_state *s);
 void node_make_gate(struct node *n);
 void node_make_hosts(struct node *n);
-enum fly_status node_open_lan(struct node *n, struct fly_error *error);
-void node_make_ingress(struct node *n, uint16_t dashboard_port);
 void node_make_front(struct node *n, front_lead *lead);
-
-/* node_ports.c */
-struct app_source node_app_source(const struct node *n);
-void node_make_ports(struct node *n, const struct config_names *names);
-
-/* node_network.c */
-void node_network_open(struct node *n, const struct tunnels_config *tunnels, bool nat);
-/* For tunnels_config.packets. */
-void node_network_serve(void *user, struct rpc_call *call, struct fly_bytes key);
-void node_network_turn(struct node *n, int64_t now_ms);
 
 /* cluster/. The feed's sockets are made before any thread of the node's own, gossip last. */
 void node_make_streams(struct node *n);
@@ -341,9 +262,8 @@ enum fly_status node_open_feed(struct node *n, struct fly_error *error);
 enum fly_status node_open_peers(struct node *n, struct fly_error *error);
 enum fly_status node_open_gossip(struct node *n, struct fly_error *error);
 enum fly_status node_open_admission(struct node *n, struct fly_error *error);
-/* Letters of the gossip and feed threads. */
+/* A letter of the gossip thread. */
 void node_members(struct node *n, struct owner_now now);
-void node_take_feed(struct node *n, void *what, struct owner_now now);
 void node_tell(struct node *n);
 /* This node as a member, for `dev`, which has no gossip. */
 void node_self_member(const struct node *n, struct gossip_member *out);
@@ -362,50 +282,6 @@ bool node_builtin_answers(const struct node *n, const struct rpc_method *method)
 void node_builtin_health(struct node *n, bool serving);
 /* Never again: it drains. */
 void node_builtin_shutdown(struct node *n);
-
-/* node_agent.c */
-/* Says in one line why there will be none, if programs cannot run. After the inventory, before the
- * front. */
-void node_agent_open(struct node *n);
-/* Ends what reads logs, and tells it nothing any more. */
-void node_agent_stop(struct node *n);
-/* Waits for its disk, so the slice's log is closed before. Its VMs run on. */
-void node_agent_close(struct node *n);
-/* After the last letter. */
-void node_agent_fini(struct node *n);
-/* Makes it, and tells it all, once the slice may speak and has its machines: before, VMs that the
- * log does not know yet would end. Without a quorum it gets the cached records. */
-void node_agent_turn(struct node *n, bool may_speak, int64_t now_ms);
-/* The log was read again. */
-void node_agent_again(struct node *n);
-/* hosts_config.own */
-bool node_agent_host(void *user, struct host_facts *out);
-/* front_config's */
-const uint8_t *node_agent_env_key(void *user);
-const char *node_agent_machine(void *user, const char **arch);
-bool node_agent_upload(void *user, const struct agent_upload *part, uint64_t ticket);
-/* fetch_config.ask */
-bool node_agent_ask(void *user, enum agent_question question, const struct agent_upload *about,
-                    uint64_t ticket);
-/* Its letters. */
-void node_agent_deliver(struct node *n, enum mail_kind kind, void *what, struct owner_now now);
-
-/* node_programs.c. All of the log, to an agent that is ready. */
-void node_programs_tell(struct node *n, const struct slice_state *s);
-/* An event of the slice here. */
-void node_programs_event(struct node *n, const struct event *event);
-void node_programs_turn(struct node *n, struct owner_now now);
-int64_t node_programs_deadline(const struct node *n);
-/* The answer to a TICKET_LEASE. */
-void node_programs_proved(struct node *n, const struct owner_answer *answer, struct owner_now now);
-
-/* node_launch.c. router_config.run */
-void node_launch(void *user, const struct owner_call *call, struct owner_now now);
-/* agent_hooks.stored; its letter is then for … */
-void node_launch_stored(void *user, uint64_t ticket, const struct fly_error *error);
-/* … this. */
-void node_launch_deliver(struct node *n, void *letter, struct owner_now now);
-void node_launch_fini(struct node *n);
 
 /* notify.c. Ready once RPC listens; the status says the rest. For every turn: only changes are
  * sent. `serves` is what health says. */
@@ -450,11 +326,5 @@ void node_standby_stop(struct node *n);
 
 /* node_post.c: listens; from then on pollers post to the mailbox. */
 enum fly_status node_listen(struct node *n, struct fly_error *error);
-
-/* --- node_evacuate.c --- */
-
-void node_evacuate_signal(struct node *n);
-void node_evacuate_turn(struct node *n, int64_t now_ms);
-int64_t node_evacuate_deadline(const struct node *n);
 
 #endif

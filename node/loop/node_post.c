@@ -7,16 +7,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fly/v1/slice.rpc.h"
 #include "node/auth/shared_gate.h"
 #include "node/cluster/peers/answer.h"
 #include "node/cluster/peers/peer.h"
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
-#include "node/monitoring/monitor.h"
-#include "node/net/private/control.h"
-#include "node/runtime/standby/stream/handover.h"
+#include "node/telemetry/monitor.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -51,15 +48,6 @@ static void on_hello(void *user, struct rpc_hello *hello)
     if (!mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_HELLO, hello)) {
         rpc_hello_refuse(hello, FLY_RESOURCE_EXHAUSTED, "too many connections are being opened",
                          (struct fly_bytes){.size = 0});
-    }
-}
-
-static void on_divert(void *user, int fd)
-{
-    struct node *n = user;
-
-    if (!mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_CARRIER_SOCKET, (void *)(intptr_t)fd)) {
-        (void)close(fd);
     }
 }
 
@@ -126,19 +114,14 @@ static enum fly_status on_allow(void *user, const struct rpc_call *call, struct 
     return status;
 }
 
-static bool is_bulk(const void *peer, const struct rpc_method *method)
-{
-    return method == &rpc_slice_dial && ((const struct peer *)peer)->kind == PEER_NODE;
-}
-
-/* All methods of ours but those of services that the RPC layer answers. */
+/* The methods of this node's features, but those of services that the RPC layer answers. */
 static size_t own_methods(const struct node *n, const struct rpc_method **out)
 {
     size_t count = 0;
 
     FLY_CHECK(rpc_method_count <= METHODS_MAX);
     for (size_t i = 0; i < rpc_method_count; i++) {
-        if (!node_builtin_answers(n, rpc_methods[i])) {
+        if (!node_builtin_answers(n, rpc_methods[i]) && node_find_method(rpc_methods[i]) != NULL) {
             out[count++] = rpc_methods[i];
         }
     }
@@ -160,7 +143,7 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
     if (status != FLY_OK) {
         return status;
     }
-    const struct rpc_server_config config = {
+    struct rpc_server_config config = {
         .urls = urls,
         .url_count = FLY_ARRAY_COUNT(urls),
         .tls = &tls,
@@ -171,8 +154,6 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         .workers = 1, /* descriptions and metrics may take a while to write down */
         .queue_max = BUILTIN_QUEUE_MAX,
         .tenant_calls_max = TENANT_CALLS_MAX,
-        .is_bulk = is_bulk,
-        .bulk_calls_max = LINK_BULK_CALLS_MAX,
         .user = n,
         .on_allow = on_allow,
         .on_hello = on_hello,
@@ -182,11 +163,8 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         .on_peer_gone = on_peer_gone,
         .on_ended = on_ended,
         .connections_max = n->shares.rpc,
-        .divert_marker = CARRIER_MARKER,
-        .on_divert = on_divert,
-        .divert_prefix = STREAM_MARKER_PREFIX,
-        .on_divert_prefix = stream_handover_give,
     };
+    PLATFORM_CALL(n->hooks, configure_server, &config);
     url_of(n, url);
     status = rpc_server_create(&n->server, &config, error);
     if (status == FLY_UNAVAILABLE) {

@@ -2,13 +2,11 @@
 #include <string.h>
 
 #include "fly/v1/admin.rpc.h"
-#include "node/apps/records/apps.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/slice/ticket.h"
 #include "proto/base/log.h"
-#include "proto/model/failover.h"
 
 enum { CHANGES_MAX = 256 }; /* for one call */
 
@@ -32,21 +30,6 @@ static void leave(struct front *f, const struct front_request *in)
     rpc_call_reply(in->call, &reply.base);
 }
 
-/* The cluster replaces a leased replica only after it has seen the replica's lease end. */
-static bool awaits_failover(const struct front *f, const struct slice_record *vm)
-{
-    if (failover_seconds(vm->labels) == 0) {
-        return false;
-    }
-    const Fly__V1__App *app = apps_find(f, vm->subject, vm->name);
-    bool awaits = vm->state == VM_CREATING || vm->state == VM_STARTED;
-    for (size_t i = 0; app != NULL && i < app->n_slots && !awaits; i++) {
-        awaits = app->slots[i]->slice == vmid_tag(vm->vm) &&
-                 app->slots[i]->state == FLY__V1__APP_SLOT_STATE__APP_SLOT_ACTIVE;
-    }
-    return awaits;
-}
-
 /* Nobody waits for the answers, because the caller's next call reads the slice again. */
 static void propose_clearing(struct front *f, uint32_t tag, const struct slice_state *s,
                              struct owner_now now)
@@ -56,7 +39,8 @@ static void propose_clearing(struct front *f, uint32_t tag, const struct slice_s
 
     for (uint32_t slot = 0; slot < slice_record_slots(s) && count < CHANGES_MAX; slot++) {
         const struct slice_record *r = slice_record_at(s, slot);
-        if (r->kind == RECORD_VM && r->state != VM_DESTROYED && !awaits_failover(f, r)) {
+        if (r->kind == RECORD_VM && r->state != VM_DESTROYED &&
+            !PLATFORM_ASK(f->config.hooks, awaits_failover, f, r)) {
             const struct owner_call call = {.kind = OWNER_DESTROY, .ticket = quiet, .vm = r->vm};
             router_call_here(f->config.router, tag, &call, now);
             count++;

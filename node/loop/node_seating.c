@@ -67,8 +67,8 @@ static void on_ring(void *user)
 {
     struct node *n = user;
 
-    if (!atomic_exchange(&n->execs_rung, true)) {
-        (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_EXECS, NULL);
+    if (!atomic_exchange(&n->seating_rung, true)) {
+        (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_SEATING, NULL);
     }
 }
 
@@ -84,7 +84,7 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .directory = &n->directory,
                                           .links = n->links,
                                           .host = &n->host,
-                                          .apps = node_app_source(n),
+                                          .leases = n->hooks->leases,
                                           .seen = n->seen,
                                           .leads_root = leads_root,
                                           .is_missing = is_missing,

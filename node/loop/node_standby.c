@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/apps/host/front_failover.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
@@ -237,18 +236,6 @@ static bool alone(struct node *n, struct standby *s, uint32_t place, int64_t now
     return now_ms >= s->gone_ms + STEP_MS * (int64_t)place && now_ms >= s->not_before_ms;
 }
 
-static void look_at_programs(struct node *n, const struct standby *s, int64_t now_ms)
-{
-    struct owner *owner = s->leads ? host_owner(s->host) : NULL;
-
-    for (uint32_t slot = 0; owner != NULL && slot < slice_record_slots(owner_state(owner));
-         slot++) {
-        if (slice_vm_runs(owner_state(owner), slot)) {
-            front_failover_look(n->front, owner, slot, now_ms - s->leads_ms, host_now());
-        }
-    }
-}
-
 /* A log that rests is seldom read. Events and gossip tell when it has grown, or has a new leader.
  */
 static void keep_up(struct node *n, struct host *host, uint32_t tag)
@@ -280,14 +267,17 @@ static void look_at(struct node *n, uint32_t tag, int64_t now_ms)
         s->taking = wanted && !s->failed && n->phase == SERVING && has_room(n, tag);
         host_want(s->host, s->taking);
         keep_up(n, s->host, tag);
-        look_at_programs(n, s, now_ms);
+        if (s->leads && host_owner(s->host) != NULL) {
+            PLATFORM_CALL(n->hooks, leads_for_another, n, host_owner(s->host),
+                          now_ms - s->leads_ms);
+        }
     }
 }
 
 /* A node hears of its programs only from a slice that it leads. */
 static bool may_yield(const struct node *n)
 {
-    return n->programs.count == 0 && n->told.shares &&
+    return !PLATFORM_ASK(n->hooks, has_programs, n) && n->told.shares &&
            (n->seating == NULL || n->told.logs_together);
 }
 

@@ -8,7 +8,7 @@
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "node/loop/node_restart.h"
-#include "node/monitoring/monitor.h"
+#include "node/telemetry/monitor.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -31,9 +31,6 @@ void node_begin_drain(struct node *n)
         rpc_server_drain(n->server);
     }
     front_stop(n->front);
-    ports_stop(n->ports);
-    tunnels_stop(n->tunnels);
-    private_network_stop(n->network, n->interrupted || n->exit_code == EX_NOPERM);
     node_turn_in(n, 0);
 }
 
@@ -83,16 +80,13 @@ void node_let_go(struct node *n)
         return;
     }
     node_dash_close(n);
-    ingress_destroy(n->ingress, n->interrupted || n->leaves_for_good || n->exit_code == EX_NOPERM);
-    n->ingress = NULL;
-    lan_destroy(n->lan);
-    n->lan = NULL;
+    PLATFORM_CALL(n->hooks, close_listeners, n);
     node_gateways_close(n);
     front_unwatch_node(n->front);
     rpc_server_destroy(n->server);
     n->server = NULL;
     node_cluster_stop(n);
-    node_agent_close(n);
+    PLATFORM_CALL(n->hooks, stop_threads, n);
     empty_mailbox(n);
     n->phase = GONE;
     uv_close((uv_handle_t *)&n->check, NULL);
@@ -153,7 +147,7 @@ void node_begin_close(struct node *n)
 {
     n->phase = CLOSING;
     front_abandon(n->front, host_now());
-    node_agent_stop(n);
+    PLATFORM_CALL(n->hooks, abandon, n);
     node_forget_abandon(n);
     if (n->links != NULL) {
         links_close(n->links);
@@ -187,8 +181,7 @@ static void drop_loss_word(struct node *n)
 void node_free(struct node *n)
 {
     node_builtin_fini(n);
-    node_agent_fini(n);
-    node_disk_fini(n);
+    PLATFORM_CALL(n->hooks, close, n);
     seating_destroy(n->seating);
     drop_loss_word(n);
     node_forget_fini(n);
@@ -196,7 +189,7 @@ void node_free(struct node *n)
     shared_gate_destroy(n->gate);
     hosts_destroy(n->hosts);
     router_destroy(n->router);
-    registry_destroy(n->registry);
+    PLATFORM_CALL(n->hooks, destroy, n);
     streams_destroy(n->streams);
     links_destroy(n->links);
     directory_fini(&n->directory);

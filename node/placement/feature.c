@@ -8,7 +8,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-extern const struct front_method launch_methods[];
+extern const struct front_method launch_methods[], slice_methods[];
 
 static void create(struct front *f)
 {
@@ -50,6 +50,8 @@ static void on_answer(struct front *f, enum ticket_kind kind, const struct owner
         front_launch_answer(f, answer, now);
     } else if (kind == TICKET_UNDO) {
         front_together_undone(f, answer->ticket, answer->code == OWNER_VM);
+    } else if (kind == TICKET_SERVED) {
+        front_served_answer(f, answer);
     }
 }
 
@@ -82,7 +84,7 @@ static void destroy(struct front *f)
 }
 
 const struct feature placement_feature = {
-    .methods = FEATURE_METHODS(launch_methods),
+    .methods = FEATURE_METHODS(launch_methods, slice_methods),
     .state_size = sizeof(struct placement_state),
     .create = create,
     .turn = turn,

@@ -71,9 +71,10 @@ static const uint8_t *key_of(const struct front *f, uint32_t slice)
 {
     static const uint8_t none[ENV_KEY_SIZE];
     const struct gossip_member *owner = directory_host(f->config.directory, slice);
-    const uint8_t *key = slice == f->config.tag ? f->config.env_key(f->config.agent_user)
-                         : owner != NULL        ? owner->meta.env_key
-                                                : none;
+    const bool here = slice == f->config.tag && f->config.hooks->env_key != NULL;
+    const uint8_t *key = here            ? f->config.hooks->env_key(f->config.agent_user)
+                         : owner != NULL ? owner->meta.env_key
+                                         : none;
 
     return memcmp(key, none, sizeof none) != 0 ? key : NULL;
 }

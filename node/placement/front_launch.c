@@ -43,7 +43,7 @@ static uint32_t count_of(const struct rpc_call *call)
 static void reply_vm(const struct front *f, struct launch_slot *slot)
 {
     const struct launch_result *result = &slot->launch.result;
-    struct ingress_place place;
+    struct vm_place place;
     struct vm_message vm;
 
     front_vm_fill_place(f, &vm, &result->vm, &place);

@@ -37,8 +37,11 @@ void front_launch_many(struct front *f, const struct front_request *in)
     if (q->count < 1 || q->count > TOGETHER_MAX || q->launch == NULL) {
         front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                      "use --count 1 to 1000", "invalid VM count: must be 1 to %d", TOGETHER_MAX);
+    } else if (q->workload.len > 0 && f->config.hooks->launch_program == NULL) {
+        front_turn_away(in->call, FLY_UNIMPLEMENTED, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "this node launches no programs");
     } else if (q->workload.len > 0) {
-        front_run(f, in);
+        f->config.hooks->launch_program(f, in);
     } else if (front_scope(f, in->call, in->user, TOKEN_SCOPE_LAUNCH, in->now)) {
         front_launch(f, in);
     }
@@ -132,7 +135,7 @@ static void reply(const struct front *f, struct launch_slot *slot)
     Fly__V1__LaunchManyReply launched = FLY__V1__LAUNCH_MANY_REPLY__INIT;
     Fly__V1__CancelReply cancelled = FLY__V1__CANCEL_REPLY__INIT;
     struct vm_message *vms = calloc(count, sizeof *vms);
-    struct ingress_place *places = calloc(count, sizeof *places);
+    struct vm_place *places = calloc(count, sizeof *places);
     Fly__V1__Vm **pointers = calloc(count, sizeof(Fly__V1__Vm *));
 
     FLY_CHECK(vms != NULL && places != NULL && pointers != NULL);

@@ -5,6 +5,7 @@
 #define FLY_NODE_PLACEMENT_LAUNCH_H
 
 #include "node/server/handler.h"
+#include "proto/model/env.h"
 
 /* A Launch or Cancel under way. */
 struct launch_slot {
@@ -98,13 +99,16 @@ bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly
 void front_env_describe(const struct front *f, const struct rpc_call *call, uint32_t slice,
                         struct owner_call *c);
 
-front_handler front_run;
 /* Checks a packed fly.v1.Workload, and tells what it needs. False: refused here. */
 bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
                     struct front_needs *needs);
 /* All of a RunRequest. False: refused here. */
 bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
                     struct front_needs *needs, struct owner_now now);
+
+/* front_slice.c: the calls of other nodes at the owner here. */
+void front_served_answer(struct front *f, const struct owner_answer *answer);
+void front_served_abandon(struct front *f);
 
 void front_sweep_turn(struct front *f, struct owner_now now);
 void front_sweep_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);

@@ -6,8 +6,6 @@ const struct front_method launch_methods[] = {
     {&rpc_edge_candidates, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE,
      .handle = front_candidates},
     {&rpc_edge_launch, .scope = TOKEN_SCOPE_LAUNCH, .route = ROUTE_EDGE, .handle = front_launch},
-    {&rpc_edge_run, .scope = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
-     .handle = front_run},
     {&rpc_edge_launch_many, .scope = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
      .handle = front_launch_many},
     {&rpc_edge_cancel, .scope = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,

@@ -1,9 +1,9 @@
 /*
  * feature - one part of a node: its RPC methods, its state, and its work in each turn of the loop.
  *
- * node/loop/features.c lists the features. The node calls each hook of all features in the order of
- * that list, except that `abandon`, `close` and `destroy` run in reverse. Every member is optional.
- * All hooks run on the loop's thread.
+ * node/loop/features.c lists the cluster's features, and node/platform/hooks.c those of the app
+ * platform. The node calls each hook of all features in that order, except that `abandon`, `close`
+ * and `destroy` run in reverse. Every member is optional. All hooks run on the loop's thread.
  */
 #ifndef FLY_NODE_SERVER_FEATURE_H
 #define FLY_NODE_SERVER_FEATURE_H
@@ -12,6 +12,10 @@
 #include "node/slice/ticket.h"
 
 #define FEATURE_METHODS(...) ((const struct front_method *const[]){__VA_ARGS__, NULL})
+
+/* For a list of features in the form FEATURES(ROW). */
+#define FEATURE_DECLARE(name) extern const struct feature name;
+#define FEATURE_ADDRESS(name) &(name),
 
 struct feature {
     const struct front_method *const *methods; /* FEATURE_METHODS(table, ...) */

@@ -91,10 +91,11 @@ void front_vm_fill(const struct front *f, struct vm_message *m, const struct vm 
 }
 
 void front_vm_fill_place(const struct front *f, struct vm_message *m, const struct vm *vm,
-                         struct ingress_place *place)
+                         struct vm_place *place)
 {
     front_vm_fill(f, m, vm);
-    ingress_find(f->config.ingress, vm, place);
+    *place = (struct vm_place){.waits = false};
+    PLATFORM_CALL(f->config.hooks, locate_vm, f, vm, place);
     m->pb.url = place->url;
     m->pb.url_lack = place->lack;
     m->pb.url_waits = place->waits;

@@ -117,7 +117,7 @@ bool front_slice_runs(const struct front *f, uint32_t slice)
             return true;
         }
     }
-    return d->member_count == 0 && f->config.logs != NULL; /* `dev`, without gossip */
+    return d->member_count == 0 && f->config.region != NULL; /* `dev`, without gossip */
 }
 
 bool front_has_host(const struct front *f, const char *region)
@@ -130,7 +130,8 @@ bool front_has_host(const struct front *f, const char *region)
         }
     }
     /* `dev`, without gossip */
-    return d->member_count == 0 && f->config.logs != NULL && strcmp(f->config.region, region) == 0;
+    return d->member_count == 0 && f->config.region != NULL &&
+           strcmp(f->config.region, region) == 0;
 }
 
 /* What to do: "other regions with one: NRT, FRA". `has`: `region` has one too. */
@@ -138,7 +139,7 @@ static void find_hint(const struct front *f, const char *region, bool has, char 
 {
     static const char begin[] = "other regions with a host:";
     const struct directory *d = f->config.directory;
-    const bool dev = d->member_count == 0 && f->config.logs != NULL; /* without gossip */
+    const bool dev = d->member_count == 0 && f->config.region != NULL; /* without gossip */
     size_t size = sizeof begin - 1;
 
     (void)fly_copy_string(out, max, begin);

@@ -124,7 +124,7 @@ static bool may_operate(const struct front *f, struct rpc_call *call, const stru
                         const struct shared_vm *vm)
 {
     if (owns_or_administers(user, vm->owner) ||
-        !f->sharing->vm(f, user, vm->owner, vm->name, vm->labels)) {
+        !PLATFORM_ASK(f->config.hooks, shares_vm, f, user, vm->owner, vm->name, vm->labels)) {
         return front_may_run(call, user, vm->owner);
     }
     open_calls_add(f, call, user, vm);

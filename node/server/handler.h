@@ -10,7 +10,6 @@
 #include "node/cluster/peers/peer.h"
 #include "node/cluster/peers/router.h"
 #include "node/cluster/peers/streams.h"
-#include "node/images/fetch.h"
 #include "node/placement/core/launch.h"
 #include "node/placement/core/sweep.h"
 #include "node/server/feature.h"
@@ -53,21 +52,6 @@ struct direct_table {
     uint32_t count;     /* in use */
 };
 
-struct app_records;
-struct pool;
-
-/* What the records of apps share with collaborators (node/apps/records/app_access.h). */
-struct front_sharing {
-    /* Whether the VM is a replica or a one-off run of an app that the user may change. */
-    bool (*vm)(const struct front *f, const struct gate_peer *user, const char *owner,
-               const char *name, const char *labels);
-    /* Whether such an app of `owner` has the volume. `name` NULL: whether there is such an app. */
-    bool (*volume)(const struct front *f, const struct gate_peer *user, const char *owner,
-                   const char *name);
-    /* All records, for the checks that protect volumes. The list is in the pool. */
-    void (*records)(const struct front *f, struct pool *pool, struct app_records *out);
-};
-
 /* What all features share. A feature's own state is in its directory (feature.h). */
 struct front {
     struct front_config config;
@@ -95,11 +79,6 @@ struct front {
     bool issues;
     struct token_secret_key issuer;            /* of user tokens, if `issues` */
     uint8_t issuer_proof[NODE_SIGNATURE_SIZE]; /* if `issues` */
-
-    /* Questions to features of a higher layer, which set these hooks. */
-    const struct front_sharing *sharing;
-    /* False: this node does not know whether backups are on. */
-    bool (*knows_backups)(const struct front *f, bool *on);
 };
 
 struct vm_query {
@@ -172,7 +151,7 @@ void front_refuse_overloaded(struct rpc_call *call, const char *what);
 void front_vm_fill(const struct front *f, struct vm_message *m, const struct vm *vm);
 /* The same with its place, whose texts the message borrows. */
 void front_vm_fill_place(const struct front *f, struct vm_message *m, const struct vm *vm,
-                         struct ingress_place *place);
+                         struct vm_place *place);
 
 /* Slices as a reply names them. */
 struct slice_texts {

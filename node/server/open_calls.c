@@ -125,7 +125,8 @@ static enum fly_status check_access(struct front *f, const struct open_call *c, 
     if (gate_revoked(&f->gate, &c->user, why) != FLY_OK) {
         return FLY_UNAUTHENTICATED;
     }
-    if (c->owner != NULL && !f->sharing->vm(f, &c->user, c->owner, c->name, c->labels)) {
+    if (c->owner != NULL &&
+        !PLATFORM_ASK(f->config.hooks, shares_vm, f, &c->user, c->owner, c->name, c->labels)) {
         return fly_error_set(&why->error, FLY_PERMISSION_DENIED,
                              "%s no longer shares this app with %s", c->owner, c->user.subject);
     }

@@ -68,7 +68,7 @@ static void on_told(void *user, uint64_t context, const struct agent_told *told)
 
 static void send_order(struct pending *p, const Fly__V1__StandbyOrder *order, uint64_t context)
 {
-    struct fetch *fetch = p->standby->front->config.fetch;
+    struct fetch *fetch = p->standby->front->config.platform->fetch;
     uint8_t *packed = malloc(fly__v1__standby_order__get_packed_size(order) + 1);
 
     FLY_CHECK(packed != NULL);

@@ -5,9 +5,9 @@
 #define FLY_NODE_STANDBY_PARTS_H
 
 #include "node/apps/records/store.h"
+#include "node/platform_base/handler.h"
 #include "node/server/feature.h"
 #include "node/server/front_timers.h"
-#include "node/server/handler.h"
 #include "node/standby/core/duty.h"
 #include "proto/model/cause.h"
 

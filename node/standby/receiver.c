@@ -179,7 +179,7 @@ static void exchange(struct front *f, const struct front_request *in)
                      "its agent is not ready");
         return;
     }
-    if (*f->config.disk_failed && q->topic != STANDBY_TOPIC(STATUS)) {
+    if (*f->config.platform->disk_failed && q->topic != STANDBY_TOPIC(STATUS)) {
         front_refuse(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
                      "its disk has failed");
         return;

@@ -291,7 +291,7 @@ static void standby_create(struct front *f)
 
 static bool is_idle(const struct front *f)
 {
-    return standby_of(f)->closed || f->config.fetch == NULL || f->config.tag == 0;
+    return standby_of(f)->closed || f->config.platform->fetch == NULL || f->config.tag == 0;
 }
 
 static void standby_turn(struct front *f, struct owner_now now)

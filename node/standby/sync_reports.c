@@ -42,7 +42,7 @@ static bool is_in_histories(const struct front *f, const Fly__V1__FailedSync *sy
 
 void sync_reports_confirm(const struct standby *s, struct pool *pool, Fly__V1__StandbyOrder *order)
 {
-    if (*s->front->config.disk_failed) {
+    if (*s->front->config.platform->disk_failed) {
         return; /* the agent cannot remove a note */
     }
     order->reported_syncs = (Fly__V1__FailedSync **)pool_take(pool, count_syncs(s), sizeof(void *));

@@ -94,7 +94,7 @@ struct duty_facts group_facts(struct group *g)
         .self = f->config.tag,
         .entry = entry,
         .regroups = regroups,
-        .disk_failed = *f->config.disk_failed,
+        .disk_failed = *f->config.platform->disk_failed,
         .copy = g->copy,
         .quorum = store_guards(apps_reconciler(f), app),
         .synced = apps_synced(f),

@@ -1,5 +1,5 @@
 /* feature - uploads, image layers and volumes. */
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 #include "node/storage/feature_state.h"
 
 extern const struct front_method build_cache_methods[], image_methods[], upload_methods[],
@@ -12,14 +12,15 @@ static void create(struct front *f)
 
 static void turn(struct front *f, struct owner_now now)
 {
-    if (f->config.fetch != NULL) {
-        fetch_tick(f->config.fetch, now.boot_ms);
+    if (f->config.platform->fetch != NULL) {
+        fetch_tick(f->config.platform->fetch, now.boot_ms);
     }
 }
 
 static int64_t deadline(const struct front *f)
 {
-    return f->config.fetch != NULL ? fetch_deadline(f->config.fetch) : INT64_MAX;
+    return f->config.platform->fetch != NULL ? fetch_deadline(f->config.platform->fetch)
+                                             : INT64_MAX;
 }
 
 const struct feature storage_feature = {

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/platform_base/handler.h"
 #include "node/server/forward.h"
 #include "node/server/front_timers.h"
-#include "node/server/handler.h"
 #include "node/storage/feature_state.h"
 #include "node/storage/host_search.h"
 #include "proto/base/check.h"
@@ -138,8 +138,9 @@ static void poll_layer(struct front *f, struct front_timer *timer)
     if (gives_up(t)) {
         return;
     }
-    if (!(t->located ? fetch_upload(f->config.fetch, &layer, on_layer_state, t, 0)
-                     : fetch_ask(f->config.fetch, AGENT_LAYER_PUT, &layer, on_layer_state, t, 0))) {
+    if (!(t->located ? fetch_upload(f->config.platform->fetch, &layer, on_layer_state, t, 0)
+                     : fetch_ask(f->config.platform->fetch, AGENT_LAYER_PUT, &layer, on_layer_state,
+                                 t, 0))) {
         t->stalls++;
         front_timer_set(f, &t->timer, PAUSE_MS, poll_layer);
     }
@@ -196,7 +197,7 @@ static void on_part(void *user, uint64_t offset, struct rpc_reply *reply)
     if (ok) {
         part.bytes = (struct fly_bytes){r->bytes.data, r->bytes.len};
         memcpy(part.subject, t->key.uploader, sizeof part.subject);
-        ok = fetch_ask(t->front->config.fetch, AGENT_FOLDER_PUT, &part, on_part_stored, t,
+        ok = fetch_ask(t->front->config.platform->fetch, AGENT_FOLDER_PUT, &part, on_part_stored, t,
                        offset + r->bytes.len);
     }
     if (!ok) {

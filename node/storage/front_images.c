@@ -6,8 +6,8 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
-#include "node/server/front_round.h"
-#include "node/server/handler.h"
+#include "node/platform_base/front_round.h"
+#include "node/platform_base/handler.h"
 
 static const ProtobufCMessage *make_request(uint32_t slice, const void *what)
 {
@@ -87,7 +87,7 @@ static void on_part(void *user, uint64_t ticket, const struct agent_told *told)
             (ProtobufCBinaryData){told->bytes.size, (uint8_t *)(uintptr_t)told->bytes.data};
         rpc_call_reply(call, &reply.base);
     } else if (told->error.status == FLY_NOT_FOUND &&
-               fetch_soon(f->config.fetch, &digest, q->slice)) {
+               fetch_soon(f->config.platform->fetch, &digest, q->slice)) {
         rpc_call_reply(call, &reply.base);
     } else {
         rpc_call_fail(call, told->error.status, told->error.text, (struct fly_bytes){.size = 0});

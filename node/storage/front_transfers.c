@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "fly/v1/volume_transfers.rpc.h"
+#include "node/platform_base/handler.h"
 #include "node/server/forward.h"
-#include "node/server/handler.h"
 #include "node/storage/storage.h"
 #include "proto/base/check.h"
 #include "proto/model/archive.h"
@@ -79,7 +79,7 @@ static void ask_agent(struct exchange *x, const Fly__V1__VolumeTransferRequest *
     }
     const struct agent_upload about = {
         .bytes = {packed, fly__v1__agent_transfer_request__pack(&q, packed)}};
-    if (!fetch_ask(x->front->config.fetch, AGENT_TRANSFER, &about, on_told, x, 0)) {
+    if (!fetch_ask(x->front->config.platform->fetch, AGENT_TRANSFER, &about, on_told, x, 0)) {
         finish(x, FLY_UNAVAILABLE, "the host's agent is busy or restarting");
     }
 }
@@ -149,7 +149,7 @@ static void serve_here(struct front *f, const struct front_request *in,
     const Fly__V1__VolumeTransferRequest *q = in->message;
     const bool is_import = rpc_call_method(in->call) == &rpc_volume_transfers_import;
 
-    if (q->slice != f->config.tag || f->config.fetch == NULL) {
+    if (q->slice != f->config.tag || f->config.platform->fetch == NULL) {
         refuse(in->call, FLY_FAILED_PRECONDITION,
                "this node is not the host of that slice's volumes");
         return;

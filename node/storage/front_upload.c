@@ -7,8 +7,8 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/images/fetch.h"
+#include "node/platform_base/handler.h"
 #include "node/server/forward.h"
-#include "node/server/handler.h"
 #include "node/storage/storage.h"
 #include "proto/model/archive.h"
 #include "proto/model/workload.h"
@@ -47,8 +47,8 @@ static void front_upload_take(struct front *f, struct rpc_call *call, const char
     uint64_t ticket = front_slot_take(&f->served, call);
     if (ticket == 0) {
         front_refuse_overloaded(call, "calls");
-    } else if (!(q->layer ? fetch_upload(f->config.fetch, &part, on_layer, f, ticket)
-                          : f->config.upload(f->config.agent_user, &part, ticket))) {
+    } else if (!(q->layer ? fetch_upload(f->config.platform->fetch, &part, on_layer, f, ticket)
+                          : f->config.platform->upload(f->config.agent_user, &part, ticket))) {
         refuse(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
                "the host cannot accept uploads at the moment: try again");
     }
@@ -101,7 +101,7 @@ static void front_upload(struct front *f, const struct front_request *in)
 {
     const Fly__V1__UploadRequest *q = in->message;
 
-    if (q->slice == f->config.tag && f->config.upload != NULL) {
+    if (q->slice == f->config.tag && f->config.platform->upload != NULL) {
         front_upload_take(f, in->call, in->user->subject, q);
         return;
     }
@@ -118,7 +118,7 @@ static void front_slice_upload(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SliceUploadRequest *q = in->message;
 
-    if (q->upload == NULL || f->config.upload == NULL) {
+    if (q->upload == NULL || f->config.platform->upload == NULL) {
         rpc_call_turn_away(in->call, FLY_FAILED_PRECONDITION, "this node runs no programs",
                            (struct fly_bytes){.size = 0});
     } else if (front_leader(f, in->call, q->upload->slice) != NULL) {

@@ -6,8 +6,8 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
-#include "node/server/front_round.h"
-#include "node/server/handler.h"
+#include "node/platform_base/front_round.h"
+#include "node/platform_base/handler.h"
 #include "node/storage/storage.h"
 #include "node/storage/volume_users.h"
 
@@ -75,7 +75,7 @@ static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__Chang
 static bool collaborates(const struct front *f, const struct gate_peer *user, const char *subject)
 {
     return (user->scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(subject, user->subject) != 0 &&
-           f->sharing->volume(f, user, subject, NULL);
+           f->config.platform->sharing->volume(f, user, subject, NULL);
 }
 
 /* A copy whose volumes the caller may change. */
@@ -110,7 +110,7 @@ static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCM
         Fly__V1__HostVolume *volume = reply.volumes[i];
         if ((caller->scopes & TOKEN_SCOPE_ADMIN) != 0 ||
             strcmp(volume->subject, caller->subject) == 0 ||
-            f->sharing->volume(f, caller, volume->subject, volume->name)) {
+            f->config.platform->sharing->volume(f, caller, volume->subject, volume->name)) {
             reply.volumes[reply.n_volumes++] = volume;
         }
     }

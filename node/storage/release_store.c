@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/platform_base/handler.h"
 #include "node/server/front_timers.h"
-#include "node/server/handler.h"
 #include "node/storage/file_fetch.h"
 #include "proto/base/check.h"
 
@@ -95,7 +95,7 @@ static void ask_agent(struct front *f, struct front_timer *timer)
         (void)fly_error_set(&error, FLY_UNAVAILABLE, "%s",
                             f->stopping ? "the node is stopping" : "the host's agent is not ready");
         finish(s, &error, false);
-    } else if (!fetch_ask(f->config.fetch, AGENT_STAGE, &about, on_told, s, 0)) {
+    } else if (!fetch_ask(f->config.platform->fetch, AGENT_STAGE, &about, on_told, s, 0)) {
         s->busy++;
         front_timer_set(f, &s->timer, PAUSE_MS, ask_agent);
     }

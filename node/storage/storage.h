@@ -4,7 +4,7 @@
 #ifndef FLY_NODE_STORAGE_STORAGE_H
 #define FLY_NODE_STORAGE_STORAGE_H
 
-#include "node/server/front_round.h"
+#include "node/platform_base/front_round.h"
 
 /* What became of a part. */
 void front_uploaded(struct front *f, uint64_t ticket, const struct agent_told *told);

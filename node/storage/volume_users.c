@@ -11,7 +11,7 @@ void volume_users_name(const struct front *f, Fly__V1__VolumesReply *reply, stru
 {
     struct app_records records;
 
-    f->sharing->records(f, pool, &records);
+    f->config.platform->sharing->records(f, pool, &records);
     for (size_t i = 0; i < reply->n_volumes; i++) {
         Fly__V1__HostVolume *v = reply->volumes[i];
         v->apps = (char **)pool_take(pool, APPS_MAX, sizeof(char *));
@@ -30,7 +30,7 @@ enum volume_use volume_users_find(const struct front *f, const char *owner, cons
     struct pool pool = {0};
     struct app_records records;
 
-    f->sharing->records(f, &pool, &records);
+    f->config.platform->sharing->records(f, &pool, &records);
     const bool mounted = volume_guard_app(&records, owner, name, slice) != NULL;
     pool_free(&pool);
     return mounted ? VOLUME_MOUNTED : records.complete ? VOLUME_UNUSED : VOLUME_USE_UNKNOWN;
@@ -45,7 +45,7 @@ bool volume_users_allow_removal(const struct front *f, const char *machine,
     char why[APP_TEXT_SIZE] = "";
     size_t count = 0;
 
-    f->sharing->records(f, pool, &records);
+    f->config.platform->sharing->records(f, pool, &records);
     for (size_t i = 0; i < all->n_volumes; i++) {
         Fly__V1__HostVolume *copy = all->volumes[i];
         if (machine[0] != '\0' && strcmp(machine, copy->machine) != 0) {

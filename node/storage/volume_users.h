@@ -5,7 +5,7 @@
 #define FLY_NODE_STORAGE_VOLUME_USERS_H
 
 #include "fly/v1/edge.pb-c.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 #include "node/server/pool.h"
 
 /* Fills in HostVolume.apps, from the pool. */

@@ -1,16 +1,13 @@
-/* feature - lists, logs, commands and the lifecycle of existing VMs. */
+/* feature - lists, look-ups and the lifecycle of existing VMs. */
 #include "node/server/handler.h"
-#include "node/vms/exec/exec.h"
 #include "node/vms/feature_state.h"
 #include "node/vms/vm.h"
 
-extern const struct front_method exec_methods[], keeper_methods[], lifecycle_methods[],
-    log_methods[], query_methods[], retained_log_methods[];
+extern const struct front_method lifecycle_methods[], query_methods[];
 
 static void create(struct front *f)
 {
     fly_list_init(&vms_state(f)->queries);
-    fly_list_init(&vms_state(f)->readers);
 }
 
 static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
@@ -33,16 +30,9 @@ static void on_unanswered(struct front *f, enum ticket_kind kind, uint64_t ticke
     }
 }
 
-static void stop(struct front *f)
-{
-    front_logs_stop(f);
-    execs_stop(f->config.execs);
-}
-
 static bool idle(const struct front *f)
 {
-    return f->directs.count == 0 && vms_state(f)->query_count == 0 &&
-           vms_state(f)->reader_count == 0;
+    return f->directs.count == 0 && vms_state(f)->query_count == 0;
 }
 
 static void abandon(struct front *f, struct owner_now now)
@@ -52,13 +42,11 @@ static void abandon(struct front *f, struct owner_now now)
 }
 
 const struct feature vms_feature = {
-    .methods = FEATURE_METHODS(exec_methods, keeper_methods, lifecycle_methods, log_methods,
-                               query_methods, retained_log_methods),
+    .methods = FEATURE_METHODS(lifecycle_methods, query_methods),
     .state_size = sizeof(struct vms_state),
     .create = create,
     .answer = on_answer,
     .unanswered = on_unanswered,
-    .stop = stop,
     .idle = idle,
     .abandon = abandon,
 };

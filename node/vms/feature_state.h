@@ -9,9 +9,6 @@ struct vms_state {
     struct fly_list queries;
     uint32_t query_count;
     uint64_t query_next_id;
-    struct fly_list readers; /* of logs */
-    uint32_t reader_count;
-    uint64_t reader_next_id;
 };
 
 extern const struct feature vms_feature;

@@ -366,6 +366,14 @@ static void front_list(struct front *f, const struct front_request *in)
 
 /* One VM, by its id or a unique prefix: ids say their slice, prefixes do not. `first` is moved;
  * NULL: none. */
+bool front_vm_is_gone(const struct front *f, uint64_t vm)
+{
+    const struct slice_state *s = owner_state(host_owner(f->host));
+    const uint32_t slot = slice_vm_find(s, vm);
+
+    return slot == SLICE_NONE || slice_record_at(s, slot)->state == VM_DESTROYED;
+}
+
 void front_look_up(struct front *f, struct rpc_call *call, front_vm_found *found, const char *text,
                    struct rpc_reply *first, struct owner_now now)
 {
@@ -398,7 +406,7 @@ static void reply_status(struct front *f, const struct front_request *in, const 
 {
     Fly__V1__StatusReply reply = FLY__V1__STATUS_REPLY__INIT;
     struct vm_message message;
-    struct ingress_place where;
+    struct vm_place where;
 
     front_vm_fill_place(f, &message, vm, &where);
     reply.vm = &message.pb;

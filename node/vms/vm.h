@@ -1,5 +1,5 @@
 /*
- * vm - look-ups, logs and lifecycle calls for existing VMs.
+ * vm - look-ups and lifecycle calls for existing VMs.
  */
 #ifndef FLY_NODE_VMS_VM_H
 #define FLY_NODE_VMS_VM_H
@@ -17,25 +17,8 @@ bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owne
 
 void front_query_abandon(struct front *f);
 
-void front_logs_stop(struct front *f);
-/* Whether this VM of the slice here has a log, and a program that may run; else `error` says why.
- */
-bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *error);
 /* Whether the slice here has destroyed this VM, or never had it. */
 bool front_vm_is_gone(const struct front *f, uint64_t vm);
-/* Reads or deletes the retained log of a destroyed replica, if `user` may. `done` gets the front as
- * its user. OUT_OF_RANGE: the question waits for more, but the log is complete. */
-void front_retained_read(struct front *f, const struct gate_peer *user,
-                         const struct log_question *question, log_page_done *done,
-                         uint64_t context);
-/* The same for a stopped VM. Its keeper is asked first, but a reboot of the host ends the keeper.
- */
-void front_stopped_read(struct front *f, const struct gate_peer *user,
-                        const struct log_question *question, log_page_done *done, uint64_t context);
-/* Asks the keeper of a VM of the slice here; `done` finds the call by its ticket in `served`. Else
- * refused here. */
-void front_ask_keeper(struct front *f, const struct front_request *in,
-                      const struct log_question *question, log_page_done *done);
 
 /* The answer to a DESTROY that nobody at this edge asked for. */
 void front_destroy_release(struct front *f, const struct owner_answer *a, struct owner_now now);

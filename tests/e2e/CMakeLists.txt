@@ -23,6 +23,9 @@ foreach(program fly_audit fly_jobs fly_chaos fly_garbage fly_garbage_lan fly_cal
     target_link_libraries(${program} PRIVATE fly_everything)
 endforeach()
 
+add_executable(fly_core_node tools/core_node.c)
+target_link_libraries(fly_core_node PRIVATE fly_cluster fly_options fly_sanitize)
+
 # What an image looks like from inside; images lack libraries.
 add_executable(fly_tree tools/tree.c)
 target_link_libraries(fly_tree PRIVATE fly_options)

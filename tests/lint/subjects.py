@@ -13,10 +13,15 @@ PRODUCT = ("node", "client", "dash", "gossip", "proto")
 PRIVATE = re.compile(r"(parts|internal|feature_state|shared_state)\.h$")
 # Every program has a main, the journal wraps libc's syscall, and the static client links libarchive.
 SHARED_NAMES = {"main", "syscall", "libarchive_load"}
+PLATFORM_PROGRAMS = {"node/flynode.c", "node/flyagent.c"}
+# The platform's hooks receive the node, whose members the loop declares.
+SHARED_PRIVATE = {("node/platform", "node/loop/node_parts.h")}
 
 
 def subject_of(path):
-    """None for a file outside the subjects. A program's top-level files belong to its first subject."""
+    """None for a file outside the subjects. A program's top-level files belong to the subject that runs it."""
+    if path in PLATFORM_PROGRAMS:
+        return "node/platform"
     parts = path.split("/")
     if parts[0] not in ("node", "client"):
         return None
@@ -62,7 +67,11 @@ def read_symbols(build):
 
 def direction_fault(order, user, used):
     above, below = subject_of(user), subject_of(used)
-    if above not in order or below not in order or is_core(used):
+    if above not in order or below not in order:
+        return None
+    if above.startswith("node/") and order.index(below) < order.index("node/loop") <= order.index(above):
+        return "the RPC cluster must not use the app platform"
+    if is_core(used):
         return None
     if is_core(user):
         return "a core may use only cores"
@@ -91,7 +100,7 @@ def faults(order, includes, definitions, uses):
         for header in headers:
             if fault := direction_fault(order, path, header):
                 yield f"{path}: includes {header}, but {fault}"
-            if role_of(order, header) in (None, role_of(order, path)):
+            if role_of(order, header) in (None, role_of(order, path)) or (subject_of(path), header) in SHARED_PRIVATE:
                 continue
             for private in private_headers(includes, header):
                 if subject_of(private) != subject_of(path) or not private.endswith("/shared_state.h"):

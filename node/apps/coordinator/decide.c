@@ -13,8 +13,8 @@ void decide_name_taken(const struct reconciler *r, const char *name, const char 
                        char out[static APP_TEXT_SIZE])
 {
     const struct app_table *t = &r->table;
-    const struct names *names = r->f->config.names;
-    const char *other = ingress_other(r->f->config.ingress, name, owner);
+    const struct names *names = r->f->config.platform->names;
+    const char *other = ingress_other(r->f->config.platform->ingress, name, owner);
     struct index_cursor cursor = names_find(names, name);
 
     (void)snprintf(out, APP_TEXT_SIZE, "%s", other != NULL ? other : "");

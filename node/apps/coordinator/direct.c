@@ -14,7 +14,7 @@
 /* NULL: no program, or more than one, has this id or prefix. */
 static const struct named_vm *program_of(const struct front *f, const char *text)
 {
-    const struct names *names = f->config.names;
+    const struct names *names = f->config.platform->names;
     const struct named_vm *found = NULL;
     char id[VMID_TEXT_SIZE];
     uint64_t vm = 0;
@@ -64,7 +64,7 @@ static bool intercept_run(struct front *f, const struct front_request *in)
     const bool may_serve =
         app_has_release(app) ? app_target(app)->processes[0]->web : app_holds_name(app);
     if (may_serve && !app->unmanaged && strcmp(app->owner, in->user->subject) != 0 &&
-        names_holder(f->config.names, q->name) == NULL) {
+        names_holder(f->config.platform->names, q->name) == NULL) {
         front_turn_away(in->call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
                         "launch the VM with another --name", "the name %s belongs to %s", q->name,
                         app->owner);

@@ -206,7 +206,7 @@ static void hasten_rollouts(struct reconciler *r)
 {
     struct app_coordinator_state *state = app_coordinator_state(r->f);
 
-    state->watched_programs = names_version(r->f->config.names);
+    state->watched_programs = names_version(r->f->config.platform->names);
     for (struct fly_list *at = state->watches.next; at != &state->watches; at = at->next) {
         struct app_watch *w = FLY_CONTAINER(at, struct app_watch, link);
         if (w->entry != NULL && (w->entry->app->rollout != NULL || services_wait(w->entry->app))) {
@@ -225,7 +225,7 @@ void watch_turn(struct reconciler *r, int64_t now_ms)
                            state->scanned_members != r->members_version)) {
         scan(r, now_ms);
     }
-    if (state->watched_programs != names_version(r->f->config.names)) {
+    if (state->watched_programs != names_version(r->f->config.platform->names)) {
         hasten_rollouts(r);
     }
     if (now_ms < state->watches_ms) {

@@ -330,8 +330,8 @@ int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
         flight->starts = ids.size / 8;
         progress->starts_due_ms =
             now_ms + (entry->app->rollout != NULL ? STARTS_MS : LATER_STARTS_MS);
-        progress->asks_starts =
-            fetch_ask(r->f->config.fetch, AGENT_USAGE, &about, on_starts, r->f, flight->id);
+        progress->asks_starts = fetch_ask(r->f->config.platform->fetch, AGENT_USAGE, &about,
+                                          on_starts, r->f, flight->id);
         if (!progress->asks_starts) {
             end(r, flight);
         }
@@ -380,7 +380,8 @@ int64_t actions_order(struct reconciler *r, struct app_entry *entry,
         const struct agent_upload about = {
             .bytes = {packed, fly__v1__trash_question__pack(&q, packed)}};
         struct flight *flight = begin(r, entry, &(struct app_action){.kind = APP_FETCH});
-        if (fetch_ask(r->f->config.fetch, AGENT_TRASH, &about, on_ordered, r->f, flight->id)) {
+        if (fetch_ask(r->f->config.platform->fetch, AGENT_TRASH, &about, on_ordered, r->f,
+                      flight->id)) {
             progress->snapshot_calls++;
         } else {
             end(r, flight);
@@ -462,7 +463,7 @@ static void on_dropped(void *user, uint64_t id, const struct agent_told *told)
     }
     const struct agent_upload about = {
         .bytes = {packed, fly__v1__slice_releases_request__pack(&q, packed)}};
-    if (!fetch_ask(f->config.fetch, AGENT_RELEASES, &about, on_dropped, f, id)) {
+    if (!fetch_ask(f->config.platform->fetch, AGENT_RELEASES, &about, on_dropped, f, id)) {
         end_call(r, flight, false);
     }
 }

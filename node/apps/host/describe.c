@@ -74,7 +74,7 @@ static const struct description *description_of(struct reconciler *r,
     FLY_CHECK(vmid_parse(replica->vm->id, &vm));
     struct description *one = find(r, vm);
     if (one == NULL &&
-        release_read(r->f, &key, config->env_key(config->agent_user), on_read, r->f, vm)) {
+        release_read(r->f, &key, config->hooks->env_key(config->agent_user), on_read, r->f, vm)) {
         one = calloc(1, sizeof *one);
         FLY_CHECK(one != NULL);
         *one = (struct description){.vm = vm, .asked_ms = now_ms};

@@ -8,7 +8,7 @@
 #include "node/apps/core/tombstone.h"
 #include "node/apps/core/unit.h"
 #include "node/apps/records/app_ports.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
 #include "proto/model/app_life.h"
@@ -125,7 +125,7 @@ bool destroyed_keep(struct front *f, const Fly__V1__App *app, uint32_t slice, fe
     FLY_CHECK(packed != NULL);
     const struct agent_upload about = {
         .bytes = {packed, fly__v1__trash_question__pack(&q, packed)}};
-    const bool asked = fetch_ask(f->config.fetch, AGENT_TRASH, &about, done, f, ticket);
+    const bool asked = fetch_ask(f->config.platform->fetch, AGENT_TRASH, &about, done, f, ticket);
     free(packed);
     return asked;
 }

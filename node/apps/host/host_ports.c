@@ -9,6 +9,7 @@
 #include "node/apps/records/apps.h"
 #include "node/config/config.h"
 #include "node/images/fetch.h"
+#include "node/platform_base/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/archive.h"
@@ -127,8 +128,8 @@ void host_ports_turn(struct front *f, int64_t now_ms)
     Fly__V1__AudienceSetting setting;
 
     /* A node that has not heard of the setting leaves the agent's file as it is. */
-    if (f->config.fetch == NULL || f->config.logs == NULL || f->stopping || h->sent != NULL ||
-        (version == h->version && now_ms < h->look_ms) ||
+    if (f->config.platform->fetch == NULL || f->config.platform->logs == NULL || f->stopping ||
+        h->sent != NULL || (version == h->version && now_ms < h->look_ms) ||
         (front_audience_tell(f, &setting) == NULL && !front_lan_only(f))) {
         return;
     }
@@ -136,7 +137,8 @@ void host_ports_turn(struct front *f, int64_t now_ms)
     const struct agent_upload about = {.bytes = {(const uint8_t *)text, strlen(text)}};
     const bool is_current = h->confirmed != NULL && strcmp(text, h->confirmed) == 0 &&
                             (h->old_keeper_count == 0 || text[0] == '\0');
-    if (is_current || fetch_ask(f->config.fetch, AGENT_LAN_LIMIT, &about, on_told, h, 0)) {
+    if (is_current ||
+        fetch_ask(f->config.platform->fetch, AGENT_LAN_LIMIT, &about, on_told, h, 0)) {
         h->version = version;
         h->look_ms = now_ms + LOOK_MS;
         h->sent = is_current ? NULL : text;

@@ -144,7 +144,7 @@ static void on_told(void *front, uint64_t id, const struct agent_told *told)
 bool launched_refresh(struct front *f)
 {
     struct launched *all = app_host_state(f)->launched;
-    struct owner *leader = f->config.fetch != NULL && f->config.tag != 0
+    struct owner *leader = f->config.platform->fetch != NULL && f->config.tag != 0
                                ? router_owner(f->config.router, f->config.tag)
                                : NULL;
     const struct slice_totals *now = leader != NULL ? slice_totals(owner_state(leader)) : NULL;
@@ -158,7 +158,7 @@ bool launched_refresh(struct front *f)
         if (vm->knowledge != LINKS_UNKNOWN) {
             continue;
         }
-        if (!fetch_ask(f->config.fetch, AGENT_LINKS, &about, on_told, f, vm->id)) {
+        if (!fetch_ask(f->config.platform->fetch, AGENT_LINKS, &about, on_told, f, vm->id)) {
             break;
         }
         vm->knowledge = LINKS_ASKED;

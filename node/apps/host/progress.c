@@ -253,9 +253,9 @@ struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                               .memory_free_bytes = host != NULL ? host->memory_free_bytes : 0,
                               .stock = stock_of,
                               .lacks_address = lacks_address,
-                              .network = r->f->config.network,
+                              .network = r->f->config.platform->network,
                               .cannot_route =
-                                  private_network_obstacle(r->f->config.network) != NULL,
+                                  private_network_obstacle(r->f->config.platform->network) != NULL,
                               .user = entry};
 
     if (entry->progress != NULL) {

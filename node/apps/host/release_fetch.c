@@ -5,8 +5,8 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/apps/host/feature_state.h"
+#include "node/platform_base/handler.h"
 #include "node/server/front_timers.h"
-#include "node/server/handler.h"
 #include "node/storage/host_search.h"
 #include "node/storage/release_store.h"
 #include "node/storage/runtime_needs.h"
@@ -148,13 +148,13 @@ bool release_read(struct front *f, const struct release_key *key, const uint8_t 
     ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, (uint8_t *)(uintptr_t)env_key};
     ask.software = UINT32_MAX; /* the stored bytes, so that their digest stays the same */
     q.ask = &ask;
-    if (f->config.fetch == NULL ||
+    if (f->config.platform->fetch == NULL ||
         fly__v1__slice_releases_request__get_packed_size(&q) > sizeof packed) {
         return false;
     }
     const struct agent_upload about = {
         .bytes = {packed, fly__v1__slice_releases_request__pack(&q, packed)}};
-    return fetch_ask(f->config.fetch, AGENT_RELEASES, &about, done, user, ticket);
+    return fetch_ask(f->config.platform->fetch, AGENT_RELEASES, &about, done, user, ticket);
 }
 
 static void start(struct front *f, struct front_timer *timer)
@@ -163,8 +163,8 @@ static void start(struct front *f, struct front_timer *timer)
     const struct release_key key = {c->owner, c->app, c->number, c->digest};
     struct fly_error error;
 
-    if (f->stopping ||
-        !release_read(f, &key, f->config.env_key(f->config.agent_user), on_agent_reply, c, 0)) {
+    if (f->stopping || !release_read(f, &key, f->config.hooks->env_key(f->config.agent_user),
+                                     on_agent_reply, c, 0)) {
         (void)fly_error_set(&error, FLY_UNAVAILABLE, "%s",
                             f->stopping ? "the node is stopping" : "the host's agent is not ready");
         finish(c, &error);

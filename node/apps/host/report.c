@@ -61,7 +61,8 @@ static const char *check_routing(const struct builder *b, const Fly__V1__App *ap
                                  const Fly__V1__AppProcess *p, Fly__V1__AppReport *report)
 {
     const struct front_config *config = &b->r->f->config;
-    const char *obstacle = p->subnet != 0 ? private_network_obstacle(config->network) : NULL;
+    const char *obstacle =
+        p->subnet != 0 ? private_network_obstacle(config->platform->network) : NULL;
     bool affected = app_release_of(app, p) != app->current;
     char cause[APP_TEXT_SIZE];
     uint64_t vm = 0;
@@ -69,7 +70,8 @@ static const char *check_routing(const struct builder *b, const Fly__V1__App *ap
     for (size_t i = 0; p->subnet != 0 && i < report->n_replicas; i++) {
         Fly__V1__AppReplica *replica = report->replicas[i];
         if (replica->slice == config->tag && app_process_is(p, replica->release, replica->digest) &&
-            vmid_parse(replica->vm->id, &vm) && private_network_omits(config->network, vm)) {
+            vmid_parse(replica->vm->id, &vm) &&
+            private_network_omits(config->platform->network, vm)) {
             replica->vm->healthy = false;
             affected = true;
         }
@@ -201,7 +203,7 @@ static void add_blocked(const struct builder *b, Fly__V1__AppReport *report)
 {
     const struct front_config *config = &b->r->f->config;
     size_t count = 0;
-    struct blocked_replica *all = ingress_blocked(config->ingress, report->name, &count);
+    struct blocked_replica *all = ingress_blocked(config->platform->ingress, report->name, &count);
 
     report->blocked = pool_take(b->pool, count, sizeof(void *));
     for (size_t i = 0; i < count; i++) {
@@ -363,7 +365,7 @@ static size_t owners_of(const struct reconciler *r, const char *name,
 /* A host whose agent is about to be ready should not be left out of a placement. */
 static bool is_starting(const struct reconciler *r, int64_t now_ms)
 {
-    for (size_t i = 0; i < r->led_count && r->f->config.logs != NULL; i++) {
+    for (size_t i = 0; i < r->led_count && r->f->config.platform->logs != NULL; i++) {
         if (r->led[i].tag == r->f->config.tag && r->led[i].leads) {
             return now_ms - r->led[i].since_ms < STARTING_MS;
         }
@@ -401,10 +403,11 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
     app_ports_probe(r->f, q, b.reply, pool);
     b.reply->audience = front_audience_tell(r->f, pool_take(pool, 1, sizeof *b.reply->audience));
     bool backups_on = false;
-    b.reply->knows_backups = r->f->knows_backups != NULL && r->f->knows_backups(r->f, &backups_on);
+    b.reply->knows_backups = r->f->config.platform->knows_backups != NULL &&
+                             r->f->config.platform->knows_backups(r->f, &backups_on);
     b.reply->backups_on = backups_on;
     *durable = b.durable;
-    *ready = *r->f->config.disk_failed || /* waiting would only delay every change */
+    *ready = *r->f->config.platform->disk_failed || /* waiting would only delay every change */
              (b.durable && b.described && (b.reply->host != NULL || !is_starting(r, b.now_ms)));
     return b.reply;
 }

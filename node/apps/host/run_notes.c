@@ -7,7 +7,7 @@
 #include "node/apps/core/decide/cut_runs.h"
 #include "node/apps/host/feature_state.h"
 #include "node/apps/host/host.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/app_cron.h"
@@ -44,7 +44,7 @@ static bool is_of(const struct run_note *note, const char *app, const char *owne
 
 struct run_note *run_notes_begin(struct front *f, uint64_t vm, const char *schedule)
 {
-    const struct named_vm *named = names_by_id(f->config.names, vm);
+    const struct named_vm *named = names_by_id(f->config.platform->names, vm);
     struct run_note *note = calloc(1, sizeof *note);
 
     FLY_CHECK(note != NULL);

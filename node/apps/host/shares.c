@@ -31,13 +31,12 @@ struct pass {
 /* --- GET / --- */
 
 static void host_header(const struct reconciler *r, const Fly__V1__App *app,
-                        const Fly__V1__AppProcess *p, const struct vm *vm,
-                        struct ingress_place *place)
+                        const Fly__V1__AppProcess *p, const struct vm *vm, struct vm_place *place)
 {
     char local_name[FLY_NAME_SIZE + sizeof ".localhost"];
 
     (void)snprintf(local_name, sizeof local_name, "%.63s.localhost", app->name);
-    ingress_find(r->f->config.ingress, vm, place);
+    ingress_find(r->f->config.platform->ingress, vm, place);
     const char *scheme = strstr(place->url, "://");
     const char *name = p->probe_host[0] != '\0' ? p->probe_host
                        : scheme != NULL         ? scheme + strlen("://")
@@ -53,7 +52,7 @@ static void probe(struct pass *pass, const struct led_slice *slice, const struct
 {
     size_t count = 0;
     const struct vm *vms = local_vms(slice, share->app->name, share->app->owner, &count);
-    struct ingress_place place = {.waits = false};
+    struct vm_place place = {.waits = false};
     size_t chosen = count;
 
     for (size_t i = 0; p != NULL && i < count; i++) {
@@ -135,7 +134,7 @@ static void hurry(struct pass *pass, struct app_progress *progress, const struct
     for (size_t i = 0; is_due && i < share->replica_count; i++) {
         const Fly__V1__Vm *vm = share->replicas[i]->vm;
         if (app_vm_state(vm) == APP_REPLICA_STOPPING && vmid_parse(vm->id, &order.vm)) {
-            log_pages_ask(pass->r->f->config.logs, &order, on_hurried, NULL, 0);
+            log_pages_ask(pass->r->f->config.platform->logs, &order, on_hurried, NULL, 0);
         }
     }
     progress->hurry_due_ms = is_due ? pass->now.boot_ms + HURRY_MS : progress->hurry_due_ms;
@@ -247,7 +246,7 @@ static void look_at(struct pass *pass, struct app_entry *entry)
 
     /* A failed host starts nothing, and must still tell the coordinator which replicas have ended.
      */
-    if (!table_is_durable(&r->table, entry) && !*r->f->config.disk_failed) {
+    if (!table_is_durable(&r->table, entry) && !*r->f->config.platform->disk_failed) {
         if (attention) { /* a lease may depend on it, also while the disk is full */
             set_attention(r, entry, true);
         }

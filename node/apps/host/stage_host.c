@@ -200,7 +200,7 @@ static bool host_suits(struct front *f, struct rpc_call *call, const struct gate
     struct host_facts facts;
     struct refusal r;
 
-    if (f->config.fetch == NULL) {
+    if (f->config.platform->fetch == NULL) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
                     "node %s runs no programs", f->config.node_name);
     } else if (!front_may_be_in(call, user, f->config.region)) {

@@ -3,7 +3,7 @@
 #define FLY_NODE_APPS_HOST_STAGE_HOST_H
 
 #include "fly/v1/slice.pb-c.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 
 /* Checks the workload, and that the user may deploy it. `digest` may be NULL. The result is valid
  * until the next workload is checked. NULL: refused here. */

@@ -5,7 +5,7 @@
 #ifndef FLY_NODE_APPS_RECORDS_APP_ACCESS_H
 #define FLY_NODE_APPS_RECORDS_APP_ACCESS_H
 
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 
 /* The hooks through which the other subjects of the front ask. */
 extern const struct front_sharing app_sharing;

@@ -34,7 +34,7 @@ static struct name_use find_use(const void *front, const char *owner, const char
     const struct front *f = front;
     const struct app_table *t = &reconciler_of(f)->table;
     const Fly__V1__App *own = apps_find(f, owner, name);
-    const char *user = find_vm_owner(f->config.names, name, owner);
+    const char *user = find_vm_owner(f->config.platform->names, name, owner);
 
     if (app_holds_name(own) || app_name_is_kept(f, own) || user == owner) {
         return (struct name_use){.was_own = own != NULL};
@@ -49,7 +49,7 @@ static struct name_use find_use(const void *front, const char *owner, const char
 void app_names_describe(const struct front *f, struct app_view *view)
 {
     view->records_entrances = front_older_than(f, SOFTWARE_ENTRANCES) == NULL;
-    view->knows_names = apps_synced(f) && registry_complete(f->config.registry);
+    view->knows_names = apps_synced(f) && registry_complete(f->config.platform->registry);
     view->name_use = find_use;
     view->user = f;
 }

@@ -11,8 +11,8 @@
 #include "node/apps/records/shared_state.h"
 #include "node/domains/core/target.h"
 #include "node/net/ports/ports.h"
+#include "node/platform_base/handler.h"
 #include "node/runtime/keeper/net/lan_clients.h"
-#include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/model/ports/audience.h"
 #include "proto/model/software.h"
@@ -96,7 +96,7 @@ void app_ports_probe(const struct front *f, const Fly__V1__AppExchangeRequest *r
     reply->conflicts = (Fly__V1__PortConflict **)pool_take(pool, count, sizeof(void *));
     for (size_t i = 0; i < count; i++) {
         const Fly__V1__PublishedPort *port = request->ports[i];
-        if (!ports_probe(f->config.ports, (uint16_t)port->port, port->udp, cause)) {
+        if (!ports_probe(f->config.platform->ports, (uint16_t)port->port, port->udp, cause)) {
             Fly__V1__PortConflict *conflict =
                 pool_message(pool, &fly__v1__port_conflict__descriptor);
             conflict->port = port->port;
@@ -119,7 +119,7 @@ static void add_urls(const struct front *f, const Fly__V1__App *app, Fly__V1__Ap
 {
     struct ingress_urls urls;
 
-    ingress_urls(f->config.ingress, app->name, app->owner, &urls);
+    ingress_urls(f->config.platform->ingress, app->name, app->owner, &urls);
     address->url = pool_text(pool, urls.url);
     address->lan_url = pool_text(pool, urls.lan_url);
     address->lan_waits = urls.lan_waits;
@@ -137,12 +137,12 @@ Fly__V1__AppAddress *app_ports_address(const struct front *f, const Fly__V1__App
     char text[PORTS_CAUSE_SIZE + 64];
 
     address->warnings = (char **)pool_take(pool, WARNINGS_MAX, sizeof(char *));
-    address->host = pool_text(pool, ports_host(f->config.ports));
+    address->host = pool_text(pool, ports_host(f->config.platform->ports));
     if (app_release_is_public(release) && !release->processes[0]->tcp) {
         add_urls(f, app, address, pool);
     }
     for (size_t i = 0; i < count; i++) {
-        const bool served = ports_serves(f->config.ports, app, claims[i], cause);
+        const bool served = ports_serves(f->config.platform->ports, app, claims[i], cause);
         if (served && claims[i].stable && app_release_is_public(release)) {
             address->port = claims[i].port;
         } else if (cause[0] != '\0') {
@@ -244,12 +244,12 @@ void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, s
 
     address->lan_only = front_lan_only(f) && front_older_than(f, SOFTWARE_ACCESS_ENDS) == NULL;
     address->names = (char **)pool_take(pool, NAMES_MAX, sizeof(char *));
-    ingress_names(f->config.ingress, app->name, app->owner, add_name, &names);
+    ingress_names(f->config.platform->ingress, app->name, app->owner, add_name, &names);
     warn(address, add_routes(f, app, address, pool), pool);
     if (!app_is_public(app)) {
         return;
     }
-    address->public_address = pool_text(pool, ports_public_address(f->config.ports));
+    address->public_address = pool_text(pool, ports_public_address(f->config.platform->ports));
     for (uint32_t i = 0; i < d->member_count && address->public_address[0] == '\0'; i++) {
         if (!d->members[i].self && (d->members[i].meta.roles & NODE_ROLE_EDGE) != 0) {
             directory_host_text(&d->members[i], host, sizeof host);
@@ -288,7 +288,7 @@ static Fly__V1__AppBlockedPort *add_blocked(const struct front *f, struct app_cl
 static void report_proxy(const struct front *f, const Fly__V1__App *app, struct pool *pool,
                          Fly__V1__AppReport *report)
 {
-    const struct ingress_fault fault = ingress_fault(f->config.ingress);
+    const struct ingress_fault fault = ingress_fault(f->config.platform->ingress);
     char fix[APP_TEXT_SIZE];
 
     if (fault.port != 0 && app_release_is_public(app->current) &&
@@ -305,14 +305,14 @@ static void report_proxy(const struct front *f, const Fly__V1__App *app, struct 
 void app_ports_report(const struct front *f, const Fly__V1__App *app, struct pool *pool,
                       Fly__V1__AppReport *report)
 {
-    const struct paths *paths = ports_paths(f->config.ports);
+    const struct paths *paths = ports_paths(f->config.platform->ports);
     struct app_claim claims[APP_CLAIMS_MAX];
     const size_t count = app_claims(app, claims);
     char cause[PORTS_CAUSE_SIZE];
 
     report_proxy(f, app, pool, report);
     for (size_t i = 0; i < count; i++) {
-        const bool served = ports_serves(f->config.ports, app, claims[i], cause);
+        const bool served = ports_serves(f->config.platform->ports, app, claims[i], cause);
         if (cause[0] != '\0') {
             add_blocked(f, claims[i], cause, pool, report)->fix = pool_text(
                 pool, claims[i].stable ? "free the port on that edge"

@@ -193,7 +193,8 @@ Fly__V1__AppHostReport *local_host(const struct reconciler *r, struct pool *pool
     const struct front_config *config = &r->f->config;
     struct owner *owner = leader_of(r, config->tag);
     const char *arch = "";
-    const char *name = owner != NULL ? config->host_machine(config->agent_user, &arch) : NULL;
+    const char *name =
+        owner != NULL ? config->platform->host_machine(config->agent_user, &arch) : NULL;
     const uint32_t slot = name != NULL ? slice_machine_find(owner_state(owner), name) : SLICE_NONE;
 
     if (slot == SLICE_NONE) {

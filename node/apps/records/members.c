@@ -137,7 +137,7 @@ void members_look(struct reconciler *r, int64_t now_ms)
                               (front_older_than(f, SOFTWARE_CREATED_APPS) == NULL ? 1U << 30 : 0);
     const unsigned outlook = store_outlook_key(r) ^ upgraded;
 
-    if (f->config.links == NULL && f->config.logs != NULL) {
+    if (f->config.links == NULL && f->config.platform->logs != NULL) {
         (void)known(r, f->config.tag, now_ms);
     }
     for (uint32_t i = 0; i < d->member_count; i++) {

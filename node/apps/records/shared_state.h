@@ -11,9 +11,9 @@
 #include "node/apps/core/view.h"
 #include "node/apps/records/app_table.h"
 #include "node/apps/records/extensions.h"
+#include "node/platform_base/handler.h"
 #include "node/server/feature.h"
 #include "node/server/front_timers.h"
-#include "node/server/handler.h"
 #include "node/server/pool.h"
 
 enum { PAGE_BYTES = 256 << 10 };

@@ -2,7 +2,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/apps/records/app_access.h"
-#include "node/server/front_round.h"
+#include "node/platform_base/front_round.h"
 #include "node/server/handler.h"
 
 enum { QUESTION_MAX = 4096 };

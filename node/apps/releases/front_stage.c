@@ -42,7 +42,8 @@ static bool find_host(const struct front *f, struct rpc_call *call, struct check
     const bool here = slice == f->config.tag;
 
     c->host = here ? NULL : directory_host(f->config.directory, slice);
-    if (slice == 0 || (here ? f->config.fetch == NULL : c->host == NULL || !c->host->meta.runs)) {
+    if (slice == 0 ||
+        (here ? f->config.platform->fetch == NULL : c->host == NULL || !c->host->meta.runs)) {
         front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                         "list hosts with `flyrpc machines`",
                         "slice %06x has no host that runs programs", slice);

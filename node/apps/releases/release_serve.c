@@ -6,7 +6,7 @@
 #include "node/apps/core/record.h"
 #include "node/apps/host/release_fetch.h"
 #include "node/apps/records/apps.h"
-#include "node/server/front_round.h"
+#include "node/platform_base/front_round.h"
 #include "node/server/handler.h"
 
 enum { QUESTION_MAX = 512 };

@@ -67,7 +67,7 @@ static void turn(struct front *f, struct owner_now now)
         return;
     }
     const uint64_t version =
-        r->table.changes + r->members_version + names_version(r->f->config.names);
+        r->table.changes + r->members_version + names_version(r->f->config.platform->names);
     if (s->next[0] == '\0') {
         if (now.boot_ms - s->ended_ms < (version != s->version ? PAUSE_MS : REFRESH_MS)) {
             return;

@@ -94,7 +94,7 @@ static const Fly__V1__AppSurvival *judge_target(struct reconciler *r, struct gat
 static void add_linked_vms(const struct reconciler *r, const Fly__V1__App *app,
                            struct app_survival *survival)
 {
-    const struct names *names = r->f->config.names;
+    const struct names *names = r->f->config.platform->names;
 
     for (size_t i = 0; i < app->current->n_processes; i++) {
         const Fly__V1__AppProcess *p = app->current->processes[i];
@@ -277,11 +277,11 @@ static void add_url(const struct reconciler *r, Fly__V1__Vm *pb, struct pool *po
                     .want = (enum vm_want)pb->want,
                     .workload = {{1}},
                     .seen = {.port = (uint16_t)pb->port, .healthy = pb->healthy}};
-    struct ingress_place *place = pool_take(pool, 1, sizeof *place);
+    struct vm_place *place = pool_take(pool, 1, sizeof *place);
 
     if (vmid_parse(pb->id, &vm.id) && fly_copy_string(vm.name, sizeof vm.name, pb->name) &&
         fly_copy_string(vm.subject, sizeof vm.subject, pb->subject)) {
-        ingress_find(r->f->config.ingress, &vm, place);
+        ingress_find(r->f->config.platform->ingress, &vm, place);
         pb->url = place->url;
         pb->url_lack = place->lack;
         pb->url_waits = place->waits;

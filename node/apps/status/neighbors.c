@@ -64,10 +64,11 @@ static Fly__V1__AppNeighbor *neighbor(const struct survey *s, const char *owner,
 static const char *find_target(const struct front *f, const Fly__V1__App *from, const char *name)
 {
     const struct app_table *t = &reconciler_of(f)->table;
-    struct index_cursor cursor = names_find(f->config.names, name);
+    struct index_cursor cursor = names_find(f->config.platform->names, name);
     const char *found = NULL;
 
-    for (const struct named_vm *vm; (vm = names_next(f->config.names, name, &cursor)) != NULL;) {
+    for (const struct named_vm *vm;
+         (vm = names_next(f->config.platform->names, name, &cursor)) != NULL;) {
         if (strcmp(vm->subject, from->owner) == 0) {
             return from->owner;
         }
@@ -169,9 +170,10 @@ static void add_other_apps(const struct survey *s)
 /* A link prefers its own user's app or VM to that of another user. */
 static bool user_has_name(const struct front *f, const char *user, const char *name)
 {
-    struct index_cursor cursor = names_find(f->config.names, name);
+    struct index_cursor cursor = names_find(f->config.platform->names, name);
 
-    for (const struct named_vm *vm; (vm = names_next(f->config.names, name, &cursor)) != NULL;) {
+    for (const struct named_vm *vm;
+         (vm = names_next(f->config.platform->names, name, &cursor)) != NULL;) {
         if (strcmp(vm->subject, user) == 0) {
             return true;
         }

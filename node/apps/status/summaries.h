@@ -4,7 +4,7 @@
 
 #include "node/apps/core/draft.h"
 #include "node/apps/records/apps.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 #include "node/server/pool.h"
 
 /* Before a user's change is committed: gives its event or its rollout a summary, unless the client

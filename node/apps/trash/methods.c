@@ -6,7 +6,7 @@
 #include "node/apps/coordinator/changes.h"
 #include "node/apps/records/app_access.h"
 #include "node/apps/records/app_names.h"
-#include "node/server/front_round.h"
+#include "node/platform_base/front_round.h"
 #include "node/server/pool.h"
 #include "node/storage/storage.h"
 #include "proto/base/id.h"

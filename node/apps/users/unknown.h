@@ -3,7 +3,7 @@
 #define FLY_NODE_APPS_USERS_UNKNOWN_H
 
 #include "fly/v1/apps.pb-c.h"
-#include "node/server/handler.h"
+#include "node/platform_base/handler.h"
 #include "node/server/pool.h"
 
 /* Fills AppStatus.unknown_collaborators. Invites, and tokens from a key file, are not on record

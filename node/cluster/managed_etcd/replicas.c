@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "fly/v1/council.pb-c.h"
-#include "node/apps/core/leases.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/peers/answer.h"
 #include "proto/base/check.h"
@@ -212,36 +211,22 @@ static struct replicas_message *gather(const struct directory *directory, const 
     return m;
 }
 
-enum { ACTIVE = 1, SUSPENDED = 2 };
-
-/* Names the apps whose failover is in one of these states. `together`: slices are in etcd. */
-static size_t name_apps(const struct app_source *apps, bool together, unsigned states,
+static size_t name_apps(const struct seating_cluster *cluster, bool together, unsigned states,
                         char *out[static APPS_MAX])
 {
-    size_t count = 0;
-
-    for (size_t i = 0; i < apps->count(*apps->front) && count < APPS_MAX; i++) {
-        const Fly__V1__App *app = apps->at(*apps->front, i);
-        const unsigned state = leases_are_suspended(app)  ? SUSPENDED
-                               : leases_on_volumes(app)   ? ACTIVE
-                               : !leases_on_replicas(app) ? 0
-                               : together                 ? ACTIVE
-                                                          : SUSPENDED;
-        if ((state & states) != 0) {
-            out[count++] = app->name;
-        }
-    }
-    return count;
+    return cluster->leases != NULL
+               ? cluster->leases->name(cluster->user, together, states, out, APPS_MAX)
+               : 0;
 }
 
-size_t replicas_name_apps(const struct app_source *apps, char *out[static REPLICAS_APPS_MAX])
+size_t replicas_name_apps(const struct seating_cluster *cluster,
+                          char *out[static REPLICAS_APPS_MAX])
 {
-    return name_apps(apps, true, ACTIVE | SUSPENDED, out);
+    return name_apps(cluster, true, LEASE_ACTIVE | LEASE_SUSPENDED, out);
 }
 
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
 {
-    const struct app_source *apps = cluster->apps;
     struct replicas_message *m = gather(cluster->directory, cluster->missing);
     char *active[APPS_MAX];
     char *suspended[APPS_MAX];
@@ -249,9 +234,9 @@ void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
 
     m->pb.store = &store;
     m->pb.failover_apps = active;
-    m->pb.n_failover_apps = name_apps(apps, m->together > 0, ACTIVE, active);
+    m->pb.n_failover_apps = name_apps(cluster, m->together > 0, LEASE_ACTIVE, active);
     m->pb.suspended_apps = suspended;
-    m->pb.n_suspended_apps = name_apps(apps, m->together > 0, SUSPENDED, suspended);
+    m->pb.n_suspended_apps = name_apps(cluster, m->together > 0, LEASE_SUSPENDED, suspended);
     rpc_call_reply(call, &m->pb.base);
     free(m);
 }

@@ -8,7 +8,6 @@
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_H
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_H
 
-#include "node/apps/core/app_source.h"
 #include "node/cluster/core/catalog/seen.h"
 #include "node/cluster/peers/directory.h"
 #include "node/cluster/peers/links.h"
@@ -16,6 +15,21 @@
 #include "node/slice/host.h"
 #include "proto/model/store_health.h"
 #include "proto/rpc/server.h"
+
+enum { LEASE_ACTIVE = 1, LEASE_SUSPENDED = 2 };
+
+struct leases_held {
+    bool volumes;
+    bool replicas;
+};
+
+/* Who holds leases in etcd, and thus depends on it. */
+struct lease_source {
+    struct leases_held (*held)(void *user);
+    /* Names the holders whose failover is in one of these states. `together`: slices are in etcd.
+     */
+    size_t (*name)(void *user, bool together, unsigned states, char **out, size_t max);
+};
 
 struct seating;
 
@@ -29,8 +43,8 @@ struct seating_config {
     uint32_t root_tag;
     const struct directory *directory;
     struct links *links;
-    struct host *const *host; /* of the slice here */
-    struct app_source apps;
+    struct host *const *host;          /* of the slice here */
+    const struct lease_source *leases; /* NULL: nothing holds a lease */
     const struct seen *seen;
     /* This node leads the root slice. */
     bool (*leads_root)(void *user);
@@ -59,7 +73,8 @@ void seating_rung(struct seating *s);
 struct seating_cluster {
     const struct directory *directory;
     uint32_t root_tag;
-    const struct app_source *apps;
+    const struct lease_source *leases; /* as in seating_config */
+    void *user;
     const char *missing; /* the names of former members that gossip no longer lists */
 };
 

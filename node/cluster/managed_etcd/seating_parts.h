@@ -31,9 +31,6 @@ struct seating {
     uint16_t choice;     /* the latest that this node knows */
     bool stands_in;      /* as council_stands_in says */
     /* seats.c */
-    uint64_t apps_version; /* plus 1, of the next two */
-    bool volume_leases;
-    bool replica_leases;
     /* ask.c */
     enum seating_asks asks;
     int64_t asks_until_ms;
@@ -100,7 +97,8 @@ void chair_decide(struct seating *s, int64_t now_ms);
 enum { REPLICAS_NAMES_SIZE = 200, REPLICAS_APPS_MAX = 64 };
 void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name);
 /* Names the apps that have failover, whether or not it is suspended. */
-size_t replicas_name_apps(const struct app_source *apps, char *out[static REPLICAS_APPS_MAX]);
+size_t replicas_name_apps(const struct seating_cluster *cluster,
+                          char *out[static REPLICAS_APPS_MAX]);
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call);
 void replicas_rescue(struct seating *s, struct rpc_call *call);
 void settle_choose(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);

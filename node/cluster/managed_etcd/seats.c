@@ -1,5 +1,4 @@
 /* seats - what nodes say of their members. */
-#include "node/apps/core/leases.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 
 bool seats_count(const struct gossip_member *m)
@@ -93,16 +92,9 @@ size_t seats_gather(struct seating *s)
 
 enum council_leases seats_leases(struct seating *s)
 {
-    const struct app_source *apps = &s->config.apps;
-    const struct front *f = *apps->front;
+    const struct leases_held held = s->config.leases != NULL
+                                        ? s->config.leases->held(s->config.user)
+                                        : (struct leases_held){false, false};
 
-    if (s->apps_version != apps->version(f) + 1) {
-        s->apps_version = apps->version(f) + 1;
-        s->volume_leases = s->replica_leases = false;
-        for (size_t i = 0; i < apps->count(f); i++) {
-            s->volume_leases = s->volume_leases || leases_on_volumes(apps->at(f, i));
-            s->replica_leases = s->replica_leases || leases_on_replicas(apps->at(f, i));
-        }
-    }
-    return council_leases(s->volume_leases, s->replica_leases, s->together);
+    return council_leases(held.volumes, held.replicas, s->together);
 }

@@ -113,7 +113,7 @@ static void take(struct seating *s, const struct seating_cluster *cluster, bool 
     }
     reply.warning = warning;
     reply.failover_apps = names;
-    reply.n_failover_apps = replicas_name_apps(cluster->apps, names);
+    reply.n_failover_apps = replicas_name_apps(cluster, names);
     rpc_call_reply(call, &reply.base);
 }
 

@@ -152,7 +152,7 @@ int64_t hosts_deadline(const struct hosts *h)
 bool hosts_own(struct hosts *h, struct host_facts *out)
 {
     *out = (struct host_facts){.slice = 0};
-    return h->config.own(h->config.user, out);
+    return h->config.own != NULL && h->config.own(h->config.user, out);
 }
 
 const struct host_facts *hosts_all(const struct hosts *h, uint32_t *count)

@@ -39,7 +39,7 @@ static uint32_t waiting(const struct mailbox *m)
 bool mailbox_post(struct mailbox *m, enum mail_lane lane, enum mail_kind kind, void *what)
 {
     struct mail_ring *r = &m->lanes[lane];
-    const bool from_stranger = kind == MAIL_HELLO || kind == MAIL_CARRIER_SOCKET;
+    const bool from_stranger = kind == MAIL_HELLO || kind == MAIL_DIVERTED;
 
     (void)pthread_mutex_lock(&m->mutex);
     bool room = r->count < (from_stranger ? r->max / 2 : r->max);

@@ -27,22 +27,15 @@ enum mail_kind {
     MAIL_LINK_REPLY,
     MAIL_FEED,
     MAIL_MEMBERS,
-    MAIL_AGENT_REPORT,
-    MAIL_AGENT_STORED,
-    MAIL_AGENT_UPLOADED,
-    MAIL_AGENT_TOLD,
-    MAIL_AGENT_OPENED,
-    MAIL_AGENT_LINK,
-    MAIL_AGENT_PACKETS,
-    MAIL_CARRIER_SOCKET, /* a descriptor, like the two above */
-    MAIL_EXECS,
+    MAIL_SEATING,
+    MAIL_DIVERTED, /* the descriptor of a connection that does not speak RPC */
+    MAIL_PLATFORM, /* the first of the platform's kinds, which it defines */
 };
 
 struct mail {
     enum mail_kind kind;
     void *what; /* as its kind says: rpc_hello, rpc_call (held for CANCEL and WRITABLE), peer,
-                   links.c's, event_feed.c's, node_agent.c's; AGENT_LINK: a descriptor; EXECS:
-                   NULL */
+                   links.c's, event_feed.c's */
 };
 
 struct mail_ring {

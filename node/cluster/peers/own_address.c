@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/runtime/keeper/net/lan_clients.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/sockets.h"
 
 enum { LOOK_MS = 200, LIST_SIZE = 160 };
 

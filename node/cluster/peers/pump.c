@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "node/runtime/keeper/net/relay.h"
+#include "proto/base/sockets.h"
 
 enum { MOVES_MAX = 16, GRANT_MIN = PUMP_WINDOW / 4 };
 
@@ -72,7 +72,7 @@ static enum moved write_out(struct pump *p)
 /* It has said all, and takes nothing more either: so this was no end. */
 static bool has_gone(const struct pump *p)
 {
-    return p->socket_ended && !p->shut && !relay_listens(p->socket->fd);
+    return p->socket_ended && !p->shut && !socket_peer_listens(p->socket->fd);
 }
 
 static bool may_read(const struct pump *p)

@@ -22,7 +22,7 @@ void node_cluster_turn(struct node *n, struct owner_now now)
         if (n->seating != NULL) {
             seating_turn(n->seating, n->phase == SERVING, now.boot_ms);
         }
-        node_log_refused_feed(n, now.boot_ms, false);
+        event_feed_log_refused(&n->feed, n->streams, now.boot_ms, false);
         if (streams_complete(n->streams)) { /* so all members are known */
             node_bound_slice(n);
         }
@@ -38,7 +38,7 @@ int64_t node_cluster_deadline(const struct node *n)
     }
     int64_t due_ms = streams_deadline(n->streams);
 
-    for (size_t i = 0; i <= STANDBYS_MAX && n->publisher != NULL; i++) {
+    for (size_t i = 0; i <= STANDBYS_MAX && n->feed.publisher != NULL; i++) {
         const struct outlet *o = i < STANDBYS_MAX ? &n->standbys[i].outlet : &n->outlet;
         int64_t flush_ms = o->resets != 0 ? flush_deadline(&o->flush) : INT64_MAX;
         due_ms = flush_ms < due_ms ? flush_ms : due_ms;
@@ -50,7 +50,7 @@ int64_t node_cluster_deadline(const struct node *n)
 
 void node_cluster_stop(struct node *n)
 {
-    node_log_refused_feed(n, 0, true);
+    event_feed_log_refused(&n->feed, n->streams, 0, true);
     admitting_destroy(n->admitting);
     n->admitting = NULL;
     renewing_destroy(n->renewing);
@@ -60,14 +60,7 @@ void node_cluster_stop(struct node *n)
         gossip_thread_destroy(n->gossip, true);
         n->gossip = NULL;
     }
-    if (n->subscriber != NULL) {
-        feed_subscriber_destroy(n->subscriber);
-        n->subscriber = NULL;
-    }
-    if (n->publisher != NULL) {
-        feed_publisher_destroy(n->publisher);
-        n->publisher = NULL;
-    }
+    event_feed_close(&n->feed);
     if (n->peers_file != NULL) {
         peers_file_destroy(n->peers_file, n->peers, n->seen);
         n->peers_file = NULL;

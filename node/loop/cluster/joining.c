@@ -82,14 +82,12 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
                                    .roles = n->roles,
                                    .software = node_software(),
                                    .keys = n->keys.view.digests};
-    if (n->publisher != NULL) {
-        n->meta.pub_port = feed_publisher_port(n->publisher);
+    if (n->feed.publisher != NULL) {
+        n->meta.pub_port = feed_publisher_port(n->feed.publisher);
     }
     n->meta.nng_port = node_nng_port(n);
-    n->meta.names_port = ingress_hosts_port(n->ingress);
-    n->meta.serves_routes = ingress_serves_routes(n->ingress);
     n->meta.unconfined = !host_has_landlock();
-    n->meta.runtime_obstacle = (uint8_t)n->agent.obstacle;
+    PLATFORM_CALL(n->hooks, describe_member, n, &n->meta);
     n->meta.http_port = node_dash_told_port(n);
     n->meta.https = n->meta.http_port != 0 && n->http->https;
     (void)fly_copy_string(n->meta.region, sizeof n->meta.region, n->region);

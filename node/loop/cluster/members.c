@@ -72,8 +72,7 @@ void node_members(struct node *n, struct owner_now now)
     router_members(n->router, now);
     node_standing_members(n, now);
     node_dash_members(n, now);
-    ingress_members(n->ingress);
-    lan_members(n->lan);
+    PLATFORM_CALL(n->hooks, members_changed, n);
     if (settled) {
         streams_ask_others(n->streams, now.boot_ms);
         if (n->await_until_ms == 0) {

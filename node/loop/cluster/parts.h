@@ -11,9 +11,8 @@ uint32_t node_software(void);
 uint16_t node_url_port(const char *url);
 uint16_t node_nng_port(const struct node *n);
 
-/* event_feed.c */
+/* slice_streams.c */
 void node_publish(struct node *n, struct owner_now now);
-void node_log_refused_feed(struct node *n, int64_t now_ms, bool last);
 
 /* slice_review.c */
 void node_judge_slices(struct node *n, struct owner_now now);

@@ -86,11 +86,10 @@ static void choose_note(const struct node *n, struct gossip_meta *meta)
         set_note(meta, NOTE_KIND(TWIN), twin);
     } else if (n->note[0] != '\0') {
         set_note(meta, n->note_kind, n->note);
-    } else {
-        set_note(meta, NOTE_KIND(OTHER), lan_problem(n->lan));
-    }
-    if (meta->note[0] == '\0' && n->directory.member_count > 1) {
-        set_note(meta, NOTE_KIND(NO_TLS), ingress_hosts_problem(n->ingress));
+    } else if (n->hooks->note != NULL) {
+        unsigned kind = NOTE_KIND(OTHER);
+        const char *note = n->hooks->note(n, &kind);
+        set_note(meta, kind, note);
     }
 }
 
@@ -106,15 +105,8 @@ void node_tell(struct node *n)
     meta.serving = atomic_load(&n->serving) || (n->told.serving && n->phase == SERVING &&
                                                 n->host != NULL && host_is_moving(n->host));
     meta.keys = n->keys.view.digests;
-    meta.runs = n->agent.agent != NULL;
-    meta.runtime_obstacle = (uint8_t)n->agent.obstacle;
-    meta.database_guard = agent_database_guard(n->agent.agent);
-    meta.disk_failed = n->disk.failed;
-    meta.disk_full = n->disk.full;
     meta.clock_jump = (uint8_t)node_clock_last_jump();
-    memcpy(meta.env_key, node_agent_env_key(n), sizeof meta.env_key);
-    meta.names_port = ingress_hosts_port(n->ingress);
-    meta.serves_routes = ingress_serves_routes(n->ingress);
+    PLATFORM_CALL(n->hooks, describe_member, n, &meta);
     meta.shares = n->seating != NULL ? n->host != NULL && host_shares(n->host) : n->etcd != NULL;
     if (n->seating != NULL) {
         seating_tell(n->seating, &meta);
@@ -158,10 +150,6 @@ void node_self_member(const struct node *n, struct gossip_member *out)
     *out = (struct gossip_member){.credential = n->identity.credential,
                                   .meta = {.roles = n->roles,
                                            .serving = atomic_load(&n->serving),
-                                           .runs = n->agent.agent != NULL,
-                                           .disk_failed = n->disk.failed,
-                                           .runtime_obstacle = (uint8_t)n->agent.obstacle,
-                                           .database_guard = agent_database_guard(n->agent.agent),
                                            .software = node_software()},
                                   .state = GOSSIP_ALIVE,
                                   .generation = n->identity.generation,
@@ -175,6 +163,7 @@ void node_self_member(const struct node *n, struct gossip_member *out)
         out->meta.rpc_port = node_url_port(rpc_server_url(n->server, 0));
     }
     out->meta.nng_port = node_nng_port(n);
+    PLATFORM_CALL(n->hooks, describe_member, n, &out->meta);
     add_inventory_note(n, &out->meta);
     say_leads(&out->meta, n->tag, owner);
 }

@@ -5,7 +5,6 @@
 
 #include "node/admin/admin.h"
 #include "node/inventory/bring.h"
-#include "node/inventory/host_probe.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/append.h"
 #include "proto/base/log.h"
@@ -31,7 +30,10 @@ static enum fly_status bring_this(struct node *n, struct fly_error *error)
     if (told ? strcmp(c->host, "off") == 0 : c->machines[0] != '\0') {
         return FLY_OK;
     }
-    const enum runtime_obstacle obstacle = told ? RUNTIME_NO_OBSTACLE : node_runtime_obstacle(c);
+    const enum runtime_obstacle obstacle = told ? RUNTIME_NO_OBSTACLE
+                                           : n->hooks->runtime_obstacle != NULL
+                                               ? n->hooks->runtime_obstacle(c)
+                                               : RUNTIME_TURNED_OFF;
     const char *missing = obstacle != RUNTIME_NO_OBSTACLE ? runtime_obstacle_text(obstacle) : NULL;
     enum fly_status status = FLY_OK;
     if (!config_take_code(c->region[0] != '\0' ? c->region : "SIN", run.region)) {

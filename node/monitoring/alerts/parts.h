@@ -7,8 +7,8 @@
 #include "fly/v1/notifications.pb-c.h"
 #include "node/auth/holder_exchange.h"
 #include "node/monitoring/core/webhook.h"
+#include "node/platform_base/handler.h"
 #include "node/server/feature.h"
-#include "node/server/handler.h"
 #include "node/server/pool.h"
 #include "node/server/worker.h"
 

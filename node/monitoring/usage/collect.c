@@ -251,14 +251,14 @@ static bool ask_agent(struct front *f)
 
     FLY_CHECK(ids.data != NULL);
     if (u->samples++ % VOLUMES_EVERY == 0) { /* an empty request lists all volumes */
-        (void)fetch_ask(f->config.fetch, AGENT_VOLUMES, &(struct agent_upload){.size = 0},
+        (void)fetch_ask(f->config.platform->fetch, AGENT_VOLUMES, &(struct agent_upload){.size = 0},
                         on_volumes, f, 0);
     }
     for (size_t i = 0; i < u->vm_count; i++) {
         fly_put_u64(&ids, u->vms[i].id);
     }
     const bool asked =
-        fetch_ask(f->config.fetch, AGENT_USAGE,
+        fetch_ask(f->config.platform->fetch, AGENT_USAGE,
                   &(struct agent_upload){.bytes = {ids.data, ids.size}}, on_usage, f, 0);
     free(ids.data);
     return asked;
@@ -270,13 +270,13 @@ static void sample(struct front *f, int64_t wall_ms)
     struct owner *owner = f->host != NULL ? host_owner(f->host) : NULL;
 
     u->step_s = (wall_ms / STEP_MS - 1) * SERIES_FINE_S;
-    ingress_take_traffic(f->config.ingress, add_requests, f);
-    ports_take_connections(f->config.ports, add_connections, f);
+    ingress_take_traffic(f->config.platform->ingress, add_requests, f);
+    ports_take_connections(f->config.platform->ports, add_connections, f);
     if (owner != NULL) { /* while another node leads the slice, the last list still holds */
         list_replicas(f, owner);
     }
     u->sampled_ms = wall_ms;
-    if (f->config.fetch != NULL) {
+    if (f->config.platform->fetch != NULL) {
         u->asking = ask_agent(f);
     } else {
         finish(f);
@@ -291,7 +291,7 @@ static void on_tick(struct front *f, struct front_timer *timer)
         return;
     }
     if (usage_of(f)->asking) { /* an agent that hangs must not hide failing requests */
-        ingress_take_traffic(f->config.ingress, add_requests, f);
+        ingress_take_traffic(f->config.platform->ingress, add_requests, f);
     } else if (apps_count(f) > 0 && wall_ms / STEP_MS != usage_of(f)->sampled_ms / STEP_MS) {
         sample(f, wall_ms);
     }

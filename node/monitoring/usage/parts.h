@@ -5,9 +5,9 @@
 #include "node/apps/core/health/requests.h"
 #include "node/apps/records/extensions.h"
 #include "node/monitoring/usage/store.h"
+#include "node/platform_base/handler.h"
 #include "node/server/feature.h"
 #include "node/server/front_timers.h"
-#include "node/server/handler.h"
 
 struct usage_app {
     struct usage_key key;

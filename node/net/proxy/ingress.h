@@ -16,6 +16,7 @@
 #include "node/net/proxy/known_edges.h"
 #include "node/net/proxy/places.h"
 #include "node/net/proxy/registry.h"
+#include "node/server/platform_hooks.h"
 
 struct ingress;
 struct lan;
@@ -75,14 +76,7 @@ uint16_t ingress_lan_port(const struct ingress *i);
  * until the next event. */
 const char *ingress_other(const struct ingress *i, const char *name, const char *subject);
 
-/* Where a browser finds a VM by its name. */
-struct ingress_place {
-    char url[256];  /* "": it does not */
-    bool waits;     /* it will in a moment */
-    char lack[256]; /* then, what a person can do about it; "": nothing is amiss */
-    bool lingers;   /* it has ended, and is still found for a moment */
-};
-void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_place *out);
+void ingress_find(const struct ingress *i, const struct vm *vm, struct vm_place *out);
 
 /* The URLs of an app's name, whether or not a replica runs. "": there is none. */
 struct ingress_urls {

@@ -91,12 +91,12 @@ void ingress_names(const struct ingress *i, const char *name, const char *subjec
     domain_proxy_each(ingress_domains(i), name, subject, each, user);
 }
 
-void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_place *out)
+void ingress_find(const struct ingress *i, const struct vm *vm, struct vm_place *out)
 {
     char address[CONFIG_ADDRESS_TEXT_SIZE];
     bool runs = vm->state == VM_CREATING || vm->state == VM_STARTED;
 
-    *out = (struct ingress_place){.url = ""};
+    *out = (struct vm_place){.url = ""};
     if (i == NULL || !i->config.haproxy.names.on) {
         return;
     }
@@ -142,7 +142,7 @@ void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_p
         put_url(i, vm->name, out->url, sizeof out->url);
         out->waits = state != HAPROXY_SHARED && !haproxy_serves(i->haproxy, vm->id);
         if (out->waits && vm->seen.healthy && haproxy_is_full(i->haproxy)) {
-            *out = (struct ingress_place){.url = ""};
+            *out = (struct vm_place){.url = ""};
             (void)snprintf(out->lack, sizeof out->lack,
                            "%s has reached its limit of %d names or %d VMs with a port",
                            i->config.node, PLAN_NAMES_MAX, PLAN_COPIES_MAX);

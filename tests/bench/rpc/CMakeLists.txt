@@ -14,7 +14,7 @@ target_link_libraries(bench_rpc_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_s
 
 function(bench_rpc_program name)
     add_executable(bench_rpc_${name} ${name}.c ${ARGN})
-    target_link_libraries(bench_rpc_${name} PRIVATE bench_rpc_proto fly_node fly_options fly_sanitize
+    target_link_libraries(bench_rpc_${name} PRIVATE bench_rpc_proto fly_cluster fly_options fly_sanitize
         PkgConfig::SSL)
 endfunction()
 bench_rpc_program(raw_server raw_tls.c)
@@ -30,7 +30,7 @@ fly_proto_library(storm_proto PROTOS storm.proto)
 add_executable(bench_rpc_storm storm.c storm_server.c storm_client.c storm_calls.c)
 add_executable(bench_rpc_overload overload.c)
 foreach(program storm overload)
-    target_link_libraries(bench_rpc_${program} PRIVATE storm_proto fly_node fly_options fly_sanitize)
+    target_link_libraries(bench_rpc_${program} PRIVATE storm_proto fly_cluster fly_options fly_sanitize)
     add_dependencies(bench_rpc bench_rpc_${program})
 endforeach()
 target_compile_definitions(bench_rpc_storm PRIVATE FLY_VECTORS="${CMAKE_SOURCE_DIR}/tests/vectors")

@@ -60,7 +60,7 @@ enum datagram_result datagram_receive(struct datagram_stream *stream, int fd, st
         .peer.v6.sin6_family = AF_INET6, .data = stream->payload, .size = payload_size(stream)};
     memcpy(&out->peer.v6.sin6_port, stream->header + PORT_AT, sizeof(in_port_t));
     memcpy(&out->peer.v6.sin6_addr, stream->header + ADDRESS_AT, sizeof(struct in6_addr));
-    source_unmap(&out->peer);
+    ip_address_unmap(&out->peer);
     return DATAGRAM_RECEIVED;
 }
 

@@ -87,13 +87,6 @@ static void link_break(struct link *l)
 
 enum moved { MOVED, NOTHING, BROKEN };
 
-bool relay_listens(int fd)
-{
-    struct pollfd one = {.fd = fd};
-
-    return poll(&one, 1, 0) == 0;
-}
-
 static enum moved send_rest(struct way *way, int to)
 {
     const ssize_t put =
@@ -174,7 +167,7 @@ static enum moved move(struct link *l, int side)
         }
         way->ended = true;
     }
-    if (!l->ways[1 - side].shut && !relay_listens(from)) {
+    if (!l->ways[1 - side].shut && !socket_peer_listens(from)) {
         return BROKEN;
     }
     if (!way->shut) {

@@ -55,8 +55,6 @@ enum fly_status relay_listen(struct relay *relay, const char *address, uint16_t 
 /* What every connection between programs gets: no piece waits for the next, and who vanishes is
  * noticed. */
 void relay_prepare(int fd);
-/* Whether the other side of a connection, which has said all, still listens. */
-bool relay_listens(int fd);
 /* Closed, it will look broken to the other side, and not ended. */
 void relay_spoil(int fd);
 /* The VM has ended. Hands what it wrote to the kernel, which delivers it even after the keeper's

@@ -16,17 +16,6 @@ static bool is_foreign(const union ip_address *at)
            !IN6_IS_ADDR_LOOPBACK(&at->v6.sin6_addr) && !IN6_IS_ADDR_LINKLOCAL(&at->v6.sin6_addr);
 }
 
-void source_unmap(union ip_address *address)
-{
-    if (address->any.sa_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&address->v6.sin6_addr)) {
-        const struct sockaddr_in v4 = {.sin_family = AF_INET,
-                                       .sin_port = address->v6.sin6_port,
-                                       .sin_addr.s_addr = address->v6.sin6_addr.s6_addr32[3]};
-        *address = (union ip_address){.v6.sin6_family = AF_UNSPEC};
-        address->v4 = v4;
-    }
-}
-
 bool source_same_host(const union ip_address *a, const union ip_address *b)
 {
     return a->any.sa_family == b->any.sa_family &&
@@ -51,7 +40,7 @@ union ip_address source_shown(const union ip_address *peer)
 {
     union ip_address shown = *peer;
 
-    source_unmap(&shown);
+    ip_address_unmap(&shown);
     return is_foreign(&shown) ? shown : (union ip_address){.v6.sin6_family = AF_UNSPEC};
 }
 

@@ -10,18 +10,12 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
+#include "proto/base/sockets.h"
+
 /* For callers whose own address cannot be shown. Private, and outside the VM's own subnet. */
 #define SOURCE_GATEWAY_V4 "10.0.3.2"
 #define SOURCE_GATEWAY_V6 "fd66:6c79::2"
 
-union ip_address {
-    struct sockaddr any;
-    struct sockaddr_in v4;
-    struct sockaddr_in6 v6;
-};
-
-/* Turns an IPv4-mapped address into an IPv4 address. */
-void source_unmap(union ip_address *address);
 /* Ports are not compared. */
 bool source_same_host(const union ip_address *a, const union ip_address *b);
 union ip_address source_loopback(int family, uint16_t port);

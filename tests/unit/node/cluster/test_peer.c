@@ -15,6 +15,7 @@
 #include "fly/v1/reflection.rpc.h"
 #include "node/cluster/peers/peer.h"
 #include "node/loop/features.h"
+#include "node/platform/hooks.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/rpc/methods.h"
@@ -482,5 +483,6 @@ int main(void)
         cmocka_unit_test(test_method_without_access),   cmocka_unit_test(test_presented_tokens),
     };
 
+    node_add_platform(&app_platform);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

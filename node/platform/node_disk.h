@@ -1,0 +1,32 @@
+/*
+ * node_disk - whether this machine's disk has failed: the disk of the node's state directory, or
+ * that of a separate flyagent. The loop's thread only.
+ *
+ * Such a node keeps answering, so that it can report the failure. It renews no lease, takes no
+ * replicas, and coordinates only if no other peer can.
+ */
+#ifndef FLY_NODE_PLATFORM_NODE_DISK_H
+#define FLY_NODE_PLATFORM_NODE_DISK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node;
+struct host_facts;
+
+/* All zero at first. */
+struct node_disk {
+    bool failed;
+    bool full; /* the node cannot store a record */
+    struct disk_monitor *monitor;
+    int agent_error; /* flyagent's last answer, which holds while it does not answer */
+    bool asking;
+    int64_t ask_ms;
+};
+
+void node_disk_turn(struct node *n, int64_t now_ms);
+/* Adds the size, the free space and the verdict on the file system that stores VMs. */
+void node_disk_describe(struct node *n, struct host_facts *out);
+void node_disk_fini(struct node *n);
+
+#endif
