@@ -10,6 +10,7 @@
 #include "node/apps/host/host.h"
 #include "node/apps/records/apps.h"
 #include "node/apps/records/extensions.h"
+#include "node/apps/records/local.h"
 #include "node/apps/records/members.h"
 #include "node/runtime/standby/layout.h"
 #include "node/standby/calls.h"
@@ -105,6 +106,7 @@ struct duty_facts group_facts(struct group *g)
         .takeover_s = takeover_seconds(app != NULL ? app->protection : NULL),
         .sync_is_obsolete = entry != NULL && standbys_sync_is_obsolete(app, entry),
         .agent_silent = g->standby->agent_silent,
+        .runs_no_programs = !local_runs_programs(apps_reconciler(f)),
         .stays_on = !members_evacuates(apps_reconciler(f)),
         .now_ms = fly_clock_boot_ms()};
 

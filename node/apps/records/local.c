@@ -188,6 +188,15 @@ Fly__V1__AppReplica **local_replicas(const struct reconciler *r, const struct le
     return all;
 }
 
+bool local_runs_programs(const struct reconciler *r)
+{
+    struct pool pool = {0};
+    const bool runs = local_host(r, &pool) != NULL;
+
+    pool_free(&pool);
+    return runs;
+}
+
 Fly__V1__AppHostReport *local_host(const struct reconciler *r, struct pool *pool)
 {
     const struct front_config *config = &r->f->config;

@@ -37,6 +37,7 @@ struct duty_facts {
     bool sync_is_obsolete;            /* entry->sync has outlived the app's setting */
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool agent_silent;                /* the agent has not answered the latest question */
+    bool runs_no_programs;            /* the node does not lead its slice, or has no agent */
     bool stays_on;                    /* the host is not shutting down */
     uint64_t random;                  /* for the id of a stream */
     int64_t now_ms;                   /* by the boot clock */

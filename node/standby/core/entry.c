@@ -131,7 +131,7 @@ void entry_withdraw(Fly__V1__AppStandby *entry, enum withdrawal withdrawal)
     if (withdrawal >= WITHDRAW_LAG) {
         entry->excess_lag_ms = entry_failover_s(entry) != 0 ? LOSS_LAG_UNKNOWN : 0;
     }
-    if (withdrawal == WITHDRAW_STREAM) {
+    if (withdrawal >= WITHDRAW_STREAM) {
         mark_stale(entry, 0);
     }
 }

@@ -83,10 +83,10 @@ enum entry_change {
 /* What a primary takes out of the entry itself; see withdrawal.h. */
 enum withdrawal {
     WITHDRAW_NOTHING,
-    WITHDRAW_FENCE,   /* one that leads to no promotion */
     WITHDRAW_PROMISE, /* the copy's age then decides */
     WITHDRAW_LAG,     /* the copy then counts as behind by an unknown time */
     WITHDRAW_STREAM,  /* the same, and the copy is stale */
+    WITHDRAW_FENCE,   /* all of these, and the fence */
 };
 
 /* The entry may borrow a report's text. */

@@ -48,6 +48,11 @@ void lapses_observe(struct lapses *lapses, bool renews, int64_t lease_ms, int64_
     }
 }
 
+bool lapses_may_forfeit(const struct lapses *lapses)
+{
+    return lapses->lapsed && lapses->count >= LAPSES_FOR_MOVE;
+}
+
 void quorum_watch_observe(struct quorum_watch *watch, int64_t lease_ms, int64_t now_ms)
 {
     const int64_t outage_ms = lease_ms / 3 > OUTAGE_MS ? lease_ms / 3 : OUTAGE_MS;

@@ -36,6 +36,9 @@ void lapses_grant(struct lapses *lapses, int64_t until_ms, int64_t now_ms);
  * `renews` all that time and only waits for its last sync. */
 void lapses_observe(struct lapses *lapses, bool renews, int64_t lease_ms, int64_t now_ms);
 
+/* Whether lapse_judge may answer LAPSE_FORFEITS, which also depends on the standby's report. */
+bool lapses_may_forfeit(const struct lapses *lapses);
+
 /* Of a standby. All zero at first. */
 struct quorum_watch {
     int64_t since_ms;

@@ -110,18 +110,18 @@ uint64_t synchrony_stream_to_end(struct duty *d, const struct duty_facts *f)
     return stream->id;
 }
 
-/* If this host's disk has failed, the copy must stay current for the failover. */
-static bool awaits_disk_verdict(const struct duty_facts *f, const Fly__V1__StandbyStream *stream)
+bool synchrony_awaits_disk_verdict(const struct duty_facts *f)
 {
-    return stream->disk_error && f->now_ms - stream->heard_ms < SYNCHRONY_DISK_VERDICT_MS;
+    const Fly__V1__StandbyStream *stream = stream_of(f);
+
+    return stream != NULL && stream->disk_error &&
+           f->now_ms - stream->heard_ms < SYNCHRONY_DISK_VERDICT_MS;
 }
 
 bool synchrony_withdraws_stream(const struct duty_facts *f)
 {
-    const Fly__V1__StandbyStream *stream = stream_of(f);
-
     if (f->entry == NULL || f->entry->primary != f->self || f->entry->fence != 0 ||
-        f->disk_failed || (stream != NULL && awaits_disk_verdict(f, stream))) {
+        f->disk_failed || synchrony_awaits_disk_verdict(f)) {
         return false;
     }
     return f->sync_is_obsolete || (!f->may_stream && f->entry->stream != 0);
@@ -138,7 +138,7 @@ static bool needs_next_id(const struct duty *d, const struct duty_facts *f)
         return !d->streams.starting || !wants_stream(f);
     }
     if (stream->state == STREAM_STATE(BROKEN)) {
-        return !awaits_disk_verdict(f, stream);
+        return !synchrony_awaits_disk_verdict(f);
     }
     return !wants_stream(f) || stream->end_wanted;
 }

@@ -41,6 +41,8 @@ void synchrony_report(const struct duty *duty, const struct duty_facts *facts,
 
 /* The stream that the primary must end now, apart from its steps; 0: none. */
 uint64_t synchrony_stream_to_end(struct duty *duty, const struct duty_facts *facts);
+/* Whether the primary's disk may have failed. The copy must then stay current for the failover. */
+bool synchrony_awaits_disk_verdict(const struct duty_facts *facts);
 /* Whether an older node makes the primary remove the stream from the record (withdrawal.h). */
 bool synchrony_withdraws_stream(const struct duty_facts *facts);
 

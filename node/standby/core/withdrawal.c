@@ -8,8 +8,21 @@ static bool fence_is_futile(const struct duty *d, const struct duty_facts *f)
     const int64_t limit_ms = (int64_t)f->entry->failover_s * 1000 + WITHDRAWAL_OVERDUE_MS;
     const bool is_overdue = d->fence_count_ms != 0 && f->now_ms - d->fence_count_ms >= limit_ms;
 
-    return !entry_is_forced(f->entry) &&
-           (entry_bars_failover(f->entry) || f->entry->standby_unfit || is_overdue);
+    return entry_bars_failover(f->entry) || f->entry->standby_unfit || is_overdue;
+}
+
+/* Whether the coordinator would certainly lift the fence if it heard this host. */
+static bool is_healthy(const struct duty *d, const struct duty_facts *f)
+{
+    return !f->runs_no_programs && !lapses_may_forfeit(&d->lapses);
+}
+
+static bool lifts_fence(const struct duty *d, const struct duty_facts *f)
+{
+    if (!f->may_lift_fence || entry_is_forced(f->entry) || synchrony_awaits_disk_verdict(f)) {
+        return false;
+    }
+    return is_healthy(d, f) || fence_is_futile(d, f);
 }
 
 static enum withdrawal find_need(const struct duty *d, const struct duty_facts *f)
@@ -24,9 +37,9 @@ static enum withdrawal find_need(const struct duty *d, const struct duty_facts *
     if (report.epoch != e->epoch || report.primary != f->self) {
         return WITHDRAW_NOTHING; /* the host has handed over, or is not the primary yet */
     }
-    /* Under a fence, the standby may already have reported its copy as fit for a promotion. */
+    /* The standby may have reported its copy as fit under this fence, so the fence must go too. */
     if (e->fence != 0) {
-        return f->may_lift_fence && fence_is_futile(d, f) ? WITHDRAW_FENCE : WITHDRAW_NOTHING;
+        return lifts_fence(d, f) ? WITHDRAW_FENCE : WITHDRAW_NOTHING;
     }
     if (e->stream != 0 && report.next_stream != 0) {
         return WITHDRAW_STREAM;

@@ -5,6 +5,9 @@
  * The coordinator normally makes these changes. If it does not hear the primary, the primary swaps
  * the record in etcd itself. A promotion swaps the same record, so only one of the two succeeds,
  * and no withdrawal makes a copy fit for a promotion that would lose more than the user accepts.
+ *
+ * A healthy primary also lifts any fence that no user has set. It withdraws its promise and its
+ * stream in the same swap, because the coordinator would otherwise set the next fence.
  */
 #ifndef FLY_NODE_STANDBY_CORE_WITHDRAWAL_H
 #define FLY_NODE_STANDBY_CORE_WITHDRAWAL_H

@@ -49,22 +49,11 @@ expect_same_primary
 step "the link between the primary and its coordinating standby dies"
 expect_exit 0 fly protect shop --takeover 3s --failover 15s
 await_synchronous
-former=$primary
-etcd_silences() { grep -c journal.silent "$tmp/h$former/log" || true; }
-silences=$(etcd_silences)
 netns_cut "$primary" "$standby"
 wait_for 60 "the standby's view" standby_says '"sync":"stale"'
 refuse_text "$out" "volume promote"
 await_uploads
 netns_heal
-await_synchronous
-# If the standby leads etcd, the primary lacks a quorum until it has found the third host. The coordinator may fence the
-# primary in that time, and then promotes the copy, which is still synchronous.
-if [ "$primary" != "$former" ] && [ "$(etcd_silences)" -gt "$silences" ]; then
-    expect_all_uploads
-    expect_exit 0 fly volume move data "host$former"
-    epoch=$((epoch + 2))
-fi
 expect_same_primary
 
 step "the standby's host is cordoned"

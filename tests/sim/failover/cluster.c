@@ -130,7 +130,8 @@ bool quorate(const struct cluster *c, int node)
         voters += !m->learns;
         reached += !m->learns && member_runs(c, m) && connected(c, node, m->node.bytes[0]);
     }
-    return 2 * reached > voters && c->w.now_ms >= c->election_ms;
+    return 2 * reached > voters && c->w.now_ms >= c->election_ms &&
+           c->w.now_ms >= c->peers[node].redial_ms;
 }
 
 bool seems_alive(const struct world *w, const struct host *from, const struct host *to)

@@ -87,6 +87,7 @@ struct peer {
     bool left;   /* its node said good-bye */
     bool isolated;
     int64_t recovered_ms; /* when its isolation ended */
+    int64_t redial_ms;    /* it reaches no member of etcd before */
     int64_t stall_ms;     /* its duty runs only briefly once in this time; 0: all the time */
     bool halts;           /* its host powers off once the node has stopped */
     int64_t start_ms;     /* when its node starts; 0: not by itself */

@@ -253,9 +253,10 @@ static bool commit(struct cluster *c, int node, int app)
 /* As operation_withdraw. */
 static void withdraw(struct cluster *c, int node)
 {
-    const struct duty_facts facts = facts_of(&c->w, &c->w.hosts[node]);
-    const enum withdrawal withdrawal = withdrawal_next(&c->w.hosts[node].node.duty, &facts);
+    struct duty_facts facts = facts_of(&c->w, &c->w.hosts[node]);
 
+    facts.runs_no_programs = c->peers[node].leader != node;
+    const enum withdrawal withdrawal = withdrawal_next(&c->w.hosts[node].node.duty, &facts);
     if (withdrawal == WITHDRAW_NOTHING) {
         return;
     }

@@ -9,6 +9,8 @@
  * loses its lease, an app with a quorum, a current copy and room serves again within 30 s, an app
  * that is said to survive the loss of a host does, and protection comes back by itself.
  *
+ * One dead link never takes the role from a primary that keeps its quorum.
+ *
  * With --sync, the shop's standby is synchronous, and no failover loses a synced write.
  */
 #include <inttypes.h>

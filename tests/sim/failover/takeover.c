@@ -96,7 +96,7 @@ static void cut_link(struct cluster *c, int a, int b)
     c->event_ms = c->w.now_ms;
 }
 
-/* Only a promotion justifies the end of the primary's lease. */
+/* The primary keeps its role and its lease, even if it must first find another member of etcd. */
 static void play_dead_link(struct cluster *c, struct roles r)
 {
     const int count = (int)c->w.count;
@@ -118,8 +118,12 @@ static void play_dead_link(struct cluster *c, struct roles r)
     cut_link(c, one,
              one == r.primary && chance(c, 700) ? r.standby
                                                 : (one + between(c, 1, count - 1)) % count);
-    c->excused = !is_stale && !is_unfit && !c->w.wants_sync;
+    if (chance(c, 400)) {
+        c->peers[one].redial_ms = c->w.now_ms + between(c, SECOND, TAKEOVER_MIN_S * SECOND);
+    }
+    c->excused = false;
     wait_ms(c, between(c, 50, 110) * SECOND);
+    check(&c->w, shop_entry(c)->epoch == r.epoch, "one dead link has cost the primary its role");
     c->tally->dead_links++;
 }
 

@@ -340,11 +340,48 @@ static void test_an_unheard_primary_withdraws_its_promise(void **state)
     assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
 }
 
-static void test_a_primary_lifts_only_a_futile_fence(void **state)
+static void test_a_healthy_primary_lifts_an_unforced_fence(void **state)
+{
+    Fly__V1__StandbyStream stream = FLY__V1__STANDBY_STREAM__INIT;
+
+    (void)state;
+    begin(PRIMARY);
+    facts.may_lift_fence = facts.may_stream = true;
+    entry.sync = entry.stream_current = true;
+    entry.stream = stream.id = 5;
+    entry.fence = FENCE;
+    assert_int_equal(wait_for_coordinator(false), WITHDRAW_NOTHING);
+    pass(STEP_MS, true);
+    assert_int_equal(wait_for_coordinator(true), WITHDRAW_FENCE);
+
+    entry.forced_by = "ada";
+    assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
+    entry.forced_by = "";
+    facts.disk_failed = true;
+    assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
+    facts.disk_failed = false;
+    copy.stream = &stream;
+    stream.disk_error = true;
+    stream.heard_ms = facts.now_ms;
+    assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
+    copy.stream = NULL;
+
+    lapses_grant(&duty.lapses, facts.now_ms + 1, facts.now_ms);
+    assert_int_equal(wait_for_coordinator(true), WITHDRAW_FENCE);
+    lapses_grant(&duty.lapses, facts.now_ms + 1, facts.now_ms); /* the second loss */
+    assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
+
+    entry_withdraw(&entry, WITHDRAW_FENCE);
+    assert_true(entry.fence == 0 && entry.stream == 0 && entry_bars_failover(&entry));
+    entry.sync = false;
+    assert_true(entry.promised_lag_ms == 0 && entry_bars_failover(&entry));
+}
+
+static void test_an_unhealthy_primary_lifts_only_a_futile_fence(void **state)
 {
     (void)state;
     begin(PRIMARY);
-    facts.may_lift_fence = true;
+    facts.may_lift_fence = facts.runs_no_programs = true;
     entry.fence = FENCE;
     pass(15000, true);
     assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
@@ -365,7 +402,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_promise_limits_the_lease),
         cmocka_unit_test(test_an_unheard_primary_withdraws_its_promise),
-        cmocka_unit_test(test_a_primary_lifts_only_a_futile_fence),
+        cmocka_unit_test(test_a_healthy_primary_lifts_an_unforced_fence),
+        cmocka_unit_test(test_an_unhealthy_primary_lifts_only_a_futile_fence),
         cmocka_unit_test(test_only_a_read_ends_a_stream),
         cmocka_unit_test(test_the_primary_withdraws_a_stream_beside_an_older_node),
         cmocka_unit_test(test_an_older_node_takes_a_stale_copy_for_behind),
