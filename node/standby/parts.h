@@ -62,8 +62,11 @@ struct group {
     bool disconnected;      /* the exchange that has just failed got no answer */
     Fly__V1__Cause failure; /* of the step's last failed order or exchange */
 
+    bool renewing;
+    int64_t renewed_ms; /* the lease that the tracker has */
+    uint32_t renewed_s; /* the failover time of that lease */
     bool permitting;
-    int64_t permitted_ms;    /* the lease that the tracker has */
+    int64_t permitted_ms;    /* the lease with which the agent may start VMs */
     uint64_t permitted_list; /* the latest list when it was sent */
     struct store_read proof;
     int64_t proof_ms; /* when that read began; 0: none is in progress */

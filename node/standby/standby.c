@@ -76,7 +76,7 @@ static void on_ordered(void *user, uint64_t epoch, const Fly__V1__StandbyAnswer 
         fly_log_info("standby.step", F_STR("app", g->app), F_STR("step", orders[g->step].name),
                      F_U64("epoch", epoch));
     }
-    g->permitted_ms = 0;
+    g->renewed_ms = g->permitted_ms = 0;
     end_step(g, &(struct duty_outcome){.ok = error == NULL}, error);
 }
 
@@ -176,6 +176,50 @@ static void on_proved(struct store_read *read, bool ok)
         ok && facts.entry != NULL && facts.entry->fence == 0 ? 0 : g->standby->due_ms;
 }
 
+/* 0: the tracker is to be told nothing. */
+static int64_t lease_for_tracker(const struct group *g, const struct duty_facts *facts)
+{
+    if (facts->copy == NULL || facts->copy->role != ROLE_PRIMARY || !facts->copy->tracked) {
+        return 0;
+    }
+    return duty_is_deposed(&g->duty, facts) ? LEASE_OVER_MS : duty_lease_ms(&g->duty, facts);
+}
+
+static uint32_t lease_seconds(const struct duty_facts *facts, int64_t until_ms)
+{
+    return until_ms > LEASE_OVER_MS ? entry_failover_s(facts->entry) : 0;
+}
+
+static void on_renewed(void *user, uint64_t until_ms, const Fly__V1__StandbyAnswer *answer,
+                       const char *error)
+{
+    struct group *g = user;
+
+    (void)answer;
+    g->renewing = false;
+    if (error == NULL) {
+        lapses_grant(&g->duty.lapses, (int64_t)until_ms, fly_clock_boot_ms());
+    }
+}
+
+/* A permit waits behind the agent's other work, but a renewal does not. */
+static void renew(struct group *g, const struct duty_facts *facts)
+{
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+
+    order.verb = STANDBY_VERB(PERMIT);
+    order.only_renews = true;
+    order.until_ms = lease_for_tracker(g, facts);
+    if (!g->renewing && order.until_ms != 0 && order.until_ms != g->renewed_ms) {
+        /* A lease of another length must not arm the failover on the strength of an old permit. */
+        g->renewed_s = lease_seconds(facts, order.until_ms);
+        g->duty.lease_s = g->duty.lease_s == g->renewed_s ? g->renewed_s : 0;
+        g->renewing = true;
+        g->renewed_ms = order.until_ms;
+        calls_order_for(g, &order, on_renewed, (uint64_t)order.until_ms);
+    }
+}
+
 static void on_permitted(void *user, uint64_t lease_s, const Fly__V1__StandbyAnswer *answer,
                          const char *error)
 {
@@ -183,10 +227,7 @@ static void on_permitted(void *user, uint64_t lease_s, const Fly__V1__StandbyAns
     const bool open = error == NULL && answer->present;
 
     g->permitting = false;
-    if (error == NULL) {
-        lapses_grant(&g->duty.lapses, g->permitted_ms, fly_clock_boot_ms());
-    }
-    g->duty.lease_s = open ? (uint32_t)lease_s : 0;
+    g->duty.lease_s = open && lease_s == g->renewed_s ? (uint32_t)lease_s : 0;
 }
 
 static void permit(struct group *g, const struct duty_facts *facts)
@@ -194,17 +235,16 @@ static void permit(struct group *g, const struct duty_facts *facts)
     Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
     const Fly__V1__StandbyCopy *copy = facts->copy;
 
-    if (g->permitting || copy == NULL || copy->role != ROLE_PRIMARY || !copy->tracked) {
+    order.verb = STANDBY_VERB(PERMIT);
+    order.until_ms = lease_for_tracker(g, facts);
+    if (g->permitting || order.until_ms == 0) {
         return;
     }
-    order.verb = STANDBY_VERB(PERMIT);
-    order.until_ms =
-        duty_is_deposed(&g->duty, facts) ? LEASE_OVER_MS : duty_lease_ms(&g->duty, facts);
-    const uint32_t lease_s = order.until_ms > LEASE_OVER_MS ? entry_failover_s(facts->entry) : 0;
+    const uint32_t lease_s = lease_seconds(facts, order.until_ms);
     const bool repeats =
         order.until_ms == g->permitted_ms &&
         (copy->permitted || copy->sealed || g->permitted_list == g->standby->lists_done);
-    if (order.until_ms == 0 || repeats) {
+    if (repeats) {
         return;
     }
     g->permitting = true;
@@ -261,6 +301,7 @@ static void group_turn(struct group *g)
     } else if (g->proof_ms != 0) {
         store_press_read(&g->proof, facts.now_ms);
     }
+    renew(g, &facts);
     permit(g, &facts);
     const enum withdrawal withdrawal = withdrawal_next(&g->duty, &facts);
     if (withdrawal != WITHDRAW_NOTHING) {

@@ -15,6 +15,7 @@
 #include "node/runtime/agent/disk_answer.h"
 #include "node/runtime/agent/pressure/pressure.h"
 #include "node/runtime/agent/probe.h"
+#include "node/runtime/agent/renewals.h"
 #include "node/runtime/agent/standbys.h"
 #include "node/runtime/agent/usage.h"
 #include "proto/base/check.h"
@@ -122,8 +123,6 @@ static void answer(struct agent *a, const struct job *job)
         network_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_BUILD_CACHES || job->question == AGENT_BUILD_CACHES_DELETE) {
         build_caches_answer(a, job->upload.bytes, job->question != AGENT_BUILD_CACHES, job->ticket);
-    } else if (job->question == AGENT_DISK_ERROR) {
-        disk_error_answer(a, job->ticket);
     } else if (job->question == AGENT_LINKS) {
         store_answer_links(a, &job->upload.digest, job->ticket);
     } else if (job->question == AGENT_STAGE) {
@@ -250,11 +249,15 @@ static bool open_loop(struct agent *a)
            link_socket_open(a);
 }
 
-static bool start_thread(struct agent *a)
+static bool start_threads(struct agent *a)
 {
     sigset_t all;
     sigset_t before;
 
+    a->renewals = renewals_create(a);
+    if (a->renewals == NULL) {
+        return false;
+    }
     (void)sigfillset(&all); /* the node's signals stay its loop's */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     bool started = pthread_create(&a->thread, NULL, run, a) == 0;
@@ -264,6 +267,7 @@ static bool start_thread(struct agent *a)
 
 static void release(struct agent *a)
 {
+    renewals_destroy(a->renewals);
     for (struct fly_list *at = a->locals.next, *next; at != &a->locals; at = next) {
         next = at->next;
         local_free(FLY_CONTAINER(at, struct local, link));
@@ -329,7 +333,7 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
     enum fly_status status = programs_find(a, config, error);
     clock_watch_open(config->dir);
     status = status == FLY_OK ? open_folders(a, config->dir, error) : status;
-    if (status == FLY_OK && !(open_loop(a) && start_thread(a))) {
+    if (status == FLY_OK && !(open_loop(a) && start_threads(a))) {
         status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "agent: %s", strerror(errno));
     }
     if (status != FLY_OK) {
@@ -403,6 +407,9 @@ bool agent_want(struct agent *a, const struct agent_vm *vm)
     lock(a);
     bool ok = agent_core_want(a->core, vm, fly_clock_boot_ms());
     unlock_and_wake(a);
+    if (vm->lease_ms != 0) {
+        renewals_wake(a->renewals);
+    }
     pressure_track(a->pressure, vm->id, RESERVED(vm).memory_bytes, vm->memory_bytes,
                    vm->machine_memory_bytes);
     return ok;
@@ -482,6 +489,14 @@ bool agent_ask(struct agent *a, enum agent_question question, const struct agent
 {
     if (a->remote != NULL) {
         return remote_ask(a->remote, question, about, ticket);
+    }
+    /* Leases depend on these two, so they must not wait for the loop. */
+    if (question == AGENT_DISK_ERROR) {
+        disk_error_answer(a, ticket);
+        return true;
+    }
+    if (question == AGENT_STANDBY && renewals_take_order(a->renewals, about->bytes, ticket)) {
+        return true;
     }
     struct job *job = make_job(JOB_ASK, about, ticket);
 

@@ -125,7 +125,8 @@ struct agent_hooks {
     /* So much of the archive is here; all of it: the user's workloads may name the folder, which is
      * on the disk to stay. Or the upload is over, in words. */
     void (*uploaded)(void *user, uint64_t ticket, uint64_t have, const struct fly_error *error);
-    /* The answer to agent_ask. */
+    /* The answer to agent_ask. That to a renewal (renewals.h) comes on another thread, and that to
+     * AGENT_DISK_ERROR may come on the caller's. */
     void (*told)(void *user, uint64_t ticket, const struct agent_told *told);
     /* A connection to the VM's keeper (ctl.h), the receiver's to close; or -1, in words. With the
      * ticket AGENT_LINK: one that a keeper has made, to ask for a link. With AGENT_PACKETS: the

@@ -208,6 +208,9 @@ bool agent_core_found(struct agent_core *c, uint64_t id, const struct agent_fold
     const struct agent_folder before = slot->folder;
     slot->folder = *folder;
     slot->unclean = !folder->held && folder->state != 0 && !is_over(folder->state);
+    if (folder->held && !before.held) {
+        slot->lease_ms = 0;
+    }
     const bool stopped =
         folder->state != before.state && (before.state == VM_STOPPING || is_over(folder->state));
     if ((stopped && is_retiring(slot)) || folder->held != before.held ||
@@ -430,12 +433,6 @@ static bool tell(struct slot *slot, int64_t from_ms, int64_t now_ms, int64_t *du
 static bool take_step(const struct agent_core *c, struct slot *slot, int64_t now_ms,
                       struct agent_step *out, int64_t *due_ms)
 {
-    if (slot->logged && !slot->vm.cached && slot->folder.held &&
-        slot->lease_ms != slot->vm.lease_ms) {
-        slot->lease_ms = slot->vm.lease_ms;
-        *out = (struct agent_step){.action = AGENT_LEASE, .vm = slot->vm};
-        return true;
-    }
     if (find_action(c, slot, now_ms, out)) {
         if (slot->act_ms <= now_ms) {
             slot->act_ms = now_ms + AGENT_PATIENCE_MS;
@@ -461,6 +458,20 @@ bool agent_core_next(struct agent_core *c, int64_t now_ms, struct agent_step *ou
         uint32_t at = (c->at + i) % c->count;
         if (take_step(c, &c->slots[at], now_ms, out, due_ms)) {
             c->at = at + 1;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A keeper may run although a busy agent has not found it yet. */
+bool agent_core_next_renewal(struct agent_core *c, struct agent_renewal *out)
+{
+    for (uint32_t i = 0; i < c->count; i++) {
+        struct slot *slot = &c->slots[i];
+        if (slot->logged && !slot->vm.cached && slot->lease_ms != slot->vm.lease_ms) {
+            slot->lease_ms = slot->vm.lease_ms;
+            *out = (struct agent_renewal){slot->id, slot->lease_ms};
             return true;
         }
     }

@@ -11,7 +11,6 @@
  *   run                     no keeper, no end in this turn     START
  *   run, stop               a keeper, of another turn          RESTART, STOP
  *   run                     an outdated one, of another turn   STOP, END, then START
- *   run, with a later lease a keeper                           LEASE
  *   no run                  no keeper, no end                  CLEAN
  *   nothing: no such VM     a keeper                           STOP, END, then REMOVE
  *   any                     another state than the log has     REPORT
@@ -95,7 +94,6 @@ enum agent_action {
     AGENT_REMOVE,  /* the folder */
     AGENT_REPORT,  /* `state` and `seen`, with vm's turn and seq, to the log */
     AGENT_DESTROY, /* the VM, by the log */
-    AGENT_LEASE,   /* tell its keeper */
 };
 
 struct agent_step {
@@ -135,5 +133,14 @@ void agent_core_wait(struct agent_core *c, uint64_t id, const char *text, int64_
 /* The next step; each is named once, and again if there was no news of it. False: none now, look
  * again at *due_ms (-1: only after news). O(VMs). */
 bool agent_core_next(struct agent_core *c, int64_t now_ms, struct agent_step *out, int64_t *due_ms);
+
+struct agent_renewal {
+    uint64_t vm;
+    int64_t until_ms;
+};
+
+/* The next lease that a keeper must be told. It is no step, because no step may delay it. Each is
+ * named once, and again when a new keeper is found. False: there is none. O(VMs). */
+bool agent_core_next_renewal(struct agent_core *c, struct agent_renewal *out);
 
 #endif

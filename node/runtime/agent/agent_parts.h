@@ -172,7 +172,7 @@ struct agent {
     struct retained_logs logs;
     struct standbys *standbys; /* NULL until they are first needed */
     struct network *network;   /* likewise */
-    struct disk_monitor *disk; /* likewise */
+    struct renewals *renewals;
     struct pressure *pressure;
     struct agent_trash *trash; /* while the thread runs */
     struct loop loop;
@@ -187,6 +187,7 @@ struct agent {
 
     pthread_mutex_t lock; /* for the rest */
     struct agent_core *core;
+    struct disk_monitor *disk; /* NULL until it is first needed */
     struct fly_list jobs;
     uint32_t job_count;
     bool settled;

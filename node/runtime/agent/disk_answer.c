@@ -2,10 +2,15 @@
 
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/disk/monitor.h"
+#include "proto/base/check.h"
 
 void disk_error_answer(struct agent *a, uint64_t ticket)
 {
-    a->disk = a->disk != NULL ? a->disk : disk_monitor_create(a->dir);
+    FLY_CHECK(pthread_mutex_lock(&a->lock) == 0);
+    if (a->disk == NULL) {
+        a->disk = disk_monitor_create(a->dir);
+    }
+    FLY_CHECK(pthread_mutex_unlock(&a->lock) == 0);
     a->hooks.told(a->hooks.user, ticket,
                   &(struct agent_told){.have = (uint64_t)disk_monitor_error(a->disk)});
 }

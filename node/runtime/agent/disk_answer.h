@@ -7,7 +7,7 @@
 struct agent;
 
 /* AGENT_DISK_ERROR. The first question starts the monitor: a node with root shares the agent's
- * directory, so it monitors the disk itself and never asks. */
+ * directory, so it monitors the disk itself and never asks. Any thread may call this. */
 void disk_error_answer(struct agent *a, uint64_t ticket);
 
 #endif

@@ -469,8 +469,7 @@ void local_obey(struct agent *a, const struct agent_step *step)
 {
     struct local *l = find_or_make(a, step->vm.id);
 
-    if (l->child.watch.fd >= 0 &&
-        step->action != AGENT_LEASE) { /* its end will show what is left to do */
+    if (l->child.watch.fd >= 0) { /* its end will show what is left to do */
         if (step->action == AGENT_START) {
             (void)kill(l->child.pid, SIGKILL); /* it has had AGENT_PATIENCE_MS */
         }
@@ -493,9 +492,6 @@ void local_obey(struct agent *a, const struct agent_step *step)
         return;
     case AGENT_END:
         command(l, "end", "turn", 0);
-        return;
-    case AGENT_LEASE:
-        command(l, "lease", "until_ms", step->vm.lease_ms);
         return;
     case AGENT_REMOVE:
         remove_vm(l, &step->vm);

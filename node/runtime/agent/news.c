@@ -2,6 +2,7 @@
  * news - what was found out about a VM's folder, for the core.
  */
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/renewals.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -10,6 +11,7 @@ void agent_found(struct agent *a, uint64_t id, const struct agent_folder *folder
     FLY_CHECK(pthread_mutex_lock(&a->lock) == 0);
     (void)agent_core_found(a->core, id, folder, fly_clock_boot_ms());
     FLY_CHECK(pthread_mutex_unlock(&a->lock) == 0);
+    renewals_wake(a->renewals);
     loop_set(&a->loop, &a->step, 0);
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/failed_syncs.h"
+#include "node/runtime/agent/renewals.h"
 #include "node/runtime/agent/standby_parts.h"
 #include "node/runtime/agent/standbys.h"
 #include "node/runtime/keeper/fs/volume.h"
@@ -356,12 +357,13 @@ static bool permit(struct agent *a, int dir, const Fly__V1__StandbyOrder *order,
                    Fly__V1__StandbyAnswer *answer)
 {
     const uint64_t group = order->copy->id;
+    const int64_t until_ms = renewals_tell_tracker(a->renewals, group);
 
-    if (!layout_set_lease(dir, order->until_ms)) {
+    if (until_ms == 0) {
         permits_set(a, group, false);
         return false;
     }
-    answer->present = order->until_ms > 1 && count_runs(standbys_of(a), group) == 0 &&
+    answer->present = until_ms > 1 && count_runs(standbys_of(a), group) == 0 &&
                       faccessat(dir, "sealed", F_OK, 0) != 0;
     permits_set(a, group, answer->present);
     return true;

@@ -84,9 +84,11 @@ static void test_lease(void **unused)
 
     /* one that came while its keeper began is not lost, and is told once */
     vm.lease_ms = 11000;
-    assert_true(agent_core_want(c, &vm, 3000) && agent_core_found(c, vm.id, &folder, 3000));
-    const struct agent_step step = step_at(c, 3000);
-    assert_true(step.action == AGENT_LEASE && step.vm.lease_ms == 11000);
+    struct agent_renewal renewal;
+    assert_true(agent_core_want(c, &vm, 3000) && agent_core_next_renewal(c, &renewal));
+    assert_true(agent_core_found(c, vm.id, &folder, 3000) && agent_core_next_renewal(c, &renewal));
+    assert_true(renewal.vm == vm.id && renewal.until_ms == 11000);
+    assert_false(agent_core_next_renewal(c, &renewal));
     assert_int_equal(step_at(c, 4000).action, AGENT_REPORT);
 
     folder.held = false;

@@ -4,7 +4,7 @@
  * deploy for the sake of such a release. Shell.
  *
  * The agent only renames the files, and a child deletes them. That can take minutes on a slow disk,
- * and the agent's loop must meanwhile renew the leases of VMs and volumes.
+ * and the agent's loop must meanwhile start VMs and copy volumes.
  */
 #include <fcntl.h>
 #include <poll.h>

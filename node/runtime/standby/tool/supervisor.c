@@ -260,7 +260,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed
     s.renewals.ready = on_renewal;
     s.daemon.ready = on_exited;
     s.signals.ready = on_terminate;
-    const int renewals = open("lease", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    const int renewals = open("lease", O_RDWR | O_NONBLOCK | O_NOATIME | O_CLOEXEC);
     const pid_t daemon_pid = fork();
     if (daemon_pid == 0) {
         exec_daemon(self);

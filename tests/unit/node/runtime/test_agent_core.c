@@ -299,9 +299,6 @@ static void obey(struct world *w, const struct agent_step *step)
     case AGENT_REPORT:
         observe(w, m, step);
         break;
-    case AGENT_LEASE:
-        fail();
-        break;
     case AGENT_DESTROY:
         assert_true(m->remove && is_over(m->vm.state));
         assert_true(m->vm.state != VM_FAILED || w->now_ms - m->over_ms >= AGENT_FAILED_MS);
