@@ -30,6 +30,8 @@ static const struct reason {
      "one of its processes was killed for lack of memory"},
     {FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE, "volume_lease",
      "waiting until the host may write to the volume"},
+    {FLY__V1__VM_REASON__VM_REASON_LEASE_ENDED, "lease_ended",
+     "killed because the host's lease ended"},
     {FLY__V1__VM_REASON__VM_REASON_VOLUME_READ_ONLY, "volume_read_only",
      "a volume is read-only after a write error on the host"},
 };
@@ -69,6 +71,7 @@ static bool has_ended(const struct running *r)
            r->reason != FLY__V1__VM_REASON__VM_REASON_SLEEPING &&
            r->reason != FLY__V1__VM_REASON__VM_REASON_LOST &&
            r->reason != FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE &&
+           r->reason != FLY__V1__VM_REASON__VM_REASON_LEASE_ENDED &&
            (r->reason != FLY__V1__VM_REASON__VM_REASON_HOST || r->restarts > 0) &&
            (r->state == FLY__V1__VM_STATE__VM_STATE_STOPPED ||
             r->state == FLY__V1__VM_STATE__VM_STATE_FAILED || r->restarts > 0);

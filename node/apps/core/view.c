@@ -57,6 +57,9 @@ static const char *describe_reason(const Fly__V1__Vm *vm)
     if (vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY) {
         return "was killed because its host ran out of memory";
     }
+    if (vm->reason == FLY__V1__VM_REASON__VM_REASON_LEASE_ENDED) {
+        return "was killed because its host's lease ended";
+    }
     return reason < sizeof reasons / sizeof reasons[0] ? reasons[reason] : NULL;
 }
 

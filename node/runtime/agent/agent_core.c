@@ -6,6 +6,15 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
+#define LEASE_ENDED FLY__V1__VM_REASON__VM_REASON_LEASE_ENDED
+
+/* The latest run of a VM that ended with a lease. */
+struct lost_lease {
+    uint32_t turn; /* 0: there was none, or the VM has started again */
+    uint32_t restarts;
+    bool is_logged;
+};
+
 struct slot {
     uint64_t id;
     bool logged; /* `vm` is its record */
@@ -21,6 +30,7 @@ struct slot {
     int64_t tell_ms;
     int64_t lease_ms; /* that its keeper was told */
     bool waits;       /* for a volume */
+    struct lost_lease lost_lease;
 };
 
 struct agent_core {
@@ -125,6 +135,11 @@ bool agent_core_want(struct agent_core *c, const struct agent_vm *vm, int64_t no
     if (!slot->logged || slot->vm.cached || !is_over(slot->vm.state)) {
         slot->over_ms = now_ms;
     }
+    if (vm->seen.reason == LEASE_ENDED) {
+        slot->lost_lease.is_logged = true;
+    } else if (slot->lost_lease.is_logged && vm->state == VM_STARTED) {
+        slot->lost_lease.turn = 0;
+    }
     slot->logged = true;
     slot->vm = *vm;
     slot->told = 0;
@@ -210,6 +225,10 @@ bool agent_core_found(struct agent_core *c, uint64_t id, const struct agent_fold
     slot->unclean = !folder->held && folder->state != 0 && !is_over(folder->state);
     if (folder->held && !before.held) {
         slot->lease_ms = 0;
+    }
+    if (folder->lease_ended && !before.lease_ended && !is_over(folder->state)) {
+        slot->lost_lease = (struct lost_lease){folder->turn, folder->seen.restarts,
+                                               slot->vm.seen.reason == LEASE_ENDED};
     }
     const bool stopped =
         folder->state != before.state && (before.state == VM_STOPPING || is_over(folder->state));
@@ -378,8 +397,35 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
     return true;
 }
 
+/* As find_state, but the log first learns of a lost lease, even if the program runs again by the
+ * time that the host reaches the log. A VM with a lease of its own may be given up instead, so that
+ * report waits for its next keeper. */
+static bool find_report(const struct slot *slot, struct agent_step *out)
+{
+    const struct agent_vm *vm = &slot->vm;
+    const struct lost_lease *lost = &slot->lost_lease;
+    const bool is_known = find_state(slot, out);
+
+    if (lost->turn != vm->turn || vm->cached || vm->want != VM_WANT_RUN || is_over(vm->state)) {
+        return is_known;
+    }
+    if (!lost->is_logged && (vm->lease_ms == 0 || slot->folder.held)) {
+        out->state = VM_CREATING;
+        out->seen = (struct vm_seen){
+            .port = vm->seen.port, .restarts = out->seen.restarts, .reason = LEASE_ENDED};
+        return true;
+    }
+    /* The next keeper counts a restart but knows of no exit, which would read as exit code 0. */
+    if (out->state == VM_CREATING && out->seen.restarts <= lost->restarts + 1 &&
+        out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE && out->seen.exit_code == 0 &&
+        out->seen.signal == 0) {
+        out->seen.reason = LEASE_ENDED;
+    }
+    return is_known;
+}
+
 /* Whether the log should have it. On the way to another state only restarts are news, that a
- * service has begun to run, and the beginning and end of a wait for a volume. */
+ * service has begun to run, a lost lease, and the beginning and end of a wait for a volume. */
 static bool is_news(const struct agent_step *report)
 {
     const struct agent_vm *vm = &report->vm;
@@ -393,7 +439,8 @@ static bool is_news(const struct agent_step *report)
         const bool waits = report->seen.reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE ||
                            vm->seen.reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE;
         return report->state != vm->state || report->seen.restarts != vm->seen.restarts ||
-               ((runs || waits) && report->seen.reason != vm->seen.reason);
+               ((runs || waits || report->seen.reason == LEASE_ENDED) &&
+                report->seen.reason != vm->seen.reason);
     }
     return report->state != vm->state || !vm_seen_equal(&report->seen, &vm->seen);
 }
@@ -448,7 +495,7 @@ static bool take_step(const struct agent_core *c, struct slot *slot, int64_t now
         *out = (struct agent_step){.action = AGENT_DESTROY, .vm = slot->vm};
         return true;
     }
-    return find_state(slot, out) && is_news(out) && tell(slot, 0, now_ms, due_ms);
+    return find_report(slot, out) && is_news(out) && tell(slot, 0, now_ms, due_ms);
 }
 
 bool agent_core_next(struct agent_core *c, int64_t now_ms, struct agent_step *out, int64_t *due_ms)

@@ -78,6 +78,7 @@ struct agent_folder {
     uint32_t ttl_s;      /* … or is so old; 0: never */
     bool once;           /* never start it a second time */
     bool awaits_boot;    /* it depends on other services, and the host is shutting down */
+    bool lease_ended;    /* the last keeper killed the program at the end of a lease */
     bool past;           /* what follows was stored before the host's last start */
     uint32_t turn;       /* 0: no want's */
     enum vm_state state; /* 0: none is stored */

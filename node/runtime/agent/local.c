@@ -16,6 +16,7 @@
 #include "node/runtime/agent/agent_parts.h"
 #include "node/runtime/agent/last_mount.h"
 #include "node/runtime/agent/standbys.h"
+#include "node/runtime/keeper/base/lease.h"
 #include "node/runtime/keeper/fs/volume.h"
 #include "node/runtime/keeper/log/ring.h"
 #include "node/runtime/keeper/oci/cgroup.h"
@@ -174,6 +175,7 @@ static void look(struct local *l)
                                      .remove = l->file.remove,
                                      .ttl_s = l->file.ttl_s};
     read_state(l, &dir);
+    l->found.lease_ended = !l->found.held && faccessat(dir.fd, LEASE_ENDED_FILE, F_OK, 0) == 0;
     l->found.awaits_boot =
         !l->found.held && l->file.dependent && l->file.once && host_is_stopping(a);
     if (l->found.awaits_boot) {
@@ -299,6 +301,7 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     char *text = vm_file_encode(&a->config, a->dir, &step->vm, workload, &l->file);
     json_decref(l->file.container);
     l->file.container = NULL;
+    (void)unlinkat(dir->fd, LEASE_ENDED_FILE, 0);
     status = folder_write(dir, "vm.json", text, strlen(text), error);
     if (*volumes && workload->release != NULL) {
         last_mount_record(text, workload->release->process, true);

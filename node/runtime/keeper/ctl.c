@@ -171,6 +171,9 @@ static void obey(struct ctl_client *client, const json_t *request)
         want(client, request, CTL_RESTART, false);
     } else if (strcmp(what, "end") == 0) {
         want(client, request, CTL_END, true);
+        if (json_is_true(json_object_get(request, "lease_ended"))) {
+            lease_note_end();
+        }
     } else if (strcmp(what, "hurry") == 0) {
         client->ctl->hurry(client->ctl);
         ctl_answer(client, "{\"ok\":true}", -1);

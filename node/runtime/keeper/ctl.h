@@ -7,6 +7,7 @@
  *   {"do":"kill"}  {"do":"start"}  {"do":"restart","grace_ms":10000}
  *   {"do":"hurry"}                                   a successor waits for the stop (drain.h)
  *   {"do":"end"}                                     kills it and ends the keeper
+ *   {"do":"end","lease_ended":true}                  the same, because its volumes' lease is over
  *   {"do":"lease","until_ms":86400000}               renews its lease, if it has one (lease.h)
  *   {"do":"bind","address":"10.0.0.7"}               the host's address, which may be a new one
  *   {"do":"log","since":BYTE,"follow":true}          {"from":BYTE}, then raw lines; a negative

@@ -406,6 +406,7 @@ static void on_lease_over(struct lease *lease)
     on_want(&k->ctl, CTL_END, 0, -1);
     output_say(&k->output,
                "killed: the node is down or disconnected, and another host may replace this VM");
+    lease_note_end();
 }
 
 static void on_sampled(struct stats *stats)

@@ -8,6 +8,7 @@
  *   network.KEY the socket at which other services get its network (shared_network.h)
  *   state.json  the VM's state (state.h)
  *   start       whether the starting program writes to its volumes (start_watch.h)
+ *   lease-ended the last keeper ended with a lease of the VM or of its volumes (lease.h)
  *   log.0 log.1 what the VM printed, and what the keeper did (ring.h)
  *   disk, data/ the VM's /data, or what it wrote into its image (root.h); only this outlives its
  *               restarts (disk.h)

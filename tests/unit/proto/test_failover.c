@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "fly/v1/common.pb-c.h"
 #include "node/runtime/agent/agent_core.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
@@ -100,12 +101,68 @@ static void test_lease(void **unused)
     free(memory);
 }
 
+/* Returns the reason of the next report, which the log takes. */
+static unsigned log_report(struct agent_core *c, struct agent_vm *vm, enum vm_state state)
+{
+    struct agent_step step;
+    int64_t due_ms = 0;
+
+    do {
+        assert_true(agent_core_next(c, 1000, &step, &due_ms));
+    } while (step.action != AGENT_REPORT);
+    assert_int_equal(step.state, state);
+    vm->state = step.state;
+    vm->seen = step.seen;
+    assert_true(agent_core_want(c, vm, 1000));
+    return step.seen.reason;
+}
+
+static void test_the_log_learns_of_a_lost_lease(void **unused)
+{
+    void *memory = calloc(1, agent_core_size());
+    struct agent_core *c = agent_core_init(memory);
+    struct agent_vm vm = {.id = 5,
+                          .want = VM_WANT_RUN,
+                          .turn = 1,
+                          .seq = 1,
+                          .state = VM_STARTED,
+                          .seen.healthy = true};
+    struct agent_folder ended = {
+        .there = true, .lease_ended = true, .turn = 1, .state = VM_STOPPING};
+    struct agent_folder next = {.there = true,
+                                .held = true,
+                                .turn = 1,
+                                .state = VM_STARTED,
+                                .seen = {.restarts = 1, .healthy = true}};
+
+    (void)unused;
+    /* The program runs again before the host reaches its log. */
+    assert_true(agent_core_found(c, vm.id, &ended, 1000) && agent_core_want(c, &vm, 1000));
+    assert_true(agent_core_found(c, vm.id, &next, 1000));
+    assert_int_equal(log_report(c, &vm, VM_CREATING), FLY__V1__VM_REASON__VM_REASON_LEASE_ENDED);
+    assert_int_equal(log_report(c, &vm, VM_STARTED), FLY__V1__VM_REASON__VM_REASON_NONE);
+
+    /* The reason lasts for one start, and does not hide a later exit. */
+    ended.seen.restarts = 1;
+    assert_true(agent_core_found(c, vm.id, &ended, 1000));
+    assert_int_equal(log_report(c, &vm, VM_CREATING), FLY__V1__VM_REASON__VM_REASON_LEASE_ENDED);
+    next.state = VM_CREATING;
+    next.seen = (struct vm_seen){.restarts = 2};
+    assert_true(agent_core_found(c, vm.id, &next, 1000));
+    assert_int_equal(log_report(c, &vm, VM_CREATING), FLY__V1__VM_REASON__VM_REASON_LEASE_ENDED);
+    next.seen.restarts = 3;
+    assert_true(agent_core_found(c, vm.id, &next, 1000));
+    assert_int_equal(log_report(c, &vm, VM_CREATING), FLY__V1__VM_REASON__VM_REASON_NONE);
+    free(memory);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_labels),
         cmocka_unit_test(test_keys),
         cmocka_unit_test(test_lease),
+        cmocka_unit_test(test_the_log_learns_of_a_lost_lease),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -103,6 +103,7 @@ const REASONS: Readonly<Record<string, string>> = {
   host_memory: 'was killed above its reservation when the host ran out of memory',
   child_memory: 'one of its processes was killed for lack of memory',
   volume_lease: 'waiting until the host may write to the volume',
+  lease_ended: "killed because the host's lease ended",
   volume_read_only: 'a write error on the host has made a volume read-only',
   sleeping: 'the next connection wakes the program',
   processes: 'process limit reached',

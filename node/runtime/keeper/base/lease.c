@@ -1,6 +1,7 @@
 #include "node/runtime/keeper/base/lease.h"
 
 #include <stddef.h>
+#include <sys/stat.h>
 #include <sys/timerfd.h>
 
 #include "proto/base/check.h"
@@ -47,4 +48,9 @@ void lease_renew(struct lease *lease, int64_t until_ms)
         lease->until_ms = until_ms;
         set_alarm(lease);
     }
+}
+
+void lease_note_end(void)
+{
+    (void)mknod(LEASE_ENDED_FILE, S_IFREG | 0600, 0);
 }

@@ -8,6 +8,9 @@
 
 #include "node/runtime/keeper/base/loop.h"
 
+/* An empty file in the VM's directory. The agent removes it before it starts the next keeper. */
+#define LEASE_ENDED_FILE "lease-ended"
+
 struct lease {
     struct loop *loop;
     void (*over)(struct lease *lease); /* once */
@@ -20,5 +23,7 @@ struct lease {
 bool lease_open(struct lease *lease, int64_t until_ms);
 /* Nothing happens to one that is over. */
 void lease_renew(struct lease *lease, int64_t until_ms);
+/* Tells the agent why this keeper ends. It may wait for the disk, so kill the program first. */
+void lease_note_end(void);
 
 #endif

@@ -17,6 +17,7 @@ struct group {
     char name[LAYOUT_NAME_SIZE];
     int lock;
     Fly__V1__StandbyCopy *copy; /* NULL: there is none yet */
+    bool lease_ended; /* in the tracker: the lease has run out, and no order has ended it */
 };
 
 /* Writes the packed answer to standard error, and exits. */

@@ -100,15 +100,16 @@ static bool find(const struct group *g, const char *file, struct keeper *out)
 }
 
 /* The keeper kills its program, and unmounts. */
-static void ask_to_end(const struct keeper *k)
+static void ask_to_end(const struct keeper *k, bool lease_ended)
 {
-    static const char end[] = "{\"do\":\"end\"}\n";
+    const char *end =
+        lease_ended ? "{\"do\":\"end\",\"lease_ended\":true}\n" : "{\"do\":\"end\"}\n";
     struct sockaddr_un at = {.sun_family = AF_UNIX};
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     (void)snprintf(at.sun_path, sizeof at.sun_path, "/proc/self/fd/%d/ctl", k->dir);
     if (fd < 0 || connect(fd, (const struct sockaddr *)&at, sizeof at) != 0 ||
-        send(fd, end, sizeof end - 1, MSG_NOSIGNAL) < 0) {
+        send(fd, end, strlen(end), MSG_NOSIGNAL) < 0) {
         (void)pidfd_send_signal(k->pidfd, SIGKILL, NULL, 0);
     }
     if (fd >= 0) {
@@ -144,7 +145,7 @@ static void end_all(const struct keeper *all, size_t count, bool gracefully)
         if (gracefully) {
             (void)pidfd_send_signal(all[i].pidfd, SIGTERM, NULL, 0);
         } else {
-            ask_to_end(&all[i]);
+            ask_to_end(&all[i], false);
         }
     }
     for (size_t i = 0; i < count && gracefully; i++) {
@@ -237,12 +238,12 @@ static void keep_mount(void *user, int fd)
 }
 
 /* A keeper that kills its program itself does not count that as a crash, so it gets a moment. */
-static void kill_programs(const struct keeper *all, size_t count)
+static void kill_programs(const struct keeper *all, size_t count, bool lease_ended)
 {
     const int64_t until_ms = fly_clock_boot_ms() + KILL_MS;
 
     for (size_t i = 0; i < count; i++) {
-        ask_to_end(&all[i]);
+        ask_to_end(&all[i], lease_ended);
     }
     for (size_t i = 0; i < count; i++) {
         if (!exits_by(&all[i], until_ms)) {
@@ -286,7 +287,7 @@ void keepers_kill_and_sync(const struct group *g, bool exported)
 
     each_mount(g, keep_mount, &mounts);
     const size_t count = find_all(g, &all);
-    kill_programs(all, count);
+    kill_programs(all, count, g->lease_ended);
     if (mounts.count > 0) {
         sync_and_close(g, &mounts, exported);
     }

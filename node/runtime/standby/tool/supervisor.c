@@ -38,6 +38,7 @@ struct supervisor {
     struct loop_watch relay; /* its pidfd, if there is one */
     struct stream_watch stream;
     bool shuts_down;
+    bool lease_ended;
 };
 
 static _Noreturn void give_up(const char *what)
@@ -48,6 +49,7 @@ static _Noreturn void give_up(const char *what)
 
 static void on_over(struct lease *lease)
 {
+    FLY_CONTAINER(lease, struct supervisor, lease)->lease_ended = true;
     lease->loop->ended = true;
 }
 
@@ -59,7 +61,8 @@ static void on_renewal(struct loop_watch *watch, uint32_t events)
     (void)events;
     while (read(watch->fd, &until_ms, sizeof until_ms) == (ssize_t)sizeof until_ms) {
         if (until_ms <= fly_clock_boot_ms()) {
-            on_over(&s->lease);
+            s->lease_ended = until_ms > 1; /* 1 is the order to stop */
+            s->loop.ended = true;
             return;
         }
         lease_renew(&s->lease, until_ms);
@@ -244,7 +247,7 @@ static _Noreturn void exec_daemon(pid_t parent)
 void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed_images)
 {
     static struct supervisor s;
-    const struct group g = {.state_dir = state_dir, .copy = layout_read(AT_FDCWD)};
+    struct group g = {.state_dir = state_dir, .copy = layout_read(AT_FDCWD)};
     const int lock = open("tracker", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     const pid_t self = getpid();
 
@@ -274,6 +277,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed
         give_up("flyvolume");
     }
     loop_run(&s.loop);
+    g.lease_ended = s.lease_ended;
     loop_close(&s.loop, &s.renewals);
     const bool exported = !exits_within(pidfd, 0);
     bool unmounted = false;
