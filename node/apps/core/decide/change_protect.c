@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/standby/inherit.h"
 #include "node/apps/core/standby/protection.h"
 #include "node/apps/core/standby/standbys.h"
 #include "node/apps/core/unit.h"
@@ -157,7 +158,10 @@ static bool choose_sync(const struct change *c)
                       "the app's database %s has a synchronous standby", database->name);
     }
     if (!c->d->protection.sync) {
-        c->d->protection.sync = given->sync || database != NULL;
+        c->d->protection.sync = given->sync;
+        if (database != NULL) {
+            inherit_sync(c->d, c->v, database->protection, given);
+        }
         return true;
     }
     if (given->max_loss_ms != 0 && !given->no_sync) {

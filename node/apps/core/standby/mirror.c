@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/core/standby/groups.h"
+#include "node/apps/core/standby/inherit.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
 #include "node/apps/core/unit.h"
@@ -142,7 +143,7 @@ static void inherit_protection(struct app_draft *d, const struct app_view *v,
         d->protection.with_databases = false;
         d->app.protection = &d->protection;
     } else {
-        d->protection.sync = true;
+        inherit_sync(d, v, leader->protection, NULL);
     }
     (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                       "%s, because the database no longer belongs to %s",

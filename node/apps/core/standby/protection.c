@@ -1,11 +1,13 @@
 #include "node/apps/core/standby/protection.h"
 
 #include "node/apps/core/standby/hosts.h"
+#include "node/apps/core/standby/inherit.h"
 #include "node/apps/core/standby/members.h"
 #include "node/apps/core/standby/mirror.h"
 #include "node/apps/core/standby/regroup.h"
 #include "node/apps/core/standby/standbys.h"
 #include "node/apps/core/unit.h"
+#include "proto/model/takeover.h"
 
 struct work {
     struct app_draft *d;
@@ -63,25 +65,28 @@ const Fly__V1__App *protection_joining_sync_database(const Fly__V1__App *app,
                                                      const struct app_view *v)
 {
     struct database_list claimed;
+    const Fly__V1__App *found = NULL;
 
     unit_find_claimed(&v->catalog, app, &claimed);
     for (size_t i = 0; i < claimed.count; i++) {
         const Fly__V1__App *database = claimed.apps[i];
         for (size_t k = 0; k < database->n_standbys; k++) {
-            if (mirror_must_keep_sync(database, database->standbys[k])) {
-                return database;
+            if (mirror_must_keep_sync(database, database->standbys[k]) &&
+                (found == NULL ||
+                 takeover_seconds(database->protection) > takeover_seconds(found->protection))) {
+                found = database;
             }
         }
     }
-    return NULL;
+    return found;
 }
 
-static void inherit_sync(struct app_draft *d, const struct app_view *v)
+static void follow_databases(struct app_draft *d, const struct app_view *v)
 {
     const Fly__V1__App *database = protection_joining_sync_database(&d->app, v);
 
     if (database != NULL && !d->protection.sync) {
-        d->protection.sync = true;
+        inherit_sync(d, v, database->protection, NULL);
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           "made protection synchronous, because database %s joins the standby",
                           database->name);
@@ -222,7 +227,7 @@ void protection_plan(struct app_draft *d, const struct app_view *v, char *const 
         mirror_replaces_standbys(&d->app, v)) {
         return;
     }
-    inherit_sync(d, v);
+    follow_databases(d, v);
     for (size_t i = 0; i < v->host_count; i++) {
         cover_host(&w, &v->hosts[i]);
     }
@@ -232,7 +237,7 @@ void protection_plan(struct app_draft *d, const struct app_view *v, char *const 
             d->changed = true;
         }
         if (v->may_stream && lacks_sync(&d->app, v, &d->standbys[i])) {
-            entry_set_sync(&d->standbys[i], true);
+            inherit_sync_in_group(d, &d->standbys[i]);
             d->changed = true;
         }
     }

@@ -21,7 +21,8 @@ bool protection_wants(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 bool protection_is_split(const Fly__V1__App *app, const Fly__V1__AppStandby *entry);
 
 /* A database with a synchronous standby of its own, which is to join the app's group. The app
- * becomes synchronous first, so that the database keeps its promise. NULL: there is none. */
+ * becomes synchronous first, so that the database keeps its promise. Of several, it is the one
+ * with the longest takeover time. NULL: there is none. */
 const Fly__V1__App *protection_joining_sync_database(const Fly__V1__App *app,
                                                      const struct app_view *v);
 

@@ -223,6 +223,39 @@ static void test_an_upgrade_protects_nothing(void **state)
     assert_int_equal(group("shop", "data")->n_volumes, 2);
 }
 
+static void expect_times(const char *app, uint32_t takeover_s, uint32_t failover_s)
+{
+    assert_true(group(app, "rows")->sync);
+    assert_int_equal(record(app)->protection->takeover_s, takeover_s);
+    assert_int_equal(record(app)->protection->failover_s, failover_s);
+    assert_int_equal(group(app, "rows")->failover_s, failover_s);
+}
+
+static void test_an_app_inherits_the_times_of_its_database(void **state)
+{
+    static const struct {
+        uint32_t given_takeover_s, given_failover_s, takeover_s, failover_s;
+    } cases[] = {{0, 0, 10, 20}, {5, 0, 5, 20}, {0, 60, 10, 60}, {0, 12, 6, 12}};
+    Fly__V1__AppProtection synchronous = FLY__V1__APP_PROTECTION__INIT;
+    Fly__V1__AppProtection given = FLY__V1__APP_PROTECTION__INIT;
+
+    (void)state;
+    synchronous.sync = true;
+    synchronous.takeover_s = 10;
+    synchronous.failover_s = 20;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        begin(true);
+        x.view.may_stream = true;
+        change(DATABASE, CHANGE(PROTECT), &synchronous);
+        settle();
+        given.takeover_s = cases[i].given_takeover_s;
+        given.failover_s = cases[i].given_failover_s;
+        change("shop", CHANGE(PROTECT), &given);
+        settle();
+        expect_times("shop", cases[i].takeover_s, cases[i].failover_s);
+    }
+}
+
 static void test_a_database_stays_synchronous(void **state)
 {
     Fly__V1__AppProtection synchronous = FLY__V1__APP_PROTECTION__INIT;
@@ -230,6 +263,8 @@ static void test_a_database_stays_synchronous(void **state)
 
     (void)state;
     synchronous.sync = asynchronous.no_sync = true;
+    synchronous.takeover_s = 10;
+    synchronous.failover_s = 20;
     begin(true);
     x.view.may_stream = true;
     add_second_user("ada");
@@ -243,7 +278,7 @@ static void test_a_database_stays_synchronous(void **state)
     (void)step(DATABASE);
     settle();
     assert_ptr_equal(group("shop", "rows"), group("shop", "data"));
-    assert_true(group("shop", "rows")->sync);
+    expect_times("shop", 10, 20);
 
     change("shop", CHANGE(PROTECT), &asynchronous);
     settle();
@@ -256,6 +291,8 @@ static void test_a_shared_database_stays_synchronous(void **state)
 
     (void)state;
     synchronous.sync = true;
+    synchronous.takeover_s = 10;
+    synchronous.failover_s = 20;
     begin(true);
     x.view.may_stream = true;
     change(DATABASE, CHANGE(PROTECT), &protection);
@@ -275,7 +312,7 @@ static void test_a_shared_database_stays_synchronous(void **state)
     assert_non_null(group("shop", "rows")); /* until the database has the setting */
     settle();
     assert_false(unit_is_mirror(group(DATABASE, "rows")));
-    assert_true(group(DATABASE, "rows")->sync);
+    expect_times(DATABASE, 10, 20);
 }
 
 static void test_one_failover(void **state)
@@ -369,6 +406,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_relation),
         cmocka_unit_test(test_an_upgrade_protects_nothing),
+        cmocka_unit_test(test_an_app_inherits_the_times_of_its_database),
         cmocka_unit_test(test_a_database_stays_synchronous),
         cmocka_unit_test(test_a_shared_database_stays_synchronous),
         cmocka_unit_test(test_one_failover),
