@@ -307,7 +307,8 @@ static void look_at_active(const struct work *w, size_t index, const struct app_
         draft_drop_slot(w->d, index);
     } else if (host->up == NULL) {
         const bool is_early = w->patience_ms != INT64_MAX && host_is_lost_early(host, w->app, w->v);
-        if (!w->leased && ((host->away_ms > 0 && host->away_ms >= w->patience_ms) || is_early)) {
+        if (!w->leased && !host->is_expected &&
+            ((host->away_ms > 0 && host->away_ms >= w->patience_ms) || is_early)) {
             (void)move(w, index, LOST,
                        host->disk_failed ? "its host has a failed disk"
                                          : "its host is unreachable");

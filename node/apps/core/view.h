@@ -17,8 +17,9 @@ struct app_host {
     int64_t away_ms;    /* how long membership has not seen the host serve; 0: it serves */
     bool forgotten;     /* an admin declared its slice lost */
     bool disk_failed;
-    bool vanished; /* its node has stopped answering without leaving the cluster */
-    bool departed; /* its node is not a member, as after a revocation */
+    bool vanished;    /* its node has stopped answering without leaving the cluster */
+    bool departed;    /* its node is not a member, as after a revocation */
+    bool is_expected; /* an outage has just ended (outage.h), so its absence proves nothing yet */
     const Fly__V1__AppHostReport *up; /* NULL: it did not answer, or runs no programs now */
     const Fly__V1__AppReport *report; /* its own report on the app; may be NULL */
 };

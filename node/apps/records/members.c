@@ -126,6 +126,20 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
     host->forgotten = forgotten;
 }
 
+static void observe_outage(struct reconciler *r, int64_t now_ms)
+{
+    size_t hosts = 0;
+    size_t serving = 0;
+
+    for (size_t i = 0; i < r->host_count; i++) {
+        if (!r->hosts[i].departed && !r->hosts[i].forgotten) {
+            hosts++;
+            serving += r->hosts[i].away_since_ms == 0;
+        }
+    }
+    outage_observe(&r->outage, serving, hosts, now_ms);
+}
+
 void members_look(struct reconciler *r, int64_t now_ms)
 {
     const struct front *f = r->f;
@@ -148,6 +162,7 @@ void members_look(struct reconciler *r, int64_t now_ms)
     for (size_t i = 0; i < r->host_count; i++) {
         look_at(r, &r->hosts[i], now_ms);
     }
+    observe_outage(r, now_ms);
     r->members_version +=
         before != r->host_count || coordinates != r->coordinates || outlook != r->outlook;
     r->outlook = outlook;
@@ -269,6 +284,8 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .disk_failed = has_failed_disk(r, host->slice),
                                               .vanished = has_vanished(r, host->slice),
                                               .departed = has_departed(r, app, host)};
+            hosts[*count].is_expected = outage_is_ending(&r->outage, now_ms) && !host->forgotten &&
+                                        !host->departed && !hosts[*count].disk_failed;
             ++*count;
         }
     }

@@ -7,6 +7,7 @@
 #define FLY_NODE_APPS_RECORDS_SHARED_STATE_H
 
 #include "fly/v1/app_nodes.pb-c.h"
+#include "node/apps/core/outage.h"
 #include "node/apps/core/place.h"
 #include "node/apps/core/view.h"
 #include "node/apps/records/app_table.h"
@@ -69,6 +70,7 @@ struct reconciler {
 
     struct known_host *hosts;
     size_t host_count;
+    struct outage outage;
     uint64_t members_version; /* changes when a decision could */
     int64_t members_ms;       /* of the next look */
     bool coordinates;

@@ -225,7 +225,7 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
                               : "suspended the failover of volume %s, until three nodes use etcd",
                           entry->volumes[0]);
     } else if (change == ENTRY_UNCHANGED && app_has_release(&d->app) &&
-               needs_new_standby(v, entry)) {
+               needs_new_standby(v, entry) && !view_host(v, entry->standby)->is_expected) {
         replace_standby(d, v, entry);
     } else if (change == ENTRY_MOVE_FAILED && shutdown_is_over) { /* this uses up no attempt */
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",

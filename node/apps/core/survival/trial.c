@@ -82,6 +82,7 @@ static void begin_view(struct trial *t, const struct app_view *v, uint32_t lost)
         if (host->slice == lost || host->up == NULL) {
             host->up = NULL;
             host->report = NULL;
+            host->is_expected = false;
             host->away_ms = host->away_ms > APP_HEAL_MS ? host->away_ms : APP_HEAL_MS;
         }
     }
