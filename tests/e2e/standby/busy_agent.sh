@@ -1,6 +1,6 @@
 #!/bin/bash
 # A volume and a replica keep their leases while their host's agent waits in a sync. When the leases do end, the history
-# says so.
+# says so. A host whose disk hangs loses its lease.
 # Labels: slow no-asan cost=70
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/standby/uploads.sh"
@@ -9,6 +9,18 @@ strace -o /dev/null true 2>/dev/null || skip "strace cannot trace here"
 
 is_traced() { ! grep -qE '^TracerPid:\s+0$' "/proc/${node_pid[h$primary]}"/task/*/status; }
 names_lease() { fly history "$1" >"$out" 2>"$err" </dev/null && grep -qF "lease ended" "$out"; }
+
+# delay_next CALL TIME - in the primary's node
+delay_next() {
+    strace -f -b execve -qq -o "$tmp/trace" -p "${node_pid[h$primary]}" -e "trace=$1" \
+        -e "inject=$1:delay_exit=$2:when=1" 2>/dev/null &
+    tracer=$!
+    wait_for 20 "strace to attach" is_traced
+}
+end_delay() {
+    kill -KILL "$tracer"
+    wait "$tracer" 2>/dev/null || true
+}
 
 uploads_up
 expect_exit 0 fly protect shop
@@ -25,13 +37,9 @@ program=$(pgrep -xf '[^ ]*python3 uploads.py')
 worker=$(pgrep -xf 'sleep 86399')
 
 step "the sync of a deploy outlasts a lease"
-strace -f -b execve -qq -o "$tmp/trace" -p "${node_pid[h$primary]}" -e trace=syncfs \
-    -e inject=syncfs:delay_exit=14s:when=1 2>/dev/null &
-tracer=$!
-wait_for 20 "strace to attach" is_traced
+delay_next syncfs 14s
 expect_exit 0 fly deploy "$tmp/site" --memory 64MB
-kill -INT "$tracer"
-wait "$tracer" || true
+end_delay
 expect_text "$tmp/trace" DELAYED
 expect_all_uploads
 ! is_killed "$program" || fail "the protected app was killed"
@@ -47,3 +55,10 @@ netns_heal
 expect_all_uploads
 wait_for 60 "the history of the app" names_lease shop
 wait_for 60 "the history of the replica" names_lease worker
+
+step "the probe of the disk hangs"
+program=$(pgrep -xf '[^ ]*python3 uploads.py')
+delay_next fremovexattr 300s
+wait_for 60 "the verdict" grep -q disk.failed "$tmp/h$primary/log"
+wait_for 60 "the app to be killed" is_killed "$program"
+end_delay
