@@ -25,6 +25,8 @@ enum {
     INVENTORY_FIELD_SIZE_MAX = 1024,
     INVENTORY_CORES_MAX = 4096,
     INVENTORY_WARNINGS_MAX = 64,
+    INVENTORY_COLUMNS_MAX = 2048,
+    INVENTORY_BAD_LINES_MAX = 20,
 };
 
 /* So that the sum over all machines stays below 2^63. */
@@ -52,6 +54,7 @@ struct inventory_machine {
     uint64_t memory_bytes;
     uint64_t memory_reserved_bytes;
     bool cordoned; /* its status says that nothing new may be placed on it: brought all the same */
+    bool unsized;  /* it is cordoned, and its row has no size: an existing machine keeps its own */
     uint32_t line; /* of its file; 0: of none */
 };
 
@@ -76,6 +79,13 @@ struct inventory {
     bool node_name_is_free; /* no other slice has a machine of that name */
     char state[512]; /* its state folder, for node/inventory/inventory_known.h; "": nothing is kept
                       */
+
+    /* The file is for the whole cluster. The reader then goes on after a bad row, to name the
+     * others too. The count is one more than the maximum if the list is incomplete. */
+    bool for_cluster;
+    uint32_t bad_lines[INVENTORY_BAD_LINES_MAX];
+    size_t bad_line_count;
+    char default_region[16]; /* for rows without a region; may be empty */
 };
 
 /* Frees what it holds and makes it empty. */

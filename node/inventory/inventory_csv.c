@@ -18,9 +18,9 @@
 
 enum {
     UNITS_MAX = 16,
-    RANKS = 2 * UNITS_MAX, /* of a title: by its unit, and whether it is written as in the list */
-    /* libcsv asks for room before it knows that the field is over */
-    BUFFER_SIZE_MAX = INVENTORY_FIELD_SIZE_MAX + 128,
+    RANKS = 2 * UNITS_MAX,  /* of a title: by its unit, and whether it is written as in the list */
+    BUFFER_STEP = 64 << 10, /* by which libcsv grows its buffer for a long field */
+    NAMED_UNKNOWN_MAX = 16, /* further unknown columns would displace the warnings about rows */
 };
 
 struct parse {
@@ -33,18 +33,16 @@ struct parse {
     bool header_done;
     bool accepted; /* the header has all that the caller needs */
     size_t column_count;
-    size_t field_count; /* of the row in hand */
-    bool filled;        /* something stands in it */
-    bool beyond;        /* and behind the last column */
+    size_t unknown_count;         /* of those columns */
+    size_t long_column;           /* of the row in hand, counted from 1; 0: no field is too long */
+    uint32_t field_line;          /* where the field in hand began; 0: between rows */
+    struct fly_error first_error; /* of the bad rows that were passed over */
+    size_t field_count;           /* of the row in hand */
+    bool filled;                  /* something stands in it */
+    bool beyond;                  /* and behind the last column */
     bool comment;
-    int slots[CSV_COLUMNS_MAX];
+    int slots[INVENTORY_COLUMNS_MAX];
 };
-
-/* libcsv grows its buffer through this: a field past the bound ends the parse before it costs. */
-static void *bounded_realloc(void *data, size_t size)
-{
-    return size > BUFFER_SIZE_MAX ? NULL : realloc(data, size);
-}
 
 /* Why these bytes may not stand in a name or an answer; NULL: they may. */
 static const char *text_fault(struct fly_bytes text)
@@ -191,8 +189,12 @@ static enum fly_status take_header_column(struct parse *parse, const char *name,
         table->secretive = true;
         return FLY_OK;
     }
-    csv_quote(name, strlen(name), shown);
-    csv_warn(table, "column '%s' is unknown and is ignored", shown);
+    if (++parse->unknown_count <= NAMED_UNKNOWN_MAX) {
+        csv_quote(name, strlen(name), shown);
+        csv_warn(table, "column '%s' is unknown and is ignored", shown);
+    } else if (parse->unknown_count == NAMED_UNKNOWN_MAX + 1) {
+        csv_warn(table, "further columns are unknown and are ignored");
+    }
     return FLY_OK;
 }
 
@@ -201,8 +203,8 @@ static void take_header_field(struct parse *parse, struct fly_bytes text)
     struct csv_table *table = parse->table;
     char name[CSV_TITLE_SIZE];
 
-    if (parse->column_count == CSV_COLUMNS_MAX) {
-        parse->status = csv_refuse_row(table, "more than %d columns", CSV_COLUMNS_MAX);
+    if (parse->column_count == INVENTORY_COLUMNS_MAX) {
+        parse->status = csv_refuse_row(table, "more than %d columns", INVENTORY_COLUMNS_MAX);
         return;
     }
     if (text.size >= sizeof name || text_fault(text) != NULL) {
@@ -243,14 +245,6 @@ static bool is_header_again(const struct csv_table *table)
 
 /* --- rows --- */
 
-/* While the field in hand is field_count, counted from 1. */
-static enum fly_status refuse_long_field(struct parse *parse)
-{
-    parse->table->line = parse->line;
-    return csv_refuse_row(parse->table, "column %zu: longer than %d bytes", parse->field_count,
-                          INVENTORY_FIELD_SIZE_MAX);
-}
-
 /* Empty, or a line that is drawn below a header: "---", ":--:", "---+---". */
 static bool is_rule(struct fly_bytes text)
 {
@@ -282,10 +276,7 @@ static void take_field(void *data, size_t size, void *user)
     parse->field_count++;
     parse->filled = parse->filled || !is_rule(text);
     parse->beyond = parse->beyond || (text.size > 0 && parse->field_count > parse->column_count);
-    if (size > INVENTORY_FIELD_SIZE_MAX) {
-        parse->status = refuse_long_field(parse);
-        return;
-    }
+    parse->field_line = parse->line;
     if (!parse->header_done) {
         take_header_field(parse, text);
         return;
@@ -298,8 +289,14 @@ static void take_field(void *data, size_t size, void *user)
     }
     struct csv_field *field = &table->fields[parse->slots[parse->field_count - 1]];
     field->line = parse->line;
+    field->fault = text.size > INVENTORY_FIELD_SIZE_MAX ? "is too long" : text_fault(text);
+    if (text.size > INVENTORY_FIELD_SIZE_MAX) {
+        text.size = 0;
+        if (is_strict(table, parse->slots[parse->field_count - 1])) {
+            parse->long_column = parse->field_count;
+        }
+    }
     field->size = text.size;
-    field->fault = text_fault(text);
     memcpy(field->text, text.data, text.size);
     field->text[text.size] = '\0';
     if (field->fault == NULL && !has_words(table, field)) {
@@ -311,6 +308,19 @@ static void take_field(void *data, size_t size, void *user)
 static bool is_comment(const struct parse *parse)
 {
     return parse->comment && (parse->field_count == 1 || is_strict(parse->table, parse->slots[0]));
+}
+
+static void note_bad_row(struct parse *parse)
+{
+    struct inventory *inventory = parse->table->warn_to;
+
+    if (inventory->bad_line_count == 0) {
+        parse->first_error = *parse->table->error;
+    }
+    if (inventory->bad_line_count++ < INVENTORY_BAD_LINES_MAX) {
+        inventory->bad_lines[inventory->bad_line_count - 1] = parse->table->line;
+        parse->status = FLY_OK;
+    }
 }
 
 static void take_row_end(int terminator, void *user)
@@ -328,6 +338,9 @@ static void take_row_end(int terminator, void *user)
         parse->accepted = parse->status == FLY_OK;
     } else if (!parse->filled || is_comment(parse) || is_header_again(table)) {
         /* rows that were emptied stay in the file */
+    } else if (parse->long_column != 0) {
+        parse->status = csv_refuse_row(table, "column %zu: longer than %d bytes",
+                                       parse->long_column, INVENTORY_FIELD_SIZE_MAX);
     } else if (parse->field_count < parse->column_count || parse->beyond) {
         /* before any value is looked at: a shifted row must not show a password as a number */
         parse->status = csv_refuse_row(table, "%zu fields, the header has %zu", parse->field_count,
@@ -342,17 +355,23 @@ static void take_row_end(int terminator, void *user)
             parse->status = parse->row(parse->user, table);
         }
     }
+    if (parse->status == FLY_INVALID_ARGUMENT && parse->accepted && table->warn_to->for_cluster) {
+        note_bad_row(parse);
+    }
     parse->field_count = 0;
+    parse->long_column = 0;
+    parse->field_line = 0;
     parse->filled = false;
     parse->beyond = false;
 }
 
 static enum fly_status refuse_syntax(struct parse *parse, int error)
 {
-    parse->table->line = parse->line;
+    parse->table->line = parse->field_line != 0 ? parse->field_line : parse->line;
     parse->field_count++;
     if (error == CSV_ENOMEM) {
-        return refuse_long_field(parse);
+        return fly_error_set(parse->table->error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory",
+                             parse->table->file);
     }
     return csv_refuse_row(parse->table, "column %zu: unclosed or unescaped quote",
                           parse->field_count);
@@ -365,6 +384,10 @@ static void feed(struct parse *parse, struct csv_parser *parser, struct fly_byte
     while (at < text.size && parse->status == FLY_OK) {
         size_t size = inventory_sheet_line((struct fly_bytes){text.data + at, text.size - at}).size;
         parse->line++;
+        if (parse->field_line == 0 &&
+            fly_text_trimmed((struct fly_bytes){text.data + at, size}).size > 0) {
+            parse->field_line = parse->line;
+        }
         if (csv_parse(parser, text.data + at, size, take_field, take_row_end, parse) != size &&
             parse->status == FLY_OK) {
             parse->status = refuse_syntax(parse, csv_error(parser));
@@ -401,7 +424,7 @@ static enum fly_status parse_sheet(struct csv_table *table, const struct invento
         return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory",
                              table->file);
     }
-    csv_set_realloc_func(&parser, bounded_realloc);
+    csv_set_blk_size(&parser, BUFFER_STEP);
     csv_set_delim(&parser, (unsigned char)sheet->separator);
     feed(&parse, &parser, sheet->text);
     csv_free(&parser);
@@ -409,6 +432,10 @@ static enum fly_status parse_sheet(struct csv_table *table, const struct invento
         return fly_error_set(table->error, FLY_INVALID_ARGUMENT, "%s: is empty", table->file);
     }
     *accepted = parse.accepted;
+    if (parse.first_error.status != FLY_OK) {
+        *table->error = parse.first_error;
+        return parse.first_error.status;
+    }
     return parse.status;
 }
 

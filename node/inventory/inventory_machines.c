@@ -80,6 +80,7 @@ struct rows {
     struct inventory_region *regions; /* taken because machines stand in them */
     size_t region_count;
     size_t region_room;
+    bool used_default_region;
     struct inventory_set names;
     struct inventory_set addresses; /* "REGION address" */
     uint64_t cores;                 /* of all rows so far */
@@ -217,22 +218,33 @@ static enum fly_status take_name(struct csv_table *table, struct inventory_machi
                             : csv_take_text(table, slot, true, machine->name, sizeof machine->name);
 }
 
-static void take_status(struct csv_table *table, struct inventory_machine *machine)
+static bool is_unavailable(const struct csv_table *table)
 {
     static const char *const open_words[] = {"available", "operational", "online",  "degraded",
                                              "ready",     "active",      "up",      "ok",
                                              "running",   "healthy",     "enabled", "eligible"};
-    const char *text = table->fields[STATUS].text;
 
-    machine->cordoned = !csv_empty(table, STATUS);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(open_words); i++) {
-        if (machine->cordoned && strcasecmp(text, open_words[i]) == 0) {
-            machine->cordoned = false;
+        if (strcasecmp(table->fields[STATUS].text, open_words[i]) == 0) {
+            return false;
         }
     }
-    if (machine->cordoned) {
+    return !csv_empty(table, STATUS);
+}
+
+static void take_status(struct csv_table *table, struct inventory_machine *machine)
+{
+    const char *text = table->secretive ? "not available" : table->fields[STATUS].text;
+
+    machine->cordoned = is_unavailable(table);
+    if (machine->unsized) {
+        csv_warn(table,
+                 "machine %s is %s and has no size: skipped if it is new, and otherwise cordoned "
+                 "at its present size",
+                 machine->name, text);
+    } else if (machine->cordoned) {
         csv_warn(table, "machine %s is %s: no new VMs unless set to available, ready, up or ok",
-                 machine->name, table->secretive ? "not available" : text);
+                 machine->name, text);
     }
 }
 
@@ -335,6 +347,14 @@ static enum fly_status take_region(struct rows *rows, struct csv_table *table, c
     return FLY_OK;
 }
 
+/* A site or a location is only a guess at the region, so a region that was given prevails. */
+static bool has_own_region(const struct rows *rows, const struct csv_table *table)
+{
+    return !csv_empty(table, REGION) &&
+           (rows->inventory->default_region[0] == '\0' ||
+            strncmp(table->fields[REGION].column, "region", strlen("region")) == 0);
+}
+
 static enum fly_status take_header(void *user, struct csv_table *table)
 {
     const struct {
@@ -342,8 +362,13 @@ static enum fly_status take_header(void *user, struct csv_table *table)
         const char *name;
     } needed[] = {{REGION, "region"}, {CORES, "cores"}, {sizes_memory_slot(table), "memory_bytes"}};
 
-    (void)user;
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(needed); i++) {
+    const struct inventory *inventory = ((const struct rows *)user)->inventory;
+    const bool region_given = inventory->default_region[0] != '\0';
+
+    if (!csv_has(table, REGION) && inventory->for_cluster && !region_given) {
+        return csv_refuse_row(table, "column 'region' is missing, and no region was given");
+    }
+    for (size_t i = region_given ? 1 : 0; i < FLY_ARRAY_COUNT(needed); i++) {
         if (!csv_has(table, needed[i].slot)) {
             return csv_refuse_row(table, "column '%s' is missing", needed[i].name);
         }
@@ -359,24 +384,58 @@ static enum fly_status take_header(void *user, struct csv_table *table)
 static bool is_total(const struct rows *rows, const struct csv_table *table)
 {
     static const char *const words[] = {
-        "tota",       "sum",          "somme",        "gesamt",       "average",     "moyenne",
-        "mittelwert", "\u5408\u8a08", "\u5408\u8ba1", "\u603b\u8ba1", "\u5e73\u5747"};
+        "tota",         "total",        "totals",      "sum",        "somme",
+        "gesamt",       "average",      "moyenne",     "mittelwert", "\u5408\u8a08",
+        "\u5408\u8ba1", "\u603b\u8ba1", "\u5e73\u5747"};
     uint64_t cores = 0;
     bool rounded = false;
     bool named = false;
 
-    for (int slot = NAME; slot <= HOST && csv_empty(table, REGION); slot++) {
+    if (has_own_region(rows, table)) {
+        return false;
+    }
+    const bool is_sum =
+        csv_empty(table, ADDRESS) &&
+        inventory_sheet_number(table->fields[CORES].text, table->separator, &cores, &rounded) &&
+        cores == rows->cores;
+    for (int slot = NAME; slot <= HOST; slot++) {
         const char *name = table->fields[slot].text;
+        /* Where no row needs a region, a machine such as "consumer-1" must not pass for a sum. */
+        const bool part_counts =
+            rows->inventory->default_region[0] == '\0' ||
+            (is_sum && !fly_name_ok(name) && strpbrk(name, "0123456789") == NULL);
         for (size_t i = 0; i < FLY_ARRAY_COUNT(words); i++) {
-            if (strcasestr(name, words[i]) != NULL) {
+            if (part_counts ? strcasestr(name, words[i]) != NULL
+                            : strcasecmp(name, words[i]) == 0) {
                 return true;
             }
         }
         named = named || name[0] != '\0';
     }
-    return csv_empty(table, REGION) && !named && csv_empty(table, ADDRESS) &&
-           inventory_sheet_number(table->fields[CORES].text, table->separator, &cores, &rounded) &&
-           cores == rows->cores;
+    return !named && is_sum;
+}
+
+static enum fly_status take_code(struct rows *rows, struct csv_table *table, char out[static 16])
+{
+    if (rows->inventory->default_region[0] != '\0' && !has_own_region(rows, table)) {
+        rows->used_default_region = true;
+        (void)fly_copy_string(out, 16, rows->inventory->default_region);
+        return FLY_OK;
+    }
+    const enum fly_status status = csv_take_code(table, REGION, out);
+    const struct inventory_region *city =
+        status != FLY_OK ? find_city(rows, table->fields[REGION].text) : NULL;
+    return city != NULL ? csv_refuse_value(table, REGION, "is a city: use %s", city->code) : status;
+}
+
+static enum fly_status take_size(struct csv_table *table, struct inventory_machine *machine)
+{
+    machine->unsized = sizes_are_missing(table) && is_unavailable(table);
+    if (machine->unsized) {
+        return FLY_OK;
+    }
+    const enum fly_status status = sizes_take_cores(table, machine);
+    return status == FLY_OK ? sizes_take_memory(table, machine) : status;
 }
 
 static enum fly_status take_row(void *user, struct csv_table *table)
@@ -388,22 +447,16 @@ static enum fly_status take_row(void *user, struct csv_table *table)
         csv_warn(table, "this row has no region: skipped as a totals row");
         return FLY_OK;
     }
-    enum fly_status status = csv_take_code(table, REGION, machine.region);
-    const struct inventory_region *city =
-        status != FLY_OK ? find_city(rows, table->fields[REGION].text) : NULL;
-    if (city != NULL) {
-        return csv_refuse_value(table, REGION, "is a city: use %s", city->code);
-    }
+    enum fly_status status = take_code(rows, table, machine.region);
     status = status == FLY_OK ? take_name(table, &machine) : status;
-    status = status == FLY_OK ? sizes_take_cores(table, &machine) : status;
-    status = status == FLY_OK ? sizes_take_memory(table, &machine) : status;
+    status = status == FLY_OK ? take_size(table, &machine) : status;
     status = status == FLY_OK ? check_unique(rows, table, &machine) : status;
     status = status == FLY_OK ? take_region(rows, table, machine.region) : status;
     if (status != FLY_OK) {
         return status;
     }
     rows->cores += machine.cores + machine.cores_reserved;
-    if (machine.cores == 0 || machine.memory_bytes < SLICE_VM_MEMORY_MIN) {
+    if (!machine.unsized && (machine.cores == 0 || machine.memory_bytes < SLICE_VM_MEMORY_MIN)) {
         csv_warn(table, "machine %s is already fully allocated: skipped", machine.name);
         return FLY_OK;
     }
@@ -413,17 +466,19 @@ static enum fly_status take_row(void *user, struct csv_table *table)
         return FLY_OK;
     }
     if (rows->inventory->machine_count + rows->count >= INVENTORY_MACHINES_MAX) {
-        return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED,
-                             "%s:%u: more than %d machines for one peer: split them between peers "
-                             "with --share or --regions",
-                             table->file, table->line, INVENTORY_MACHINES_MAX);
+        return fly_error_set(
+            table->error, FLY_RESOURCE_EXHAUSTED, "%s:%u: more than %d machines%s", table->file,
+            table->line, INVENTORY_MACHINES_MAX,
+            rows->inventory->for_cluster
+                ? ""
+                : " for one peer: split them between peers with --share or --regions");
     }
     if (machine.cores_reserved > 0 || machine.memory_reserved_bytes > 0) {
         csv_warn(table, "machine %s: %u cores and %llu bytes are already allocated: reserved",
                  machine.name, machine.cores_reserved,
                  (unsigned long long)machine.memory_reserved_bytes);
     }
-    if (machine.memory_bytes + machine.memory_reserved_bytes < MEMORY_DOUBTED) {
+    if (!machine.unsized && machine.memory_bytes + machine.memory_reserved_bytes < MEMORY_DOUBTED) {
         csv_warn(table,
                  "machine %s has only %llu bytes of memory; add a unit if needed, such as 64GB",
                  machine.name,
@@ -497,6 +552,10 @@ enum fly_status inventory_parse_machines(struct inventory *inventory, const char
         status = csv_parse_table(table, text, take_header, take_row, &rows);
         if (status == FLY_OK && rows.usable == 0) {
             status = fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: has no machines", name);
+        }
+        if (status == FLY_OK && inventory->default_region[0] != '\0' && !rows.used_default_region) {
+            inventory_warn(inventory, "%s: every row has its own region, so %s is not used", name,
+                           inventory->default_region);
         }
         if (status == FLY_OK && adopt(inventory, &rows) != FLY_OK) {
             status = no_memory(table);

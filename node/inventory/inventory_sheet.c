@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/inventory/inventory.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
@@ -13,7 +14,6 @@
 static const char separators[] = ",;\t|";
 
 enum {
-    COLUMNS_MAX = 64,
     TITLES_MAX = 5, /* lines above a header */
     DECIMALS_MAX = 18,
     SIZE_TEXT_MAX = 48,
@@ -110,7 +110,8 @@ static unsigned count_titles(struct fly_bytes line, inventory_sheet_knows *knows
     char separator = separator_of(line);
     unsigned count = 0;
 
-    for (size_t i = 0, from = 0, to = 0; from < line.size && i < COLUMNS_MAX; i++, from = to + 1) {
+    for (size_t i = 0, from = 0, to = 0; from < line.size && i < INVENTORY_COLUMNS_MAX;
+         i++, from = to + 1) {
         const uint8_t *end = memchr(line.data + from, separator, line.size - from);
         to = end != NULL ? (size_t)(end - line.data) : line.size;
         count += knows(user, fly_text_trimmed((struct fly_bytes){line.data + from, to - from}));

@@ -43,6 +43,18 @@ int sizes_memory_slot(const struct csv_table *table)
     return csv_has(table, MEMORY) ? MEMORY : MEMORY_WITH_UNIT;
 }
 
+/* It has no digit other than 0, like "", "0.00 GB" and "N/A". */
+static bool is_missing(const struct csv_field *field)
+{
+    return strpbrk(field->text, "123456789") == NULL;
+}
+
+bool sizes_are_missing(const struct csv_table *table)
+{
+    return is_missing(&table->fields[CORES]) ||
+           is_missing(&table->fields[sizes_memory_slot(table)]);
+}
+
 static bool has_unit(const struct csv_field *field)
 {
     return field->size > 0 && isalpha((unsigned char)field->text[field->size - 1]) != 0;

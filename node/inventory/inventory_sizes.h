@@ -27,6 +27,9 @@ enum {
 /* MEMORY_WITH_UNIT if the file has none. */
 int sizes_memory_slot(const struct csv_table *table);
 
+/* Whether the row lacks its cores or its memory, as exports show a machine that is down. */
+bool sizes_are_missing(const struct csv_table *table);
+
 /* What the row has, less what it says is allocated already; refusals as csv_refuse_value. */
 enum fly_status sizes_take_cores(struct csv_table *table, struct inventory_machine *machine);
 enum fly_status sizes_take_memory(struct csv_table *table, struct inventory_machine *machine);

@@ -152,8 +152,8 @@ bool fly_size_parse(const char *text, uint64_t *out_bytes)
 {
     const uint64_t max = UINT64_C(1) << 62;
     uint64_t whole = 0;
-    uint64_t fraction = 0;
-    uint64_t scale = 1;
+    const char *decimals = "";
+    size_t digits = 0;
     uint64_t unit = 0;
     size_t n = parse_digits(text = skip_blanks(text), &whole);
 
@@ -161,12 +161,10 @@ bool fly_size_parse(const char *text, uint64_t *out_bytes)
         return false;
     }
     if (text[n] == '.' || text[n] == ',') {
-        size_t digits = parse_digits(text + n + 1, &fraction);
-        if (digits == 0 || digits > 9 || (text[n] == ',' && digits == 3)) { /* 1,000: thousands? */
+        decimals = text + n + 1;
+        digits = strspn(decimals, "0123456789");
+        if (digits == 0 || (text[n] == ',' && digits == 3)) { /* 1,000: thousands? */
             return false;
-        }
-        for (size_t i = 0; i < digits; i++) {
-            scale *= 10;
         }
         n += 1 + digits;
     }
@@ -175,12 +173,15 @@ bool fly_size_parse(const char *text, uint64_t *out_bytes)
     }
     uint64_t bytes = 0;
     uint64_t part = 0;
-    if (__builtin_mul_overflow(whole, unit, &bytes) ||
-        __builtin_mul_overflow(fraction, unit, &part) || part % scale != 0 || bytes > max ||
-        bytes + part / scale == 0 || bytes + part / scale > max) {
+    /* Starting at the last digit rounds down exactly, however many digits there are. */
+    while (digits > 0) {
+        part = (part + (uint64_t)(decimals[--digits] - '0') * unit) / 10;
+    }
+    if (__builtin_mul_overflow(whole, unit, &bytes) || bytes > max || bytes + part == 0 ||
+        bytes + part > max) {
         return false;
     }
-    *out_bytes = bytes + part / scale;
+    *out_bytes = bytes + part;
     return true;
 }
 

@@ -18,7 +18,7 @@ void fly_time_format(int64_t unix_ms, char out[static FLY_TIME_TEXT_SIZE]);
 bool fly_duration_parse(const char *text, int64_t *out_ms);
 /* "6" means 6 GB (10^9); MB GB TB, MiB GiB TiB and Mi Gi Ti are taken in any case, "1.5GB" and
  * "1,5GB" too. False on anything else, such as "1,000MB", on zero, on negatives and on more than
- * 2^62 bytes. */
+ * 2^62 bytes. A fraction of a byte is rounded down. */
 bool fly_size_parse(const char *text, uint64_t *out_bytes);
 /* "6 GB", "512 MB", "1.5 GB", "2 TB": decimal units, at most two decimals. */
 void fly_size_format(uint64_t bytes, char out[static FLY_TIME_TEXT_SIZE]);
