@@ -235,6 +235,9 @@ static bool list_contents(struct backup_job *job, const struct backup_snapshot *
         (void)json_array_append_new(
             contents, entry("queue", m->queues[i]->queue->name, "", m->queues[i]->time_ms, NULL));
     }
+    if (m->machines_file[0] != '\0') {
+        (void)json_array_append_new(contents, entry("file", "machines", "", m->time_ms, NULL));
+    }
     for (size_t i = 0; i < m->n_domains; i++) {
         (void)json_array_append_new(
             contents, entry("domain", m->domains[i]->name, m->domains[i]->owner, m->time_ms, NULL));

@@ -66,9 +66,13 @@ static void take_tag(struct backup_job *job, struct backup_snapshot *s, const ch
     const struct {
         const char *name;
         uint64_t *value;
-    } numbers[] = {{"apps=", &s->apps},         {"unlisted=", &s->unlisted_apps},
-                   {"volumes=", &s->volumes},   {"queues=", &s->queues},
-                   {"problems=", &s->problems}, {"bytes=", &s->bytes}};
+    } numbers[] = {{"apps=", &s->apps},
+                   {"unlisted=", &s->unlisted_apps},
+                   {"volumes=", &s->volumes},
+                   {"queues=", &s->queues},
+                   {"machines_files=", &s->machines_files},
+                   {"problems=", &s->problems},
+                   {"bytes=", &s->bytes}};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(numbers); i++) {
         if (value_of(tag, numbers[i].name) != NULL) {
@@ -476,9 +480,9 @@ char *repository_write_manifest(struct backup_job *job, const Fly__V1__BackupMan
         backup_text(
             job, "--tag=" MANIFEST_NAME ",apps=%zu,volumes=%zu,queues=%zu,problems=%zu,bytes=%llu",
             m->n_apps, m->n_volumes, m->n_queues, m->n_problems, (unsigned long long)bytes));
-    BACKUP_APPEND(
-        job, &w, list,
-        backup_text(job, "--tag=sequence=%lld,unlisted=%zu", (long long)sequence, unlisted));
+    BACKUP_APPEND(job, &w, list,
+                  backup_text(job, "--tag=sequence=%lld,unlisted=%zu,machines_files=%d",
+                              (long long)sequence, unlisted, m->machines_file[0] != '\0'));
     BACKUP_APPEND(job, &w, list, NULL);
     const int file =
         restic_memory_file(packed.data, packed.len); /* unlike a pipe, never cut short */

@@ -22,6 +22,7 @@ struct backup_snapshot {
     uint64_t unlisted_apps; /* of those; see backup_app_is_listed */
     uint64_t volumes;
     uint64_t queues;
+    uint64_t machines_files; /* 0 or 1 */
     uint64_t problems;
     uint64_t bytes;
     char **parts;

@@ -89,6 +89,9 @@ static void describe_plan(struct restoring *r)
         (void)json_array_append_new(planned,
                                     json_sprintf("queue %s", r->plan.queues[i]->queue->name));
     }
+    if (r->restores_machines_file) {
+        (void)json_array_append_new(planned, json_string("machines file"));
+    }
     (void)json_object_set_new(r->job->result, "planned", planned);
 }
 
@@ -320,6 +323,7 @@ static void apply_plan(struct restoring *r)
 
     if (whole) {
         restore_regions(r);
+        restore_machines_file(r);
         restore_credentials(r); /* before an app follows its branch again */
     }
     for (size_t i = 0; i < r->plan.n_queues && !session_interrupted(); i++) {

@@ -32,6 +32,7 @@ struct restoring {
     Fly__V1__BackupManifest plan;   /* the apps, volumes and queues that are to be restored */
     bool *volume_tried;             /* for each volume of the plan */
     struct database_list databases; /* in the manifest: those that are restored with the app */
+    bool restores_machines_file;    /* over the version that `plan` names */
     /* The cluster, before the restore: */
     const Fly__V1__ListAppsReply *apps;
     const Fly__V1__App **records; /* of these apps, and of the backup's apps that do not exist */
@@ -68,6 +69,10 @@ const Fly__V1__App *restore_find_planned(const struct restoring *r, const Fly__V
 const Fly__V1__App *restore_read_record(struct restoring *r, const Fly__V1__App *app);
 /* NULL: the slice has no host, or has been given up. */
 const Fly__V1__Machine *restore_find_host(const struct restoring *r, uint32_t slice);
+
+/* machines_file.c. True: the backup's file would replace another one. */
+bool restore_plan_machines_file(struct restoring *r);
+void restore_machines_file(struct restoring *r);
 
 /* restore_resume.c. The first two look at the unfinished restores that the request is about. */
 bool restore_continues(const struct restoring *r, const Fly__V1__App *record);

@@ -79,8 +79,8 @@ static enum rank rank_manifest(const Fly__V1__StartBackupRequest *q,
 
 static bool has_contents(const struct backup_snapshot *s, bool counts_unlisted)
 {
-    return s->is_manifest &&
-           s->apps + s->volumes + s->queues > (counts_unlisted ? 0 : s->unlisted_apps);
+    return s->is_manifest && s->apps + s->volumes + s->queues + s->machines_files >
+                                 (counts_unlisted ? 0 : s->unlisted_apps + s->machines_files);
 }
 
 static bool has_only_unlisted(const struct backup_catalog *catalog)
@@ -312,6 +312,9 @@ static void select_all(struct restoring *r)
         }
     }
     select_volumes(r, named != NULL ? named->record : NULL);
+    if (!names_one(q) && restore_plan_machines_file(r)) {
+        r->restores_machines_file = meets(r, "machines", "file", "");
+    }
     /* A queue only gains the jobs that it lacks. In the cluster that made the backup, or if the
      * queue has forgotten finished jobs, those may have run already. */
     for (size_t i = 0; !names_one(q) && i < r->manifest->n_queues; i++) {

@@ -143,6 +143,7 @@ static bool store(struct saving *s)
         !save_queues(s) || !save_volumes(s)) {
         return false;
     }
+    save_machines_file(s);
     save_skip_vms(s);
     char *id = repository_write_manifest(job, s->manifest, s->sequence);
     job->outcome.backup = id != NULL ? id : job->outcome.backup;

@@ -38,6 +38,9 @@ Fly__V1__SavedVolume *save_find_volume(const Fly__V1__BackupManifest *m, const c
 /* Adds the volume with its last good copy, if there is one. `error` "": that is no problem. */
 void save_keep_previous(struct saving *s, char *owner, char *name, const char *error);
 
+/* machines_file.c */
+void save_machines_file(struct saving *s);
+
 /* These return false if the backup cannot go on. */
 bool save_apps(struct saving *s);
 bool save_volumes(struct saving *s);

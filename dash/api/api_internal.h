@@ -90,7 +90,7 @@ json_t *api_merge(json_t *object, json_t *more);
 /* Appends; takes the value over; NULL spoils the array (it becomes NULL). */
 void api_append(json_t **array, json_t *value);
 
-/* One parameter that a route knows; `out` is "" when it did not come. */
+/* One parameter that a route knows; `out` stays as it is when it did not come. */
 struct api_param {
     const char *name;
     char *out;
@@ -113,6 +113,8 @@ bool api_region_find(struct api *api, struct http_call *call, const char *code, 
 /* --- the routes; `rest` is what stands for {id}, or "" --- */
 void api_get_regions(struct api *api, struct http_call *call, const char *rest);
 void api_get_machines(struct api *api, struct http_call *call, const char *rest);
+void api_apply_machines_file(struct api *api, struct http_call *call, const char *rest);
+void api_export_machines_file(struct api *api, struct http_call *call, const char *rest);
 void api_get_candidates(struct api *api, struct http_call *call, const char *rest);
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
 void api_list_users(struct api *api, struct http_call *call, const char *rest);

@@ -88,6 +88,10 @@ static void restart_vm(struct api *api, struct http_call *call, const char *id)
 const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/regions", TOKEN_SCOPE_REGIONS, "listRegions", api_get_regions},
     {HTTP_GET, "/v1/machines", TOKEN_SCOPE_READ, "listMachines", api_get_machines},
+    {HTTP_GET, "/v1/machines/file", TOKEN_SCOPE_ADMIN, "exportMachinesFile",
+     api_export_machines_file},
+    {HTTP_PUT, "/v1/machines/file", TOKEN_SCOPE_ADMIN, "applyMachinesFile",
+     api_apply_machines_file},
     {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
     {HTTP_GET, "/v1/vms", TOKEN_SCOPE_READ, "listVms", api_list_vms},
     {HTTP_POST, "/v1/vms", TOKEN_SCOPE_LAUNCH, "launchVm", api_launch_vm},

@@ -349,6 +349,9 @@ static bool is_upload(const struct request *r)
     if (r->git) {
         return r->method == HTTP_POST && strcmp(strrchr(r->path, '/'), "/git-receive-pack") == 0;
     }
+    if (strcmp(r->path, "/v1/machines/file") == 0) {
+        return r->method == HTTP_PUT;
+    }
     return r->method == HTTP_PUT && strcmp(strrchr(r->path, '/'), "/archive") == 0 &&
            (strncmp(r->path, "/v1/apps/", 9) == 0 || strncmp(r->path, "/v1/changes/", 12) == 0);
 }

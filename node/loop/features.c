@@ -9,6 +9,7 @@
     ROW(node_feature)                                                                              \
     ROW(fallback_feature)                                                                          \
     ROW(auth_feature)                                                                              \
+    ROW(cluster_file_feature)                                                                      \
     ROW(admin_feature)                                                                             \
     ROW(vms_feature)                                                                               \
     ROW(placement_feature)                                                                         \

@@ -20,6 +20,8 @@
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/keys.rpc.h"
+#include "fly/v1/machines_file.rpc.h"
+#include "fly/v1/machines_file_nodes.rpc.h"
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/notifications.rpc.h"
 #include "fly/v1/reflection.rpc.h"
@@ -48,6 +50,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_STANDBY_METHODS,       RPC_STANDBY_NODES_METHODS,
     RPC_TRASH_METHODS,         RPC_TRASH_NODES_METHODS,
     RPC_CREDENTIALS_METHODS,   RPC_CREDENTIAL_NODES_METHODS,
+    RPC_MACHINES_FILE_METHODS, RPC_MACHINES_FILE_NODES_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
@@ -81,6 +84,8 @@ static const struct rpc_method *const known[] = {
     RPC_TRASH_NODES_METHODS,
     RPC_CREDENTIALS_METHODS,
     RPC_CREDENTIAL_NODES_METHODS,
+    RPC_MACHINES_FILE_METHODS,
+    RPC_MACHINES_FILE_NODES_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

@@ -20,6 +20,7 @@
 #include "client/command/cluster/doctor_addresses.h"
 #include "client/command/cluster/doctor_disks.h"
 #include "client/command/cluster/doctor_inventory.h"
+#include "client/command/cluster/doctor_machines_file.h"
 #include "client/command/cluster/doctor_network.h"
 #include "client/command/cluster/doctor_nodes.h"
 #include "client/command/cluster/doctor_notify.h"
@@ -358,6 +359,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         look_at_apps(d, all);
         doctor_check_volumes(d, all);
         doctor_check_trash(d, now_ms);
+        doctor_check_machines_file(d);
         doctor_check_standbys(d);
         doctor_check_backups(d);
     }

@@ -19,7 +19,8 @@
 #include "proto/base/time.h"
 #include "proto/model/machine.h"
 
-command_main command_cordon, command_drain, command_uncordon;
+command_main command_cordon, command_drain, command_machines_apply, command_machines_export,
+    command_uncordon;
 
 enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, HOST_TEXT_SIZE = 512 };
 
@@ -169,6 +170,8 @@ COMMAND_MAIN(command_machines)
         {"list", list, "List machines with their free capacity", "--region SIN"},
         {"add", command_machines_add, "Install Flylight on a machine over ssh", NULL},
         {"upgrade", command_machines_upgrade, "Upgrade Flylight on all machines", NULL},
+        {"apply", command_machines_apply, "Store the cluster's machines file", "machines.csv"},
+        {"export", command_machines_export, "Print the cluster's machines file", ">machines.csv"},
         {"cordon", command_cordon, "Stop placing new VMs on a node or machine", "beta"},
         {"uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta"},
         {"drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta"},

@@ -92,6 +92,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run
     [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run [Deploys/GetHook]=run
     [Edge/Tokens]=admin [Edge/Users]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
+    [MachinesFile/Apply]=admin [MachinesFile/Export]=admin
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
     [Work/Plans]=peer [Notifications/Exchange]="edge peer"
@@ -103,6 +104,8 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Wor
     [BackupNodes/Exchange]="edge peer" [CredentialNodes/Exchange]="edge peer"
     [Deploys/WakeFollower]="edge peer"
     [StandbyNodes/Exchange]=peer [StandbyNodes/Copies]=edge
+    [MachinesFileNodes/Poll]=peer [MachinesFileNodes/Fetch]=peer
+    [MachinesFileNodes/Apply]=edge [MachinesFileNodes/Export]=edge
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer

@@ -119,6 +119,13 @@ http("GET /v1/credentials", OWNER, lambda w: w.credential() and "/v1/credentials
 http("GET /v1/credentials", ADMIN, "/v1/credentials?all=true")
 http("DELETE /v1/credentials", OWNER, "/v1/credentials?subject=ada&target={credential}")
 
+# --- the cluster's machines file ---
+rpc("MachinesFileNodes/Poll MachinesFileNodes/Fetch MachinesFileNodes/Apply MachinesFileNodes/Export", NODES)
+rpc("MachinesFile/Apply", ADMIN, {"plan": True}, unmet="is empty")
+rpc("MachinesFile/Export", ADMIN)
+http("GET /v1/machines/file", ADMIN)
+http("PUT /v1/machines/file", ADMIN, "/v1/machines/file?plan=true", b"name,region,cores,memory\nm1,SIN,4,8GB\n")
+
 # --- administration ---
 rpc("Admin/ListJoinTokens Edge/PruneImages Edge/Tokens Notifications/Get Notifications/Set Notifications/SetHeartbeat",
     ADMIN)

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "node/inventory/inventory.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 
 #define REGIONS_HEAD "code,city,country,latitude,longitude,status\n"
@@ -84,6 +85,8 @@ static const struct refusal bad_regions[] = {
      "r.csv:2: column 2: unclosed or unescaped quote"},
     {"quote never closed", "code,city\nSIN,\"ab\n",
      "r.csv:2: column 2: unclosed or unescaped quote"},
+    {"quote that swallows rows", "code,city\n\n\"SIN,a\nNRT,b\n",
+     "r.csv:3: column 1: unclosed or unescaped quote"},
     {"location without a city", "code,location\nSIN,\", Singapore\"\n",
      "r.csv:2: location: ', Singapore' contains no city"},
 };
@@ -559,26 +562,42 @@ static void test_bounds(void **state)
 
 static void test_long_field(void **state)
 {
-    char text[4096];
+    static char text[200000];
+    struct inventory inventory = {0};
+    struct fly_error error;
 
     (void)state;
-    for (size_t size = INVENTORY_FIELD_SIZE_MAX; size <= INVENTORY_FIELD_SIZE_MAX + 1; size++) {
-        struct inventory inventory = {0};
-        struct fly_error error = {0};
-        size_t at = (size_t)snprintf(text, sizeof text, "code,city,note\nSIN,x,\"");
-        memset(text + at, 'x', size);
-        (void)snprintf(text + at + size, sizeof text - at - size, "\"\n");
-        enum fly_status status = inventory_parse_regions(&inventory, "r", bytes_of(text), &error);
-        if (size <= INVENTORY_FIELD_SIZE_MAX) {
-            if (status != FLY_OK) {
-                fail_msg("%zu: %s", size, error.text);
-            }
-        } else {
-            assert_int_equal(status, FLY_INVALID_ARGUMENT);
-            assert_string_equal(error.text, "r:2: column 3: longer than 1024 bytes");
-        }
+    (void)snprintf(text, sizeof text, "code,city,notes\nSIN,x,\"%0150000d\"\n", 0);
+    assert_int_equal(inventory_parse_regions(&inventory, "r", bytes_of(text), &error), FLY_OK);
+    inventory_fini(&inventory);
+    for (int size = INVENTORY_FIELD_SIZE_MAX + 1; size < 150000; size *= 5) {
+        (void)snprintf(text, sizeof text, "code,city,country\nSIN,x,\"%0*d\"\n", size, 0);
+        assert_int_equal(inventory_parse_regions(&inventory, "r", bytes_of(text), &error),
+                         FLY_INVALID_ARGUMENT);
+        assert_string_equal(error.text, "r:2: column 3: longer than 1024 bytes");
         inventory_fini(&inventory);
     }
+}
+
+static void test_many_columns(void **state)
+{
+    char text[4096];
+    size_t used = 0;
+    struct inventory inventory = {0};
+    struct fly_error error;
+
+    (void)state;
+    for (int line = 0; line < 2; line++) {
+        for (int i = 0; i < 200; i++) {
+            fly_text_append(text, sizeof text, &used, "x%d,", i);
+        }
+        fly_text_append(text, sizeof text, &used, "%s\n",
+                        line == 0 ? "name,region,cores,memory,status" : "m1,SIN,,,down");
+    }
+    assert_int_equal(inventory_parse_machines(&inventory, "m", bytes_of(text), &error), FLY_OK);
+    assert_true(inventory.machines[0].unsized && inventory.machines[0].cordoned);
+    assert_non_null(strstr(inventory.warnings[inventory.warning_count - 1], "has no size"));
+    inventory_fini(&inventory);
 }
 
 static void test_files(void **state)
@@ -621,13 +640,14 @@ static void test_derived_names(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_bad_regions),    cmocka_unit_test(test_bad_machines),
-        cmocka_unit_test(test_second_file),    cmocka_unit_test(test_fly_light_files),
-        cmocka_unit_test(test_region_missing), cmocka_unit_test(test_shipped_files),
-        cmocka_unit_test(test_warnings),       cmocka_unit_test(test_bounds),
-        cmocka_unit_test(test_long_field),     cmocka_unit_test(test_files),
-        cmocka_unit_test(test_derived_names),  cmocka_unit_test(test_names),
-        cmocka_unit_test(test_units),          cmocka_unit_test(test_equal_hostnames),
+        cmocka_unit_test(test_bad_regions),     cmocka_unit_test(test_bad_machines),
+        cmocka_unit_test(test_second_file),     cmocka_unit_test(test_fly_light_files),
+        cmocka_unit_test(test_region_missing),  cmocka_unit_test(test_shipped_files),
+        cmocka_unit_test(test_warnings),        cmocka_unit_test(test_bounds),
+        cmocka_unit_test(test_long_field),      cmocka_unit_test(test_many_columns),
+        cmocka_unit_test(test_files),           cmocka_unit_test(test_derived_names),
+        cmocka_unit_test(test_names),           cmocka_unit_test(test_units),
+        cmocka_unit_test(test_equal_hostnames),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

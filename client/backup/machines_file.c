@@ -1,0 +1,103 @@
+/*
+ * machines_file - saves and restores the cluster's machines file.
+ *
+ * The manifest has the rows as `flyrpc machines export` prints them, and a restore applies that
+ * text.
+ */
+#include "client/lib/machines_file.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/backup/restore.h"
+#include "client/backup/save.h"
+#include "client/lib/output/shape_machines_file.h"
+
+void save_machines_file(struct saving *s)
+{
+    struct backup_job *job = s->job;
+    struct machines_export export = {.page_count = 0};
+    struct failure failure = {0};
+    const bool read =
+        machines_file_export(&job->command->session, BACKUP_CALL_MS, &export, &failure) == FLY_OK;
+    const bool current = read && machines_export_check(&export.file, &failure) == FLY_OK;
+    const bool too_old = failure.status == FLY_UNIMPLEMENTED ||
+                         (!read && failure_cause(&failure) == FLY__V1__CAUSE__CAUSE_NEEDS_UPGRADE);
+    Fly__V1__BackupManifest *m = s->manifest;
+
+    if (!current && strcmp(s->previous->cluster, job->order->cluster) == 0) {
+        m->machines_file = s->previous->machines_file;
+        m->machines_file_version = s->previous->machines_file_version;
+    }
+    if (read && export.file.version > m->machines_file_version) {
+        char *text = shape_machines_csv(&export.file);
+        const size_t size = strlen(text) + 1;
+        m->machines_file = memcpy(backup_alloc(job, size), text, size);
+        m->machines_file_version = export.file.version;
+        free(text);
+    }
+    /* A peer that is down does not make the backups of a cluster without a file partial. */
+    if (!current && (m->machines_file_version != 0 || export.file.damaged || (!read && !too_old))) {
+        saving_problem(
+            s, backup_text(job, "the machines file %s: %s",
+                           m->machines_file_version != 0 ? "may be outdated" : "was not saved",
+                           failure.message));
+    }
+    machines_export_fini(&export);
+    failure_fini(&failure);
+}
+
+/* *out gets only the reply's numbers. */
+static bool apply(struct restoring *r, bool plan, Fly__V1__ApplyMachinesReply *out)
+{
+    Fly__V1__ApplyMachinesRequest request = FLY__V1__APPLY_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    char *text = r->manifest->machines_file;
+
+    request.text = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
+    request.plan = plan;
+    request.replaces = r->plan.machines_file_version;
+    request.confirmed = r->job->request->overwrite;
+    const bool done = machines_file_apply(&r->job->command->session, &request, BACKUP_CALL_MS,
+                                          &reply, &failure) == FLY_OK;
+    if (done) {
+        *out = *(const Fly__V1__ApplyMachinesReply *)reply.message;
+        out->n_changes = out->n_warnings = 0;
+    }
+    rpc_reply_fini(&reply);
+    return done || backup_fail_call(r->job, &failure);
+}
+
+/* If the peers cannot be asked now, the restore later replaces only version 0, which is no file. */
+bool restore_plan_machines_file(struct restoring *r)
+{
+    Fly__V1__ApplyMachinesReply plan = FLY__V1__APPLY_MACHINES_REPLY__INIT;
+    const struct fly_error before = r->job->error;
+
+    if (r->manifest->machines_file[0] == '\0' ||
+        (apply(r, true, &plan) && !plan.damaged &&
+         plan.added + plan.changed + plan.renamed + plan.removed == 0)) {
+        return false;
+    }
+    r->job->error = before;
+    r->restores_machines_file = true;
+    r->plan.machines_file_version = plan.version;
+    if (plan.removed > 0 && !r->job->request->skip_existing) {
+        restore_note(r, backup_text(r->job,
+                                    "the backup's machines file removes %u of today's machines",
+                                    plan.removed));
+    }
+    return plan.version != 0 || plan.damaged;
+}
+
+void restore_machines_file(struct restoring *r)
+{
+    Fly__V1__ApplyMachinesReply applied;
+
+    if (r->restores_machines_file && apply(r, false, &applied)) {
+        restore_done(r, "machines", "file", "");
+    } else if (r->restores_machines_file) {
+        (void)restore_problem(r, "machines", "file", "");
+    }
+}

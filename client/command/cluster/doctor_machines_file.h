@@ -1,0 +1,9 @@
+/* doctor_machines_file - reports that the peers have lost the cluster's machines file. */
+#ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_MACHINES_FILE_H
+#define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_MACHINES_FILE_H
+
+#include "client/command/cluster/doctor_report.h"
+
+void doctor_check_machines_file(struct doctor *d);
+
+#endif

@@ -1,0 +1,133 @@
+#include "client/lib/machines_file.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/machines_file.rpc.h"
+#include "proto/base/check.h"
+
+enum { PART_BYTES = 512 << 10, BYTES_PER_MS = 500, ATTEMPTS = 3, ROWS_MAX = 1 << 20 };
+
+int64_t machines_file_extra_ms(uint64_t size)
+{
+    return (int64_t)(size / BYTES_PER_MS);
+}
+
+static enum fly_status send_parts(struct session *session,
+                                  const Fly__V1__ApplyMachinesRequest *request, int64_t timeout_ms,
+                                  struct rpc_reply *reply, struct failure *failure)
+{
+    Fly__V1__ApplyMachinesRequest part = *request;
+    enum fly_status status = FLY_OK;
+
+    part.upload = fly_rng_next(&session->rng) | 1;
+    for (part.more = true; status == FLY_OK && part.more; part.offset += PART_BYTES) {
+        const size_t left = request->text.len - part.offset;
+        part.more = left > PART_BYTES;
+        part.text =
+            (ProtobufCBinaryData){part.more ? PART_BYTES : left, request->text.data + part.offset};
+        rpc_reply_fini(reply);
+        failure_fini(failure);
+        status = session_call_again(session, &rpc_machines_file_apply, &part.base,
+                                    timeout_ms +
+                                        (part.more ? 0 : machines_file_extra_ms(request->text.len)),
+                                    reply, failure);
+    }
+    return status;
+}
+
+/* The parts are lost if their peer restarts, or if the session moves to another edge. */
+enum fly_status machines_file_apply(struct session *session,
+                                    const Fly__V1__ApplyMachinesRequest *request,
+                                    int64_t timeout_ms, struct rpc_reply *reply,
+                                    struct failure *failure)
+{
+    enum fly_status status = FLY_ABORTED;
+
+    for (int i = 0; i < ATTEMPTS && status == FLY_ABORTED; i++) {
+        status = send_parts(session, request, timeout_ms, reply, failure);
+    }
+    return status;
+}
+
+static enum fly_status read_page(struct session *session, int64_t timeout_ms,
+                                 struct machines_export *out, struct failure *failure)
+{
+    Fly__V1__ExportMachinesRequest request = FLY__V1__EXPORT_MACHINES_REQUEST__INIT;
+    Fly__V1__ExportMachinesReply *file = &out->file;
+    struct rpc_reply *pages = realloc(out->pages, (out->page_count + 1) * sizeof *pages);
+
+    FLY_CHECK(pages != NULL);
+    out->pages = pages;
+    struct rpc_reply *reply = memset(&pages[out->page_count++], 0, sizeof *reply);
+    request.offset = (uint32_t)file->n_rows;
+    if (session_call_again(session, &rpc_machines_file_export, &request.base, timeout_ms, reply,
+                           failure) != FLY_OK) {
+        return failure->status;
+    }
+    const Fly__V1__ExportMachinesReply *page = (const Fly__V1__ExportMachinesReply *)reply->message;
+    if (out->page_count == 1 && page->machines <= ROWS_MAX) {
+        *file = *page;
+        file->n_rows = 0;
+        file->rows = (Fly__V1__MachineRow **)calloc((size_t)page->machines + 1, sizeof(void *));
+        FLY_CHECK(file->rows != NULL);
+    }
+    if (page->version != file->version || page->n_rows > file->machines - file->n_rows ||
+        (page->n_rows == 0 && file->machines > 0)) {
+        return failure_set(failure, FLY_ABORTED, "the machines file changed while it was read");
+    }
+    for (size_t i = 0; i < page->n_rows; i++) {
+        file->rows[file->n_rows++] = page->rows[i];
+    }
+    return FLY_OK;
+}
+
+enum fly_status machines_file_export(struct session *session, int64_t timeout_ms,
+                                     struct machines_export *out, struct failure *failure)
+{
+    enum fly_status status = FLY_ABORTED;
+
+    for (int i = 0; i < ATTEMPTS && status == FLY_ABORTED; i++) {
+        machines_export_fini(out);
+        do {
+            failure_fini(failure);
+            status = read_page(session, timeout_ms, out, failure);
+        } while (status == FLY_OK && out->file.n_rows < out->file.machines);
+    }
+    return status;
+}
+
+void machines_export_fini(struct machines_export *export)
+{
+    for (size_t i = 0; i < export->page_count; i++) {
+        rpc_reply_fini(&export->pages[i]);
+    }
+    free(export->pages);
+    free((void *)export->file.rows);
+    *export = (struct machines_export){.page_count = 0};
+}
+
+enum fly_status machines_export_check(const Fly__V1__ExportMachinesReply *file,
+                                      struct failure *failure)
+{
+    if (file->current) {
+        return FLY_OK;
+    }
+    if (file->damaged) {
+        *failure = (struct failure){
+            .status = FLY_DATA_LOSS,
+            .connected = true,
+            .message = "most peers have lost their copies of the machines file, so its latest "
+                       "version may be lost",
+            .hint = "apply the file again, or restore a backup"};
+    } else {
+        *failure = (struct failure){
+            .status = FLY_UNAVAILABLE,
+            .reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+            .retryable = true,
+            .connected = true,
+            .message = "too few peers answer to rule out a later version of the machines file",
+            .hint = "`flyrpc members` shows which peers are down"};
+    }
+    return failure->status;
+}

@@ -1,0 +1,114 @@
+#include "client/lib/output/shape_machines_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/output/shape.h"
+#include "proto/base/check.h"
+
+static const char *status_of(const Fly__V1__MachineRow *row)
+{
+    return row->unavailable ? "unavailable" : "available";
+}
+
+json_t *shape_machine_row(const Fly__V1__MachineRow *row)
+{
+    if (row == NULL) {
+        return json_null();
+    }
+    json_t *labels = json_array();
+    for (const char *at = row->labels; *at != '\0';) {
+        const size_t length = strcspn(at, ",");
+        (void)json_array_append_new(labels, json_stringn(at, length));
+        at += length + (at[length] == ',');
+    }
+    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o}", "name", shape_text(row->name),
+                     "region", shape_text(row->region), "address",
+                     row->address[0] != '\0' ? shape_text(row->address) : json_null(), "cores",
+                     (json_int_t)row->cores, "memory_bytes", (json_int_t)row->memory_bytes,
+                     "cores_allocated", (json_int_t)row->cores_allocated, "memory_allocated_bytes",
+                     (json_int_t)row->memory_allocated_bytes, "status", status_of(row), "labels",
+                     labels);
+}
+
+json_t *shape_machines_file(const Fly__V1__ExportMachinesReply *file)
+{
+    json_t *rows = json_array();
+
+    for (size_t i = 0; i < file->n_rows; i++) {
+        (void)json_array_append_new(rows, shape_machine_row(file->rows[i]));
+    }
+    return json_pack("{s:I,s:b,s:b,s:o}", "version", (json_int_t)file->version, "current",
+                     file->current, "damaged", file->damaged, "rows", rows);
+}
+
+const char *shape_machine_action(const Fly__V1__MachineRowChange *change)
+{
+    if (change->before == NULL || change->after == NULL) {
+        return change->before == NULL ? "add" : "remove";
+    }
+    return strcmp(change->before->name, change->after->name) != 0 ? "rename" : "change";
+}
+
+json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool plan)
+{
+    json_t *changes = json_array();
+    json_t *warnings = json_array();
+
+    for (size_t i = 0; i < reply->n_changes; i++) {
+        const Fly__V1__MachineRowChange *c = reply->changes[i];
+        (void)json_array_append_new(
+            changes, json_pack("{s:s,s:o,s:o}", "action", shape_machine_action(c), "before",
+                               shape_machine_row(c->before), "after", shape_machine_row(c->after)));
+    }
+    for (size_t i = 0; i < reply->n_warnings; i++) {
+        (void)json_array_append_new(warnings, shape_text(reply->warnings[i]));
+    }
+    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o}", "plan", plan, "version",
+                     (json_int_t)reply->version, "machines", (json_int_t)reply->machines, "added",
+                     (json_int_t)reply->added, "changed", (json_int_t)reply->changed, "renamed",
+                     (json_int_t)reply->renamed, "removed", (json_int_t)reply->removed,
+                     "replaces_damaged", reply->damaged, "changes", changes, "warnings", warnings);
+}
+
+/* A leading apostrophe makes a cell text, for the reader as for a spreadsheet. */
+static void put_cell(FILE *out, const char *text, char comma)
+{
+    const char *quote = strpbrk(text, comma == ',' ? ",\"" : "\"") != NULL ? "\"" : "";
+
+    (void)fprintf(out, "%s%s", quote, strspn(text, "'=+@") > 0 ? "'" : "");
+    for (; *text != '\0'; text++) {
+        if (*text == '"') {
+            (void)fputc('"', out);
+        }
+        (void)fputc(*text == ',' ? comma : *text < ' ' || *text > '~' ? '?' : *text, out);
+    }
+    (void)fputs(quote, out);
+}
+
+char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+
+    FLY_CHECK(out != NULL);
+    (void)fputs("name,region,address,cores,memory_bytes,status,cores_allocated,memory_allocated,"
+                "labels\n",
+                out);
+    for (size_t i = 0; i < file->n_rows; i++) {
+        const Fly__V1__MachineRow *row = file->rows[i];
+        const char *const cells[] = {row->name, row->region, row->address};
+        for (size_t k = 0; k < FLY_ARRAY_COUNT(cells); k++) {
+            put_cell(out, cells[k], ',');
+            (void)fputc(',', out);
+        }
+        (void)fprintf(out, "%u,%" PRIu64 ",%s,%u,%" PRIu64 ",", row->cores, row->memory_bytes,
+                      status_of(row), row->cores_allocated, row->memory_allocated_bytes);
+        put_cell(out, row->labels, ' ');
+        (void)fputc('\n', out);
+    }
+    FLY_CHECK(fclose(out) == 0);
+    return text;
+}

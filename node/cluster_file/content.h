@@ -1,0 +1,36 @@
+/*
+ * content - the rows of one version of the cluster's machines file.
+ *
+ * Peers store and send the packed bytes unchanged, so the digest names the rows on every peer,
+ * whatever fields a later release adds.
+ */
+#ifndef FLY_NODE_CLUSTER_FILE_CONTENT_H
+#define FLY_NODE_CLUSTER_FILE_CONTENT_H
+
+#include "fly/v1/machines_file.pb-c.h"
+#include "node/cluster_file/core/agreement.h"
+#include "node/inventory/inventory.h"
+#include "node/server/pool.h"
+
+struct file_content {
+    struct file_content *next; /* in its owner's list */
+    struct file_digest digest;
+    ProtobufCBinaryData packed; /* a FileRows */
+    struct inventory_machine *rows;
+    size_t count;
+};
+
+/* Takes the inventory's machines away. They must be sorted by name. */
+struct file_content *file_content_pack(struct inventory *inventory);
+/* Copies the bytes. NULL: they are not valid rows. */
+struct file_content *file_content_unpack(ProtobufCBinaryData packed);
+/* Frees one content, which may be NULL. */
+void file_content_free(struct file_content *content);
+/* Searches a list. NULL: no content has this digest. */
+const struct file_content *file_content_find(const struct file_content *list,
+                                             const struct file_digest *digest);
+
+/* The message is in the pool, and borrows the row's texts. */
+Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struct pool *pool);
+
+#endif

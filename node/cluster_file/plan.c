@@ -1,0 +1,165 @@
+#include "node/cluster_file/plan.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef const struct inventory_machine *row_pointer;
+
+struct pairing {
+    const struct cluster_file *stored;
+    row_pointer *before; /* for each new row; NULL: it is added */
+    bool *kept;          /* for each stored row */
+};
+
+static int compare_places(const void *a, const void *b)
+{
+    const struct inventory_machine *x = *(const row_pointer *)a;
+    const struct inventory_machine *y = *(const row_pointer *)b;
+    const int order = strcmp(x->address, y->address);
+
+    return order != 0 ? order : strcmp(x->region, y->region);
+}
+
+static int compare_with_name(const void *name, const void *row)
+{
+    return strcmp(name, ((row_pointer)row)->name);
+}
+
+static void pair(struct pairing *p, size_t index, row_pointer old)
+{
+    if (old != NULL && p->before[index] == NULL && !p->kept[old - p->stored->rows]) {
+        p->before[index] = old;
+        p->kept[old - p->stored->rows] = true;
+    }
+}
+
+static struct pairing pair_rows(const struct cluster_file *stored, const struct inventory *next,
+                                struct pool *pool)
+{
+    struct pairing p = {
+        .stored = stored,
+        .before = (row_pointer *)pool_take(pool, next->machine_count + 1, sizeof(row_pointer)),
+        .kept = pool_take(pool, stored->count + 1, sizeof(bool))};
+    row_pointer *places = (row_pointer *)pool_take(pool, stored->count + 1, sizeof(row_pointer));
+    size_t count = 0;
+
+    for (size_t i = 0; i < stored->count; i++) {
+        if (stored->rows[i].address[0] != '\0') {
+            places[count++] = &stored->rows[i];
+        }
+    }
+    qsort((void *)places, count, sizeof(row_pointer), compare_places);
+    for (size_t i = 0; i < next->machine_count; i++) {
+        row_pointer row = &next->machines[i];
+        const row_pointer *found = (const row_pointer *)bsearch(
+            (const void *)&row, (const void *)places, count, sizeof(row_pointer), compare_places);
+        pair(&p, i, found != NULL ? *found : NULL);
+    }
+    for (size_t i = 0; i < next->machine_count && stored->count > 0; i++) {
+        pair(&p, i,
+             bsearch(next->machines[i].name, stored->rows, stored->count, sizeof stored->rows[0],
+                     compare_with_name));
+    }
+    return p;
+}
+
+/* The catalog knows the machines that have so far come from a peer's own file. */
+static bool take_size(struct inventory_machine *row, row_pointer old, const struct catalog *catalog)
+{
+    struct catalog_machine machine;
+
+    if (old != NULL) {
+        row->cores = old->cores;
+        row->cores_reserved = old->cores_reserved;
+        row->memory_bytes = old->memory_bytes;
+        row->memory_reserved_bytes = old->memory_reserved_bytes;
+    } else if (catalog_machine_lookup(catalog, row->name, &machine) != 0) {
+        row->cores = machine.cores;
+        row->memory_bytes = machine.memory_bytes;
+    }
+    row->unsized = false;
+    return row->cores > 0 && row->memory_bytes > 0;
+}
+
+static bool differs(row_pointer a, row_pointer b)
+{
+    return strcmp(a->region, b->region) != 0 || strcmp(a->address, b->address) != 0 ||
+           strcmp(a->labels, b->labels) != 0 || a->cores != b->cores ||
+           a->cores_reserved != b->cores_reserved || a->memory_bytes != b->memory_bytes ||
+           a->memory_reserved_bytes != b->memory_reserved_bytes || a->cordoned != b->cordoned;
+}
+
+/* The reply outlives both files. */
+static Fly__V1__MachineRow *describe(row_pointer row, struct pool *pool)
+{
+    return row == NULL
+               ? NULL
+               : file_row_message(memcpy(pool_take(pool, 1, sizeof *row), row, sizeof *row), pool);
+}
+
+static void add_change(Fly__V1__ApplyMachinesReply *reply, row_pointer before, row_pointer after,
+                       struct pool *pool)
+{
+    if (reply->n_changes < FILE_CHANGES_MAX) {
+        Fly__V1__MachineRowChange *c = pool_message(pool, &fly__v1__machine_row_change__descriptor);
+        c->before = describe(before, pool);
+        c->after = describe(after, pool);
+        reply->changes[reply->n_changes++] = c;
+    }
+}
+
+static void add_warnings(const struct inventory *next, Fly__V1__ApplyMachinesReply *reply,
+                         struct pool *pool)
+{
+    char text[64];
+
+    reply->warnings = (char **)pool_take(pool, next->warning_count + 1, sizeof(char *));
+    for (; reply->n_warnings < next->warning_count; reply->n_warnings++) {
+        reply->warnings[reply->n_warnings] = next->warnings[reply->n_warnings];
+    }
+    if (next->warnings_lost > 0) {
+        (void)snprintf(text, sizeof text, "further warnings: %zu", next->warnings_lost);
+        reply->warnings[reply->n_warnings++] = pool_text(pool, text);
+    }
+}
+
+void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
+               struct inventory *next, Fly__V1__ApplyMachinesReply *reply, struct pool *pool)
+{
+    const struct pairing p = pair_rows(stored, next, pool);
+    struct inventory_machine *rows = next->machines;
+    size_t count = 0;
+
+    for (size_t i = 0; i < next->machine_count; i++) {
+        if (!rows[i].unsized || take_size(&rows[i], p.before[i], catalog)) {
+            p.before[count] = p.before[i];
+            rows[count++] = rows[i];
+        }
+    }
+    next->machine_count = count;
+    reply->machines = (uint32_t)count;
+    reply->changes =
+        (Fly__V1__MachineRowChange **)pool_take(pool, FILE_CHANGES_MAX, sizeof(void *));
+    for (size_t i = 0; i < stored->count; i++) {
+        if (!p.kept[i]) {
+            reply->removed++;
+            add_change(reply, &stored->rows[i], NULL, pool);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const bool renamed = p.before[i] != NULL && strcmp(p.before[i]->name, rows[i].name) != 0;
+        if (renamed || (p.before[i] != NULL && differs(p.before[i], &rows[i]))) {
+            reply->renamed += renamed;
+            reply->changed += !renamed;
+            add_change(reply, p.before[i], &rows[i], pool);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (p.before[i] == NULL) {
+            reply->added++;
+            add_change(reply, NULL, &rows[i], pool);
+        }
+    }
+    add_warnings(next, reply, pool);
+}
