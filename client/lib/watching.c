@@ -248,6 +248,9 @@ uint32_t watching_reset_slice(const struct watching *watching)
     const Fly__V1__WatchReply *message = watching->message;
     struct cursors told;
 
+    if (message->reset_slice[0] != '\0') {
+        return watching_slice(message->reset_slice);
+    }
     if (message->n_vms > 0) {
         return watching_slice(message->vms[0]->slice);
     }

@@ -381,6 +381,7 @@ void watch_send_reset(struct watcher *w, struct watch_slice *ws, uint64_t incarn
     (void)snprintf(reason, sizeof reason, "slice %s: %s", slice, ws->reason);
     reply.reset = true;
     reply.reset_reason = reason;
+    reply.reset_slice = slice;
     reply.n_vms = count;
     reply.vms = vms;
     if (last) { /* only who has seen all parts may go on from here */
@@ -428,6 +429,46 @@ static void reset_here(struct watcher *w, struct watch_slice *ws, struct owner *
     free(live);
 }
 
+/* --- forgotten slices --- */
+
+/* Marks a slice in a cursor whose watcher knows of its loss. Clients merge cursors, so the entry
+ * cannot be dropped. The mark also keeps an edge that lags from replaying that slice. */
+#define LOST_INCARNATION UINT64_MAX
+
+/* Older clients take the first slice whose cursor has moved for the subject of an empty reset, so
+ * the watcher first learns of all other moves. */
+static void flush_cursor(struct watcher *w)
+{
+    if (!w->tell && w->untold == 0) {
+        return;
+    }
+    if (w->poll != NULL) {
+        w->poll->until_ms = 0;
+        w->blocked = true;
+    } else {
+        send_cursor(w);
+    }
+}
+
+/* This asks `seen`, because a node that has restarted keeps no stream of a forgotten slice. */
+static void reset_lost_slices(const struct front *f, struct watcher *w)
+{
+    for (struct watch_slice *ws = w->slices; ws < w->slices + w->slice_count && !w->blocked; ws++) {
+        const bool interrupts =
+            w->poll != NULL && w->poll->resumed != 0 && w->poll->resumed != ws->tag;
+        bool forgotten = false;
+        (void)seen_find(f->config.seen, ws->tag, NULL, NULL, &forgotten);
+        if (!forgotten || ws->incarnation == LOST_INCARNATION || interrupts) {
+            continue;
+        }
+        flush_cursor(w);
+        if (!w->blocked) {
+            watch_start_reset(ws, "the slice was declared lost");
+            watch_send_reset(w, ws, LOST_INCARNATION, 0, NULL, 0, 0, true);
+        }
+    }
+}
+
 /* --- turns --- */
 
 /* Where a watch begins in a slice that its cursor does not name. The ring may hold what happened
@@ -455,6 +496,9 @@ void watch_place(struct watcher *w, struct watch_slice *ws, const struct stream 
     uint64_t first = 0;
     uint64_t last = 0;
 
+    if (ws->incarnation == LOST_INCARNATION) {
+        return;
+    }
     if (st->incarnation == 0 || (ws->incarnation == 0 && !can_begin(w, ws, st))) {
         ws->waited = true;
         return;
@@ -647,7 +691,10 @@ static void feed_watcher(struct front *f, struct watcher *w, uint64_t heard, int
     }
     w->behind = false;
     w->heard = heard;
-    feed_slices(f, w, gated, now_ms);
+    reset_lost_slices(f, w);
+    if (!w->blocked) {
+        feed_slices(f, w, gated, now_ms);
+    }
     if (w->poll == NULL && !w->blocked && (w->tell || w->untold >= WATCH_UNTOLD_MAX)) {
         send_cursor(w);
     }

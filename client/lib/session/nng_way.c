@@ -212,6 +212,7 @@ static bool pass_events(struct watch *w, struct fly_bytes body)
         out.cursor = in->reset_continues ? out.cursor : in->cursor;
         out.reset = in->reset;
         out.reset_reason = in->reset_reason;
+        out.reset_slice = in->reset_slice;
         out.vms = in->vms;
         out.n_vms = in->n_vms;
         passed = fly_copy_string(w->cursor, sizeof w->cursor, in->cursor) &&
